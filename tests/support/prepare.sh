@@ -48,12 +48,14 @@ run_packages="python3 iproute2 util-linux mount e2fsprogs procps psmisc kmod
 pacemaker_packages="pacemaker pacemaker-cli-utils crmsh fence-agents"
 if ! grep -q '^VERSION_ID="12"' /etc/os-release; then
     # Each agent has a package of its own since Debian 13, and that of all brings 300 others.
-    pacemaker_packages="${pacemaker_packages% *} fence-agents-apc fence-agents-ilo2 fence-agents-ipmilan"
+    pacemaker_packages="${pacemaker_packages% *} fence-agents-apc fence-agents-apc-snmp fence-agents-dummy
+      fence-agents-ilo2 fence-agents-ipmilan fence-agents-redfish fence-agents-virsh"
 fi
-unit_packages="drbd-utils libxml2-utils nbdkit qemu-utils man-db groff-base git file systemd nftables"
-test_packages="$unit_packages clang clang-format clang-tidy lld pyflakes3 shellcheck libnbd-bin
-  qemu-system-common fio qemu-system-x86 busybox-static cpio xfsprogs mmdebstrap pcs spin
-  faketime wireguard-tools lvm2 prometheus tmux zstd"
+# All that unit tests call, or that the manual's examples name: another Debian has no more than these.
+unit_packages="drbd-utils libxml2-utils nbdkit libnbd-bin qemu-utils man-db groff-base git file systemd
+  nftables fio xfsprogs pcs faketime wireguard-tools lvm2 prometheus tmux zstd"
+test_packages="$unit_packages clang clang-format clang-tidy lld pyflakes3 shellcheck
+  qemu-system-common qemu-system-x86 busybox-static cpio mmdebstrap spin"
 
 # prepare_packages GROUP...: installs what is missing of core, build, run, pacemaker, test.
 prepare_packages() {
