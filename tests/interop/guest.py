@@ -34,7 +34,7 @@ MODULES = ("virtio_pci virtio_blk virtio_net virtio_console virtio_rng crc32c_ge
 TOOLS = ("bash dd cat cp mv rm ls ln mkdir stat sha256sum cmp od head tail tr sync date sleep seq wc "
          "cut sort uniq timeout truncate mknod true false touch basename dirname grep sed mawk mount "
          "umount blkdiscard blockdev dmesg ip mke2fs mkfs.ext3 e2fsck drbdadm drbdsetup "
-         "drbdmeta lvm getopt logger").split()
+         "drbdmeta dmsetup lvm getopt logger").split()
 
 
 # Of this machine, and copied into the guests.

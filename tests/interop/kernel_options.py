@@ -4,7 +4,7 @@ brain.
     kernel_options.py STAGE LAB-DIRECTORY [NAME]     prints TAP
 """
 
-from kernel_pair import expect, run_kernel_pair
+from kernel_pair import DISK, expect, run_kernel_pair
 from nodes import main, until
 
 
@@ -46,6 +46,43 @@ def two_primaries_that_write_the_same_blocks_stay_equal(pair):
     status, text = pair.theirs.try_run("drbdadm primary r0")
     expect(status == 11, f"a second Primary after the option was taken back: {text}")
     pair.secondary(pair.ours)
+
+
+def a_write_counts_that_overtakes_the_disk_of_the_kernel(pair):
+    """Ours follows one of the kernel's that we have acknowledged, and that its own disk has not taken yet.
+    Where the kernel decides it calls ours superseded; who decides depends on who connects first."""
+    ours, theirs = pair.ours, pair.theirs
+    block = "dd if=/dev/urandom of=/dev/drbd0 bs=4k count=1 oflag=direct status=none"
+
+    def first_block():
+        with open(pair.image, "rb") as image:
+            return image.read(4096)
+
+    def written(begin):
+        before = first_block()
+        begin()
+        until(lambda: first_block() != before, "the block is on our disk")
+
+    pair.synced(net="allow-two-primaries;")
+    theirs.run(f"drbdadm down r0 && dmsetup create slow --table '0 {DISK // 512} linear /dev/vda 0' && "
+               "dmsetup mknodes && sed -i s,/dev/vda,/dev/mapper/slow, /etc/drbd.conf && drbdadm up r0")
+    try:
+        for first, second in ((ours, theirs), (theirs, ours)):
+            for verb in ("disconnect", "connect"):
+                pair.adm(first, verb, "r0")
+                pair.adm(second, verb, "r0")
+            pair.connected()
+            for side in (ours, theirs):
+                pair.adm(side, "primary", "r0")
+            theirs.run(f"{block} && dmsetup suspend --nolockfs slow")  # the activity log has the block now
+            written(lambda: theirs.run(f"{block} >/dev/null 2>&1 &"))
+            written(lambda: ours.shell(f"flock /run/writer {block} >/dev/null 2>&1 &"))
+            theirs.run("dmsetup resume slow; while pidof dd > /dev/null; do sleep 0.2; done")
+            ours.run("flock", "/run/writer", "true")
+            pair.equal()
+            pair.both_secondary()
+    finally:
+        theirs.try_run("dmsetup resume slow; drbdadm down r0; dmsetup remove slow")
 
 
 def either_side_goes_on_without_its_disk(pair):
@@ -97,6 +134,7 @@ def split_brain_is_refused_and_either_side_can_give_in(pair):
 
 
 SCENARIOS = [two_primaries_that_write_the_same_blocks_stay_equal,
+             a_write_counts_that_overtakes_the_disk_of_the_kernel,
              discards_and_zeroes_reach_the_other_side, either_side_goes_on_without_its_disk,
              split_brain_is_refused_and_either_side_can_give_in]
 

@@ -40,6 +40,9 @@ bool transfer_log::may_put_off() const {
 epoch& transfer_log::current() {
     epoch* last = epochs_.back();
     if (last == nullptr || last->closed) {
+        if (pool_.available() == 0) {
+            join_conflicted();
+        }
         last = pool_.take();
         LOCKSTEP_CHECK(last != nullptr);
         last->number = next_number_++;
@@ -88,6 +91,31 @@ void transfer_log::hurry() {
 void transfer_log::completed(app_request& write) {
     if (write.of != nullptr && write.of == epochs_.back()) {
         close_current();
+    }
+}
+
+// The in-kernel DRBD never acknowledges that epoch: the write needs a later one, which counts for
+// both.
+void transfer_log::lost_conflict(app_request& write) {
+    epoch& spoiled = *std::exchange(write.of, nullptr);
+    spoiled.conflicted = true;
+    spoiled.requests.remove(write);
+    if (&spoiled == epochs_.back() && !all_.peer.handshake.peer_is_lockstep()) {
+        spoiled.closed = true; // its barrier goes before the next write
+    }
+}
+
+// A write that loses again and again leaves an epoch behind each time.
+void transfer_log::join_conflicted() {
+    for (epoch* each = epochs_.front(); each != epochs_.back();) {
+        epoch& next = *epochs_.after(*each);
+        if (each->conflicted && each->barrier_sent && each->requests.empty()) {
+            next.flushes.append(each->flushes);
+            next.waiting.insert(next.waiting.end(), each->waiting.begin(), each->waiting.end());
+            epochs_.remove(*each);
+            pool_.give_back(*each);
+        }
+        each = &next;
     }
 }
 

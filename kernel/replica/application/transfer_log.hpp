@@ -63,6 +63,8 @@ public:
     void hurry();
     // The write was reported to the application.
     void completed(app_request& write);
+    // It was refused for a write of the other Primary, and leaves its epoch to be sent again.
+    void lost_conflict(app_request& write);
     // Nothing is left to send: barriers of closed epochs go out.
     void queue_ran_dry();
     // A flush is done when everything sent so far is acknowledged. False: nothing is outstanding.
@@ -102,6 +104,7 @@ private:
     void send_barriers(const epoch* before);
     bool may_put_off() const;
     void retire(epoch& which);
+    void join_conflicted();
     void end_waits(epoch& which);
     void note_unflushed(epoch& which);
 

@@ -143,8 +143,10 @@ void write_path::acknowledged(volume& target, command code, const wire::block_ac
         all_.peer.conflicts.retry(*write);
         return;
     case command::superseded:
-        if (!all_.peer.link.rules.has_ack_flags()) {
-            // Versions that know no RETRY_WRITE say this also of a write that overlaps in part.
+        if (!all_.peer.link.rules.has_ack_flags() || !all_.peer.handshake.peer_is_lockstep()) {
+            // Versions that know no RETRY_WRITE say this also of a write that overlaps in part. The
+            // in-kernel DRBD says it while its own write is with its disk, though we may have had
+            // that one before ours.
             all_.peer.conflicts.retry(*write);
             return;
         }

@@ -82,9 +82,7 @@ void write_conflicts::retry(app_request& write) {
     // way on the other connection. Ours starts over, with new DATA, as if it had only now been
     // asked for; if the other is not here by then, it loses again.
     if (write.of != nullptr) {
-        write.of->conflicted = true;
-        write.of->requests.remove(write);
-        write.of = nullptr;
+        peer_.all.epochs.lost_conflict(write);
     }
     write.at_peer.net = net_part::none;
     write.at_peer.net_done = true;

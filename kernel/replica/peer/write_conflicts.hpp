@@ -1,8 +1,9 @@
 // Two Primaries that write to the same blocks at the same time. The node that accepted the meta
 // connection decides: of its own write and the peer's, its own stands; the peer's is superseded if
 // it lies within and has no FUA, else it is sent again. The other node holds what the decider wrote
-// until it has heard what becomes of its own. Source of the rules: Linux 6.1, drivers/block/drbd/
-// drbd_receiver.c (handle_write_conflicts, wait_for_and_update_peer_seq).
+// until it has heard what becomes of its own. What the in-kernel DRBD calls superseded is sent
+// again, too. Source of the rules: Linux 6.1, drivers/block/drbd/drbd_receiver.c
+// (handle_write_conflicts, wait_for_and_update_peer_seq).
 //
 //     our write, and one of the peer's there   the decider            the other
 //     not begun (waits for the log)            the peer's goes first  the peer's goes first
