@@ -90,6 +90,9 @@ void interval_set::erase(node& item) {
     }
     replace_child(item.parent_, item, item.left_ != nullptr ? item.left_ : item.right_);
     for (node* above = item.parent_; above != nullptr; above = above->parent_) {
+        if (above->furthest_ > item.end_) {
+            break; // it is another one's, and so is that of all above
+        }
         refresh(*above);
     }
     item.set_ = nullptr;
@@ -100,7 +103,7 @@ void interval_set::erase(node& item) {
 }
 
 interval_set::node* interval_set::first_below(node* top, std::uint64_t sector, std::uint64_t end) {
-    while (top != nullptr) {
+    while (top != nullptr && top->furthest_ > sector) {
         // Something on the left ends behind `sector`: the first overlap is there, or that one
         // starts at or behind `end`, and so does everything further right.
         if (top->left_ != nullptr && top->left_->furthest_ > sector) {

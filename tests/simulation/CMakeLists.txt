@@ -7,6 +7,8 @@ target_include_directories(simulation_world PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(simulation_world PUBLIC kernel_replica)
 # It compares and copies sectors by the million.
 target_compile_options(simulation_world PRIVATE $<$<CONFIG:RelWithDebInfo>:-O3>)
+# The C library copies a few sectors in a third of the time that the compiler's own instruction takes.
+set_source_files_properties(disk.cpp PROPERTIES COMPILE_OPTIONS "-fno-builtin-memcpy;-fno-builtin-memset")
 
 lockstep_test(simulation SOURCES scenario_test.cpp DEPENDS kernel/replica
               LIBRARIES simulation_world LABELS simulation)

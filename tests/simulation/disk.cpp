@@ -18,6 +18,17 @@ bool changes(const replica::disk_request& request) {
 }
 
 constexpr std::array<std::byte, 4096> zeroes{};
+constexpr unsigned whole_chunk = 0xff;
+
+// Bit n of the mask: the n-th sector. Neighbours go together.
+void copy_sectors(unsigned mask, const std::byte* from, std::byte* to) {
+    while (mask != 0) {
+        const auto first = static_cast<unsigned>(std::countr_zero(mask));
+        const auto count = static_cast<unsigned>(std::countr_one(mask >> first));
+        std::memcpy(to + first * sector_bytes, from + first * sector_bytes, count * sector_bytes);
+        mask &= ~0U << (first + count);
+    }
+}
 
 } // namespace
 
@@ -112,6 +123,9 @@ void disk::count(const replica::disk_request& request) {
 
 // Two writes to the same place at a time end in an unknown order: the engine must not do that.
 void disk::check_overlap(const pending& request) {
+    if (std::exchange(changed_end_, std::max(changed_end_, request.end)) <= request.first) {
+        return;
+    }
     for (const pending& other : under_way_) {
         if (other.first < request.end && request.first < other.end && !other.ended) {
             complain(fmt::format("two writes at a time: {}+{} and {}+{}", request.first,
@@ -124,6 +138,10 @@ void disk::check_overlap(const pending& request) {
 void disk::forget_ended() {
     std::erase_if(under_way_, [](const pending& each) { return each.ended; });
     ended_ = 0;
+    changed_end_ = 0;
+    for (const pending& each : under_way_) {
+        changed_end_ = std::max(changed_end_, each.end);
+    }
 }
 
 void disk::schedule(const pending& which) {
@@ -203,13 +221,31 @@ void disk::apply(const replica::disk_request& request, bool durable, bool torn) 
     }
 }
 
-std::unique_ptr<disk::chunk_content> disk::blank() {
-    if (spare_.empty()) {
-        return std::make_unique<chunk_content>();
+std::vector<std::unique_ptr<disk::chunk_content>>& disk::spares() {
+    static std::vector<std::unique_ptr<chunk_content>> all;
+    return all;
+}
+
+void disk::kept_spare::operator()(chunk_content* content) const noexcept {
+    spares().emplace_back(content);
+}
+
+// With whatever it had before.
+disk::content_pointer disk::blank() {
+    if (spares().empty()) {
+        return content_pointer(new chunk_content);
     }
-    auto made = std::move(spare_.back());
-    spare_.pop_back();
+    content_pointer made(spares().back().release());
+    spares().pop_back();
     return made;
+}
+
+disk::chunk_content& disk::durable_part(chunk& of) {
+    if (of.durable == nullptr) {
+        of.durable = blank();
+        std::memset(of.durable->data(), 0, chunk_bytes);
+    }
+    return *of.durable;
 }
 
 // Sectors from `at` on, all in one chunk; bit n of the mask: the n-th of them is written.
@@ -224,8 +260,9 @@ void disk::put(std::uint64_t at, unsigned mask, const std::byte* first_sector, b
         return; // that is what it holds
     }
     chunk& into = chunk_at(index);
-    chunk_content* content = &into.durable;
+    chunk_content* content = nullptr;
     if (durable) {
+        content = &durable_part(into);
         for (version& each : into.cached) {
             each.mask &= ~(mask << shift);
         }
@@ -236,31 +273,8 @@ void disk::put(std::uint64_t at, unsigned mask, const std::byte* first_sector, b
         into.cached.push_back({stamp_, mask << shift, blank()});
         content = into.cached.back().content.get();
     }
-    for (unsigned bit = 0; mask >> bit != 0; ++bit) {
-        if ((mask >> bit & 1U) != 0) {
-            std::memcpy(content->data() + (shift + bit) * sector_bytes,
-                        first_sector + bit * sector_bytes, sector_bytes);
-        }
-    }
+    copy_sectors(mask, first_sector, content->data() + shift * sector_bytes);
 }
-
-namespace {
-
-template <class Content>
-void copy_sectors(unsigned mask, const Content& from, Content& to) {
-    if (mask == 0xff) {
-        to = from;
-        return;
-    }
-    for (unsigned bit = 0; mask >> bit != 0; ++bit) {
-        if ((mask >> bit & 1U) != 0) {
-            std::memcpy(to.data() + bit * sector_bytes, from.data() + bit * sector_bytes,
-                        sector_bytes);
-        }
-    }
-}
-
-} // namespace
 
 void disk::harden(std::uint64_t stamp) {
     std::erase_if(dirty_, [&](std::uint64_t index) {
@@ -268,8 +282,11 @@ void disk::harden(std::uint64_t stamp) {
         std::size_t certain = 0;
         while (certain < each.cached.size() && each.cached[certain].stamp < stamp) {
             version& done = each.cached[certain++];
-            copy_sectors(done.mask, *done.content, each.durable);
-            spare_.push_back(std::move(done.content));
+            if (done.mask == whole_chunk) {
+                each.durable = std::move(done.content);
+            } else {
+                copy_sectors(done.mask, done.content->data(), durable_part(each).data());
+            }
         }
         each.cached.erase(each.cached.begin(),
                           each.cached.begin() + static_cast<std::ptrdiff_t>(certain));
@@ -302,7 +319,7 @@ void disk::crash() {
             std::uint64_t chosen = random_.below(static_cast<std::uint64_t>(count));
             for (const version& one : each.cached) {
                 if (wrote(one) && chosen-- == 0) {
-                    copy_sectors(mask, *one.content, each.durable);
+                    copy_sectors(mask, one.content->data(), durable_part(each).data());
                     break;
                 }
             }
@@ -313,6 +330,7 @@ void disk::crash() {
 }
 
 void disk::read_now(std::uint64_t offset, byte_span into) const {
+    LOCKSTEP_CHECK(offset % sector_bytes == 0 && into.size() % sector_bytes == 0);
     for (std::size_t done = 0; done < into.size();) {
         const std::uint64_t at = (offset + done) / sector_bytes;
         const std::uint64_t shift = at % chunk_sectors;
@@ -320,19 +338,18 @@ void disk::read_now(std::uint64_t offset, byte_span into) const {
             std::min(into.size() - done, (chunk_sectors - shift) * sector_bytes);
         const chunk* found = chunks_[at / chunk_sectors];
         std::byte* to = into.data() + done;
-        if (found == nullptr) {
-            std::memset(to, 0, part);
-        } else {
-            std::memcpy(to, found->durable.data() + shift * sector_bytes, part);
-            for (const version& each : found->cached) {
-                for (std::size_t bit = shift; bit < shift + part / sector_bytes; ++bit) {
-                    if ((each.mask >> bit & 1U) != 0) {
-                        std::memcpy(to + (bit - shift) * sector_bytes,
-                                    each.content->data() + bit * sector_bytes, sector_bytes);
-                    }
-                }
+        // Each sector from the newest version that has it.
+        unsigned missing = (1U << (part / sector_bytes)) - 1;
+        if (found != nullptr) {
+            for (auto each = found->cached.rbegin(); each != found->cached.rend() && missing != 0;
+                 ++each) {
+                const unsigned has = missing & (each->mask >> shift);
+                copy_sectors(has, each->content->data() + shift * sector_bytes, to);
+                missing &= ~has;
             }
         }
+        const chunk_content& below = found != nullptr && found->durable ? *found->durable : zeroes;
+        copy_sectors(missing, below.data() + shift * sector_bytes, to);
         done += part;
     }
 }

@@ -99,15 +99,20 @@ private:
     static constexpr std::uint64_t chunk_sectors = 8;
     static constexpr std::size_t chunk_bytes = chunk_sectors * sector_bytes;
     using chunk_content = std::array<std::byte, chunk_bytes>;
+    // Histories use the same memory again and again: it is not given back.
+    struct kept_spare {
+        void operator()(chunk_content* content) const noexcept;
+    };
+    using content_pointer = std::unique_ptr<chunk_content, kept_spare>;
 
     // What a write left in the cache for one chunk.
     struct version {
         std::uint64_t stamp;
         unsigned mask; // a bit for each sector that it wrote
-        std::unique_ptr<chunk_content> content;
+        content_pointer content;
     };
     struct chunk {
-        chunk_content durable{};
+        content_pointer durable;     // none: zeroes
         std::vector<version> cached; // oldest first
     };
     struct pending {
@@ -132,7 +137,9 @@ private:
     void put(std::uint64_t at, unsigned mask, const std::byte* first_sector, bool durable);
     void harden(std::uint64_t stamp);
     chunk& chunk_at(std::uint64_t index);
-    std::unique_ptr<chunk_content> blank();
+    static std::vector<std::unique_ptr<chunk_content>>& spares();
+    static content_pointer blank();
+    static chunk_content& durable_part(chunk& of);
     void drop_chunks();
     void check_overlap(const pending& request);
     void forget_ended();
@@ -145,9 +152,9 @@ private:
     std::unique_ptr<chunk*[], released> chunks_; // zeroed lazily by the C library
     std::vector<std::uint64_t> made_;            // indices of the chunks that exist
     std::vector<std::uint64_t> dirty_;           // of those with something cached
-    std::vector<std::unique_ptr<chunk_content>> spare_;
-    std::vector<pending> under_way_; // by id; those that have ended go many at a time
-    std::size_t ended_ = 0;          // of these
+    std::vector<pending> under_way_;             // by id; those that have ended go many at a time
+    std::size_t ended_ = 0;                      // of these
+    std::uint64_t changed_end_ = 0;              // none of these changes anything from here on
     std::uint64_t next_id_ = 0;
     std::uint64_t stamp_ = 0;
     std::uint64_t errors_ = 0;

@@ -9,7 +9,6 @@ namespace lockstep::simulation {
 namespace {
 
 constexpr std::size_t words = sector_bytes / 8;
-using sector_words = std::array<std::uint64_t, words>;
 
 // The write in the first word; it, the place and the word in each of the others.
 std::uint64_t seal_of(std::uint64_t id, std::uint64_t at) {
@@ -20,25 +19,23 @@ std::uint64_t seal_of(std::uint64_t id, std::uint64_t at) {
 
 void model::fill(write_id id, std::uint64_t at, std::byte* into) {
     const std::uint64_t seal = seal_of(id, at);
-    sector_words made;
     for (std::size_t index = 0; index < words; ++index) {
-        made[index] = seal ^ index;
+        const std::uint64_t word = seal ^ index;
+        std::memcpy(into + index * sizeof word, &word, sizeof word);
     }
-    made[0] = id;
-    std::memcpy(into, made.data(), sector_bytes);
+    std::memcpy(into, &id, sizeof id);
 }
 
 bool model::identify(std::uint64_t at, const std::byte* content, write_id& id) {
-    sector_words found;
-    std::memcpy(found.data(), content, sector_bytes);
-    id = found[0];
+    std::memcpy(&id, content, sizeof id);
     // What was never written is zeroes all through.
     const std::uint64_t seal = id == 0 ? 0 : seal_of(id, at);
     const std::uint64_t counted = id == 0 ? 0 : ~std::uint64_t{0};
-    found[0] = seal;
     std::uint64_t differs = 0;
-    for (std::size_t index = 0; index < words; ++index) {
-        differs |= found[index] ^ seal ^ (index & counted);
+    for (std::size_t index = 1; index < words; ++index) {
+        std::uint64_t word = 0;
+        std::memcpy(&word, content + index * sizeof word, sizeof word);
+        differs |= word ^ seal ^ (index & counted);
     }
     return differs == 0;
 }
