@@ -213,6 +213,9 @@ void fencing::state_moved(volume& target, const state::volume_state& before,
     if (asks && state::lost_own_disk(before, after)) {
         disk_lost(subject::own_disk, "own-disk");
     }
+    if (all_.demoting && all_.demotion_is_forced && was_connected && !all_.peer.link.up) {
+        fail_frozen_requests();
+    }
     thaw_if_settled();
 }
 
@@ -234,6 +237,16 @@ void fencing::peer_is_back() {
 void fencing::supersede() {
     superseded_ = true;
     superseded_in_ = all_.peer.link.serial;
+}
+
+void fencing::fail_frozen_requests() {
+    if (all_.demotion_is_forced && all_.common.suspended()) {
+        supersede();
+    }
+    if (superseded_) {
+        all_.epochs.give_up_peer();
+        all_.writes.thawed();
+    }
 }
 
 void fencing::end_superseded() {

@@ -81,6 +81,8 @@ public:
     void peer_is_newer();
     bool superseded() const { return superseded_; }
     void supersede();
+    // During a demotion: what is frozen ends with errors, if that is forced or we are superseded.
+    void fail_frozen_requests();
     // I/O is held for one of the two disks, or was refused, in this very connection: that a volume
     // comes or goes is no answer.
     bool holds() const;

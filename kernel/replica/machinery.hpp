@@ -91,6 +91,8 @@ public:
 
     // No request of the application is taken any more: the last ones end, to become Secondary.
     bool demoting = false;
+    // That demotion does not wait for what is frozen, whenever it comes to that.
+    bool demotion_is_forced = false;
     // `done` hears true when no request of the application is under way and the peer's disk has
     // them all; false if that takes too long, or can't be while I/O is frozen.
     void wait_idle(std::function<void(bool)> done);

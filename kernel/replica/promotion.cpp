@@ -302,6 +302,9 @@ static void become_secondary(machinery& all, const on_outcome& done) {
                 if (each->disk != nullptr && each->state.disk >= disk::inconsistent) {
                     if (keeps_more_than_peer(all, *each)) {
                         all.states.make_new_generation(*each);
+                        // Frozen under protocol C it has completed nothing without the peer.
+                        each->generation_is_idle = all.common.suspended_fencing &&
+                                                   all.peer.net.protocol == options::protocol::c;
                     }
                     each->disk->set_generation(
                         state::with_role(each->disk->generation(), role::secondary));
@@ -326,13 +329,8 @@ void demote(machinery& all, bool force, on_outcome done) {
     // While Primary the activity log covers what the replicas may differ in. Nothing may be under
     // way any more when the metadata stops saying Primary, and with it, that the log counts.
     all.demoting = true;
-    if (force && all.common.suspended()) {
-        all.fencing.supersede();
-    }
-    if (all.fencing.superseded()) {
-        all.epochs.give_up_peer(); // what is frozen ends with errors
-        all.writes.thawed();
-    }
+    all.demotion_is_forced = force;
+    all.fencing.fail_frozen_requests();
     all.wait_idle([&all, done](bool idle) {
         if (!idle) {
             all.demoting = false;

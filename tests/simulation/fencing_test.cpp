@@ -254,6 +254,23 @@ void protocol_a_is_refused_with_stonith(void**) {
     assert_int_equal(other.nodes[0]->machine().change_disk_options(0, settings.disk).code, 154);
 }
 
+// The demotion waits for a write when the link is lost.
+void a_forced_demotion_ends_what_is_frozen_after_it_began(void**) {
+    fenced_pair it;
+    it.handler_hangs(it.a, "fence-peer");
+    it.net.faults.cut = true;
+    it.write(it.a, 0, 0, 8);
+    const auto demoted = it.run([&](replica::on_outcome done) {
+        it.nodes[it.a]->machine().secondary_with_errors(std::move(done));
+        it.net.break_connection();
+    });
+    it.expect(demoted.ok && it.writes_failed == 1, "it is demoted, and the write has failed");
+    it.handler_exits(it.b, "fence-peer", 7);
+    it.expect(it.primary(it.b), "the other one takes over");
+    it.net.faults.cut = false;
+    it.converge();
+}
+
 } // namespace
 
 int main() {
@@ -272,6 +289,7 @@ int main() {
         cmocka_unit_test(a_handler_whose_question_is_void_gets_the_time_limit_of_all),
         cmocka_unit_test(a_waiting_handler_blocks_no_command),
         cmocka_unit_test(protocol_a_is_refused_with_stonith),
+        cmocka_unit_test(a_forced_demotion_ends_what_is_frozen_after_it_began),
     };
     return cmocka_run_group_tests_name("fencing", tests, nullptr, nullptr);
 }

@@ -265,6 +265,27 @@ void what_came_from_a_primary_that_had_left_is_known(void**) {
     }
 }
 
+// The disk of the source had failed before it said that the resync was over. A base and marks look
+// like writes; but these marks are of the part by which the disk has grown meanwhile.
+void the_new_part_of_a_disk_is_no_change_of_its_own(void**) {
+    story it(story::small_pair());
+    auto& b = *it.nodes[it.b];
+    it.run([&](replica::on_outcome done) { b.machine().detach(0, false, std::move(done)); });
+    it.write(it.a, 0, 0, 8);
+    it.wait_quiet();
+    auto stored = simulation::read_superblock(b.metadata_at(0));
+    stored.uuids.bitmap = 0x4711471147114710U;
+    simulation::write_superblock(b.metadata_at(0), stored);
+    for (auto& each : it.nodes) {
+        each->grow_device(0, 2 * each->data_disk(0).sectors());
+    }
+    it.disconnect(it.b);
+    it.connect_both();
+    it.wait([&] { return b.state().connection == connection::connected; }, "connected again");
+    it.expect(it.attach(it.b), "the disk is attached");
+    it.converge();
+}
+
 } // namespace
 
 int main() {
@@ -279,6 +300,7 @@ int main() {
         cmocka_unit_test(so_is_who_had_detached_its_disk_meanwhile),
         cmocka_unit_test(who_is_promoted_right_after_its_demotion_knows_what_it_wrote),
         cmocka_unit_test(what_came_from_a_primary_that_had_left_is_known),
+        cmocka_unit_test(the_new_part_of_a_disk_is_no_change_of_its_own),
     };
     return cmocka_run_group_tests_name("generation", tests, nullptr, nullptr);
 }

@@ -17,12 +17,6 @@ format::geometry layout_of(const metadata_place& at) {
     return *made;
 }
 
-void write_superblock(const metadata_place& at, const format::superblock& value) {
-    std::array<std::byte, format::block_bytes> block{};
-    format::encode(value, block);
-    at.device->write_now(layout_of(at).superblock_offset, byte_span(block).first(512));
-}
-
 void write_empty_log(const metadata_place& at) {
     const auto layout = layout_of(at);
     std::array<std::byte, format::block_bytes> block{};
@@ -50,6 +44,12 @@ void mark(const metadata_place& at, const format::superblock& value,
 }
 
 } // namespace
+
+void write_superblock(const metadata_place& at, const format::superblock& value) {
+    std::array<std::byte, format::block_bytes> block{};
+    format::encode(value, block);
+    at.device->write_now(layout_of(at).superblock_offset, byte_span(block).first(512));
+}
 
 format::superblock read_superblock(const metadata_place& at) {
     std::array<std::byte, format::block_bytes> block{};

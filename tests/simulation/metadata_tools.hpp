@@ -24,5 +24,6 @@ bool has_metadata(const metadata_place& at);
 // check-resize: brings internal metadata from the end of the device as it was known to its end now.
 void follow_growth(const metadata_place& at, std::uint64_t sectors);
 format::superblock read_superblock(const metadata_place& at);
+void write_superblock(const metadata_place& at, const format::superblock& value);
 
 } // namespace lockstep::simulation

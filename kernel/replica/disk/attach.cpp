@@ -273,6 +273,10 @@ void disk_management::bitmap_chunk_read(volume& target, int error) {
 void disk_management::bitmap_loaded(volume& target) {
     local_disk& own = *target.disk;
     attach_job& job = *target.attaching;
+    // The new part of a disk that has grown is marked, and nobody has written there.
+    const bool has_changes =
+        own.bits.weight() != 0 || job.judged.set_all_bits || job.judged.crashed_primary;
+    target.at_peer.marked_by_command |= job.new_size > own.super.la_size_sectors && !has_changes;
     if (!own.bits.resize(job.new_size, bitmap::fill::set)) {
         fail_attach(target, {"there is no memory for the bitmap", {}, "free some memory", 122});
         return;

@@ -99,7 +99,8 @@ struct peer_volume {
     // A Primary without a disk, or a frozen one, has connected, and not agreed yet to our data.
     bool primary_may_refuse = false;
     // All that is marked comes from a command (invalidate, invalidate-remote) that a Secondary got
-    // while the two were in sync: no changes of its own.
+    // while the two were in sync, or from the attach of a disk that has grown: no changes of its
+    // own.
     bool marked_by_command = false;
 
     // --- under way ---
