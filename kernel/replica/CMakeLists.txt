@@ -3,7 +3,7 @@ find_package(OpenSSL REQUIRED COMPONENTS Crypto)
 lockstep_room(kernel/replica
   SOURCES buffer_pool.cpp command_queue.cpp commands.cpp continuity.cpp digests.cpp fencing.cpp
           helpers.cpp interval_set.cpp machinery.cpp option_checks.cpp promotion.cpp resource.cpp
-          resync_order.cpp size_changes.cpp state_changes.cpp state_consequences.cpp
+          recovery.cpp resync_order.cpp size_changes.cpp state_changes.cpp state_consequences.cpp
           status_view.cpp volume_removal.cpp
           application/read_path.cpp application/transfer_log.cpp application/write_admission.cpp
           application/write_completion.cpp application/write_path.cpp

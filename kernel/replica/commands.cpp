@@ -10,6 +10,7 @@
 #include "kernel/replica/machinery.hpp"
 #include "kernel/replica/option_checks.hpp"
 #include "kernel/replica/promotion.hpp"
+#include "kernel/replica/recovery.hpp"
 
 namespace lockstep::replica {
 
@@ -202,6 +203,16 @@ void resource::outdate_peer() {
 void resource::primary(bool force, on_outcome done) {
     promote(*machinery_, force, std::move(done));
     machinery_->settle();
+}
+
+std::string_view resource::recovery_obstacle() const {
+    return replica::recovery_obstacle(*machinery_);
+}
+
+outcome resource::recover_primary(const recovery_facts& before) {
+    outcome result = replica::recover_primary(*machinery_, before);
+    machinery_->settle();
+    return result;
 }
 
 void resource::secondary(on_outcome done) {

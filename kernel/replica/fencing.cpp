@@ -15,6 +15,8 @@ using state::role;
 
 namespace {
 
+constexpr instant reconnect_within = 5 * nanoseconds_per_second;
+
 // What an exit code says of who was asked about; empty: the handler is broken.
 std::string_view meaning(int exit_code) {
     switch (exit_code) {
@@ -42,6 +44,9 @@ bool own_is_good(const volume& target) {
 }
 
 } // namespace
+
+fencing::fencing(machinery& all)
+    : all_(all), peer_overdue_(all.clock, [this] { ask_if_still_lost(); }) {}
 
 options::fencing fencing::policy() const {
     auto strictest = options::fencing::dont_care;
@@ -73,7 +78,23 @@ bool fencing::asking() const {
 
 // --- questions ---
 
+void fencing::engine_replaced() {
+    if (all_.common.suspended_fencing) {
+        peer_overdue_.arm(all_.now() + reconnect_within);
+    } else {
+        ask_if_still_lost();
+    }
+}
+
+// If a link that is being made comes to nothing, its loss asks.
+void fencing::ask_if_still_lost() {
+    if (all_.common.role == role::primary && !all_.peer.link.up && !peer_is_out()) {
+        peer_lost();
+    }
+}
+
 void fencing::peer_lost() {
+    peer_overdue_.cancel();
     if (superseded_) {
         return; // no answer could change it
     }
@@ -237,6 +258,7 @@ void fencing::peer_is_back() {
 void fencing::supersede() {
     superseded_ = true;
     superseded_in_ = all_.peer.link.serial;
+    all_.world.changed(); // no next engine may go on with this data
 }
 
 void fencing::fail_frozen_requests() {

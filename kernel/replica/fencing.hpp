@@ -46,6 +46,7 @@
 #include <vector>
 
 #include "kernel/options/options.hpp"
+#include "kernel/replica/timers.hpp"
 #include "kernel/state/types.hpp"
 
 namespace lockstep::replica {
@@ -55,10 +56,13 @@ struct volume;
 
 class fencing {
 public:
-    explicit fencing(machinery& all) : all_(all) {}
+    explicit fencing(machinery& all);
 
     // A Primary has lost the peer.
     void peer_lost();
+    // It has lost it with its engine. That is no reason to turn the peer off: frozen, it gives it
+    // some seconds to connect before it asks.
+    void engine_replaced();
     // Given: the peer is known to be out (Outdated or worse). Refused: this node is.
     enum class consent : std::uint8_t { given, refused, open };
     // For a promotion.
@@ -119,6 +123,7 @@ private:
     };
 
     void pose(subject about, std::string_view reason, std::function<void(consent)> done);
+    void ask_if_still_lost();
     void limit(question& which);
     void change_condition(subject about);
     void end_superseded();
@@ -137,6 +142,7 @@ private:
     std::uint64_t& condition(subject about) { return conditions_[static_cast<std::size_t>(about)]; }
 
     machinery& all_;
+    timer peer_overdue_; // after engine_replaced()
     std::array<standing, all_subjects.size()> standing_{};
     std::array<std::uint64_t, all_subjects.size()> conditions_{};
     std::vector<question> questions_; // whose handlers run

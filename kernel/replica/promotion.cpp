@@ -290,6 +290,14 @@ static bool keeps_more_than_peer(const machinery& all, const volume& target) {
            target.disk->bits.weight() > 0;
 }
 
+// Frozen under protocol C it has completed nothing without the peer, and a generation would look
+// like changes if that one is promoted. What is marked is synced without one: after a crash by
+// every peer, else by one of ours.
+static bool marks_say_enough(const machinery& all, const volume& target) {
+    return all.common.suspended_fencing && all.peer.net.protocol == options::protocol::c &&
+           (target.crashed_primary || all.peer.lease.peer_was_lockstep());
+}
+
 static void become_secondary(machinery& all, const on_outcome& done) {
     all.commands.change_resource(
         state::state_change{}.with(role::secondary), [&all, done](outcome result) {
@@ -300,11 +308,9 @@ static void become_secondary(machinery& all, const on_outcome& done) {
             }
             for (auto& [number, each] : all.volumes) {
                 if (each->disk != nullptr && each->state.disk >= disk::inconsistent) {
+                    each->new_generation_due &= !marks_say_enough(all, *each);
                     if (keeps_more_than_peer(all, *each)) {
                         all.states.make_new_generation(*each);
-                        // Frozen under protocol C it has completed nothing without the peer.
-                        each->generation_is_idle = all.common.suspended_fencing &&
-                                                   all.peer.net.protocol == options::protocol::c;
                     }
                     each->disk->set_generation(
                         state::with_role(each->disk->generation(), role::secondary));

@@ -4,8 +4,10 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "kernel/base/bytes.hpp"
@@ -45,6 +47,12 @@ struct connect_arguments {
     options::net_options net;
     bool discard_my_data = false;
     bool tentative = false;
+};
+
+// What the engine of a Primary knew when it died, and its disks do not say.
+struct recovery_facts {
+    std::uint64_t link = 0; // as in its status: connections are counted on
+    std::map<volume_number, state::volume_state> states;
 };
 
 // One segment to send; valid until sent() or close_link().
@@ -145,6 +153,13 @@ public:
                              on_outcome done);
     outcome change_net_options(const options::net_options& options);
     outcome change_resource_options(const options::resource_options& options);
+
+    // --- an engine that dies under the users of its devices; see recovery.hpp ---
+    // Why no other one could go on in the place of this one now; empty: it could. The host has to
+    // know that at each ports::changed(), before it completes another request.
+    std::string_view recovery_obstacle() const;
+    // Of that other one, when all disks are attached, and before it connects.
+    outcome recover_primary(const recovery_facts& before);
 
     resource_status status() const;
     // What of it changes most often, without the rest.

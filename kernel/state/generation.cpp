@@ -131,11 +131,12 @@ bool peer_has_data(const volume_state& at) {
            at.peer_disk != disk::unknown;
 }
 
-// A node begins to write to our disk, and to no other: a diskless peer that is promoted or comes as
-// Primary, or a disk that is attached under a Primary while the peer's is not there.
+// A node begins to write to our disk, and to no other: a diskless peer that is promoted, comes as
+// Primary or takes our disk for good after all, or a disk that is attached under a Primary while
+// the peer's is not there.
 bool begins_to_write_here_only(const volume_state& before, const volume_state& after) {
     if (after.peer_role == role::primary && after.peer_disk < disk::inconsistent &&
-        before.peer_role != role::primary) {
+        (before.peer_role != role::primary || before.disk == disk::outdated)) {
         return true;
     }
     const bool attached = before.disk < disk::inconsistent && !peer_has_data(after);

@@ -2,7 +2,7 @@
 # course; `simulate`: random ones, by seed.
 add_library(simulation_world STATIC disk.cpp history.cpp history_commands.cpp history_faults.cpp
             history_fencing.cpp history_peace.cpp history_settings.cpp history_takeover.cpp
-            metadata_tools.cpp model.cpp network.cpp node.cpp observer.cpp world.cpp)
+            metadata_tools.cpp model.cpp network.cpp node.cpp node_recovery.cpp observer.cpp world.cpp)
 target_include_directories(simulation_world PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(simulation_world PUBLIC kernel_replica)
 # It compares and copies sectors by the million.
@@ -115,6 +115,9 @@ lockstep_test(simulation_concurrent_writes SOURCES concurrent_writes_test.cpp DE
 lockstep_test(simulation_full_sync_start SOURCES full_sync_start_test.cpp DEPENDS kernel/replica
               LIBRARIES simulation_world LABELS simulation)
 
+lockstep_test(simulation_recovery SOURCES recovery_test.cpp DEPENDS kernel/replica
+              LIBRARIES simulation_world LABELS simulation)
+
 add_subdirectory(cluster)
 
 find_package(CLI11 REQUIRED)
@@ -153,6 +156,12 @@ set_tests_properties(simulation_takeover PROPERTIES LABELS simulation TIMEOUT 30
 # The same with the daemons of three to five nodes.
 add_test(NAME simulation_cluster COMMAND simulate --cluster --seed 1 --count 3000)
 set_tests_properties(simulation_cluster PROPERTIES LABELS simulation TIMEOUT 300)
+
+# Engines of Primaries are killed, and the next ones go on with their requests.
+add_test(NAME simulation_recovering COMMAND simulate --recovering --seed 1 --count 300)
+add_test(NAME simulation_recovering_cluster COMMAND simulate --cluster --recovering --seed 1 --count 500)
+set_tests_properties(simulation_recovering simulation_recovering_cluster
+                     PROPERTIES LABELS simulation TIMEOUT 300)
 
 # Each rule undone in a copy of the code, and found out. It takes the longest, and so begins first.
 add_test(NAME simulation_sabotage

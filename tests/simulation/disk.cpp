@@ -155,6 +155,13 @@ void disk::schedule(const pending& which) {
                   [this, id = which.id] { finish(id); });
 }
 
+void disk::finish_all() {
+    const std::vector<pending> now = under_way_;
+    for (const pending& each : now) {
+        finish(each.id);
+    }
+}
+
 void disk::unhang() {
     faults.hung = false;
     forget_ended();

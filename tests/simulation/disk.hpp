@@ -32,6 +32,11 @@ struct disk_faults {
     bool hung = false; // no request ends
     instant latency_max = 2'000'000;
     instant flush_latency = 0; // besides the latency that all requests have
+
+    bool any() const {
+        return dead || hung ||
+               read_error_permille + write_error_permille + flush_error_permille != 0;
+    }
 };
 
 // What a broken disk or driver would do wrong: the checker has to find it.
@@ -79,6 +84,8 @@ public:
     void crash();
     // The program that uses it is gone: requests under way end or not, and nobody hears of it.
     void orphan();
+    // Those under way end now, before their time.
+    void finish_all();
     // Requests that hang go on (or fail).
     void unhang();
     // A new, empty disk of the same size in its place. Nothing may be under way.

@@ -93,6 +93,16 @@ void history::crash_node(unsigned side, bool noticed) {
     }
 }
 
+void history::replace_engine(unsigned side) {
+    at(side).replace_engine([&] {
+        seen_.engine_dies(side);
+        ++result_.crashes;
+        if (promoting_ == side) {
+            promoting_.reset();
+        }
+    });
+}
+
 // --- clients ---
 
 void history::client_step(unsigned side) {
@@ -180,6 +190,9 @@ void history::promote(unsigned side) {
 void history::step(unsigned fault_percent, unsigned command_percent) {
     if (settings_.devices_grow && choices_.percent(4)) {
         grow_devices();
+    }
+    if (settings_.recovering && choices_.percent(4)) {
+        replace_engine(any_side());
     }
     const auto dice = choices_.below(100);
     const unsigned side = any_side();

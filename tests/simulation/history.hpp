@@ -44,6 +44,7 @@ private:
     void attach(unsigned side, volume_number volume);
     void connect(unsigned side, bool discard_my_data = false);
     void crash_node(unsigned side, bool noticed);
+    void replace_engine(unsigned side);
 
     // --- faults (history_faults.cpp) ---
     void fault_step();

@@ -123,6 +123,7 @@ history_settings draw_settings(random_source& random, const run_options& given) 
     drawn.devices_grow = !drawn.wide && apart.percent(given.growing ? 100 : 8);
     drawn.commands = given.commands && !drawn.wide && !drawn.devices_grow && !drawn.grows &&
                      drawn.dialect.version_max >= 90;
+    drawn.recovering = given.recovering;
     if (given.story == "takeover") {
         drawn.node.disk.fencing = options::fencing::resource_and_stonith;
         drawn.node.net.protocol = options::protocol::c;

@@ -25,6 +25,7 @@ struct history_settings {
     bool devices_grow = false;   // and then resize
     // A pair that was made by `new-current-uuid --clear-bitmap`, and administrators who type one
     // command after the other.
+    bool recovering = false; // engines of Primaries are replaced under their clients
     bool commands = false;
 
     bool fencing() const { return node.disk.fencing != options::fencing::dont_care; }

@@ -42,13 +42,17 @@ node::arena node::allocate(std::size_t size) {
 
 void node::start() {
     LOCKSTEP_CHECK(!alive());
-    ++incarnation_;
-    awake_at_ = 0;
-    sizes_.assign(settings_.volumes, 0);
     peer_pool_ = std::make_unique<replica::buffer_pool>(
         byte_span(peer_memory_.get(), settings_.peer_pool_bytes));
     client_pool_ =
         std::make_unique<replica::buffer_pool>(byte_span(client_memory_.get(), client_pool_bytes));
+    start_engine();
+}
+
+void node::start_engine() {
+    ++incarnation_;
+    awake_at_ = 0;
+    sizes_.assign(settings_.volumes, 0);
     net_.attach(side_, this);
     resource_ = std::make_unique<replica::resource>(
         name(), *this,
@@ -84,13 +88,17 @@ void node::crash_disks(void (disk::*how)()) {
     }
 }
 
-void node::end_program(bool noticed, void (disk::*its_disks)()) {
+void node::end_engine(bool noticed, void (disk::*its_disks)()) {
     LOCKSTEP_CHECK(alive());
     ++incarnation_;
     net_.crash(side_, noticed);
     crash_disks(its_disks);
     resource_.reset();
     helpers_open_.clear();
+}
+
+void node::end_program(bool noticed, void (disk::*its_disks)()) {
+    end_engine(noticed, its_disks);
     auto lost = std::move(clients_);
     clients_.clear();
     for (auto& [io, request] : lost) {
@@ -176,6 +184,7 @@ replica::buffer_ref node::client_buffer(std::uint32_t size) {
 
 void node::submit(std::unique_ptr<client_request> request) {
     replica::io_request& io = request->io;
+    request->serial = ++submitted_;
     clients_.emplace(&io, std::move(request));
     const replica_scope scope(true);
     resource_->submit(io);

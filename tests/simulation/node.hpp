@@ -46,7 +46,8 @@ struct helper_answer {
 // A request of a client and what becomes of it.
 struct client_request {
     replica::io_request io;
-    std::uint64_t tag = 0; // the caller's
+    std::uint64_t tag = 0;    // the caller's
+    std::uint64_t serial = 0; // the node's
     std::function<void(client_request&, int error)> done;
 };
 
@@ -82,6 +83,9 @@ public:
     // The program alone is killed: what is under way on the disks goes on, what they have cached
     // stays, and the peer's sockets hear of it.
     void kill();
+    // The same, and the next one takes its place at once, and gets the open requests again;
+    // `killed` is called in between. False, and nothing happens: no next one could.
+    bool replace_engine(const std::function<void()>& killed = {});
     // Its machine loses power, and no engine ran.
     void lose_cache();
 
@@ -228,6 +232,11 @@ private:
     using arena = std::unique_ptr<std::byte, released>;
 
     arena allocate(std::size_t size);
+    void start_engine();
+    void end_engine(bool noticed, void (disk::*its_disks)());
+    bool has_sound_disks();
+    void attach_at_once(volume_number volume);
+    void submit_again();
     void crash_disks(void (disk::*how)());
     void end_program(bool noticed, void (disk::*its_disks)());
     format::placement where_metadata_is() const;
@@ -243,6 +252,7 @@ private:
     std::vector<std::uint64_t> sizes_;
     std::map<volume_number, std::vector<std::uint64_t>> grown_from_; // oldest first
     std::uint64_t incarnation_ = 0;
+    std::uint64_t submitted_ = 0;
     instant awake_at_ = 0;
     instant slept_ = 0;
     std::string note_; // until power is lost

@@ -24,6 +24,8 @@ public:
     void now_stale(unsigned side) { stale_[side] = true; }
     // The node loses power; looked at before it does.
     void crashes(unsigned side);
+    // Only its engine dies: what its activity log has is marked, and nothing is lost.
+    void engine_dies(unsigned side) { fell_[side] = true; }
     // Its disk has failed, or is given up by force whatever it has.
     void now_without_disk(unsigned side);
     // It is Primary in name only: another one was promoted since, and it completes nothing.

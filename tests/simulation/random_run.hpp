@@ -12,10 +12,11 @@ struct run_options {
     std::uint32_t steps = 0; // 0: drawn from the seed
     bool verbose = false;
     // Not left to chance: a device that the activity log covers a tenth of; devices that grow;
-    // sequences of commands; how each round ends.
+    // sequences of commands; engines that are replaced under their clients; how each round ends.
     bool wide = false;
     bool growing = false;
     bool commands = false;
+    bool recovering = false;
     std::string story;         // "resync", "demote", ..., "takeover"; empty: any or none
     bool ignore_flush = false; // sabotage of every disk: flushes do nothing
     bool ignore_fua = false;
@@ -31,8 +32,8 @@ struct run_result {
 };
 
 run_result run_random(const run_options& options);
-// Of a cluster, with its daemons; of the options only the seed, `verbose`, `wide` and `growing`
-// have a meaning there.
+// Of a cluster, with its daemons; of the options only the seed, `verbose`, `wide`, `growing` and
+// `recovering` have a meaning there.
 run_result run_cluster(const run_options& options);
 
 } // namespace lockstep::simulation

@@ -47,11 +47,12 @@ void say_seed(int signal) {
 
 // What repeats one of them.
 std::string command_of(const run_options& options, const std::string& program, bool cluster) {
-    const std::array<std::pair<bool, std::string_view>, 6> flags = {{
+    const std::array<std::pair<bool, std::string_view>, 7> flags = {{
         {cluster, "--cluster"},
         {options.wide, "--wide"},
         {options.growing, "--growing"},
         {options.commands, "--commands"},
+        {options.recovering, "--recovering"},
         {options.ignore_flush, "--ignore-flush"},
         {options.ignore_fua, "--ignore-fua"},
     }};
@@ -90,6 +91,7 @@ int main(int argc, char** argv) try {
     app.add_flag("--wide", options.wide, "the activity log covers a tenth of the device");
     app.add_flag("--growing", options.growing, "the disks become larger now and then");
     app.add_flag("--commands", options.commands, "administrators type one after the other");
+    app.add_flag("--recovering", options.recovering, "engines are replaced under their clients");
     app.add_option("--story", options.story, "how each round ends")
         ->check(CLI::IsMember({"resync", "demote", "alone", "forget", "detach", "takeover"}));
     app.add_flag("--verbose", options.verbose, "print the logs of both nodes");

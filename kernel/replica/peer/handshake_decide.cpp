@@ -188,10 +188,10 @@ void handshake::state_received(peer_volume& target, const wire::state_word& word
         }
         return;
     case state::peer_state_meaning::resync_ended:
+        target.run.ended_there = true;
         if (view.all_synced) {
             peer_.resync.finish(target);
         } else {
-            target.run.ended_there = true;
             peer_.resync.finish_if_settled(target);
         }
         return;

@@ -40,7 +40,7 @@ struct sync_run {
     bool use_checksums = false;
     bool helper_running = false; // before-resync-*: the run begins when it has ended
     bool finishing = false;      // the last PING is under way
-    bool ended_there = false;    // says the target, and here some block is not settled yet
+    bool ended_there = false;    // says the target; here some block may not be settled yet
 };
 
 struct peer_counters {

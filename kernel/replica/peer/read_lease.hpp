@@ -70,6 +70,7 @@ public:
     std::uint32_t offered_ms() const { return length_ms_; }
     // Of the last peer; none before there was one.
     std::optional<std::uint32_t> peer_length_ms() const { return peer_length_ms_; }
+    bool peer_was_lockstep() const { return peer_is_lockstep_; }
 
 private:
     bool is_needed() const;

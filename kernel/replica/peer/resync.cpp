@@ -343,6 +343,10 @@ void resync_runner::finished(peer_volume& target) {
     if (target.own.disk == nullptr) {
         return;
     }
+    if (target.run.ended_there && target.own.disk->bits.weight() == 0) {
+        // Both have all: a refusal that came late was of the disk that the peer had before.
+        target.run.failed_bits = 0;
+    }
     local_disk& own = *target.own.disk;
     const auto progress = target.marks.progress(all_.now(), own.bits.weight());
     all_.log(log_level::info, target,

@@ -99,6 +99,14 @@ void cluster::kill_engine(node_id id) {
     at(id).engine_ended();
 }
 
+void cluster::replace_engine(node_id id) {
+    node& its = *engines.nodes[id - 1];
+    if (its.replace_engine([this, id] { at(id).engine_replaced(); }) &&
+        engines.random.percent(50)) {
+        its.stand_still(engines.random.below(3 * second)); // its start takes a while
+    }
+}
+
 void cluster::kill_daemon(node_id id, bool with_state) {
     if (has_disk(id)) {
         engines.print(id - 1, "THE DAEMON IS KILLED");

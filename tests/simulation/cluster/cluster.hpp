@@ -45,6 +45,8 @@ public:
     void start_engine(node_id id); // and `drbdadm up`
     void start_daemon(node_id id);
     void kill_engine(node_id id);
+    // The same, and the next one goes on with its requests, if it can.
+    void replace_engine(node_id id);
     void kill_daemon(node_id id, bool with_state = true);
     void power_off(node_id id, bool with_state = true);
     void power_on(node_id id); // boots, and all of it starts

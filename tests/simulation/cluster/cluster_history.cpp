@@ -25,6 +25,7 @@ cluster_history::drawn_settings cluster_history::draw(random_source& random,
         node.disk.al_extents = 67;
     }
     drawn.pair.devices_grow = given.growing;
+    drawn.pair.recovering = given.recovering;
     drawn.pair.disk_errors = random.percent(25);
     drawn.all.node = node;
     drawn.all.nodes = static_cast<node_id>(random.percent(60) ? 3 : random.between(4, 5));
@@ -136,6 +137,8 @@ void cluster_history::step(unsigned fault_percent) {
     const bool has_primary = cluster_.is_primary(1) || cluster_.is_primary(2);
     if (settings_.pair.devices_grow && choices_.percent(2)) {
         grow_devices();
+    } else if (settings_.pair.recovering && choices_.percent(3)) {
+        cluster_.replace_engine(any_with_disk());
     } else if (dice < fault_percent) {
         fault_step();
     } else if (dice < fault_percent + 2 || (!has_primary && choices_.percent(10))) {

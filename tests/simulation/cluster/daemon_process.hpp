@@ -41,6 +41,8 @@ public:
     void pause(bool paused);
     // The same of the engine and the machine.
     void engine_ended();
+    // Commands and handlers end; drbdsetup events2 tells only what is different afterwards.
+    void engine_replaced() { programs_->engine_ended(); }
     void power_lost();
     // When it runs; not at all if it ends before.
     void at_daemon(std::function<void()> what);

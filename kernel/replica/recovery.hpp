@@ -1,0 +1,23 @@
+// The engine of a Primary has died while the kernel keeps its devices, and the next one takes its
+// place: the users of the devices are to see a pause and nothing else.
+//
+// It is no promotion. Their caches hold what the disks here held, so the node must not be Secondary
+// for a moment, in which the peer could overwrite these. It goes on as what the peer takes it for
+// anyway, a Primary that has lost its link, and all rules for that hold: it is frozen or gets a
+// generation, and fence-peer is asked. What was under way is in the activity log, as after any
+// crash: those extents are resynced from here.
+#pragma once
+
+#include <string_view>
+
+#include "kernel/replica/resource.hpp"
+
+namespace lockstep::replica {
+
+class machinery;
+
+// See resource.
+std::string_view recovery_obstacle(const machinery& all);
+outcome recover_primary(machinery& all, const recovery_facts& before);
+
+} // namespace lockstep::replica
