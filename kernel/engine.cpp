@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include <cstdio>
+#include <cstdlib>
 #include <string>
 #include <vector>
 
@@ -47,6 +48,18 @@ void leave_caller() {
     ::dup2(null, STDIN_FILENO);
 }
 
+// None unless a keeper has started this engine. Programs that it runs are not to think so, too.
+owned_fd inherited_keeper() {
+    const char* const number = std::getenv(host::keeper_socket_variable);
+    if (number == nullptr) {
+        return {};
+    }
+    owned_fd socket(static_cast<int>(std::strtol(number, nullptr, 10)));
+    ::fcntl(socket.get(), F_SETFD, FD_CLOEXEC);
+    ::unsetenv(host::keeper_socket_variable);
+    return socket;
+}
+
 void end_output() {
     const int null = ::open("/dev/null", O_RDWR | O_CLOEXEC);
     ::dup2(null, STDOUT_FILENO);
@@ -73,7 +86,10 @@ int main(int count, char** arguments) {
     }
     leave_caller();
     engine::process process(std::move(*settings));
-    if (auto started = process.start(); !started) {
+    owned_fd to_keeper = inherited_keeper();
+    if (auto started =
+            to_keeper.valid() ? process.start_as_successor(std::move(to_keeper)) : process.start();
+        !started) {
         ::_exit(report(started.error()));
     }
     say(control::ready_line);

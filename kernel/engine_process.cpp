@@ -14,6 +14,8 @@
 
 #include "kernel/base/check.hpp"
 #include "kernel/device/keeper_jobs.hpp"
+#include "kernel/device/ublk_control.hpp"
+#include "kernel/device/ublk_jobs.hpp"
 #include "kernel/host/keeper_operations.hpp"
 
 namespace lockstep::engine {
@@ -99,7 +101,8 @@ void remember_runtime(host::keeper_job& job) {
 
 process::process(settings use)
     : settings_(std::move(use)), claims_(runtime_.root() + "/claims", settings_.resource),
-      resource_claim_("resource-" + control::encode_name(settings_.resource)) {}
+      resource_claim_("resource-" + control::encode_name(settings_.resource)),
+      recovery_note_(runtime_.root() + "/claims/" + resource_claim_ + ".recovery") {}
 
 process::~process() = default;
 
@@ -130,18 +133,41 @@ result<> process::start_all() {
         return tl::unexpected(socket.error());
     }
     prepared_ = true;
+    recovery_note_.keep({});
+    if (auto chosen = choose_device(); !chosen) {
+        return chosen;
+    }
     if (auto started = start_keeper(); !started) {
         return started;
     }
     if (auto started = start_rooms(); !started) {
         return started;
     }
-    if (auto started = start_server(*socket); !started) {
-        return started;
+    auto listening = control::socket_server::listen(*socket);
+    if (!listening) {
+        return tl::unexpected(listening.error());
     }
     watch_signals();
-    note(log_severity::notice,
-         std::string("engine " LOCKSTEP_VERSION " started, pid ") + std::to_string(::getpid()));
+    start_server(std::move(*listening), false);
+    return {};
+}
+
+result<> process::choose_device() {
+    using device::device_choice;
+    if (!settings_.device_nodes) {
+        return {};
+    }
+    if (settings_.device != device_choice::loop) {
+        const result<> prepared = device::prepare_ublk();
+        if (!prepared && settings_.device == device_choice::ublk) {
+            return fail(prepared.error().text(), "--device=ublk",
+                        "--device=auto takes what the kernel has", 162);
+        }
+        settings_.device = prepared ? settings_.device : device_choice::loop;
+    }
+    may_have_successor_ = settings_.recovery == device::recovery_choice::automatic
+                              ? settings_.device != device_choice::loop
+                              : settings_.recovery == device::recovery_choice::yes;
     return {};
 }
 
@@ -171,11 +197,16 @@ result<> process::start_keeper() {
     use.log_target = settings_.log;
     use.log_fallback = runtime_.root() + "/" + control::encode_name(settings_.resource) + ".log";
     use.held_fd = claims_.descriptor(resource_claim_);
+    if (may_have_successor_) {
+        use.successor = {settings_.command, recovery_note_.path()};
+    }
     if (settings_.restart && settings_.helper != "disabled") {
         use.restart_command = {settings_.helper, "up", settings_.resource};
     }
     std::vector<host::keeper_operation> operations(device::device_operations().begin(),
                                                    device::device_operations().end());
+    operations.insert(operations.end(), device::ublk_operations().begin(),
+                      device::ublk_operations().end());
     operations.push_back({"tidy-runtime", remove_runtime});
     operations.push_back({"remember-runtime", remember_runtime});
     auto started = host::keeper::start(use, operations);
@@ -194,11 +225,14 @@ result<> process::start_rooms() {
     loop_ = std::move(*loop);
     loop_->set_busy_wait(settings_.busy_wait_us * host::microsecond);
     keeper_->run_on(*loop_);
-    keeper_->call({"remember-runtime", {runtime_.root(), settings_.resource}, {}, 0},
-                  [](const host::keeper_answer&) {});
+    if (!is_recovering_) {
+        keeper_->call({"remember-runtime", {runtime_.root(), settings_.resource}, {}, 0},
+                      [](const host::keeper_answer&) {});
+    }
     log_ = std::make_unique<host::log_queue>(*loop_, keeper_->log_socket());
     log_->set_level(severity_named(settings_.log_level));
     keeper_->on_gone([this] {
+        may_have_successor_ = false;
         note(log_severity::error,
              "the keeper has died: handlers do not run, devices can be neither "
              "made nor removed; restart this engine when you can");
@@ -235,13 +269,20 @@ result<> process::start_rooms() {
                                                     replica::memory_pools{*peer_buffers_},
                                                     settings_.options, settings_.read_lease_ms);
     ports_->connect_to(*resource_);
+    return start_front_ends();
+}
 
+result<> process::start_front_ends() {
     device::front_end_settings front;
     front.resource = settings_.resource;
     front.device_directory = settings_.device_directory;
     front.nbd_socket = runtime_.resource_directory(settings_.resource) + "/nbd";
     front.nbd_listen = settings_.nbd_listen;
     front.device_nodes = settings_.device_nodes;
+    front.device = settings_.device;
+    front.recovery = settings_.recovery;
+    front.changed = [this] { keep_recovery_note(); };
+    front.warn = [this](const std::string& text) { note(log_severity::warning, text); };
     front.lost = [this](replica::volume_number volume, const std::string& why) {
         note(log_severity::error, "volume " + std::to_string(volume) +
                                       " has lost its device node: " + why +
@@ -258,6 +299,11 @@ result<> process::start_rooms() {
         std::make_unique<volumes>(*loop_, *resource_, *front_ends_, [this](const error& problem) {
             note(log_severity::error, problem.text());
         });
+    control::surroundings& around = *this;
+    replica_target_ =
+        std::make_unique<control::resource_target>(*resource_, around, [this] { changed(); });
+    target_ =
+        std::make_unique<target>(*loop_, *replica_target_, *volumes_, [this] { apply_cpu_mask(); });
     return {};
 }
 
@@ -271,26 +317,26 @@ void process::ask_for_cpu_latency() {
                                                                settings_.cpu_latency.limit_us);
 }
 
-result<> process::start_server(const std::string& socket) {
-    control::surroundings& around = *this;
-    replica_target_ =
-        std::make_unique<control::resource_target>(*resource_, around, [this] { changed(); });
-    target_ =
-        std::make_unique<target>(*loop_, *replica_target_, *volumes_, [this] { apply_cpu_mask(); });
+void process::start_server(owned_fd listening, bool is_successor) {
     control::hello greeting;
     greeting.protocol = control::protocol_version;
     greeting.program = "lockstep-engine " LOCKSTEP_VERSION;
     greeting.resource = settings_.resource;
     greeting.pid = ::getpid();
-    auto server = control::socket_server::create(*loop_, *target_, socket, greeting);
-    if (!server) {
-        return tl::unexpected(server.error());
+    greeting.may_have_successor = may_have_successor_;
+    greeting.is_successor = is_successor;
+    if (may_have_successor_) {
+        keeper_->hold(held_control_socket, {}, {listening.get()});
     }
-    server_ = std::move(*server);
+    server_ = control::socket_server::serve(*loop_, *target_, std::move(listening),
+                                            runtime_.control_socket(settings_.resource), greeting);
+    loop_->poll(signals_, signals_.fd.get(), POLLIN);
     apply_cpu_mask();
-    return {};
+    note(log_severity::notice,
+         std::string("engine " LOCKSTEP_VERSION " started, pid ") + std::to_string(::getpid()));
 }
 
+// They are obeyed when commands are.
 void process::watch_signals() {
     ::signal(SIGPIPE, SIG_IGN);
     ::signal(SIGHUP, SIG_IGN);
@@ -302,7 +348,6 @@ void process::watch_signals() {
     }
     ::sigprocmask(SIG_BLOCK, &wanted, nullptr);
     signals_.fd.reset(::signalfd(-1, &wanted, SFD_CLOEXEC | SFD_NONBLOCK));
-    loop_->poll(signals_, signals_.fd.get(), POLLIN);
 }
 
 void process::signals::came(host::completion& self, int result, unsigned /*flags*/) {
@@ -365,8 +410,7 @@ void process::leave() {
     loop_->stop();
 }
 
-template <class Condition>
-bool process::wait_until(Condition condition, host::instant limit) {
+bool process::wait_until(const std::function<bool()>& condition, host::instant limit) {
     const host::instant until = host::event_loop::clock() + limit;
     while (!condition()) {
         if (host::event_loop::clock() >= until) {
@@ -380,6 +424,8 @@ bool process::wait_until(Condition condition, host::instant limit) {
 // The replies are still sent; then everything that is pending ends, or the process ends without
 // waiting for it: what is left then is the keeper's.
 void process::shut_down() {
+    may_have_successor_ = false;
+    recovery_note_.keep({});
     server_->close(linger_ms);
     bool clean = wait_until([this] { return server_->closed(); }, end_wait);
     clean = wait_until([this] { return front_ends_->idle(); }, end_wait) && clean;

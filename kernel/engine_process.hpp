@@ -19,6 +19,7 @@
 #include "kernel/host/locked_memory.hpp"
 #include "kernel/host/log_queue.hpp"
 #include "kernel/host/replica_ports.hpp"
+#include "kernel/host/run_note.hpp"
 
 namespace lockstep::engine {
 
@@ -34,6 +35,8 @@ public:
     // Claims the resource, starts the keeper, and listens for clients. If it fails the process is
     // to end by _exit(): the rooms that did start are not taken apart.
     result<> start();
+    // In place of that, for one that a keeper has started.
+    result<> start_as_successor(owned_fd to_keeper);
     // Until the resource was taken down.
     void run();
 
@@ -50,22 +53,33 @@ private:
         std::string backing_device;
     };
 
+    static constexpr const char* held_control_socket = "control";
+
     result<> start_all();
+    result<> choose_device();
     result<> claim_resource();
     result<> start_keeper();
     result<> start_rooms();
     void ask_for_cpu_latency();
-    result<> start_server(const std::string& socket);
+    result<> start_front_ends();
+    void start_server(owned_fd listening, bool is_successor);
     void watch_signals();
     void signalled(int number);
     void told_to_stop(bool force);
     void apply_cpu_mask();
     void note(host::log_severity severity, const std::string& text);
     void shut_down();
-    template <class Condition>
-    bool wait_until(Condition condition, host::instant limit);
+    bool wait_until(const std::function<bool()>& condition, host::instant limit);
     void rename_by_volume(const std::function<void()>& then);
     device::volume_names names_of(replica::volume_number volume) const;
+
+    // engine_succession.cpp
+    std::string recovery_obstacle() const;
+    void keep_recovery_note();
+    result<> recover(host::held_items held);
+    result<> restore_resource(const control::snapshot& before);
+    result<> carry_out(const control::request& what);
+    result<> await(const std::function<void(on_done)>& step);
 
     // control::surroundings
     void open_disk(replica::volume_number volume, const control::disk_place& place,
@@ -79,6 +93,8 @@ private:
     result<> set_addresses(const std::string& local, const std::string& peer) override;
     void clear_addresses() override;
     std::string link_obstacle() const override;
+    void describe_device(control::volume_snapshot& into) const override;
+    result<> restart() override;
     void leave() override;
 
     // host::port_hooks
@@ -99,6 +115,9 @@ private:
     control::runtime_directory runtime_;
     host::claims claims_;
     std::string resource_claim_;
+    host::run_note recovery_note_;
+    bool may_have_successor_ = false;
+    bool is_recovering_ = false; // the note of the engine before still holds
     bool prepared_ = false;
     std::string claimed_local_;
     std::string claimed_peer_;

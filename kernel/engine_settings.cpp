@@ -45,6 +45,16 @@ bool set_number(std::uint32_t& to, const std::string& text, std::uint32_t least,
     return true;
 }
 
+// `words` are in the order of the enumeration.
+template <class Choice>
+bool set_choice(Choice& to, std::string_view text, std::initializer_list<std::string_view> words) {
+    const auto* const found = std::ranges::find(words, text);
+    if (found != words.end()) {
+        to = static_cast<Choice>(found - words.begin());
+    }
+    return found != words.end();
+}
+
 bool set_path(std::string& to, const std::string& text) {
     to = text;
     return !text.empty() && text[0] == '/';
@@ -74,6 +84,17 @@ const std::vector<option>& table() {
          }},
         {"device-directory", "PATH", "where drbdN and drbd/by-res are made (/dev)",
          [](settings& to, const std::string& text) { return set_path(to.device_directory, text); }},
+        {"device", "KIND",
+         "what /dev/drbdN is: ublk, loop, or auto (the default): ublk where the kernel has it",
+         [](settings& to, const std::string& text) {
+             return set_choice(to.device, text, {"auto", "ublk", "loop"});
+         }},
+        {"recovery", "WHEN",
+         "a Primary's engine that dies is replaced while its users wait: yes, no, or auto (the "
+         "default): with ublk",
+         [](settings& to, const std::string& text) {
+             return set_choice(to.recovery, text, {"auto", "yes", "no"});
+         }},
         {"no-device-nodes", nullptr, "volumes can be reached by NBD only",
          [](settings& to, const std::string&) {
              to.device_nodes = false;
@@ -142,20 +163,24 @@ const std::vector<option>& table() {
     return options;
 }
 
-// Our own drbdadm if this is an installed engine, else the system's.
-std::string default_helper() {
+std::string own_program() {
     std::array<char, 4096> path = {};
     const ssize_t size = ::readlink("/proc/self/exe", path.data(), path.size() - 1);
-    std::string text(path.data(), size > 0 ? static_cast<std::size_t>(size) : 0);
+    return {path.data(), size > 0 ? static_cast<std::size_t>(size) : 0};
+}
+
+// Our own if this is an installed engine, else the system's.
+std::string installed_tool(const std::string& name) {
+    std::string text = own_program();
     for (int levels = 0; levels < 3 && !text.empty(); ++levels) { // PREFIX/lib/lockstep/PROGRAM
         text.erase(text.rfind('/'));
     }
-    for (const std::string& place : {text + "/sbin/drbdadm", std::string("/usr/sbin/drbdadm")}) {
+    for (const std::string& place : {text + "/sbin/" + name, "/usr/sbin/" + name}) {
         if (::access(place.c_str(), X_OK) == 0) {
             return place;
         }
     }
-    return "/sbin/drbdadm";
+    return "/sbin/" + name;
 }
 
 std::vector<std::string> words_of_environment() {
@@ -213,8 +238,11 @@ result<settings> parse_settings(const std::vector<std::string>& words) {
     }
     made.options = *options;
     if (made.helper.empty()) {
-        made.helper = default_helper();
+        made.helper = installed_tool("drbdadm");
     }
+    made.drbdmeta = installed_tool("drbdmeta");
+    made.command = {own_program()};
+    made.command.insert(made.command.end(), words.begin(), words.end());
     return made;
 }
 

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "kernel/base/error.hpp"
+#include "kernel/device/front_ends.hpp"
 #include "kernel/host/cpu_latency.hpp"
 #include "kernel/host/fault_injection.hpp"
 #include "kernel/options/options.hpp"
@@ -15,6 +16,8 @@ namespace lockstep::engine {
 struct settings {
     std::string resource;
     options::resource_options options;
+    std::vector<std::string> command; // that starts such an engine: its program, and its words
+    std::string drbdmeta;
 
     std::string helper;                 // path of drbdadm, or "disabled"
     std::uint32_t helper_limit_s = 300; // 0: none
@@ -23,6 +26,8 @@ struct settings {
     std::string device_directory = "/dev";
     std::string nbd_listen; // ADDRESS:PORT; empty: the unix socket only
     bool device_nodes = true;
+    device::device_choice device = device::device_choice::automatic;
+    device::recovery_choice recovery = device::recovery_choice::automatic;
     bool always_use_vnr = false; // drbd.conf: udev-always-use-vnr
     bool files_as_disks = false;
     bool restart = false; // after a crash

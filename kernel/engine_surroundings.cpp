@@ -52,6 +52,12 @@ std::optional<bool> process::device_open(replica::volume_number volume) const {
     return front_ends_->clients(volume) > 0 ? std::optional<bool>(true) : std::nullopt;
 }
 
+void process::describe_device(control::volume_snapshot& into) const {
+    auto facts = front_ends_->block_device(static_cast<replica::volume_number>(into.volume));
+    into.front_end = std::move(facts.front_end);
+    into.device_outlives_engine = facts.outlives_engine;
+}
+
 device::volume_names process::names_of(replica::volume_number volume) const {
     const device_of_volume& device = devices_.at(volume);
     device::volume_names names;
@@ -187,6 +193,7 @@ void process::disk_released(replica::volume_number volume) {
 }
 
 void process::changed() {
+    keep_recovery_note();
     if (server_ != nullptr) {
         server_->clients().changed();
     }
@@ -236,7 +243,9 @@ void process::helper_called(const replica::helper_call& call) {
     if (const auto found = devices_.find(call.volume); call.for_volume && found != devices_.end()) {
         minor = found->second.minor;
     }
-    server_->clients().helper_called(call.name, volume_of(call), minor);
+    if (server_ != nullptr) {
+        server_->clients().helper_called(call.name, volume_of(call), minor);
+    }
 }
 
 void process::helper_ended(const replica::helper_call& call, int exit_code) {
@@ -244,7 +253,9 @@ void process::helper_ended(const replica::helper_call& call, int exit_code) {
     if (const auto found = devices_.find(call.volume); call.for_volume && found != devices_.end()) {
         minor = found->second.minor;
     }
-    server_->clients().helper_ended(call.name, volume_of(call), minor, exit_code);
+    if (server_ != nullptr) {
+        server_->clients().helper_ended(call.name, volume_of(call), minor, exit_code);
+    }
 }
 
 } // namespace lockstep::engine

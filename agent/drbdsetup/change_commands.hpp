@@ -11,5 +11,6 @@ int run_change(const session& now);
 int run_new_resource(const session& now);
 // One resource, or all that run.
 int run_down(const session& now);
+int run_restart_engine(const session& now);
 
 } // namespace lockstep::drbdsetup

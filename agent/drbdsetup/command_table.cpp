@@ -241,7 +241,7 @@ constexpr std::array<command_row, 38> table = {{
         .asks(command::del_resource),
 }};
 
-constexpr std::array<command_row, 3> our_table = {{
+constexpr std::array<command_row, 4> our_table = {{
     row_maker("proc", on_all, "Prints what /proc/drbd would.").ours(),
     row_maker("check-peer", on_resource, "Finds out now whether the peer answers.")
         .asks(command::check_peer)
@@ -250,6 +250,8 @@ constexpr std::array<command_row, 3> our_table = {{
     row_maker("outdate-peer", on_resource, "Notes that a peer that is not there does not count.")
         .asks(command::outdate_peer)
         .or_several()
+        .ours(),
+    row_maker("restart-engine", on_resource, "Replaces a Primary's engine while its users wait.")
         .ours(),
 }};
 

@@ -1,6 +1,7 @@
 // events2: the events of all engines in one stream. Engines come and go while it runs; the runtime
 // directory tells of new ones. An engine that could not tell everything, because what it told was
 // not read for too long, tells all that exists once more: printed is what is different by then.
+// So it is with one that has taken the place of another.
 #include <poll.h>
 #include <sys/inotify.h>
 #include <unistd.h>
@@ -80,10 +81,18 @@ struct watched {
     client_pointer client;
     objects known;
     std::optional<objects> retold; // while it tells all that exists once more
+    bool may_have_successor = false;
 };
 
 std::string identity(const event& what) {
     return fmt::format("{}/{}", static_cast<int>(what.object), what.volume.value_or(0));
+}
+
+result<> ask_for_events(engine_client& of) {
+    control::request subscription;
+    subscription.what = control::command::events;
+    subscription.id = 1;
+    return of.send(subscription);
 }
 
 bool is_lasting(const event& what) {
@@ -140,6 +149,7 @@ private:
     bool take(watched& engine, const event& what);
     bool show_differences(watched& engine);
     bool show_end_of(event what);
+    bool await_successor(watched& engine, const std::string& resource);
     bool bury(watched& engine, const std::string& resource);
     bool answer_poll();
     bool wait();
@@ -189,6 +199,7 @@ void event_command::join(std::vector<event>& initial) {
         }
         watched fresh;
         fresh.client = std::move(*client);
+        fresh.may_have_successor = fresh.client->engine().may_have_successor;
         const result<std::vector<event>> told = subscribe(fresh);
         if (!told) {
             some_do_not_answer_ = true;
@@ -201,10 +212,7 @@ void event_command::join(std::vector<event>& initial) {
 }
 
 result<std::vector<event>> event_command::subscribe(watched& engine) {
-    control::request subscription;
-    subscription.what = control::command::events;
-    subscription.id = 1;
-    const result<> sent = engine.client->send(subscription);
+    const result<> sent = ask_for_events(*engine.client);
     if (!sent) {
         return tl::unexpected<error>(sent.error());
     }
@@ -272,6 +280,12 @@ bool event_command::drain(watched& engine, bool& ended) {
         if (!*message) {
             return true;
         }
+        const auto* greeting = std::get_if<control::hello>(&**message);
+        if (greeting != nullptr && !greeting->is_successor) {
+            engine.may_have_successor = false; // it was started anew
+            ended = true;
+            return true;
+        }
         const auto* what = std::get_if<event>(&**message);
         if (what == nullptr) {
             continue;
@@ -334,6 +348,20 @@ bool event_command::show_end_of(event what) {
     return show(what);
 }
 
+// While one is to come the keeper holds the socket; else that refuses, or ends without a word.
+bool event_command::await_successor(watched& engine, const std::string& resource) {
+    if (!engine.may_have_successor) {
+        return false;
+    }
+    auto next = engine_client::begin(now_.nodes.where(), resource, now_ms() + snapshot_ms_max);
+    if (!next || !ask_for_events(**next)) {
+        return false;
+    }
+    engine.client = std::move(*next);
+    engine.retold.reset();
+    return true;
+}
+
 // What an engine that has ended did not say good-bye to is gone with it.
 bool event_command::bury(watched& engine, const std::string& resource) {
     for (auto each = engine.known.rbegin(); each != engine.known.rend(); ++each) {
@@ -350,7 +378,8 @@ bool event_command::drain() {
     for (const std::string& name : std::exchange(unread_, {})) {
         watched& engine = engines_.at(name);
         bool ended = false;
-        if (!drain(engine, ended) || (ended && !bury(engine, name))) {
+        if (!drain(engine, ended) ||
+            (ended && !await_successor(engine, name) && !bury(engine, name))) {
             return false;
         }
     }

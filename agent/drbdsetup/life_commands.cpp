@@ -1,4 +1,4 @@
-// The commands that begin and end engines: new-resource and down.
+// The commands that begin and end engines: new-resource, down and restart-engine.
 #include <fmt/format.h>
 
 #include "agent/drbdsetup/change_commands.hpp"
@@ -73,6 +73,32 @@ int run_new_resource(const session& now) {
     }
     const result<control::reply> said = launch_engine(resource, now.asked.settings, start_ms);
     return said ? now.report(*said) : now.refuse(said.error());
+}
+
+int run_restart_engine(const session& now) {
+    const result<client_pointer> old = now.nodes.of_resource(now.asked.object);
+    if (!old) {
+        return now.refuse(old.error());
+    }
+    control::request what;
+    what.what = control::command::restart_engine;
+    const std::int64_t deadline = now_ms() + down_ms;
+    const result<control::reply> refusal = (*old)->ask(what, deadline);
+    if (refusal || refusal.error().code != error_engine_gone) {
+        return refusal ? now.report(*refusal) : now.refuse(refusal.error());
+    }
+    // The keeper holds the socket, and the next one answers there when it is ready.
+    for (;;) {
+        const auto next = engine_client::begin(now.nodes.where(), now.asked.object, deadline);
+        if (next && (*next)->greeted(deadline) && (*next)->engine().is_successor) {
+            return exit_ok;
+        }
+        if (!next || (*next)->engine().pid != 0 || now_ms() >= deadline) {
+            return now.refuse(
+                {"The engine has ended, and no other one has taken its place", now.asked.object,
+                 "Its log says why: syslog, lockstep-RESOURCE. drbdadm up starts it anew."});
+        }
+    }
 }
 
 int run_down(const session& now) {

@@ -25,6 +25,7 @@ struct handler {
 constexpr std::array handlers = {
     handler{"new-resource", &run_new_resource},
     handler{"down", &run_down},
+    handler{"restart-engine", &run_restart_engine},
     handler{"state", &run_word},
     handler{"role", &run_word},
     handler{"cstate", &run_word},

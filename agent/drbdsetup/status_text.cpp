@@ -173,6 +173,10 @@ void painter::device(const control::volume_snapshot& volume) {
     if (style_.verbose || from_.suspended()) {
         field(6, "blocked", control::blocked_words(from_));
     }
+    if (style_.verbose && !volume.front_end.empty()) {
+        field(6, "front-end", volume.front_end);
+        field(6, "recovery", volume.device_outlives_engine ? "yes" : "no");
+    }
     out_.end_line();
     tell_reason(volume.waiting_for);
 }

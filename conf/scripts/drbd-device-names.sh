@@ -1,6 +1,6 @@
 #!/bin/sh
-# For udev: the names that systemd is to know for the loop device of an engine, /dev/drbdN and the links to it.
-# drbd-device-names.sh LABEL, which is what the kernel calls the file behind the loop device.
+# For udev: the names that systemd is to know for the device of an engine, /dev/drbdN and the links to it.
+# drbd-device-names.sh LABEL, which is the name of the file behind a loop device, or the UUID of a mapping.
 
 PATH=/usr/sbin:/usr/bin:/sbin:/bin
 export PATH

@@ -126,8 +126,18 @@ result<std::unique_ptr<socket_server>> socket_server::create(host::event_loop& l
     if (!listening) {
         return tl::unexpected<error>(listening.error());
     }
+    return serve(loop, engine, std::move(*listening), path, std::move(greeting));
+}
+
+result<owned_fd> socket_server::listen(const std::string& path) {
+    return listen_at(path);
+}
+
+std::unique_ptr<socket_server> socket_server::serve(host::event_loop& loop, target& engine,
+                                                    owned_fd listening, const std::string& path,
+                                                    hello greeting) {
     std::unique_ptr<socket_server> made(
-        new socket_server(loop, engine, std::move(*listening), path, std::move(greeting)));
+        new socket_server(loop, engine, std::move(listening), path, std::move(greeting)));
     made->accept_next();
     return made;
 }

@@ -19,6 +19,11 @@ public:
     // engine that has died is replaced; one that is answered is an error (code 161).
     static result<std::unique_ptr<socket_server>> create(host::event_loop& loop, target& engine,
                                                          const std::string& path, hello greeting);
+    // The same in two steps, between which the socket may go from one engine to the next.
+    static result<owned_fd> listen(const std::string& path);
+    static std::unique_ptr<socket_server> serve(host::event_loop& loop, target& engine,
+                                                owned_fd listening, const std::string& path,
+                                                hello greeting);
     // The loop must not run any more, or close() must have ended.
     ~socket_server() override;
     socket_server(const socket_server&) = delete;

@@ -1,4 +1,5 @@
-// Who uses a block device: for the message that refuses a demotion.
+#include "kernel/device/device_holders.hpp"
+
 #include <dirent.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
@@ -169,7 +170,7 @@ void add_processes(std::string& text, int& count, dev_t device) {
 
 } // namespace
 
-std::string loop_holders(std::uint64_t device) {
+std::string holders_of(std::uint64_t device) {
     std::string text;
     int count = 0;
     add_mounts(text, count, device, "self", {});

@@ -15,8 +15,7 @@ class front_ends_of_resource final : public front_ends {
 public:
     front_ends_of_resource(host::event_loop& loop, host::keeper& keeper, volume_io& engine,
                            replica::buffer_pool& buffers, front_end_settings settings)
-        : around_{loop, keeper, engine, buffers, settings.device_directory},
-          settings_(std::move(settings)),
+        : settings_(std::move(settings)), around_{loop, keeper, engine, buffers, settings_},
           nbd_(loop, engine, buffers,
                {settings_.resource, settings_.nbd_socket, settings_.nbd_listen}) {
         turn_.owner = this;
@@ -24,6 +23,7 @@ public:
     }
     ~front_ends_of_resource() override { around_.loop.remove(turn_); }
 
+    result<> inherit(std::uint32_t minor, host::held_items& from) override;
     void configure(const volume_names& names, on_done done) override;
     void set_backing_disk(volume_number volume, const std::string& disk) override;
     void name_by_volume(volume_number volume, on_done done) override;
@@ -32,6 +32,7 @@ public:
     void grow(volume_number volume, std::uint64_t size_bytes, on_done done) override;
     void remove(volume_number volume, on_done done) override;
     bool in_use(volume_number volume) override;
+    block_device_facts block_device(volume_number volume) override;
     unsigned clients(volume_number volume) override { return nbd_.clients(volume); }
     bool idle() const override;
 
@@ -53,8 +54,9 @@ private:
     front* find(volume_number volume);
     void hidden(volume_number volume, withdrawal how, std::string who, const on_withdrawn& done);
 
-    device_surroundings around_;
     front_end_settings settings_;
+    device_surroundings around_;
+    host::held_items inherited_;
     nbd_server nbd_;
     std::map<volume_number, front> fronts_;
     std::deque<std::unique_ptr<volume_device>> removed_;
@@ -78,6 +80,19 @@ front_ends_of_resource::front* front_ends_of_resource::find(volume_number volume
     return found == fronts_.end() ? nullptr : &found->second;
 }
 
+result<> front_ends_of_resource::inherit(std::uint32_t minor, host::held_items& from) {
+    if (!inherited_.insert(from.extract(volume_device::held_key(minor))).inserted) {
+        return fail("the keeper holds no device of minor " + std::to_string(minor));
+    }
+    return {};
+}
+
+block_device_facts front_ends_of_resource::block_device(volume_number volume) {
+    const front* found = find(volume);
+    return found != nullptr && found->device != nullptr ? found->device->facts()
+                                                        : block_device_facts{};
+}
+
 void front_ends_of_resource::configure(const volume_names& names, on_done done) {
     front& made = fronts_[names.volume];
     if (!settings_.device_nodes) {
@@ -92,6 +107,9 @@ void front_ends_of_resource::configure(const volume_names& names, on_done done) 
                                                           settings_.lost(volume, std::move(why));
                                                       }
                                                   });
+    if (auto left = inherited_.extract(volume_device::held_key(names.minor))) {
+        made.device->inherit(std::move(left.mapped()));
+    }
     made.device->configure(std::move(done));
 }
 

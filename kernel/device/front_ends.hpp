@@ -1,11 +1,11 @@
 // All the ways to reach a resource's volumes from this machine, behind one class that the engine
-// uses: the device node and its links, the loop device on a FUSE file behind the node, and the NBD
+// uses: the device node and its links, the block device behind the node, and the NBD
 // server.
 //
 // The life of a volume, as the engine drives it:
 //
 //   configure()  new-minor: the node /dev/drbdN exists, with major 147, which no driver answers
-//   publish()    the resource has become Primary: a fresh loop device, and the node made its own;
+//   publish()    the resource has become Primary: a fresh block device, and the node made its own;
 //                the volume is an NBD export
 //   grow()       the size has changed
 //   withdraw()   before demotion: refused if somebody uses the volume, unless forced
@@ -13,9 +13,6 @@
 //
 // Demotion is therefore: withdraw() all volumes; if one is in use, publish() those again that went,
 // and report -12; if all went, replica::resource::secondary(). If that is refused, publish() again.
-//
-// `device auto` would prefer ublk and the kernel's NBD client where the kernel has them. Neither is
-// written; the loop device on FUSE needs nothing but what every kernel since 5.8 brings.
 #pragma once
 
 #include <cstdint>
@@ -26,6 +23,7 @@
 #include "kernel/base/error.hpp"
 #include "kernel/device/volume_io.hpp"
 #include "kernel/host/event_loop.hpp"
+#include "kernel/host/succession.hpp"
 
 namespace lockstep::host {
 class keeper;
@@ -33,12 +31,22 @@ class keeper;
 
 namespace lockstep::device {
 
+// Automatic: ublk, and a loop device where none can be had.
+enum class device_choice : std::uint8_t { automatic, ublk, loop };
+// Whether devices wait for the next engine when this one dies. Automatic: those of ublk do.
+enum class recovery_choice : std::uint8_t { automatic, yes, no };
+
 struct front_end_settings {
     std::string resource;
     std::string device_directory = "/dev"; // where drbdN and drbd/by-res, drbd/by-disk are made
     std::string nbd_socket;                // path of the NBD server's unix socket; empty: none
     std::string nbd_listen;                // "ADDRESS:PORT" for NBD over TCP as well; empty: none
     bool device_nodes = true;              // false: NBD only (no root, or no FUSE)
+    device_choice device = device_choice::loop;
+    recovery_choice recovery = recovery_choice::no;
+    // What block_device() says is something else now.
+    std::function<void()> changed = [] {};
+    std::function<void(const std::string&)> warn = [](const std::string&) {};
     // A published volume lost its device node for a reason outside (somebody detached the loop
     // device). It is still an NBD export; for a new node, withdraw() and publish() it.
     std::function<void(volume_number, std::string why)> lost;
@@ -51,6 +59,11 @@ struct volume_names {
     bool by_res_has_volume = false; // by-res/RES/VOL instead of by-res/RES
     std::string resource;
     std::string backing_disk; // "/dev/sdb1" gives by-disk/sdb1; empty: no such link
+};
+
+struct block_device_facts {
+    std::string front_end; // "ublk" or "loop"; empty while there is none
+    bool outlives_engine = false;
 };
 
 enum class withdrawal : std::uint8_t { done, in_use };
@@ -66,6 +79,9 @@ public:
                                                       front_end_settings settings);
     virtual ~front_ends() = default;
 
+    // Before configure(): takes what the engine before has left of this minor. Its node stays as it
+    // is then, and publish() takes the device over.
+    virtual result<> inherit(std::uint32_t minor, host::held_items& from) = 0;
     // The callbacks come later, from the loop, exactly once, and within bounded time.
     virtual void configure(const volume_names& names, on_done done) = 0;
     // The backing disk has come or gone: the link by-disk follows.
@@ -82,6 +98,7 @@ public:
     // For replica::ports::in_use(). What can be told without asking the kernel: false once
     // withdraw() has succeeded; while a device node is published somebody may use it, so true.
     virtual bool in_use(volume_number volume) = 0;
+    virtual block_device_facts block_device(volume_number volume) = 0;
     // NBD clients of the volume, for status.
     virtual unsigned clients(volume_number volume) = 0;
     // Nothing is under way or published any more: it may be destroyed. A forced withdraw() can

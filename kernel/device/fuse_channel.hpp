@@ -36,7 +36,10 @@ public:
     // Ends the connection: whoever still waits for an answer gets an I/O error as soon as the
     // descriptor is closed, in the next turn of the loop.
     void close();
-    std::uint32_t pending() const { return session_.in_engine(); }
+    // See fuse_session. The connection lasts while anybody has a copy of the descriptor.
+    bool prepare_for_successor() { return session_.prepare_for_successor(); }
+    void take_over() { session_.take_over(); }
+    int descriptor() const { return fuse_.get(); }
 
 private:
     struct operation : host::completion {

@@ -25,6 +25,9 @@ constexpr std::uint32_t pages_max = replica::max_io_bytes / 4096;
 constexpr std::uint32_t range_bytes_max = 1U << 30;
 // Since Linux 5.20; older kernels ignore it.
 constexpr std::uint32_t open_parallel_direct_writes = 1U << 6;
+// Since Linux 6.9: FUSE_HAS_RESEND among the second flags, and FUSE_NOTIFY_RESEND.
+constexpr std::uint32_t has_resend = 1U << 7;
+constexpr int notify_resend = 7;
 
 static_assert(sizeof(fuse_in_header) + sizeof(fuse_write_in) == fuse_session::header_bytes);
 
@@ -78,6 +81,29 @@ void fuse_session::end() {
     ended_ = true;
     buffers_->cancel(waiter_);
     queued_ = false;
+}
+
+// The kernel gives no new page to a process that is being killed, and fails the request that it
+// was about to copy there.
+bool fuse_session::prepare_for_successor() {
+    if (kernel_resends_) {
+        volatile std::byte* const staging = staging_.get();
+        for (std::size_t at = 0; at < replica::max_io_bytes; at += request_unit) {
+            staging[at] = std::byte{staging[at]};
+        }
+    }
+    return kernel_resends_;
+}
+
+void fuse_session::take_over() {
+    initialized_ = true;
+    kernel_resends_ = true;
+    handles_ = 1;
+    prepare_for_successor();
+    fuse_out_header out = {};
+    out.len = sizeof out;
+    out.error = notify_resend;
+    owner_->send(bytes_of(out), {});
 }
 
 std::array<byte_span, 3> fuse_session::receive_targets() {
@@ -207,6 +233,7 @@ void fuse_session::initialize(const fuse_in_header& header, std::size_t size) {
         answer.time_gran = 1;
         answer.max_pages = pages_max;
         initialized_ = true;
+        kernel_resends_ = (asked.flags & FUSE_INIT_EXT) != 0 && (asked.flags2 & has_resend) != 0;
     }
     reply(header.unique, 0, bytes_of(answer));
 }

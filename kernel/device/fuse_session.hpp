@@ -57,6 +57,10 @@ public:
     void received(std::size_t size);
 
     void grow(std::uint64_t size_bytes) { properties_.size_bytes = size_bytes; }
+    // False: this kernel would not send open requests again to another engine.
+    bool prepare_for_successor();
+    // Of that one, in place of the kernel's first messages: asks for them.
+    void take_over();
     // No reply is sent any more. What the engine has goes on until idle().
     void end();
     bool idle() const { return in_engine_ == 0; }
@@ -116,6 +120,7 @@ private:
     std::uint32_t in_engine_ = 0;
     unsigned handles_ = 0;
     bool initialized_ = false;
+    bool kernel_resends_ = false;
     bool stalled_ = false; // receive_targets() had none to give
     bool ended_ = false;
     bool queued_ = false; // waiter_ waits in the pool

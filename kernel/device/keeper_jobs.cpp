@@ -11,10 +11,12 @@
 #include <string>
 #include <thread>
 
+#include "kernel/device/device_holders.hpp"
 #include "kernel/device/device_node.hpp"
 #include "kernel/device/fuse_mount.hpp"
 #include "kernel/device/loop_device.hpp"
 #include "kernel/device/loop_label.hpp"
+#include "kernel/device/ublk_jobs.hpp"
 
 namespace lockstep::device {
 
@@ -22,8 +24,6 @@ namespace {
 
 using host::keeper_job;
 
-// Programs that look at every new device (udev's probes) have it open for a moment.
-constexpr auto patience = std::chrono::milliseconds(500);
 constexpr auto pause = std::chrono::milliseconds(10);
 constexpr auto growth_patience = std::chrono::seconds(8); // less than such a job may take
 
@@ -52,6 +52,7 @@ void clear_leftovers(const keeper_job& job) {
         const std::string label = loop_label(loop);
         if (is_label_of_the_dead(label) || (is_loop_label(label) && is_unserved(loop))) {
             release_loop(loop, label, true);
+            retire_loop(loop);
             job.log(host::log_severity::notice,
                     label + ": released the loop device of a dead engine");
         }
@@ -62,6 +63,7 @@ void make_names(keeper_job& job) {
     const std::string& directory = job.argument(0);
     const std::uint32_t minor = number(job.argument(1));
     clear_leftovers(job);
+    remove_abandoned_ublk(job);
     if (auto made = put_resting_node(directory, minor); !made) {
         return tell(job, made.error());
     }
@@ -106,6 +108,7 @@ result<> attach_and_show(const keeper_job& job) {
     loop_request wanted;
     wanted.logical_block_bytes = number(job.argument(3));
     wanted.read_only = job.argument(4) == "1";
+    wanted.can_discard = job.argument(5) == "1";
     const owned_fd backing{::openat(job.fd(0), file.c_str(),
                                     (wanted.read_only ? O_RDONLY : O_RDWR) | O_DIRECT | O_CLOEXEC)};
     if (!backing.valid()) {
@@ -131,6 +134,17 @@ void attach(keeper_job& job) {
     }
 }
 
+void find_again(keeper_job& job) {
+    const auto loop = find_loop(job.argument(2));
+    if (!loop) {
+        job.refuse(ENODEV, "the volume's loop device is gone");
+    } else if (auto shown =
+                   put_node(node_path(job.argument(0), number(job.argument(1))), loop->device);
+               !shown) {
+        tell(job, shown.error());
+    }
+}
+
 // The node goes first: once it is released, the loop device's number may become another's. Where
 // there is no node any more, none is made.
 void detach(keeper_job& job) {
@@ -144,7 +158,7 @@ void detach(keeper_job& job) {
     if (!loop) {
         loop = find_loop(label);
     }
-    const auto deadline = std::chrono::steady_clock::now() + patience;
+    const auto deadline = std::chrono::steady_clock::now() + probes_take_at_most;
     loop_release how = loop ? loop_release::in_use : loop_release::gone;
     const result<> rested = node ? put_resting_node(directory, minor) : result<>{};
     while (how == loop_release::in_use) {
@@ -159,8 +173,11 @@ void detach(keeper_job& job) {
             job.log(host::log_severity::error, shown.error().text());
         }
         job.add_value("in-use");
-        job.add_value(loop_holders(loop->device));
+        job.add_value(holders_of(loop->device));
         return;
+    }
+    if (how == loop_release::done) {
+        retire_loop(loop->number);
     }
     job.forget("loop:" + job.argument(1));
     job.add_value("done");
@@ -171,11 +188,14 @@ void detach(keeper_job& job) {
 
 void grow(keeper_job& job) {
     const std::string& label = job.argument(0);
-    const std::uint64_t wanted = std::strtoull(job.argument(1).c_str(), nullptr, 10);
+    const std::uint64_t wanted = job.number(1);
     const auto deadline = std::chrono::steady_clock::now() + growth_patience;
     const auto loop = find_loop(label);
     if (!loop) {
         job.refuse(ENODEV, "the volume's loop device is gone");
+        return;
+    }
+    if (loop_bytes(loop->number) == wanted) {
         return;
     }
     // Asking for the attributes makes the kernel's inode take the new size; unless a write ends
@@ -222,12 +242,13 @@ void link(keeper_job& job) {
     }
 }
 
-constexpr std::array<host::keeper_operation, 7> operations = {{
+constexpr std::array<host::keeper_operation, 8> operations = {{
     {"device-configure", configure},
     {"device-remove", remove},
     {"device-link", link},
     {"device-open-fuse", open_fuse, false, true},
     {"device-attach", attach},
+    {"device-find", find_again},
     {"device-detach", detach},
     {"device-grow", grow},
 }};

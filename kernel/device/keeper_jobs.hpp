@@ -6,8 +6,10 @@
 //   device-link DIR MINOR OLD NEW LINK...      replaces a link, either may be empty; LINK... are
 //                                              all that there are afterwards
 //   device-open-fuse                           -> descriptors: /dev/fuse, the mount
-//   device-attach DIR MINOR LABEL BLOCK RO     + descriptor of the mount: a loop device on the
+//   device-attach DIR MINOR LABEL BLOCK RO DISCARD
+//                                              + descriptor of the mount: a loop device on the
 //                                              file LABEL there, and the node made its own
+//   device-find DIR MINOR LABEL                for the next engine: that is still so
 //   device-detach DIR MINOR LABEL FORCE        -> "done" or "in-use", and by whom; also how the
 //                                              keeper undoes the above
 //   device-grow LABEL                          + descriptor of the mount: the loop device takes

@@ -20,12 +20,18 @@
 #include <memory>
 #include <thread>
 
+#include "kernel/device/device_holders.hpp"
+
 namespace lockstep::device {
 
 namespace {
 
 constexpr int loop_control_minor = 237; // Linux 6.1 include/linux/miscdevice.h
-constexpr int attempts_max = 64;
+constexpr int attempts_max = 1024;
+// The driver offers discards on each file that may have holes, whatever its server says. Sysfs can
+// take that back, but for good, also for whoever has the device next. So such devices have numbers
+// of their own, and are removed after use.
+constexpr int first_without_discards = 14'700;
 constexpr unsigned turn_seconds_max = 2;
 
 std::string loop_path(int number) {
@@ -87,14 +93,43 @@ void wait_for_turn(int control) {
     ::alarm(0);
 }
 
+owned_fd open_loop_control() {
+    return open_node("/dev/loop-control", S_IFCHR, ::makedev(MISC_MAJOR, loop_control_minor),
+                     O_RDWR);
+}
+
+// One that exists, and is probably free.
+int next_candidate(int control, bool can_discard, int attempt) {
+    if (!can_discard) {
+        const int number = first_without_discards + attempt;
+        return ::ioctl(control, LOOP_CTL_ADD, number) >= 0 || errno == EEXIST ? number : -1;
+    }
+    const int number = ::ioctl(control, LOOP_CTL_GET_FREE);
+    return number < first_without_discards ? number : ::ioctl(control, LOOP_CTL_ADD, -1);
+}
+
+// Where sysfs is read-only they stay offered, and are refused when they come.
+void offer_no_discards(int number) {
+    std::ofstream{"/sys/block/loop" + std::to_string(number) + "/queue/discard_max_bytes"} << 0;
+}
+
 } // namespace
 
-// Discards are offered also where the engine has none, and are refused when they come: a limit of 0
-// in sysfs would stay with the number of this loop device for whoever has it next, and can't be
-// raised again (Linux 6.18).
+// Udev has it open for a moment after its release.
+void retire_loop(int number) {
+    if (number < first_without_discards) {
+        return;
+    }
+    const auto control = open_loop_control();
+    const auto deadline = std::chrono::steady_clock::now() + probes_take_at_most;
+    while (::ioctl(control.get(), LOOP_CTL_REMOVE, number) < 0 && errno == EBUSY &&
+           loop_label(number).empty() && std::chrono::steady_clock::now() < deadline) {
+        std::this_thread::sleep_for(std::chrono::milliseconds(10));
+    }
+}
+
 result<loop_device> attach_loop(const loop_request& wanted) {
-    const auto control =
-        open_node("/dev/loop-control", S_IFCHR, ::makedev(MISC_MAJOR, loop_control_minor), O_RDWR);
+    const auto control = open_loop_control();
     if (!control.valid()) {
         return no_loop(errno, "cannot open the loop driver", "/dev/loop-control");
     }
@@ -107,11 +142,14 @@ result<loop_device> attach_loop(const loop_request& wanted) {
     }
     wait_for_turn(control.get());
     for (int attempt = 0; attempt < attempts_max; ++attempt) {
-        const int number = ::ioctl(control.get(), LOOP_CTL_GET_FREE);
+        const int number = next_candidate(control.get(), wanted.can_discard, attempt);
         if (number < 0) {
             return no_loop(errno, "no loop device can be had", "/dev/loop-control");
         }
         const auto fd = open_loop(number, wanted.read_only ? O_RDONLY : O_RDWR);
+        if (!fd.valid() && (errno == ENXIO || errno == ENOENT)) {
+            continue; // it was removed meanwhile
+        }
         if (!fd.valid()) {
             return no_loop(errno, "cannot open a loop device", loop_path(number));
         }
@@ -127,6 +165,9 @@ result<loop_device> attach_loop(const loop_request& wanted) {
             ::ioctl(fd.get(), LOOP_CLR_FD, 0);
             return fail("the loop device does no direct I/O", loop_path(number),
                         "use the NBD socket instead of the device node");
+        }
+        if (!wanted.can_discard) {
+            offer_no_discards(number);
         }
         return loop_device{number, device_of(number)};
     }

@@ -22,6 +22,7 @@ struct loop_request {
     int backing_fd = -1; // opened for direct I/O
     std::uint32_t logical_block_bytes = 512;
     bool read_only = false;
+    bool can_discard = true;
 };
 
 struct loop_device {
@@ -46,6 +47,8 @@ std::vector<int> loops_in_use();
 // Releases the device unless somebody has it open. force: whoever has it open keeps it, but it is
 // released with the last close; the answer is `done`.
 loop_release release_loop(int number, const std::string& label, bool force);
+// After its release: one that offered no discards is not left for others.
+void retire_loop(int number);
 // Its size now; 0: it is not there any more.
 std::uint64_t loop_bytes(int number);
 // Takes over the size that the backing file has now.
@@ -57,8 +60,5 @@ std::string loop_label(int number);
 // Nobody serves the FUSE file behind the device any more. False if it is not known soon: a server
 // that only does not answer lives.
 bool is_unserved(int number);
-// The processes that have the device open, and where it is mounted, in words: "mounted on /srv",
-// "dd (pid 17)". Empty if nobody is found.
-std::string loop_holders(std::uint64_t device);
 
 } // namespace lockstep::device

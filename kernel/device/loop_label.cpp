@@ -48,11 +48,12 @@ std::vector<std::string> split(const std::string& text) {
 
 } // namespace
 
-std::string make_loop_label(std::uint32_t minor) {
+std::string make_loop_label(std::uint32_t minor, bool outlives_process) {
     static unsigned count = 0;
     const std::string pid = std::to_string(::getpid());
-    return std::string(prefix) + ":drbd" + std::to_string(minor) + ':' + pid_namespace() + ':' +
-           pid + ':' + start_time(pid) + ':' + std::to_string(++count);
+    return std::string(prefix) + ":drbd" + std::to_string(minor) + ':' +
+           (outlives_process ? "kept-" : "") + pid_namespace() + ':' + pid + ':' + start_time(pid) +
+           ':' + std::to_string(++count);
 }
 
 bool is_loop_label(const std::string& label) {

@@ -10,8 +10,9 @@
 
 namespace lockstep::device {
 
-// A label for a new device of the process that calls this; no two are the same.
-std::string make_loop_label(std::uint32_t minor);
+// A label for a new device of the process that calls this; no two are the same. One that is to
+// outlive it has "kept-" before its namespace, so that nobody judges it by that process.
+std::string make_loop_label(std::uint32_t minor, bool outlives_process = false);
 bool is_loop_label(const std::string& label);
 // Whether it is a label of ours whose process is known to be gone. Processes of other containers
 // are not judged.

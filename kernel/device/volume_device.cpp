@@ -1,21 +1,17 @@
 #include "kernel/device/volume_device.hpp"
 
 #include <algorithm>
-#include <cerrno>
 #include <filesystem>
 #include <utility>
 
 #include "kernel/base/check.hpp"
 #include "kernel/device/device_node.hpp"
-#include "kernel/device/keeper_jobs.hpp"
-#include "kernel/device/loop_label.hpp"
+#include "kernel/device/loop_front.hpp"
+#include "kernel/device/ublk_front.hpp"
 
 namespace lockstep::device {
 
 namespace {
-
-// Longer than any of the jobs takes unless the kernel is stuck.
-constexpr std::uint32_t job_limit_ms = 10'000;
 
 // All that follows /dev/, as DRBD has it: volumes of two groups may have the same name.
 std::string by_disk_link(const std::string& disk) {
@@ -25,28 +21,11 @@ std::string by_disk_link(const std::string& disk) {
     return name.empty() ? std::string{} : "by-disk/" + name;
 }
 
-bool is_gone(const host::keeper_answer& answer) {
-    return answer.error == EPIPE;
-}
-
-result<> result_of(const host::keeper_answer& answer, const char* what) {
-    if (answer.ok()) {
-        return {};
-    }
-    if (is_gone(answer)) {
-        return fail(answer.sentence, {}, "drbdadm down, then up: that starts the engine anew");
-    }
-    if (!answer.sentence.empty()) {
-        return fail(answer.sentence);
-    }
-    return fail_errno(answer.error, what);
-}
-
 } // namespace
 
 volume_device::volume_device(device_surroundings surroundings, const volume_names& names,
                              on_lost lost)
-    : around_(std::move(surroundings)), names_(names), lost_(std::move(lost)) {
+    : around_(surroundings), names_(names), lost_(std::move(lost)) {
     turn_.device = this;
     turn_.run = [](host::deferred& self) { static_cast<turn&>(self).device->take_turn(); };
 }
@@ -56,15 +35,16 @@ volume_device::~volume_device() {
 }
 
 bool volume_device::idle() const {
-    return steps_.empty() && channel_ == nullptr && closing_.empty();
+    return steps_.empty() && front_ == nullptr && closing_.empty();
 }
 
-std::uint32_t volume_device::pending() const {
-    std::uint32_t count = channel_ == nullptr ? 0 : channel_->pending();
-    for (const auto& one : closing_) {
-        count += one->pending();
-    }
-    return count;
+block_device_facts volume_device::facts() const {
+    return {std::string(shown() ? front_->name() : ""), is_held_};
+}
+
+void volume_device::inherit(host::held_item from) {
+    inherited_ = std::move(from);
+    is_held_ = true;
 }
 
 void volume_device::enqueue(step what) {
@@ -73,7 +53,7 @@ void volume_device::enqueue(step what) {
 }
 
 void volume_device::take_turn() {
-    closed_.clear();
+    std::erase_if(closing_, [](const auto& each) { return each->idle(); });
     if (!step_running_ && !steps_.empty()) {
         step_running_ = true;
         // The step may end, and so leave the queue, before it returns.
@@ -87,18 +67,6 @@ void volume_device::step_ended() {
     step_running_ = false;
     steps_.pop_front();
     around_.loop.defer(turn_);
-}
-
-void volume_device::call(const char* operation, std::vector<std::string> arguments, bool with_mount,
-                         std::function<void(host::keeper_answer)> then) {
-    host::keeper_call what;
-    what.operation = operation;
-    what.arguments = std::move(arguments);
-    what.limit_ms = job_limit_ms;
-    if (with_mount) {
-        what.fds.push_back(mount_.get());
-    }
-    around_.keeper.call(std::move(what), std::move(then));
 }
 
 std::vector<std::string> volume_device::links() const {
@@ -115,10 +83,17 @@ std::vector<std::string> volume_device::links() const {
 
 void volume_device::configure(on_done done) {
     enqueue([this, done = std::move(done)] {
-        std::vector<std::string> arguments{around_.directory, std::to_string(names_.minor)};
+        if (inherited_) {
+            state_ = state::resting;
+            step_ended();
+            done({});
+            return;
+        }
+        std::vector<std::string> arguments{around_.settings.device_directory,
+                                           std::to_string(names_.minor)};
         const auto all = links();
         arguments.insert(arguments.end(), all.begin(), all.end());
-        call("device-configure", std::move(arguments), false, [this, done](auto answer) {
+        around_.call("device-configure", std::move(arguments), [this, done](auto answer) {
             if (answer.ok()) {
                 state_ = state::resting;
             }
@@ -130,20 +105,22 @@ void volume_device::configure(on_done done) {
 
 void volume_device::remove(on_done done) {
     enqueue([this, done = std::move(done)] {
-        std::vector<std::string> arguments{around_.directory, std::to_string(names_.minor)};
+        std::vector<std::string> arguments{around_.settings.device_directory,
+                                           std::to_string(names_.minor)};
         const auto all = links();
         arguments.insert(arguments.end(), all.begin(), all.end());
-        call("device-remove", std::move(arguments), false, [this, all, done](auto answer) {
+        around_.call("device-remove", std::move(arguments), [this, all, done](auto answer) {
             if (!answer.ok()) {
                 // What the keeper would have done; names are taken away without waiting.
                 for (const std::string& link : all) {
-                    remove_link(around_.directory, link, names_.minor);
+                    remove_link(around_.settings.device_directory, link, names_.minor);
                 }
-                remove_node(node_path(around_.directory, names_.minor));
+                remove_node(node_path(around_.settings.device_directory, names_.minor));
             }
             state_ = state::absent;
             step_ended();
-            done(is_gone(answer) ? result<>{} : result_of(answer, "cannot remove the device node"));
+            done(keeper_is_gone(answer) ? result<>{}
+                                        : result_of(answer, "cannot remove the device node"));
         });
     });
 }
@@ -157,12 +134,12 @@ void volume_device::set_backing_disk(const std::string& disk) {
             step_ended();
             return;
         }
-        std::vector<std::string> arguments{around_.directory, std::to_string(names_.minor), before,
-                                           after};
+        std::vector<std::string> arguments{around_.settings.device_directory,
+                                           std::to_string(names_.minor), before, after};
         const auto all = links();
         arguments.insert(arguments.end(), all.begin(), all.end());
         // A link that cannot be made is no reason to refuse a disk; the keeper has logged it.
-        call("device-link", std::move(arguments), false, [this](const auto&) { step_ended(); });
+        around_.call("device-link", std::move(arguments), [this](const auto&) { step_ended(); });
     });
 }
 
@@ -176,10 +153,10 @@ void volume_device::name_by_volume(on_done done) {
             done({});
             return;
         }
-        std::vector<std::string> arguments{around_.directory, std::to_string(names_.minor), before,
-                                           all.front()};
+        std::vector<std::string> arguments{around_.settings.device_directory,
+                                           std::to_string(names_.minor), before, all.front()};
         arguments.insert(arguments.end(), all.begin(), all.end());
-        call("device-link", std::move(arguments), false, [this, done](const auto& answer) {
+        around_.call("device-link", std::move(arguments), [this, done](const auto& answer) {
             step_ended();
             done(result_of(answer, "cannot rename the link by-res"));
         });
@@ -191,49 +168,69 @@ void volume_device::show(const volume_properties& properties, on_done done) {
         if (state_ != state::resting) {
             step_ended();
             done(fail("the volume's device node is not at rest",
-                      node_path(around_.directory, names_.minor)));
+                      node_path(around_.settings.device_directory, names_.minor)));
             return;
         }
-        call("device-open-fuse", {}, false, [this, properties, done](auto answer) {
-            got_mount(std::move(answer), properties, done);
-        });
+        if (inherited_) {
+            take_front_over(properties, done);
+        } else {
+            create_front(around_.settings.device != device_choice::loop, properties, done);
+        }
     });
 }
 
-void volume_device::got_mount(host::keeper_answer answer, const volume_properties& properties,
-                              const on_done& done) {
-    if (!answer.ok() || answer.fds.size() != 2) {
-        step_ended();
-        done(answer.ok() ? fail("the keeper sent no FUSE mount")
-                         : result_of(answer, "cannot make a FUSE mount"));
-        return;
-    }
-    label_ = make_loop_label(names_.minor);
-    mount_ = std::move(answer.fds[1]);
-    const std::string minor = std::to_string(names_.minor);
-    fuse_channel_owner& owner = *this;
-    channel_ = std::make_unique<fuse_channel>(around_.loop, std::move(answer.fds[0]), label_,
-                                              properties, around_.engine, around_.buffers, owner);
-    call("device-attach",
-         {around_.directory, minor, label_, std::to_string(properties.logical_block_bytes),
-          properties.read_only ? "1" : "0"},
-         true, [this, done](const auto& attached) { got_loop(attached, done); });
+void volume_device::make_front(bool by_ublk, const volume_properties& properties) {
+    front_ = (by_ublk ? make_ublk_front : make_loop_front)(around_, properties, *this);
+    is_aborted_ = false;
 }
 
-void volume_device::got_loop(const host::keeper_answer& answer, const on_done& done) {
-    if (answer.ok()) {
+void volume_device::create_front(bool by_ublk, const volume_properties& properties,
+                                 const on_done& done) {
+    make_front(by_ublk, properties);
+    front_->create([this, by_ublk, properties, done](const result<>& made) {
+        if (made || !by_ublk || around_.settings.device != device_choice::automatic) {
+            show_ended(made, done);
+            return;
+        }
+        around_.settings.warn("a loop device is used in the place of ublk: " + made.error().text());
+        let_go();
+        create_front(false, properties, done);
+    });
+}
+
+// The engine before may have died between the growth of the volume and that of its device.
+void volume_device::take_front_over(const volume_properties& properties, const on_done& done) {
+    make_front(inherited_->texts.at(0) == ublk_front_name, properties);
+    front_->take_over(*std::exchange(inherited_, std::nullopt),
+                      [this, size_bytes = properties.size_bytes, done](const result<>& taken) {
+                          grow(size_bytes, [this](const result<>& grown) {
+                              if (!grown) {
+                                  around_.settings.warn(grown.error().text());
+                              }
+                          });
+                          show_ended(taken, done);
+                      });
+}
+
+void volume_device::show_ended(const result<>& how, const on_done& done) {
+    if (how) {
         state_ = state::shown;
+        is_held_ = !is_aborted_ && front_->hold_for_successor(held_key(names_.minor));
+        if (!is_held_ && around_.settings.recovery == recovery_choice::yes) {
+            around_.settings.warn("a loop device outlives its engine only from Linux 6.9 on");
+        }
+        around_.settings.changed();
     } else {
         let_go();
     }
     step_ended();
-    done(result_of(answer, "cannot make the loop device"));
+    done(how);
 }
 
 void volume_device::hide(bool force, on_hidden done) {
     if (force) {
         // At once: it is also what sets a job free that waits for an answer of ours.
-        abort_channel();
+        abort_front();
     }
     enqueue([this, force, done = std::move(done)] {
         if (state_ != state::shown) {
@@ -242,19 +239,18 @@ void volume_device::hide(bool force, on_hidden done) {
             return;
         }
         if (force) {
-            abort_channel();
+            abort_front();
         }
-        call("device-detach",
-             {around_.directory, std::to_string(names_.minor), label_, force ? "1" : "0"}, false,
-             [this, force, done](const auto& answer) { detached(answer, force, done); });
+        front_->remove(force,
+                       [this, force, done](const auto& answer) { detached(answer, force, done); });
     });
 }
 
 void volume_device::detached(const host::keeper_answer& answer, bool force, const on_hidden& done) {
     const bool in_use = !answer.ok() || (!answer.values.empty() && answer.values[0] == "in-use");
-    if (in_use && !force && channel_ != nullptr) {
+    if (in_use && !force && !is_aborted_) {
         std::string who = answer.values.size() > 1 ? answer.values[1] : answer.sentence;
-        if (is_gone(answer)) {
+        if (keeper_is_gone(answer)) {
             who += ", who has it can't be told; secondary --force takes it from whoever has";
         }
         step_ended();
@@ -263,7 +259,8 @@ void volume_device::detached(const host::keeper_answer& answer, bool force, cons
     }
     if (!answer.ok()) {
         // The keeper is gone or stuck. Nobody shall open what is behind the node any more.
-        [[maybe_unused]] const auto rested = put_resting_node(around_.directory, names_.minor);
+        [[maybe_unused]] const auto rested =
+            put_resting_node(around_.settings.device_directory, names_.minor);
     }
     let_go();
     step_ended();
@@ -272,52 +269,41 @@ void volume_device::detached(const host::keeper_answer& answer, bool force, cons
 
 void volume_device::let_go() {
     state_ = state::resting;
-    abort_channel();
-    mount_.reset();
-    label_.clear();
+    abort_front();
+    closing_.push_back(std::move(front_));
+    around_.loop.defer(turn_);
 }
 
-void volume_device::abort_channel() {
-    if (channel_ != nullptr) {
-        channel_->close();
-        closing_.push_back(std::move(channel_));
+void volume_device::abort_front() {
+    if (std::exchange(is_held_, false)) {
+        around_.settings.changed();
+        around_.keeper.let_go(held_key(names_.minor));
+    }
+    if (front_ != nullptr) {
+        is_aborted_ = true;
+        front_->abort();
     }
 }
 
 void volume_device::grow(std::uint64_t size_bytes, on_done done) {
     enqueue([this, size_bytes, done = std::move(done)] {
-        if (state_ != state::shown || channel_ == nullptr) {
+        if (state_ != state::shown || is_aborted_) {
             step_ended();
             done({});
             return;
         }
-        channel_->grow(size_bytes);
-        call("device-grow", {label_, std::to_string(size_bytes)}, true,
-             [this, done](const auto& answer) {
-                 step_ended();
-                 done(result_of(answer, "the loop device did not take the new size"));
-             });
+        front_->resize(size_bytes, [this, done](const result<>& how) {
+            step_ended();
+            done(how);
+        });
     });
 }
 
-// Somebody has detached our loop device (losetup -d), or FUSE has ended the connection. Its number
-// can be another's any moment.
-void volume_device::channel_released(fuse_channel& channel) {
-    if (&channel != channel_.get() || state_ != state::shown || step_running_) {
-        return;
+void volume_device::front_lost(std::string_view why) {
+    if (state_ == state::shown && !step_running_) {
+        hide(true,
+             [this, told = std::string(why)](withdrawal, const std::string&) { lost_(told); });
     }
-    hide(true, [this](withdrawal, const std::string&) {
-        lost_("its loop device was released by somebody else");
-    });
-}
-
-void volume_device::channel_closed(fuse_channel& channel) {
-    const auto found = std::find_if(closing_.begin(), closing_.end(),
-                                    [&](const auto& one) { return one.get() == &channel; });
-    LOCKSTEP_CHECK(found != closing_.end());
-    closed_.push_back(std::move(*found));
-    closing_.erase(found);
-    around_.loop.defer(turn_);
 }
 
 } // namespace lockstep::device

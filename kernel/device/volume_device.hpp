@@ -1,38 +1,27 @@
-// The device node of one volume, and the loop device on a FUSE file behind it. What is asked is
+// The device node of one volume, and the block device behind it. What is asked is
 // done in order, one after the other; whatever can block is done by the keeper.
 #pragma once
 
 #include <deque>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
-#include "kernel/device/front_ends.hpp"
-#include "kernel/device/fuse_channel.hpp"
-#include "kernel/host/event_loop.hpp"
-#include "kernel/host/keeper.hpp"
+#include "kernel/device/block_front.hpp"
 
 namespace lockstep::device {
-
-// Where a volume_device lives: the same for all of a resource.
-struct device_surroundings {
-    host::event_loop& loop;
-    host::keeper& keeper;
-    volume_io& engine;
-    replica::buffer_pool& buffers;
-    std::string directory; // /dev
-};
 
 //   state      node       goes on to
 //   absent     none       resting by configure()
 //   resting    147:N      shown by show(); absent by remove()
-//   shown      7:M        resting by hide(), or when the loop device is taken from it
-class volume_device : private fuse_channel_owner {
+//   shown      its own    resting by hide(), or when the device is taken from it
+class volume_device : private block_front_owner {
 public:
     using on_done = front_ends::on_done;
     using on_hidden = front_ends::on_withdrawn;
-    // The loop device was released by somebody else, or FUSE ended: the node is at rest again.
+    // Somebody else has taken the device away: the node is at rest again.
     using on_lost = std::function<void(std::string why)>;
 
     volume_device(device_surroundings surroundings, const volume_names& names, on_lost lost);
@@ -40,6 +29,10 @@ public:
     ~volume_device() override;
     volume_device(const volume_device&) = delete;
     volume_device& operator=(const volume_device&) = delete;
+
+    // Under which the keeper holds the device for the next engine; and that one's first call.
+    static std::string held_key(std::uint32_t minor) { return "device:" + std::to_string(minor); }
+    void inherit(host::held_item from);
 
     // Their callbacks come later, in order.
     void configure(on_done done);
@@ -53,7 +46,7 @@ public:
     bool shown() const { return state_ == state::shown; }
     // Nothing is under way, in the keeper or in the engine.
     bool idle() const;
-    std::uint32_t pending() const;
+    block_device_facts facts() const;
 
 private:
     enum class state : std::uint8_t { absent, resting, shown };
@@ -64,18 +57,17 @@ private:
 
     void enqueue(step what);
     void step_ended();
-    void call(const char* operation, std::vector<std::string> arguments, bool with_mount,
-              std::function<void(host::keeper_answer)> then);
     void take_turn();
-    void got_mount(host::keeper_answer answer, const volume_properties& properties,
-                   const on_done& done);
-    void got_loop(const host::keeper_answer& answer, const on_done& done);
+    void make_front(bool by_ublk, const volume_properties& properties);
+    void create_front(bool by_ublk, const volume_properties& properties, const on_done& done);
+    void take_front_over(const volume_properties& properties, const on_done& done);
+    void show_ended(const result<>& how, const on_done& done);
     void detached(const host::keeper_answer& answer, bool force, const on_hidden& done);
     void let_go();
-    void abort_channel();
+    void abort_front();
     std::vector<std::string> links() const;
-    void channel_released(fuse_channel& channel) override;
-    void channel_closed(fuse_channel& channel) override;
+    void front_lost(std::string_view why) override;
+    void front_drained() override { around_.loop.defer(turn_); }
 
     device_surroundings around_;
     volume_names names_;
@@ -83,11 +75,11 @@ private:
     state state_ = state::absent;
     std::deque<step> steps_; // the first one is under way
     bool step_running_ = false;
-    std::string label_; // of the loop device
-    owned_fd mount_;
-    std::unique_ptr<fuse_channel> channel_;
-    std::vector<std::unique_ptr<fuse_channel>> closing_; // their requests have not ended
-    std::vector<std::unique_ptr<fuse_channel>> closed_;
+    std::optional<host::held_item> inherited_;
+    std::unique_ptr<block_front> front_;
+    bool is_aborted_ = false;
+    bool is_held_ = false;                              // by the keeper, for the next engine
+    std::vector<std::unique_ptr<block_front>> closing_; // their requests have not ended
     turn turn_;
 };
 

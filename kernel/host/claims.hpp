@@ -24,6 +24,8 @@ public:
     // key: any text, such as "minor-0" or "disk-block:7:3". A claim that is already ours is taken
     // again without effect. The error names who has it, and carries `code`.
     result<> take(std::string_view key, int code, mode how = mode::exclusive);
+    // One that the engine before had, and that was never free since.
+    void inherit(const std::string& key, owned_fd lock) { held_.emplace(key, std::move(lock)); }
     void release(std::string_view key);
     const std::string& directory() const { return directory_; }
     // The lock's descriptor, for somebody who is to hold the claim as well; -1 if it is not ours.

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <cstring>
 #include <new>
 
 #include "kernel/base/check.hpp"
@@ -184,6 +185,16 @@ void event_loop::poll(completion& on, int fd, unsigned events, bool multishot) {
     } else {
         io_uring_prep_poll_add(entry.sqe, fd, events);
     }
+}
+
+void event_loop::driver_command(completion& on, int fd, std::uint32_t command, const void* words,
+                                std::size_t size) {
+    constexpr std::size_t place = offsetof(io_uring_sqe, cmd);
+    LOCKSTEP_CHECK(place + size <= sizeof(io_uring_sqe));
+    const auto entry = start(on);
+    io_uring_prep_rw(IORING_OP_URING_CMD, entry.sqe, fd, nullptr, 0, 0);
+    entry.sqe->cmd_op = command;
+    std::memcpy(reinterpret_cast<std::byte*>(entry.sqe) + place, words, size);
 }
 
 void event_loop::cancel(completion& target) {

@@ -134,6 +134,10 @@ public:
     // result: the events (POLLIN ...) that came. Once; or, multishot, until cancelled.
     void poll(completion& on, int fd, unsigned events, bool multishot = false);
 
+    // A command that the driver of that device defines, with at most 16 bytes, which are copied.
+    void driver_command(completion& on, int fd, std::uint32_t command, const void* words,
+                        std::size_t size);
+
     // The operation ends soon: with -ECANCELED, or with its result if that was faster.
     void cancel(completion& target);
 

@@ -94,6 +94,7 @@ void name_process(const char* kind) {
     process.held_fd = settings.held_fd;
     process.resource = settings.resource;
     process.restart_command = settings.restart_command;
+    process.successor = settings.successor;
     process.operations = all;
     run_keeper(process);
     ::_exit(0);
@@ -171,6 +172,14 @@ result<std::unique_ptr<keeper>> keeper::start(const keeper_settings& settings,
     return std::unique_ptr<keeper>(new keeper(std::move(made)));
 }
 
+std::unique_ptr<keeper> keeper::inherit(owned_fd socket, owned_fd log) {
+    auto made = std::make_unique<state>();
+    made->socket = std::move(socket);
+    made->log = std::move(log);
+    made->pid = ::getppid();
+    return std::unique_ptr<keeper>(new keeper(std::move(made)));
+}
+
 keeper::keeper(std::unique_ptr<state> made) : state_(std::move(made)) {}
 
 keeper::~keeper() {
@@ -212,6 +221,22 @@ void keeper::limit(std::uint64_t call, std::uint32_t limit_ms) {
     message.what = keeper_message::kind::limit;
     message.id = call;
     message.limit_ms = limit_ms;
+    state_->send(std::move(message), {});
+}
+
+void keeper::hold(const std::string& key, std::vector<std::string> texts,
+                  const std::vector<int>& fds) {
+    keeper_message message;
+    message.what = keeper_message::kind::hold;
+    message.texts = std::move(texts);
+    message.texts.insert(message.texts.begin(), key);
+    state_->send(std::move(message), fds);
+}
+
+void keeper::let_go(const std::string& key) {
+    keeper_message message;
+    message.what = keeper_message::kind::let_go;
+    message.texts = {key};
     state_->send(std::move(message), {});
 }
 

@@ -2,7 +2,8 @@
 // there. start() forks it and must come before the loop, threads and locked memory.
 //
 // When the engine is gone, however it went, the keeper undoes what its jobs remembered (device
-// nodes, loop devices, mounts; see keeper_job.hpp), says so in the log, and ends.
+// nodes, loop devices, mounts; see keeper_job.hpp), says so in the log, and ends; unless it can
+// start another one in its place (succession.hpp), whose keeper it is then.
 #pragma once
 
 #include <sys/types.h>
@@ -18,6 +19,7 @@
 #include "kernel/base/owned_fd.hpp"
 #include "kernel/host/event_loop.hpp"
 #include "kernel/host/keeper_job.hpp"
+#include "kernel/host/succession.hpp"
 
 namespace lockstep::host {
 
@@ -29,6 +31,7 @@ struct keeper_settings {
     // Kept open by the keeper until it has cleaned up: the lock of the claim on the resource, so
     // that no successor begins before. -1: none.
     int held_fd = -1;
+    successor_settings successor;
 };
 
 struct keeper_call {
@@ -54,6 +57,8 @@ public:
     // (see keeper_operations.hpp); the tables are static.
     static result<std::unique_ptr<keeper>> start(const keeper_settings& settings,
                                                  std::span<const keeper_operation> operations);
+    // Of an engine that its keeper has started.
+    static std::unique_ptr<keeper> inherit(owned_fd socket, owned_fd log);
     // Closes the socket: the keeper undoes what is left, and ends.
     ~keeper();
     keeper(const keeper&) = delete;
@@ -70,6 +75,11 @@ public:
     // A call that was made without a time limit has one from now on.
     void limit(std::uint64_t call, std::uint32_t limit_ms);
     std::size_t calls_pending() const;
+
+    // The keeper keeps copies of these for the next engine, until let_go().
+    void hold(const std::string& key, std::vector<std::string> texts,
+              const std::vector<int>& fds = {});
+    void let_go(const std::string& key);
 
     // Called once, from the loop, if the keeper ends by itself.
     void on_gone(std::function<void()> told);

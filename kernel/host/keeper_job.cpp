@@ -17,6 +17,10 @@ const std::string& keeper_job::argument(std::size_t index) const {
     return index < arguments_.size() ? arguments_[index] : none;
 }
 
+std::uint64_t keeper_job::number(std::size_t index) const {
+    return std::strtoull(argument(index).c_str(), nullptr, 10);
+}
+
 int keeper_job::fd(std::size_t index) const {
     return index < fds_.size() ? fds_[index].get() : -1;
 }

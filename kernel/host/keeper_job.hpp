@@ -45,6 +45,8 @@ public:
     std::size_t argument_count() const { return arguments_.size(); }
     // Empty if there are fewer.
     const std::string& argument(std::size_t index) const;
+    // 0 if it is none.
+    std::uint64_t number(std::size_t index) const;
     // A descriptor that came with the call, or -1.
     int fd(std::size_t index) const;
     // Closes it, before the answer is sent.

@@ -1,5 +1,5 @@
 // What engine and keeper say to each other, over a SOCK_SEQPACKET pair: one message, one packet,
-// with up to `message_fds_max` descriptors. Both are the same program, so the numbers are in the
+// with up to `message_fds_max` descriptors. Both run on one machine, so the numbers are in the
 // host's byte order; everything is checked all the same, so that a damaged message is an error and
 // not a crash.
 //
@@ -30,6 +30,8 @@ struct keeper_message {
         stop = 5,     // engine: an orderly end
         cancel = 6,   // engine: kill the job of this id
         limit = 7,    // engine: the job of this id has limit_ms from now on
+        hold = 8,     // engine, and keeper to its successor: texts = key, anything
+        let_go = 9,   // engine: texts = key
     };
 
     keeper_message::kind what = kind::call;

@@ -75,14 +75,18 @@ keeper_message answer_of(std::uint64_t id, const keeper_job& ended) {
 
 class keeper_loop {
 public:
-    explicit keeper_loop(const keeper_process_settings& settings) : settings_(settings) {}
+    explicit keeper_loop(const keeper_process_settings& settings)
+        : settings_(settings), succession_(settings.successor) {}
 
     void run() {
         set_up();
-        while (!engine_gone_) {
-            step(next_timeout());
-        }
-        after_engine();
+        do {
+            while (!engine_gone_) {
+                step(next_timeout());
+            }
+            after_engine();
+        } while (replace_engine());
+        clean_up();
     }
 
 private:
@@ -97,6 +101,11 @@ private:
         sigaddset(&children, SIGCHLD);
         sigprocmask(SIG_BLOCK, &children, nullptr);
         signals_.reset(::signalfd(-1, &children, SFD_CLOEXEC | SFD_NONBLOCK));
+        open_socket_for_jobs();
+    }
+
+    // Jobs that have the one before are not heard any more.
+    void open_socket_for_jobs() {
         int pair[2] = {-1, -1};
         LOCKSTEP_CHECK(::socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) == 0);
         from_jobs_.reset(pair[0]);
@@ -281,6 +290,18 @@ private:
                 one->deadline = current_ms() + message.limit_ms;
             }
             break;
+        case keeper_message::kind::hold:
+            if (!message.texts.empty()) {
+                succession_.hold(
+                    message.texts[0],
+                    {{message.texts.begin() + 1, message.texts.end()}, std::move(received.fds)});
+            }
+            break;
+        case keeper_message::kind::let_go:
+            if (!message.texts.empty()) {
+                succession_.let_go(message.texts[0]);
+            }
+            break;
         case keeper_message::kind::stop:
             orderly_ = true;
             break;
@@ -360,6 +381,7 @@ private:
         }
         // While a job holds the engine's socket, neither side would see the other's end.
         ::close(settings_.engine_socket);
+        succession_.let_go_of_all();
         from_jobs_.reset();
         const std::uint64_t id = message.id;
         const keeper_job job = perform(what, std::move(message), std::move(fds), to_keeper_.get());
@@ -384,8 +406,11 @@ private:
     }
 
     void after_engine() {
-        if (!orderly_) {
+        if (!orderly_ && !succession_.is_on_purpose()) {
             log(log_severity::error, "the engine has died");
+        }
+        if (orderly_ || !succession_.is_wanted()) {
+            succession_.give_up(); // now: jobs may wait for what is held
         }
         wait_for_jobs(grace_ms);
         for (const job& one : jobs_) {
@@ -395,6 +420,34 @@ private:
         }
         wait_for_jobs(grace_ms);
         read_jobs();
+    }
+
+    // What is remembered stays: it is undone after the last engine.
+    bool replace_engine() {
+        if (!succession_.is_wanted()) {
+            return false;
+        }
+        auto socket = succession_.start_successor(settings_.log_socket, settings_.held_fd);
+        if (!socket) {
+            log(log_severity::error, socket.error().text());
+            succession_.give_up();
+            return false;
+        }
+        log(log_severity::notice,
+            "the next engine is started: the users of the devices wait for it");
+        ::close(std::exchange(settings_.engine_socket, socket->release()));
+        // Handlers of the dead one go on, but its successor numbers its calls from 1 again.
+        for (job& one : jobs_) {
+            one.id = 0;
+            one.answered = true;
+            one.deadline.reset();
+        }
+        open_socket_for_jobs();
+        engine_gone_ = false;
+        return true;
+    }
+
+    void clean_up() {
         while (!memories_.empty()) {
             const memory last = std::move(memories_.back());
             memories_.pop_back();
@@ -448,6 +501,7 @@ private:
     }
 
     keeper_process_settings settings_;
+    succession succession_;
     owned_fd signals_;
     owned_fd from_jobs_;
     owned_fd to_keeper_;

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "kernel/host/keeper_job.hpp"
+#include "kernel/host/succession.hpp"
 
 namespace lockstep::host {
 
@@ -20,6 +21,7 @@ struct keeper_process_settings {
     int held_fd = -1; // as long as something is to be undone, and no longer; -1: nothing
     std::string resource;
     std::vector<std::string> restart_command;
+    successor_settings successor;
     std::span<const keeper_operation> operations;
     std::uint32_t undo_limit_ms = 10'000; // for each thing that is undone after the engine's death
 };

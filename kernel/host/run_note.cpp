@@ -1,5 +1,6 @@
 #include "kernel/host/run_note.hpp"
 
+#include <cstdio>
 #include <filesystem>
 #include <fstream>
 #include <sstream>
@@ -8,21 +9,18 @@
 namespace lockstep::host {
 
 void run_note::keep(const std::string& text) const {
-    std::error_code ignored;
-    // Whatever comes next, the old one does not hold any more.
-    std::filesystem::remove(path_, ignored);
-    if (text.empty()) {
-        return;
-    }
     const std::string fresh = path_ + ".new";
-    std::ofstream out(fresh, std::ios::binary);
-    out << text;
-    out.close();
-    if (out) {
-        std::filesystem::rename(fresh, path_, ignored);
-    } else {
-        std::filesystem::remove(fresh, ignored);
+    std::error_code problem;
+    if (!text.empty()) {
+        std::ofstream out(fresh, std::ios::binary);
+        out << text;
+        out.close();
+        if (out && std::rename(fresh.c_str(), path_.c_str()) == 0) {
+            return;
+        }
+        std::filesystem::remove(fresh, problem);
     }
+    std::filesystem::remove(path_, problem); // the old one does not hold any more
 }
 
 std::string run_note::read() const {

@@ -28,6 +28,9 @@ endforeach()
 add_test(NAME kills
          COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/kills_scenarios.py ${CMAKE_BINARY_DIR}/stage)
 set_tests_properties(kills PROPERTIES LABELS cluster TIMEOUT 400)
+add_test(NAME recovery
+         COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/recovery_scenarios.py ${CMAKE_BINARY_DIR}/stage)
+set_tests_properties(recovery PROPERTIES LABELS cluster TIMEOUT 400)
 add_test(NAME administration
          COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/administration_scenarios.py
                  ${CMAKE_BINARY_DIR}/stage)

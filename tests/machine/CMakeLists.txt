@@ -3,3 +3,7 @@ add_test(NAME machine
          COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/machine_scenarios.py ${CMAKE_BINARY_DIR}
                  ${LOCKSTEP_KEPT}/machine-images)
 set_tests_properties(machine PROPERTIES LABELS machine TIMEOUT 1800 COST 100)
+add_test(NAME machine_ublk
+         COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/ublk_scenarios.py ${CMAKE_BINARY_DIR}
+                 ${LOCKSTEP_KEPT}/machine-images)
+set_tests_properties(machine_ublk PROPERTIES LABELS machine TIMEOUT 1800 COST 90)

@@ -61,7 +61,8 @@ def image(suite: str, needs: list[str], directory: Path, boot_once: Callable[[Pa
 
 
 def build(suite: str, needs: list[str], folder: Path) -> None:
-    """The root file system, the kernel and its initramfs."""
+    """The root file system, the kernel and its initramfs. Of SUITE-backports only the kernel is taken."""
+    release = suite.removesuffix("-backports")
     root = folder / "root"
     root.mkdir(parents=True)
     unread = [f"--dpkgopt=path-exclude=/usr/share/{each}/*" for each in ("man", "locale", "doc")]
@@ -71,8 +72,8 @@ def build(suite: str, needs: list[str], folder: Path) -> None:
          f"--include={','.join(PACKAGES + needs)}", *unread,
          '--customize-hook=mkdir "$1/usr/lib/machine"',
          f"--customize-hook=sync-in {GUEST} /usr/lib/machine",
-         '--customize-hook=chroot "$1" bash /usr/lib/machine/finish', suite, root, "-",
-         input=f"deb {mirror()} {suite} main\n")
+         f'--customize-hook=chroot "$1" bash /usr/lib/machine/finish {suite}', release, root, "-",
+         input="".join(f"deb {mirror()} {each} main\n" for each in sorted({release, suite})))
     unpack_kernel(root / "boot/vmlinuz", folder / "vmlinux")
     shutil.move(root / "boot/initramfs", folder / "initramfs")
     call("mke2fs", "-q", "-t", "ext4", "-m", "0", "-d", root, folder / "root.img", "4G")

@@ -6,6 +6,7 @@ from pathlib import Path
 from machines import Machine, Room  # first: it knows where the next one is
 
 from nodes import until
+from package_scenarios import debian, needs_of
 
 MIB = 1 << 20
 HOSTS = """
@@ -13,6 +14,12 @@ HOSTS = """
     on beta {{ address 10.76.0.12:{port}; }}
 """
 DISKS = ["64M", "512M", "64M:4096", "64M:512:ssd", "64M:512:nvme", "64M:512:plain"]
+
+
+def room_with_ublk(images: Path, package: Path) -> Room:
+    """Debian 12's own kernel has none."""
+    suite = "bookworm-backports" if debian() == "bookworm" else debian()
+    return Room(images, suite, sorted({*needs_of(package), "fio"}))
 
 
 class Pair:

@@ -69,7 +69,7 @@ def partitions_are_for_whoever_asks_for_them(pair: Pair) -> None:
     """As with DRBD: a guest's table on its disk makes no devices here, and keeps nobody from a demotion."""
     alpha = pair.alpha
     alpha.run("echo ,,L | sfdisk -q /dev/drbd1 && drbdadm secondary r1 && drbdadm primary r1 && udevadm settle")
-    expect(alpha.run("lsblk -nro TYPE | sort -u").split() == ["disk", "loop", "lvm"], "there are partitions")
+    expect("part" not in alpha.run("lsblk -nro TYPE").split(), "there are partitions")
     part = alpha.run("losetup --find --show --partscan /dev/drbd1").strip()
     alpha.run(f"udevadm settle; mkfs.ext4 -q {part}p1 && mount {part}p1 /mnt && umount /mnt && losetup -d {part}")
     alpha.run("drbdadm secondary r1")
@@ -78,8 +78,8 @@ def partitions_are_for_whoever_asks_for_them(pair: Pair) -> None:
 
 
 def discards_free_the_space_of_ssds(pair: Pair) -> None:
-    """NVMe; and such as SATA has, which discard but can't be told to write zeroes. On one that can do neither
-    a discard does nothing."""
+    """NVMe; and such as SATA has, which discard but can't be told to write zeroes. One that can do neither
+    offers no discards."""
     pair.create("r4", 4, pair.disks[3:6], "rs-discard-granularity 65536;")
     alpha = pair.alpha
     disks = [disk for machine in pair.both for disk in machine.disks[3:5]]
@@ -91,7 +91,9 @@ def discards_free_the_space_of_ssds(pair: Pair) -> None:
         free = [disk.allocated_mib() for disk in disks if disk.serial == f"disk{minor}"]
         expect(min(full) >= 40 and max(free) <= 16, f"{disks[minor - 4].kind}: {full} MiB before fstrim, {free} after")
     before = [machine.disks[5].allocated_mib() for machine in pair.both]
-    alpha.run("blkdiscard /dev/drbd6")
+    offered = alpha.run("lsblk -nDbo DISC-MAX /dev/drbd6").strip()
+    expect(offered == "0", f"discards of {offered} bytes are offered on a disk that has none")
+    alpha.run("! blkdiscard /dev/drbd6")
     after = [machine.disks[5].allocated_mib() for machine in pair.both]
     expect(max(after) <= max(before) + 1, f"zeroes were written: {before} MiB before blkdiscard, {after} after")
     for machine in pair.both:

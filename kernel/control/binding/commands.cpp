@@ -65,6 +65,7 @@ snapshot resource_target::commands::look() const {
         const std::optional<bool> open = around_.device_open(number);
         volume.open = open.value_or(false);
         volume.open_is_known = open.has_value();
+        around_.describe_device(volume);
         if (const auto opening = opening_.find(number); opening != opening_.end()) {
             volume.waiting_for = fmt::format("opening {}", opening->second);
         }
@@ -116,6 +117,8 @@ void resource_target::commands::run(const request& what, on_reply done) {
         return disconnect(what.force, done);
     case command::net_options:
         return net_options(what, done);
+    case command::restart_engine:
+        return done(to_reply(around_.restart().error()));
     case command::check_peer:
         return resource_.check_peer(answering(done));
     case command::outdate_peer:

@@ -8,6 +8,7 @@
 #include <string>
 
 #include "kernel/base/error.hpp"
+#include "kernel/control/protocol/snapshot.hpp"
 #include "kernel/options/options.hpp"
 #include "kernel/replica/resource.hpp"
 
@@ -45,6 +46,9 @@ public:
     // Whether somebody has the volume's device open; nothing if that can not be told.
     virtual std::optional<bool> device_open(replica::volume_number volume) const = 0;
 
+    // Its `front_end`, and whether that outlives the engine.
+    virtual void describe_device(volume_snapshot& into) const = 0;
+
     // Claims the minor, makes the device node and links; and the reverse.
     virtual void create_device(replica::volume_number volume, std::uint32_t minor,
                                on_done done) = 0;
@@ -59,6 +63,8 @@ public:
     // Why the peer can't reach this node, which is waited for; empty: it can, or is not to.
     virtual std::string link_obstacle() const = 0;
 
+    // Ends the process for another one to take its place; returns only why that cannot be.
+    virtual result<> restart() = 0;
     // The resource is gone: end the process as soon as the replies are sent.
     virtual void leave() = 0;
 };

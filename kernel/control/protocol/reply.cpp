@@ -16,6 +16,8 @@ result<hello> hello_from_json(const json& object) {
     taken.program = fields.text("program", "", 256);
     taken.resource = fields.text("resource", "", 1024);
     taken.pid = fields.signed_number("pid", 0);
+    taken.may_have_successor = fields.boolean("may-have-successor", false);
+    taken.is_successor = fields.boolean("is-successor", false);
     const result<> good = fields.finish(true);
     if (!good) {
         return tl::unexpected<error>(good.error());
@@ -72,6 +74,12 @@ std::string encode(const hello& value) {
     json object = {{"hello", value.protocol}, {"program", value.program}, {"pid", value.pid}};
     if (!value.resource.empty()) {
         object["resource"] = value.resource;
+    }
+    if (value.may_have_successor) {
+        object["may-have-successor"] = true;
+    }
+    if (value.is_successor) {
+        object["is-successor"] = true;
     }
     return to_line(object);
 }

@@ -22,6 +22,9 @@ struct hello {
     std::string program;  // "lockstep-engine 0.1.0", "drbdsetup 0.1.0"
     std::string resource; // engine only
     std::int64_t pid = 0; // of the sender
+    // Another engine may go on in the place of this one, at the same socket; this is such a one.
+    bool may_have_successor = false;
+    bool is_successor = false;
 
     bool operator==(const hello&) const = default;
 };

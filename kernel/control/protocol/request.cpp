@@ -37,7 +37,7 @@ struct command_row {
     std::uint32_t fields;
 };
 
-constexpr std::array<command_row, 27> rows = {{
+constexpr std::array<command_row, 28> rows = {{
     {command::status, "status", none},
     {command::events, "events", none},
     {command::new_minor, "new-minor", minor_field | volume_field},
@@ -65,6 +65,7 @@ constexpr std::array<command_row, 27> rows = {{
     {command::new_current_uuid, "new-current-uuid", minor_field | clear_bitmap_field},
     {command::check_peer, "check-peer", none},
     {command::outdate_peer, "outdate-peer", none},
+    {command::restart_engine, "restart-engine", none},
 }};
 
 const command_row& row_of(command what) {

@@ -43,8 +43,9 @@ enum class command : std::uint8_t {
     outdate,
     verify,
     new_current_uuid,
-    check_peer,   // not in drbd-utils
-    outdate_peer, // the same
+    check_peer,     // not in drbd-utils
+    outdate_peer,   // the same
+    restart_engine, // the same; answered only if it is refused
 };
 
 // The 8.4 spelling: "new-current-uuid".

@@ -35,6 +35,8 @@ struct volume_snapshot {
     // Whether the device is open. Who has /dev/drbdN open is not known while it is published.
     bool open = false;
     bool open_is_known = true;
+    std::string front_end; // what /dev/drbdN is: "ublk", "loop"; empty while it is at rest
+    bool device_outlives_engine = false;
     // The disk was attached after a crash as Primary without a peer.
     bool was_degraded = false;
     std::string backing_device; // as given to attach; empty without a disk

@@ -30,6 +30,8 @@ constexpr auto volume_table = std::make_tuple(
     named{"volume", &volume_snapshot::volume}, named{"minor", &volume_snapshot::minor},
     named{"attached", &volume_snapshot::attached}, named{"client", &volume_snapshot::client},
     named{"open", &volume_snapshot::open}, named{"open-is-known", &volume_snapshot::open_is_known},
+    named{"front-end", &volume_snapshot::front_end},
+    named{"outlives-engine", &volume_snapshot::device_outlives_engine},
     named{"was-degraded", &volume_snapshot::was_degraded},
     named{"backing-device", &volume_snapshot::backing_device},
     named{"meta-device", &volume_snapshot::meta_device},

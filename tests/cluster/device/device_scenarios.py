@@ -177,7 +177,10 @@ def discards_leave_zeros(make):
 def without_discards_zeros_are_written_by_the_kernel(make):
     server = make("--no-discard").up()
     tool("qemu-io", "-f", "raw", "-c", "write -P 5 0 4M", server.uri())
-    tool("blkdiscard", server.node())  # a hint that may be ignored, and is
+    offered = tool("lsblk", "-nDbo", "DISC-MAX", server.node()).strip()
+    check(offered == "0", f"discards of {offered} bytes are offered")
+    refused = tool("blkdiscard", server.node(), fails=True)
+    check("not supported" in refused, refused)
     tool("blkdiscard", "-z", "-o", "0", "-l", str(1 << 20), server.node())
     seen = tool("qemu-io", "-f", "raw", "-c", "read -P 0 0 1M", "-c", "read -P 5 1M 3M",
                 server.uri())

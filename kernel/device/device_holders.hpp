@@ -1,0 +1,17 @@
+// Who uses a block device: for the message that refuses a demotion.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <string>
+
+namespace lockstep::device {
+
+// Programs that look at every new device (udev's probes) have it open for a moment.
+constexpr std::chrono::milliseconds probes_take_at_most{500};
+
+// The processes that have the device open, and where it is mounted, in words: "mounted on /srv",
+// "dd (pid 17)". Empty if nobody is found.
+std::string holders_of(std::uint64_t device);
+
+} // namespace lockstep::device

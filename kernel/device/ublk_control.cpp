@@ -1,0 +1,220 @@
+#include "kernel/device/ublk_control.hpp"
+
+#include <fcntl.h>
+#include <liburing.h>
+#include <sys/utsname.h>
+#include <unistd.h>
+
+#include <bit>
+#include <cerrno>
+#include <cstring>
+#include <filesystem>
+#include <fstream>
+#include <sstream>
+#include <string>
+#include <thread>
+
+#include "kernel/base/owned_fd.hpp"
+#include "kernel/device/mapped_device.hpp"
+#include "kernel/device/ublk_protocol.hpp"
+#include "kernel/host/run_program.hpp"
+#include "kernel/replica/io_request.hpp"
+
+namespace lockstep::device {
+
+namespace {
+
+constexpr const char* ublk_control_path = "/dev/ublk-control";
+constexpr ublk_id any_ublk = ~ublk_id{0};
+constexpr std::uint64_t features_always = ublk::feature_ioctl_numbers | ublk::feature_user_copy;
+
+// Its commands need larger entries than the ring of an engine has. They return 0 or an errno value.
+class ublk_driver {
+public:
+    ublk_driver() : control_(::open(ublk_control_path, O_RDWR | O_CLOEXEC)) {
+        problem_ = control_.valid() ? -io_uring_queue_init(2, &ring_, IORING_SETUP_SQE128) : errno;
+    }
+    ~ublk_driver() {
+        if (problem_ == 0) {
+            io_uring_queue_exit(&ring_);
+        }
+    }
+    ublk_driver(const ublk_driver&) = delete;
+    ublk_driver& operator=(const ublk_driver&) = delete;
+
+    int tell(std::uint32_t command, ublk_id id, pid_t server = 0) {
+        ublksrv_ctrl_cmd words = {};
+        words.data[0] = static_cast<std::uint64_t>(server);
+        return run(command, id, words);
+    }
+
+    template <class Body>
+    int exchange(std::uint32_t command, ublk_id id, Body& body) {
+        ublksrv_ctrl_cmd words = {};
+        words.addr = reinterpret_cast<std::uintptr_t>(&body);
+        words.len = sizeof body;
+        return run(command, id, words);
+    }
+
+private:
+    int run(std::uint32_t command, ublk_id id, ublksrv_ctrl_cmd words) {
+        if (problem_ != 0) {
+            return problem_;
+        }
+        words.dev_id = id;
+        words.queue_id = 0xffff; // none
+        io_uring_sqe* const entry = io_uring_get_sqe(&ring_);
+        io_uring_prep_rw(IORING_OP_URING_CMD, entry, control_.get(), nullptr, 0, 0);
+        entry->cmd_op = command;
+        std::memcpy(reinterpret_cast<std::byte*>(entry) + offsetof(io_uring_sqe, cmd), &words,
+                    sizeof words);
+        io_uring_cqe* ended = nullptr;
+        int waited = io_uring_submit(&ring_);
+        while (ended == nullptr && (waited >= 0 || waited == -EINTR)) {
+            waited = io_uring_wait_cqe(&ring_, &ended);
+        }
+        if (ended == nullptr) {
+            return -waited;
+        }
+        const int outcome = ended->res;
+        io_uring_cqe_seen(&ring_, ended);
+        return outcome < 0 ? -outcome : 0;
+    }
+
+    owned_fd control_;
+    io_uring ring_ = {};
+    int problem_ = 0;
+};
+
+result<> unless_refused(int problem, const char* what) {
+    if (problem != 0) {
+        return fail_errno(problem, what, ublk_control_path,
+                          "--device=loop of lockstep-engine(8) does without ublk");
+    }
+    return {};
+}
+
+ublk_params parameters_of(const ublk_request& wanted) {
+    constexpr std::uint32_t range_sectors_max = (1U << 30) / 512;
+    const auto block_shift =
+        static_cast<std::uint8_t>(std::countr_zero(wanted.logical_block_bytes));
+    ublk_params made = {};
+    made.len = sizeof made;
+    made.types = UBLK_PARAM_TYPE_BASIC;
+    made.basic.attrs =
+        UBLK_ATTR_VOLATILE_CACHE | UBLK_ATTR_FUA | (wanted.read_only ? UBLK_ATTR_READ_ONLY : 0);
+    made.basic.logical_bs_shift = block_shift;
+    made.basic.physical_bs_shift = block_shift;
+    made.basic.io_min_shift = block_shift;
+    made.basic.io_opt_shift = block_shift;
+    made.basic.max_sectors = replica::max_io_bytes / 512;
+    made.basic.dev_sectors = ublk::device_bytes / 512;
+    if (wanted.can_discard) {
+        made.types |= UBLK_PARAM_TYPE_DISCARD;
+        made.discard.discard_granularity = 4096;
+        made.discard.max_discard_sectors = range_sectors_max;
+        made.discard.max_write_zeroes_sectors = range_sectors_max;
+        made.discard.max_discard_segments = 1;
+    }
+    return made;
+}
+
+// Earlier ones can't delete a device that somebody has open without waiting for him.
+bool is_recent_kernel(const std::string& release) {
+    std::pair<unsigned, unsigned> version;
+    char dot = 0;
+    std::istringstream(release) >> version.first >> dot >> version.second;
+    return version >= std::pair(6U, 12U);
+}
+
+} // namespace
+
+result<> prepare_ublk() {
+    utsname system = {};
+    ::uname(&system);
+    const std::string release = system.release;
+    if (!is_recent_kernel(release)) {
+        return fail("ublk is used from Linux 6.12 on, and this is " + release);
+    }
+    if (::access("/sys/module/ublk_drv", F_OK) != 0 &&
+        ::access(("/lib/modules/" + release).c_str(), F_OK) == 0) {
+        // Whether that has helped is seen below. By itself the driver allows 64 devices.
+        (void)host::run_program(
+            {"/sbin/modprobe", "--quiet", "--use-blacklist", "ublk_drv", "ublks_max=4096"});
+    }
+    std::uint64_t features = 0;
+    if (const int problem = ublk_driver().exchange(ublk::get_features, any_ublk, features)) {
+        return fail_errno(problem, "the ublk driver can't be used", ublk_control_path);
+    }
+    if ((~features & (features_always | ublk::features_of_recovery)) != 0) {
+        return fail("the ublk driver lacks user copy or user recovery", ublk_control_path);
+    }
+    return prepare_device_mapper();
+}
+
+result<ublk_id> add_ublk(const ublk_request& wanted) {
+    ublk_driver driver;
+    ublksrv_ctrl_dev_info info = {};
+    info.nr_hw_queues = 1;
+    info.queue_depth = ublk::queue_depth;
+    info.max_io_buf_bytes = replica::max_io_bytes;
+    info.dev_id = any_ublk;
+    info.flags = features_always | (wanted.outlives_engine ? ublk::features_of_recovery : 0);
+    info.ublksrv_flags = wanted.mark;
+    int problem = driver.exchange(ublk::changing(UBLK_CMD_ADD_DEV), any_ublk, info);
+    if (problem == 0) {
+        ublk_params parameters = parameters_of(wanted);
+        problem = driver.exchange(ublk::changing(UBLK_CMD_SET_PARAMS), info.dev_id, parameters);
+    }
+    return unless_refused(problem, "cannot add a ublk device").map([&] { return info.dev_id; });
+}
+
+result<> start_ublk(ublk_id id, pid_t server) {
+    const int problem = ublk_driver().tell(ublk::changing(UBLK_CMD_START_DEV), id, server);
+    // The disks below have their own scheduler. And one tag stays unused: by a tag that it has the
+    // kernel notices at once that the engine has died.
+    const std::string queue = "/sys/block/ublkb" + std::to_string(id) + "/queue/";
+    std::ofstream(queue + "scheduler") << "none";
+    std::ofstream(queue + "nr_requests") << ublk::queue_depth - 1;
+    return unless_refused(problem, "cannot start the ublk device");
+}
+
+result<> begin_ublk_recovery(ublk_id id) {
+    ublk_driver driver;
+    int problem = 0;
+    while ((problem = driver.tell(ublk::changing(UBLK_CMD_START_USER_RECOVERY), id)) == EBUSY) {
+        std::this_thread::sleep_for(std::chrono::milliseconds(5));
+    }
+    // EINVAL: that was done for an engine that has died before it came any further.
+    return unless_refused(problem == EINVAL ? 0 : problem, "cannot take the ublk device over");
+}
+
+result<> end_ublk_recovery(ublk_id id, pid_t server) {
+    return unless_refused(
+        ublk_driver().tell(ublk::changing(UBLK_CMD_END_USER_RECOVERY), id, server),
+        "cannot resume the ublk device");
+}
+
+std::optional<ublk_id> find_ublk(std::uint64_t mark) {
+    constexpr std::string_view prefix = "ublkc";
+    ublk_driver driver;
+    std::error_code none_there;
+    for (const auto& each :
+         std::filesystem::directory_iterator("/sys/class/ublk-char", none_there)) {
+        const std::string name = each.path().filename();
+        const auto id =
+            static_cast<ublk_id>(std::strtoul(name.c_str() + prefix.size(), nullptr, 10));
+        ublksrv_ctrl_dev_info info = {};
+        if (driver.exchange(ublk::get_info, id, info) == 0 && info.ublksrv_flags == mark) {
+            return id;
+        }
+    }
+    return std::nullopt;
+}
+
+result<> delete_ublk(ublk_id id) {
+    return unless_refused(ublk_driver().tell(ublk::delete_without_waiting, id),
+                          "cannot delete the ublk device");
+}
+
+} // namespace lockstep::device

@@ -1,0 +1,133 @@
+"""/dev/drbdN by ublk, on whole machines with Linux 6.12: Debian 13's, or that of the backports of 12.
+
+    ublk_scenarios.py BUILD IMAGES [PART-OF-A-NAME]     prints TAP; $LOCKSTEP_KILLS: how many, if not 4
+"""
+
+import os
+import sys
+from pathlib import Path
+
+from machine_pair import MIB, Pair, room_with_ublk  # first: it knows where the next ones are
+
+from nodes import first_of, main, run_scenarios, until
+from package_scenarios import make_package
+from pair import expect
+from verified_load import KILL_ENGINE, VerifiedLoad
+
+IN_A_ROW = 4
+READER = """
+head -c 1 /dev/drbd0 >/run/reader 2>&1 </dev/null &
+until drbdsetup status -vs r0 | grep 'upper-pending:[1-9]'; do sleep 0.1; done
+"""
+
+
+def ready(pair: Pair) -> None:
+    until(lambda: pair.alpha.try_run("drbdsetup role 0")[1].startswith("Primary"), "the next engine answers", 90)
+
+
+def nothing_is_left(pair: Pair) -> None:
+    until(lambda: "ublk" not in pair.alpha.run("ls /dev/mapper /sys/block /sys/class/ublk-char/ | grep -v :"),
+          "the kernel has no device of it any more", 30)
+
+
+def both_disks_are_equal(pair: Pair) -> None:
+    pair.in_sync("r0")
+    sums = {each.run("dd if=/dev/vg/r0 bs=1M count=39 iflag=direct status=none | md5sum") for each in pair.both}
+    expect(len(sums) == 1, "the disks differ")
+
+
+def the_device_is_ublk_and_says_what_it_can(pair: Pair) -> None:
+    alpha = pair.alpha
+    for machine in pair.both:
+        machine.run("lvcreate -q -L 40M -n r0 vg")
+    pair.create("r0", 0, "/dev/vg/r0", "c-min-rate 0;")
+    status = alpha.run("drbdsetup status --verbose r0")
+    expect("front-end:ublk" in status and "recovery:yes" in status, status)
+    limits = alpha.run("cd /sys/dev/block/$(stat -c %Hr:%Lr /dev/drbd0)/queue && "
+                       "cat write_cache fua logical_block_size max_hw_sectors_kb discard_granularity").split("\n")
+    expect(limits == ["write back", "1", "512", "1024", "4096", ""], str(limits))
+    alpha.run("dd if=/dev/urandom of=/dev/drbd0 bs=16M count=1 oflag=direct && blkdiscard -z -l 1M /dev/drbd0 && "
+              "cmp -n 1M /dev/drbd0 /dev/zero && mkfs.ext4 -q /dev/drbd0")
+    expect(alpha.try_run("blkid -p /dev/ublkb0")[0] == 2, "the file system is seen twice")
+    code, said = alpha.try_run("sleep 60 </dev/drbd0 >/dev/null 2>&1 & until [ -b /proc/$!/fd/0 ]; do :; done; "
+                               "drbdadm secondary r0; code=$?; kill $!; wait; exit $code")
+    expect(code == 11 and "sleep (pid" in said, f"exit {code}: {said}")
+    alpha.run("drbdadm secondary r0")
+    nothing_is_left(pair)
+    alpha.run("drbdadm primary r0")
+
+
+def kills_under_a_file_system_are_pauses(pair: Pair) -> None:
+    alpha = pair.alpha
+    for _ in range(0, int(os.environ.get("LOCKSTEP_KILLS", IN_A_ROW)), IN_A_ROW):
+        with VerifiedLoad(alpha.run, loops=3) as load:
+            for script in (KILL_ENGINE, KILL_ENGINE, f"{KILL_ENGINE}sleep 0.$RANDOM{KILL_ENGINE}"):
+                alpha.run(script)
+                ready(pair)
+                load.goes_on()
+        both_disks_are_equal(pair)
+        alpha.run("drbdadm down r0 && drbdadm up r0 && drbdadm primary r0")
+
+
+def the_package_is_replaced_and_the_device_grows_under_a_file_system(pair: Pair) -> None:
+    """The next engine finds its metadata on a disk that has grown already."""
+    alpha = pair.alpha
+    with VerifiedLoad(alpha.run) as load:
+        for machine in pair.both:
+            machine.run("lvextend -q -L 64M vg/r0")
+        alpha.run("dpkg --install /root/lockstep.deb && drbdsetup restart-engine r0", 300)
+        load.goes_on()
+        pair.in_sync("r0")
+        alpha.run("drbdadm resize r0")
+        size = int(alpha.run("blockdev --getsize64 /dev/drbd0"))
+        expect(size > 63 * MIB, f"it has {size} bytes")
+    program = alpha.run("readlink /proc/$(pgrep -nx lockstep-engine)/exe").strip()
+    expect(program == "/usr/lib/lockstep/lockstep-engine", f"it runs {program}")
+    both_disks_are_equal(pair)
+
+
+def nobody_waits_for_an_engine_that_will_not_come(pair: Pair) -> None:
+    """After a forced demotion; without its disk; and when the keeper has died, too."""
+    alpha = pair.alpha
+    for end in ("drbdsetup secondary --force 0 && drbdadm down r0",
+                "drbdsetup detach --force 0 && pkill -KILL -x lockstep-engine",
+                "pkill -KILL -x lockstep-keeper && pkill -KILL -x lockstep-engine && "
+                "until drbdadm adjust r0; do sleep 1; done"):
+        alpha.run(f"udevadm settle && drbdadm suspend-io r0{READER}{end}")
+        until(lambda: "Input/output error" in alpha.run("cat /run/reader"), f"an error after {end}", 30)
+        nothing_is_left(pair)
+        alpha.run("drbdadm adjust r0")
+        pair.in_sync("r0")
+        alpha.run("drbdadm primary r0")
+
+
+def a_device_that_somebody_removes_is_given_back(pair: Pair) -> None:
+    alpha = pair.alpha
+    alpha.run("udevadm settle && dmsetup remove /dev/mapper/drbd0-ublk*")
+    until(lambda: alpha.try_run("head -c 1 /dev/drbd0 >/dev/null")[0] == 0, "it can be read again", 30)
+
+
+def a_loop_device_can_be_chosen(pair: Pair) -> None:
+    alpha = pair.alpha
+    status = alpha.run("udevadm settle && drbdadm down r0 && LOCKSTEP_ENGINE_OPTIONS=--device=loop drbdadm up r0 && "
+                       "drbdadm primary r0 && drbdsetup status --verbose r0")
+    expect("front-end:loop" in status and "recovery:no" in status, status)
+    nothing_is_left(pair)
+
+
+SCENARIOS = first_of([the_device_is_ublk_and_says_what_it_can, kills_under_a_file_system_are_pauses,
+                      the_package_is_replaced_and_the_device_grows_under_a_file_system,
+                      nobody_waits_for_an_engine_that_will_not_come, a_device_that_somebody_removes_is_given_back,
+                      a_loop_device_can_be_chosen])
+
+
+def scenarios() -> int:
+    build, images, *part = sys.argv[1:]
+    package = Path(make_package(Path(build).resolve(), "package-for-ublk"))
+    wanted = [SCENARIOS[0], *(each for each in SCENARIOS[1:] if "".join(part) in each.__name__)]
+    with room_with_ublk(Path(images).resolve(), package) as room:
+        return 1 if run_scenarios(wanted, Pair(room, package)) else 0
+
+
+if __name__ == "__main__":
+    main(scenarios)
