@@ -120,6 +120,9 @@ control::request request_for_peer(const control::snapshot& before) {
 replica::recovery_facts facts_of(const control::snapshot& before) {
     replica::recovery_facts facts;
     facts.link = before.link;
+    facts.parted = before.gave_up == "yes"           ? replica::parting::refused
+                   : before.gave_up == "split-brain" ? replica::parting::split_brain
+                                                     : replica::parting::by_command;
     for (const control::volume_snapshot& each : before.volumes) {
         facts.states[static_cast<replica::volume_number>(each.volume)] = each.state;
     }

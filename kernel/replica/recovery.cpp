@@ -73,6 +73,7 @@ outcome recover_primary(machinery& all, const recovery_facts& before) {
     }
     all.log(log_level::notice, "going on as Primary in the place of the engine before");
     all.peer.link.serial = before.link;
+    all.peer.parted = before.parted;
     for (auto& [number, each] : all.volumes) {
         restore_volume(all, *each, before.states.at(number));
     }

@@ -52,6 +52,7 @@ struct connect_arguments {
 // What the engine of a Primary knew when it died, and its disks do not say.
 struct recovery_facts {
     std::uint64_t link = 0; // as in its status: connections are counted on
+    parting parted = parting::by_command;
     std::map<volume_number, state::volume_state> states;
 };
 

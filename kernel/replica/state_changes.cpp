@@ -353,6 +353,13 @@ void state_changes::at_change(volume& target, const state::volume_state& before,
             before, after, target.effective_generation, target.disk->super.uuids.current);
         const bool loses_data =
             before.disk >= disk::inconsistent && after.disk < disk::inconsistent;
+        if (loses_data) {
+            const bool was_in_sync =
+                before.role != role::primary && before.disk == disk::up_to_date &&
+                before.peer_disk == disk::up_to_date && target.disk->generation().bitmap == 0;
+            target.given_up_in_sync =
+                was_in_sync ? state::identity(target.disk->super.uuids.current) : 0;
+        }
         if (loses_data && target.unstored.current != 0) {
             target.effective_generation = target.unstored.before.current;
         }
@@ -408,6 +415,7 @@ void state_changes::note_who_is_behind(peer_volume& target, const state::volume_
         after.connection >= connection::connected && after.role != role::primary;
     target.left_unflushed &= !in_sync && !asks_no_more;
     target.lost_writes &= !in_sync && !asks_no_more;
+    target.lacks_completed &= !in_sync && !asks_no_more;
     target.left_unflushed |= loses_primary;
     target.own_behind |= after.connection == connection::wf_bitmap_t;
     target.is_behind |= after.connection == connection::wf_bitmap_s;

@@ -96,6 +96,11 @@ peer_state_view look_at_peer_state(const peer_state_facts& facts) {
     if (lags_behind_our_end(own, reported, view.peer_disk)) {
         view.peer_disk = disk::up_to_date;
     }
+    if (own.connection >= connection::connected && own.peer_disk == disk::failed &&
+        reported.disk > disk::negotiating) {
+        // Said before it heard that we let its disk go: that has missed what was written since.
+        view.peer_disk = disk::failed;
+    }
     view.connection = without_handshake(facts);
     view.meaning =
         wants_handshake(facts) ? peer_state_meaning::handshake : peer_state_meaning::take;

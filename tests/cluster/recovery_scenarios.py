@@ -21,9 +21,9 @@ FENCED = {"disk_options": "fencing resource-and-stonith;",
           "handlers": 'fence-peer "touch /run/asked; until [ -e /run/answer ]; do sleep 0.05; done; exit 7";'}
 
 
-def recovering(pair: Pair, **options: str) -> None:
+def recovering(pair: Pair, disk_options: str = "", **options: str) -> None:
     """Alpha is Primary, by an engine whose program can be replaced."""
-    pair.fresh(**options)
+    pair.fresh(disk_options=f"c-min-rate 0; {disk_options}", **options)
     pair.beta.run("drbdadm", "down", "r0")
     pair.alpha.shell(f"drbdadm down r0 && rm -f {LOG} /run/asked /run/answer && "
                      f"install -D /usr/lib/lockstep/lockstep-engine {ENGINE} && LOCKSTEP_ENGINE={ENGINE} "

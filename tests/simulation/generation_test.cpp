@@ -286,6 +286,60 @@ void the_new_part_of_a_disk_is_no_change_of_its_own(void**) {
     it.converge();
 }
 
+// A sync that a command has asked for leaves the generation as it is, until the target takes part.
+void a_primary_that_wrote_alone_and_lost_its_disk_does_not_go_on_with_the_old_data(void**) {
+    story it(story::small_pair());
+    auto& a = *it.nodes[it.a];
+    it.handler_hangs(it.b, "before-resync-target");
+    it.run([&](replica::on_outcome done) { a.machine().invalidate_remote(0, std::move(done)); });
+    it.wait_called(it.b, "before-resync-target");
+    it.run([&](replica::on_outcome done) { a.machine().disconnect(true, std::move(done)); });
+    it.write(it.a, 0, 0, 8, true);
+    it.wait_quiet();
+    it.run([&](replica::on_outcome done) { a.machine().detach(0, true, std::move(done)); });
+    it.connect_both();
+    it.run_for(5 * simulation::second);
+    it.read(it.a, 0, 0, 8);
+    it.wait_quiet();
+    it.expect(it.reads_failed == 1, "a read fails, in place of returning what was overwritten");
+    it.handler_exits(it.b, "before-resync-target", 0);
+    it.expect(it.attach(it.a), "the disk is back");
+    it.connect_both();
+    it.converge();
+}
+
+void a_source_whose_disk_hung_at_the_end_of_the_resync_has_no_changes_of_its_own(void**) {
+    story it(story::small_pair());
+    auto& a = *it.nodes[it.a];
+    it.disconnect(it.b);
+    it.write(it.a, 0, 0, 8);
+    it.wait_quiet();
+    it.expect(it.secondary(it.a), "A is demoted");
+    it.connect_both();
+    it.wait([&] { return it.volume(it.b).at_peer.received_kib != 0; }, "the block has arrived");
+    a.data_disk(0).faults.hung = true;
+    it.expect(it.wait_in_sync() && it.primary(it.b), "B is in sync, and promoted");
+    it.run([&](replica::on_outcome done) { a.machine().detach(0, true, std::move(done)); });
+    a.data_disk(0).faults.dead = true;
+    a.data_disk(0).unhang();
+    it.run_for(simulation::second);
+    a.data_disk(0).faults.dead = false;
+    it.expect(it.attach(it.a), "the disk is back");
+    it.converge();
+}
+
+// What it said while it waited for leave to detach still calls its disk good.
+void a_disk_that_has_leave_to_go_does_not_count_again(void**) {
+    story it(story::small_pair());
+    auto& b = *it.nodes[it.b];
+    it.net.faults.cut_from[it.a] = true;
+    b.machine().detach(0, false, [](const replica::outcome&) {});
+    it.wait([&] { return it.peer_disk_of(it.a) == state::disk::failed; }, "the Primary agrees");
+    b.machine().pause_sync(0, [](const replica::outcome&) {});
+    it.wait([&] { return it.volume(it.a).state.sync_paused_peer; }, "it hears of something else");
+    it.expect(it.peer_disk_of(it.a) == state::disk::failed, "and goes on without that disk");
+}
+
 } // namespace
 
 int main() {
@@ -301,6 +355,11 @@ int main() {
         cmocka_unit_test(who_is_promoted_right_after_its_demotion_knows_what_it_wrote),
         cmocka_unit_test(what_came_from_a_primary_that_had_left_is_known),
         cmocka_unit_test(the_new_part_of_a_disk_is_no_change_of_its_own),
+        cmocka_unit_test(
+            a_primary_that_wrote_alone_and_lost_its_disk_does_not_go_on_with_the_old_data),
+        cmocka_unit_test(
+            a_source_whose_disk_hung_at_the_end_of_the_resync_has_no_changes_of_its_own),
+        cmocka_unit_test(a_disk_that_has_leave_to_go_does_not_count_again),
     };
     return cmocka_run_group_tests_name("generation", tests, nullptr, nullptr);
 }

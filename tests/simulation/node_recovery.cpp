@@ -52,7 +52,7 @@ bool node::replace_engine(const std::function<void()>& killed) {
         killed();
     }
     start_engine();
-    replica::recovery_facts facts{before.peer.link, {}};
+    replica::recovery_facts facts{before.peer.link, before.peer.parted, {}};
     for (const replica::volume_status& each : before.volumes) {
         facts.states[each.volume] = each.state;
         attach_at_once(each.volume);

@@ -247,6 +247,7 @@ void observer::look_at_moving(unsigned side, volume_number number) {
     }
     if (!stored && settings_.node.net.protocol == options::protocol::a) {
         world_.models[number].forget_unsettled(); // nor need it ever have arrived there
+        world_.models[number].doubt_open(false);  // nor the first parts of a large write
     }
     moving_[side].erase(found);
 }

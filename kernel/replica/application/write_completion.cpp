@@ -410,6 +410,9 @@ void write_path::check_complete(app_request& request) {
     // The old data of a disk that comes back would not be what the users have seen.
     request.target->peer_is_ahead |=
         good && request.is_write() && request.local != local_part::done;
+    request.target->at_peer.lacks_completed |= good && request.is_write() &&
+                                               request.at_peer.lacks_it &&
+                                               request.at_peer.net != net_part::acknowledged;
     complete(request, good && !fails ? 0 : EIO);
     if (request.at_peer.net_done) {
         retire(request);

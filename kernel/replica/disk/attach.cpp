@@ -277,6 +277,10 @@ void disk_management::bitmap_loaded(volume& target) {
     const bool has_changes =
         own.bits.weight() != 0 || job.judged.set_all_bits || job.judged.crashed_primary;
     target.at_peer.marked_by_command |= job.new_size > own.super.la_size_sectors && !has_changes;
+    // Nor are marks changes that are left over from a resync whose end the disk has not stored.
+    target.at_peer.marked_by_command |=
+        own.super.uuids.bitmap != 0 &&
+        target.given_up_in_sync == state::identity(own.super.uuids.current);
     if (!own.bits.resize(job.new_size, bitmap::fill::set)) {
         fail_attach(target, {"there is no memory for the bitmap", {}, "free some memory", 122});
         return;

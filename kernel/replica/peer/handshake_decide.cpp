@@ -39,7 +39,7 @@ void handshake::uuids_received(peer_volume& target, const wire::uuids& uuids) {
         return;
     }
     // One that had made a generation for us when it was lost had flushed what that stands for.
-    if (target.lost_writes && uuids.bitmap == 0 &&
+    if ((target.lost_writes || target.lacks_completed) && uuids.bitmap == 0 &&
         state::depends_on_new_peer(target.whole_state())) {
         all_.sizes.peer_is_refused(target.own);
         all_.states.disconnect_at_once(

@@ -98,9 +98,12 @@ struct peer_volume {
     bool is_behind = false;
     // A Primary without a disk, or a frozen one, has connected, and not agreed yet to our data.
     bool primary_may_refuse = false;
+    // The peer lacks a write that was completed, and its generation may not show that: it has not
+    // taken part in a resync since.
+    bool lacks_completed = false;
     // All that is marked comes from a command (invalidate, invalidate-remote) that a Secondary got
-    // while the two were in sync, or from the attach of a disk that has grown: no changes of its
-    // own.
+    // while the two were in sync, or from the attach of a disk that was in sync or has only grown:
+    // no changes of its own.
     bool marked_by_command = false;
 
     // --- under way ---

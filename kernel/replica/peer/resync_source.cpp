@@ -35,6 +35,7 @@ void resync_runner::serve_request(peer_volume& target, const wire::digest_reques
         all_.states.drop_link(connection::network_failure, "too many requests of the peer");
         return;
     }
+    target.lacks_completed = false; // who asks has the generation of this resync
     read->op = disk_request::operation::read;
     read->sector = request.block.sector;
     read->size = request.block.size_bytes;
