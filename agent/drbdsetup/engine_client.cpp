@@ -209,13 +209,13 @@ result<std::optional<control::server_message>> engine_client::take_available() {
 }
 
 result<control::server_message> engine_client::receive(std::int64_t deadline_ms) {
+    return receive_line(deadline_ms).and_then([&](const std::string& line) { return decode(line); });
+}
+
+result<std::string> engine_client::receive_line(std::int64_t deadline_ms) {
     for (;;) {
-        result<std::optional<control::server_message>> arrived = take_arrived();
-        if (!arrived) {
-            return tl::unexpected<error>(arrived.error());
-        }
-        if (*arrived) {
-            return std::move(**arrived);
+        if (std::optional<std::string> line = input_.next_line()) {
+            return std::move(*line);
         }
         if (input_.too_long()) {
             return fail("The engine sent a message that is too long", resource_);

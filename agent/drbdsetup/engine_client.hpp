@@ -53,6 +53,9 @@ public:
     result<> send(const control::request& what);
     // The next message, at deadline_ms at the latest.
     result<control::server_message> receive(std::int64_t deadline_ms);
+    // The same in two steps.
+    result<std::string> receive_line(std::int64_t deadline_ms);
+    result<control::server_message> decode(const std::string& line);
     // A message that was read whole already, without looking at the socket.
     result<std::optional<control::server_message>> take_arrived();
     // Reads what the socket has, without waiting; then as take_arrived().
@@ -74,7 +77,6 @@ public:
 private:
     explicit engine_client(int socket, std::string resource);
     result<> greet();
-    result<control::server_message> decode(const std::string& line);
     result<> fill(std::int64_t deadline_ms);
     result<control::reply> await(std::uint64_t id, std::int64_t deadline_ms);
     pending_work what_is_pending(std::optional<control::reply>& early, std::uint64_t id);

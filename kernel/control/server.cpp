@@ -137,9 +137,7 @@ void server::begin(session& from, const request& what) {
     }
     ++from.unanswered;
     if (what.what == command::status) {
-        reply shown;
-        shown.state = engine_.look();
-        answer(from.id, what.id, std::move(shown));
+        show(from, what.id);
     } else if (what.what == command::events) {
         subscribe(from, what.id);
     } else {
@@ -152,6 +150,18 @@ void server::begin(session& from, const request& what) {
             }
         });
     }
+}
+
+void server::show(session& to, std::uint64_t request_id) {
+    reply shown;
+    shown.id = request_id;
+    shown.state = engine_.look();
+    if (shown != last_shown_) {
+        last_shown_line_ = encode(shown);
+        last_shown_ = std::move(shown);
+    }
+    --to.unanswered;
+    send(to, last_shown_line_);
 }
 
 void server::subscribe(session& from, std::uint64_t request_id) {

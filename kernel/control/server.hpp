@@ -83,6 +83,7 @@ private:
     void take_line(session& from, const std::string& line);
     void greeted(session& from, const std::string& line);
     void begin(session& from, const request& what);
+    void show(session& to, std::uint64_t request_id);
     void subscribe(session& from, std::uint64_t request_id);
     void answer(client_id to, std::uint64_t id, reply text);
     void refuse(session& to, std::uint64_t id, std::string text, std::string remedy);
@@ -97,6 +98,9 @@ private:
     hello greeting_;
     event_stream stream_;
     std::size_t watchers_ = 0;
+    // Monitors ask every second, and mostly for what they were told before.
+    reply last_shown_;
+    std::string last_shown_line_;
     std::map<client_id, std::unique_ptr<session>> sessions_;
     // Outlives the server in the callbacks of requests under way, and tells them so.
     std::shared_ptr<bool> alive_;

@@ -66,6 +66,7 @@ struct volume_status {
     std::uint64_t bm_writes = 0;
     std::uint32_t lower_pending = 0;
     std::uint32_t upper_pending = 0;
+    std::uint32_t log_pending = 0; // writes that wait for the activity log
     std::uint32_t epochs = 0;
     char write_ordering = 'f'; // b, f, d or n
     bool al_suspended = false;

@@ -28,6 +28,7 @@ void copy_counters(const replica::volume_status& from, volume_snapshot& into) {
     into.lower_pending = from.lower_pending;
     into.pending = from.at_peer.pending;
     into.unacked = from.at_peer.unacked;
+    into.log_pending = from.log_pending;
     into.upper_pending = from.upper_pending;
     into.application_in_flight_sectors = from.at_peer.application_in_flight_sectors;
     into.resync_in_flight_sectors = from.at_peer.resync_in_flight_sectors;

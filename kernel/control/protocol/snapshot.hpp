@@ -61,6 +61,7 @@ struct volume_snapshot {
     std::uint32_t pending = 0;
     std::uint32_t unacked = 0;
     std::uint32_t upper_pending = 0;
+    std::uint32_t log_pending = 0; // writes that wait for the activity log
     std::uint64_t application_in_flight_sectors = 0;
     std::uint64_t resync_in_flight_sectors = 0;
     std::uint32_t epochs = 0;

@@ -46,6 +46,7 @@ constexpr auto volume_table = std::make_tuple(
     named{"bm-writes", &volume_snapshot::bm_writes},
     named{"lower-pending", &volume_snapshot::lower_pending},
     named{"pending", &volume_snapshot::pending}, named{"unacked", &volume_snapshot::unacked},
+    named{"log-pending", &volume_snapshot::log_pending},
     named{"upper-pending", &volume_snapshot::upper_pending},
     named{"ap-in-flight", &volume_snapshot::application_in_flight_sectors},
     named{"rs-in-flight", &volume_snapshot::resync_in_flight_sectors},
