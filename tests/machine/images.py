@@ -17,6 +17,8 @@ sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "cluster"))
 from kept import kept  # noqa: E402
 
 GUEST = Path(__file__).resolve().parent / "guest"
+# Without cx16: QEMU 7.2 has wrong flags behind cmpxchg16b, and Linux 6.12 panics at an interrupt there.
+PROCESSOR = "qemu64,-svm,-cx16,+ssse3,+sse4.1,+sse4.2,+popcnt,+rdrand"
 MEMORY_MIB = 512
 
 PACKAGES = """
@@ -44,7 +46,7 @@ def mirror() -> str:
 
 def name_of(suite: str, needs: list[str]) -> str:
     """Says what is in it. Another emulator could not read the memory."""
-    recipe = repr([PACKAGES, needs, MEMORY_MIB, call("qemu-system-x86_64", "--version")]).encode()
+    recipe = repr([PACKAGES, needs, MEMORY_MIB, PROCESSOR, call("qemu-system-x86_64", "--version")]).encode()
     for part in sorted(GUEST.iterdir()):
         recipe += part.read_bytes()
     return f"{suite}-{hashlib.sha256(recipe).hexdigest()[:12]}"

@@ -23,7 +23,7 @@ from pathlib import Path
 
 from channel import Channel, Silent, connect
 from disks import Disk
-from images import MEMORY_MIB, call, image
+from images import MEMORY_MIB, PROCESSOR, call, image
 
 sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "cluster"))
 from nodes import Failed, until  # noqa: E402
@@ -127,7 +127,7 @@ class Machine:
             *TIED, *self.room.inside(), "qemu-system-x86_64", "-nodefaults", "-display", "none",
             "-no-reboot", "-qmp", "unix:monitor.sock,server=on,wait=off", "-serial",
             "file:console.log", "-accel", "tcg,thread=multi,tb-size=256",
-            "-cpu", "qemu64,-svm,+ssse3,+sse4.1,+sse4.2,+popcnt,+rdrand", "-m", str(MEMORY_MIB),
+            "-cpu", PROCESSOR, "-m", str(MEMORY_MIB),
             "-kernel", str(image_folder / "vmlinux"), "-initrd", str(image_folder / "initramfs"),
             "-append", "console=ttyS0 net.ifnames=0 mitigations=off tsc=reliable "
             "random.trust_cpu=on audit=0 lsm= module_blacklist=ata_piix,ata_generic",
