@@ -322,6 +322,13 @@ void arbiter::link_dropped(const std::string& resource) {
     take_up();
 }
 
+void arbiter::connect_failed(const std::string& resource) {
+    if (resource_arbiter* const its = find(resource)) {
+        its->connect_failed();
+    }
+    take_up();
+}
+
 void arbiter::demoted(const std::string& resource) {
     if (resource_arbiter* const its = find(resource)) {
         its->demoted();

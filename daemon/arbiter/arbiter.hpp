@@ -65,6 +65,7 @@ public:
     void steps_down(const std::string& resource, bool begun);
     void demoted(const std::string& resource);
     void link_dropped(const std::string& resource);
+    void connect_failed(const std::string& resource);
     void abandon(const std::string& resource);
     void peer_noted(const std::string& resource);
     void peer_checked(const std::string& resource, bool answered);

@@ -40,12 +40,15 @@ void peer_link::note_refusal(const engine_facts& before, const engine_facts& now
         connect_from_ = 0;
     }
     if (before.refusals != now.refusals) {
-        constexpr unsigned doublings_max = 4;
-        connecting_ = false;
         keep_dropped(true);
-        connect_from_ =
-            ports_.now() + (settings_.outdate_limit << std::min(refused_++, doublings_max));
+        not_connected();
     }
+}
+
+void peer_link::not_connected() {
+    constexpr unsigned doublings_max = 4;
+    connecting_ = false;
+    connect_from_ = ports_.now() + (settings_.outdate_limit << std::min(refused_++, doublings_max));
 }
 
 void peer_link::keep_dropped(bool dropped) {

@@ -35,6 +35,7 @@ public:
     // Has an engine that stands alone connect, as soon as it may. Says when to call again; never:
     // there is no need to.
     instant connect(const engine_facts& engine);
+    void not_connected(); // the command has failed
 
 private:
     void note_refusal(const engine_facts& before, const engine_facts& now);

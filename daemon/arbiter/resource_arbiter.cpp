@@ -149,6 +149,11 @@ void resource_arbiter::link_dropped() {
     look();
 }
 
+void resource_arbiter::connect_failed() {
+    link_.not_connected();
+    look();
+}
+
 void resource_arbiter::part(bool wanted) {
     if (std::exchange(parting_, wanted) != wanted) {
         parts_until_ = ports_.now() + settings_.outdate_limit;

@@ -60,6 +60,7 @@ public:
     void demoted();
     // The same of drop_link, or it could not do it.
     void link_dropped();
+    void connect_failed();
     // A Primary that waits for a majority is not to wait any longer: whoever waits for it gets
     // errors.
     void abandon();

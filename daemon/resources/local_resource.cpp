@@ -278,6 +278,9 @@ void local_resource::obeyed(arbiter::engine_command what, const engines::command
         }
         return;
     case arbiter::engine_command::connect:
+        if (!how.good()) {
+            node_.arbiter.connect_failed(name());
+        }
         return;
     }
 }

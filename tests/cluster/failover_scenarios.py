@@ -13,7 +13,9 @@ import time
 from failover import DEVICE, SHARED, failover_cluster, members, names, opens, record, writes
 from nodes import Failed, main, run_scenarios, until
 from pair import expect
+from recovery_scenarios import kernel_resends
 from traffic import CLUSTER, REPLICATION
+from verified_load import KILL_ENGINE
 from wall_clocks import has_settable_clock, set_wall_clock, wall_clocks
 
 # --- a node dies ---
@@ -92,6 +94,27 @@ def the_engine_of_the_primary_is_killed(it):
     primary = it.primary
     it.kill(primary, "lockstep-engine")
     it.expect(f"{primary.name} has an error")
+
+
+def an_engine_that_is_recovered_stays_primary(it):
+    primary, other = it.secondary, it.primary
+    primary.shell("drbdadm down r0 && LOCKSTEP_ENGINE_OPTIONS+=' --recovery=yes' drbdadm up r0")
+    primary.wait_for("Connected", "UpToDate/UpToDate")
+    it.mend()
+    it.power_off(other)
+    it.expect(writes(primary))
+    it.mend()
+    it.begin("its engine is killed")
+    it.forbid("has an error", writes(other))
+    for _ in range(3):
+        it.does(f"{primary.name}: kill -9 lockstep-engine")
+        primary.shell(KILL_ENGINE)
+        it.goes_on()
+    primary.wait_for("Connected", "UpToDate/UpToDate")
+    it.mend()
+    it.begin("and the other has everything")
+    it.power_off(primary)
+    it.expect(record(other, other), writes(other))
 
 
 # --- a network fails ---
@@ -340,6 +363,7 @@ THREE = [
     corosyncs_are_killed_one_by_one,
     the_engine_of_the_secondary_is_killed,
     the_engine_of_the_primary_is_killed,
+    *([an_engine_that_is_recovered_stays_primary] if kernel_resends() else []),
     a_filesystem_is_whole_after_a_failover,
     the_replication_link_is_cut,
     corosync_is_cut_off_from_the_primary,
