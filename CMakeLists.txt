@@ -48,19 +48,19 @@ set(LOCKSTEP_ROOMS
     kernel/replica
     kernel/host kernel/device kernel/control
     kernel
-    agent/config agent/health agent/drbdmeta agent/drbdsetup agent/drbdadm agent/drbdlinks agent/drbdmon agent/monitoring
+    agent/config agent/health agent/drbdmeta agent/drbdsetup agent/drbdadm agent/drbdlinks agent/drbdmon
     daemon/settings daemon/xml
     daemon/arbiter daemon/placement
     daemon/loop daemon/process
     daemon/cib daemon/corosync daemon/engines daemon/fencing daemon/promoter
     daemon/store daemon/control daemon/handlers daemon/fence_handlers daemon/scores
-    daemon/resources
-    daemon/cman daemon/doctor
+    daemon/resources daemon/outlook agent/monitoring
+    daemon/cman daemon/doctor daemon/setup
     daemon
     ocf conf doc/man)
 if(LOCKSTEP_CORE)
   list(REMOVE_ITEM LOCKSTEP_ROOMS agent/drbdmon agent/monitoring daemon/cib daemon/scores
-       daemon/fence_handlers daemon/cman daemon/doctor ocf doc/man)
+       daemon/fence_handlers daemon/cman daemon/doctor daemon/setup ocf doc/man)
 endif()
 foreach(room IN LISTS LOCKSTEP_ROOMS)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${room}/CMakeLists.txt)

@@ -26,13 +26,13 @@ install(TARGETS lockstepd RUNTIME DESTINATION ${CMAKE_INSTALL_SBINDIR})
 
 set(own ${CMAKE_BINARY_DIR}/rooms/lockstep/daemon/lockstep)
 file(MAKE_DIRECTORY ${own})
-foreach(header handler_commands status_view this_pacemaker this_setup)
+foreach(header handler_commands setup_command status_view this_pacemaker this_setup)
   file(CREATE_LINK ${CMAKE_CURRENT_SOURCE_DIR}/lockstep/${header}.hpp ${own}/${header}.hpp SYMBOLIC)
 endforeach()
 add_executable(lockstep lockstep/handler_commands.cpp lockstep/main.cpp lockstep/status_view.cpp)
 target_include_directories(lockstep PRIVATE ${CMAKE_BINARY_DIR}/rooms/lockstep)
 target_compile_definitions(lockstep PRIVATE LOCKSTEP_VERSION="${PROJECT_VERSION}")
-target_link_libraries(lockstep PRIVATE kernel_base daemon_control daemon_handlers fmt::fmt
+target_link_libraries(lockstep PRIVATE kernel_base daemon_control daemon_handlers daemon_outlook fmt::fmt
                       nlohmann_json::nlohmann_json CLI11::CLI11)
 lockstep_room_options(lockstep)
 install(TARGETS lockstep RUNTIME DESTINATION ${CMAKE_INSTALL_SBINDIR})
@@ -40,12 +40,12 @@ install(TARGETS lockstep RUNTIME DESTINATION ${CMAKE_INSTALL_SBINDIR})
 if(LOCKSTEP_CORE)
   return()
 endif()
-add_executable(lockstep-setup lockstep/setup_main.cpp lockstep/this_pacemaker.cpp
+add_executable(lockstep-setup lockstep/setup_command.cpp lockstep/setup_main.cpp lockstep/this_pacemaker.cpp
                lockstep/this_setup.cpp)
 target_include_directories(lockstep-setup PRIVATE ${CMAKE_BINARY_DIR}/rooms/lockstep
                            ${CMAKE_BINARY_DIR}/rooms/lockstepd)
 target_compile_definitions(lockstep-setup PRIVATE LOCKSTEP_VERSION="${PROJECT_VERSION}")
 target_link_libraries(lockstep-setup PRIVATE kernel_base agent_config agent_drbdadm daemon_cib
                       daemon_cman daemon_doctor daemon_fencing daemon_process daemon_promoter
-                      daemon_resources daemon_settings daemon_store fmt::fmt CLI11::CLI11)
+                      daemon_resources daemon_settings daemon_setup daemon_store fmt::fmt CLI11::CLI11)
 install(TARGETS lockstep-setup RUNTIME DESTINATION lib/lockstep)

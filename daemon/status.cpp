@@ -104,6 +104,9 @@ json resource_of(const status_sources& from, const std::string& name) {
         its["engine"] = engine_of(*here.engine());
     }
     const explanation why = explain(known);
+    constexpr std::array<std::string_view, 3> promotions = {"manual", "self", "pacemaker"};
+    its["promotion"] = promotions.at(static_cast<std::size_t>(known.by));
+    its["protects"] = known.protects && !known.two_primaries;
     its["waits-for"] = why.word;
     its["explanation"] = why.why;
     its["failed-disks"] = lost_disks_of(from, name);

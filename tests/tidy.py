@@ -17,6 +17,7 @@ UNFINISHED = re.compile(r"\b(TODO|FIXME|XXX|HACK)\b")
 FOREIGN = re.compile(r"(?<![\w.])/(home|work|farm)/[a-z]|https?://(deb|security|registry)\.")
 # Parsers of bytes that others wrote, and the fuzz target that each must have.
 FUZZERS = {
+    "daemon/outlook/cluster_status.hpp": "outlook/cluster_status_fuzz.cpp",
     "agent/config/reader.hpp": "config/fuzz_config.cpp",
     "agent/drbdlinks/calls.hpp": "drbdlinks/calls_fuzz.cpp",
     "agent/drbdmeta/dump_parser.hpp": "format/dump_text_fuzz.cpp",

@@ -6,7 +6,6 @@
 #include <chrono>
 #include <cstdio>
 #include <cstdlib>
-#include <ctime>
 #include <memory>
 #include <optional>
 #include <string>
@@ -16,11 +15,11 @@
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
 
-#include "agent/drbdmon/changes.hpp"
 #include "agent/drbdmon/command.hpp"
+#include "agent/drbdmon/observer.hpp"
 #include "agent/drbdmon/picture.hpp"
 #include "agent/drbdmon/terminal.hpp"
-#include "agent/drbdsetup/engines.hpp"
+#include "kernel/control/protocol/runtime_directory.hpp"
 
 namespace {
 
@@ -38,35 +37,10 @@ constexpr std::array<std::pair<char, std::string_view>, 6> verbs = {{
     {'v', "verify"},
 }};
 
-std::string time_now() {
-    const std::time_t seconds = std::time(nullptr);
-    std::tm local{};
-    ::localtime_r(&seconds, &local);
-    return fmt::format("{:02}:{:02}:{:02}", local.tm_hour, local.tm_min, local.tm_sec);
-}
-
-std::string host_name() {
-    std::array<char, 256> name{};
-    return ::gethostname(name.data(), name.size() - 1) == 0 ? name.data() : "this node";
-}
-
 class monitor {
 public:
-    monitor() { now_.node = host_name(); }
-
     void look() {
-        now_.time = time_now();
-        now_.resources.clear();
-        now_.silent.clear();
-        for (drbdsetup::sighting& each : drbdsetup::engines{where_}.look_at_all()) {
-            if (each.state) {
-                now_.resources.push_back(std::move(*each.state));
-            } else {
-                now_.silent.push_back(each.resource);
-            }
-        }
-        changes_.look(now_.resources, now_.time);
-        now_.changes = changes_.lines();
+        observer_.look(now_);
         if (running_) {
             if (const auto said = running_->outcome()) {
                 now_.says = *said;
@@ -125,9 +99,8 @@ private:
         }
     }
 
-    control::runtime_directory where_;
+    observer observer_;
     scene now_;
-    changes changes_;
     std::string asked_; // a verb that is to be confirmed
     std::unique_ptr<command> running_;
 };

@@ -67,8 +67,7 @@ std::string duration(std::uint64_t seconds) {
 
 line progress_of(const volume_snapshot& of, std::size_t columns) {
     const control::progress_snapshot& its = of.progress;
-    const std::string after = fmt::format(" {:3} %  {} MiB/s  {}", its.done_permille / 10,
-                                          its.speed_kib >> 10, duration(its.seconds_left));
+    const std::string after = " " + progress_text(its);
     constexpr std::size_t frame = 4; // two blanks, two brackets
     const std::size_t width =
         columns > after.size() + frame + 4 ? columns - after.size() - frame : 4;
@@ -105,6 +104,10 @@ block block_of(const snapshot& its, bool is_chosen, std::size_t columns) {
         made.lines.push_back(row_of(its, each, name, is_chosen ? look::chosen : colour, columns));
         if (each.progress.running) {
             made.lines.push_back(progress_of(each, columns));
+        }
+        if (!each.waiting_for.empty()) {
+            const std::vector<line> why = wrapped(each.waiting_for, columns, look::warning);
+            made.lines.insert(made.lines.end(), why.begin(), why.end());
         }
     }
     if (made.lines.empty()) {
@@ -189,6 +192,11 @@ std::vector<line> list_of(const std::vector<block>& all, const std::string& chos
 }
 
 } // namespace
+
+std::string progress_text(const control::progress_snapshot& of) {
+    return fmt::format("{:3} %  {} MiB/s  {}", of.done_permille / 10, of.speed_kib >> 10,
+                       duration(of.seconds_left));
+}
 
 std::vector<std::string> order_of(const scene& now) {
     std::vector<std::string> names;

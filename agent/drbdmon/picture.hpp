@@ -40,4 +40,7 @@ std::vector<line> picture_of(const scene& now, size of);
 // The names in the order in which they stand there.
 std::vector<std::string> order_of(const scene& now);
 
+// How far a resync is, how fast, and what is left.
+std::string progress_text(const control::progress_snapshot& of);
+
 } // namespace lockstep::drbdmon

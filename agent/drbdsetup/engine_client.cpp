@@ -209,7 +209,9 @@ result<std::optional<control::server_message>> engine_client::take_available() {
 }
 
 result<control::server_message> engine_client::receive(std::int64_t deadline_ms) {
-    return receive_line(deadline_ms).and_then([&](const std::string& line) { return decode(line); });
+    return receive_line(deadline_ms).and_then([&](const std::string& line) {
+        return decode(line);
+    });
 }
 
 result<std::string> engine_client::receive_line(std::int64_t deadline_ms) {

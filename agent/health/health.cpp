@@ -115,6 +115,13 @@ health apart(const snapshot& of) {
 }
 
 health connected(const snapshot& of) {
+    const bool nobody_has_data = any_volume(of, [](const volume_snapshot& each) {
+        return is_behind(each) && each.state.peer_disk <= disk::outdated;
+    });
+    if (nobody_has_data) {
+        return {urgency::at_once, "Neither node has current data. For a new pair: drbdadm primary "
+                                  "--force, on the node whose disk is to count."};
+    }
     if (any_volume(of, is_behind)) {
         return {urgency::soon,
                 fmt::format("This copy is being brought up to date{}: until then only the peer "

@@ -1,12 +1,20 @@
 pkg_check_modules(MICROHTTPD REQUIRED IMPORTED_TARGET libmicrohttpd)
 
 lockstep_room(agent/monitoring
-  SOURCES metrics_text.cpp
-  DEPENDS agent/health kernel/base kernel/options kernel/state kernel/control/protocol
-  PRIVATE fmt::fmt)
+  SOURCES metrics_text.cpp page_state.cpp
+  DEPENDS agent/drbdmon agent/health daemon/outlook kernel/base kernel/options kernel/state
+          kernel/control/protocol
+  PRIVATE fmt::fmt nlohmann_json::nlohmann_json)
+
+# The page is within the program, so that script and state are always of one version.
+file(READ page/index.html page_html)
+file(READ page/page.js page_script)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS page/index.html page/page.js)
+configure_file(page/page_files.hpp.in page_files.hpp @ONLY)
 
 add_executable(lockstep-exporter exporter.cpp)
-target_link_libraries(lockstep-exporter PRIVATE agent_monitoring agent_drbdsetup fmt::fmt
+target_include_directories(lockstep-exporter PRIVATE ${CMAKE_CURRENT_BINARY_DIR})
+target_link_libraries(lockstep-exporter PRIVATE agent_monitoring agent_drbdsetup daemon_process fmt::fmt
                                                 PkgConfig::MICROHTTPD)
 target_compile_definitions(lockstep-exporter PRIVATE LOCKSTEP_VERSION="${PROJECT_VERSION}")
 install(TARGETS lockstep-exporter RUNTIME DESTINATION ${CMAKE_INSTALL_SBINDIR})

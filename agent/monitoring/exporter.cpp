@@ -1,12 +1,15 @@
-// lockstep-exporter: the engines of this node, served to Prometheus.
+// lockstep-exporter: the engines of this node, served to Prometheus and to browsers.
 #include <arpa/inet.h>
 #include <netinet/in.h>
 
 #include <cerrno>
+#include <chrono>
 #include <csignal>
 #include <cstdint>
 #include <cstring>
+#include <filesystem>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -15,8 +18,11 @@
 #include <fmt/format.h>
 #include <microhttpd.h>
 
-#include "agent/drbdsetup/engines.hpp"
+#include "agent/drbdmon/observer.hpp"
 #include "agent/monitoring/metrics_text.hpp"
+#include "agent/monitoring/page_state.hpp"
+#include "daemon/process/run_to_end.hpp"
+#include "page_files.hpp"
 
 namespace {
 
@@ -26,44 +32,76 @@ using namespace lockstep;
 constexpr unsigned connections_max = 32;
 constexpr unsigned idle_seconds_max = 10;
 
-std::string metrics_now() {
-    monitoring::node_view now;
-    now.version = LOCKSTEP_VERSION;
-    const drbdsetup::engines engines{control::runtime_directory()};
-    for (drbdsetup::sighting& each : engines.look_at_all()) {
-        if (each.state) {
-            now.resources.push_back(std::move(*each.state));
-        } else {
-            now.silent.push_back(each.resource);
-        }
+// By a process of its own: libqb would wait for ever for a daemon that stands still.
+std::optional<daemon::cluster_status> cluster_now() {
+    std::error_code ignored;
+    const auto here = std::filesystem::read_symlink("/proc/self/exe", ignored).parent_path();
+    const auto said = daemon::run_to_end(
+        {{here / "lockstep", "status", "--json"}, {}, {}, std::chrono::seconds(2)});
+    if (!said.good()) {
+        return std::nullopt;
     }
-    return monitoring::metrics_text(now);
+    auto cluster = daemon::parse_cluster_status(said.output);
+    return cluster ? std::optional(std::move(*cluster)) : std::nullopt;
 }
 
-MHD_Result reply(MHD_Connection* to, unsigned status, std::string text) {
+class this_node {
+public:
+    std::string metrics() {
+        observer_.look(now_);
+        return monitoring::metrics_text(
+            {now_.resources, now_.silent, LOCKSTEP_VERSION, cluster_now()});
+    }
+
+    std::string page_state() {
+        observer_.look(now_);
+        return monitoring::page_state(now_);
+    }
+
+private:
+    drbdmon::observer observer_;
+    drbdmon::scene now_;
+};
+
+MHD_Result reply(MHD_Connection* to, unsigned status, std::string text,
+                 const char* type = "text/plain; version=0.0.4; charset=utf-8") {
     MHD_Response* const response =
         MHD_create_response_from_buffer(text.size(), text.data(), MHD_RESPMEM_MUST_COPY);
     if (response == nullptr) {
         return MHD_NO;
     }
-    MHD_add_response_header(response, MHD_HTTP_HEADER_CONTENT_TYPE,
-                            "text/plain; version=0.0.4; charset=utf-8");
+    MHD_add_response_header(response, MHD_HTTP_HEADER_CONTENT_TYPE, type);
+    MHD_add_response_header(response, MHD_HTTP_HEADER_CACHE_CONTROL, "no-store");
+    MHD_add_response_header(response, "X-Content-Type-Options", "nosniff");
+    MHD_add_response_header(response, "Content-Security-Policy",
+                            "default-src 'self'; style-src 'unsafe-inline'");
     const MHD_Result queued = MHD_queue_response(to, status, response);
     MHD_destroy_response(response);
     return queued;
 }
 
-MHD_Result asked(void* /*unused*/, MHD_Connection* by, const char* path, const char* method,
+MHD_Result asked(void* node, MHD_Connection* by, const char* path, const char* method,
                  const char* /*version*/, const char* /*upload*/, std::size_t* /*bytes*/,
                  void** /*state*/) {
     const std::string_view how = method;
     if (how != MHD_HTTP_METHOD_GET && how != MHD_HTTP_METHOD_HEAD) {
         return reply(by, MHD_HTTP_METHOD_NOT_ALLOWED, "only GET\n");
     }
-    if (std::string_view(path) != "/metrics") {
-        return reply(by, MHD_HTTP_NOT_FOUND, "the metrics are at /metrics\n");
+    const std::string_view what = path;
+    if (what == "/metrics") {
+        return reply(by, MHD_HTTP_OK, static_cast<this_node*>(node)->metrics());
     }
-    return reply(by, MHD_HTTP_OK, metrics_now());
+    if (what == "/state.json") {
+        return reply(by, MHD_HTTP_OK, static_cast<this_node*>(node)->page_state(),
+                     "application/json");
+    }
+    if (what == "/") {
+        return reply(by, MHD_HTTP_OK, std::string(monitoring::page_html), "text/html");
+    }
+    if (what == "/page.js") {
+        return reply(by, MHD_HTTP_OK, std::string(monitoring::page_script), "text/javascript");
+    }
+    return reply(by, MHD_HTTP_NOT_FOUND, "the page is at /, the metrics are at /metrics\n");
 }
 
 struct address final {
@@ -97,8 +135,9 @@ int serve(const std::string& where, std::uint16_t port) {
     }
     const unsigned flags = static_cast<unsigned>(MHD_USE_EPOLL) |
                            (at.is_six ? static_cast<unsigned>(MHD_USE_IPv6) : 0U);
+    this_node node;
     const std::unique_ptr<MHD_Daemon, decltype(&MHD_stop_daemon)> server(
-        MHD_start_daemon(flags, port, nullptr, nullptr, &asked, nullptr, MHD_OPTION_SOCK_ADDR,
+        MHD_start_daemon(flags, port, nullptr, nullptr, &asked, &node, MHD_OPTION_SOCK_ADDR,
                          at.socket_address(), MHD_OPTION_CONNECTION_LIMIT, connections_max,
                          MHD_OPTION_CONNECTION_TIMEOUT, idle_seconds_max, MHD_OPTION_END),
         &MHD_stop_daemon);
@@ -119,7 +158,7 @@ int main(int argc, char** argv) {
     std::string where = "127.0.0.1";
     std::uint16_t port = 9942;
     bool once = false;
-    CLI::App program("the engines of this node, for Prometheus", "lockstep-exporter");
+    CLI::App program("the engines of this node, for Prometheus and browsers", "lockstep-exporter");
     program.set_version_flag("--version", LOCKSTEP_VERSION);
     program.add_option("--address", where, "IP address to listen at")->capture_default_str();
     program.add_option("--port", port, "and its port")
@@ -129,7 +168,7 @@ int main(int argc, char** argv) {
     CLI11_PARSE(program, argc, argv);
     std::signal(SIGPIPE, SIG_IGN);
     if (once) {
-        fmt::print("{}", metrics_now());
+        fmt::print("{}", this_node().metrics());
         return 0;
     }
     return serve(where, port);

@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include "agent/health/health.hpp"
+#include "daemon/outlook/outlook.hpp"
 #include "kernel/control/protocol/promotion.hpp"
 #include "kernel/control/protocol/state_words.hpp"
 
@@ -68,8 +69,11 @@ private:
             order_.push_back(name);
             samples = fmt::format("# HELP {0} {1}\n# TYPE {0} {2}\n", name, help, type);
         }
-        samples += labels.empty() ? fmt::format("{} {}\n", name, value)
-                                  : fmt::format("{}{{{}}} {}\n", name, labels, value);
+        samples += name;
+        if (!labels.empty()) {
+            samples.append("{").append(labels).append("}");
+        }
+        samples.append(" ").append(value).append("\n");
     }
 
     std::vector<std::string_view> order_;
@@ -150,10 +154,37 @@ void add_volume(metrics& to, const volume_snapshot& from, const std::string& nam
              from.upper_pending);
     to.gauge("drbd_device_lowerpending", "Requests that the local disk has not answered", labels,
              from.lower_pending);
+    to.gauge("lockstep_device_logpending", "Writes that wait for the activity log", labels,
+             from.log_pending);
     to.flag("drbd_device_alsuspended", "Whether the activity log is not kept", labels,
             from.al_suspended);
     to.gauge("lockstep_device_disk_silent_seconds", "For how long the disk has not answered",
              labels, static_cast<double>(from.disk_silent_ms) / 1000);
+}
+
+void add_cluster(metrics& to, const daemon::cluster_status& from) {
+    const auto label = [](std::string_view key, const std::string& text) {
+        return fmt::format("{}=\"{}\"", key, label_text(text));
+    };
+    to.flag("lockstep_cluster_majority", "Whether a majority of the daemons is here", "",
+            from.majority);
+    to.gauge("lockstep_cluster_view", "Number of the view: it grows when daemons come or go", "",
+             from.view);
+    to.flag("lockstep_cluster_standby", "Whether this node is on standby", "", from.standby);
+    for (const auto& each : from.voters) {
+        to.flag("lockstep_cluster_node_here", "Whether the daemon of a node is in the view",
+                label("node", each.name), each.here);
+    }
+    for (const auto& each : from.devices) {
+        to.flag("lockstep_fencing_device_broken", "Whether its last check has failed",
+                label("device", each.name), each.broken);
+    }
+    for (const auto& each : from.resources) {
+        if (each.recorded) {
+            to.flag("lockstep_cluster_resource_safe", "Whether it could go on without its Primary",
+                    label("name", each.name), daemon::outlook_of(from, each).safe);
+        }
+    }
 }
 
 } // namespace
@@ -189,6 +220,11 @@ std::string metrics_text(const node_view& now) {
         for (const volume_snapshot& volume : each.volumes) {
             add_volume(all, volume, name);
         }
+    }
+    all.flag("lockstep_daemon_answers", "Whether lockstepd runs here, and answers", "",
+             now.cluster.has_value());
+    if (now.cluster) {
+        add_cluster(all, *now.cluster);
     }
     return all.text();
 }

@@ -2,10 +2,12 @@
 // metric it has the same name and labels here, so that its dashboards and rules hold.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "daemon/outlook/cluster_status.hpp"
 #include "kernel/control/protocol/snapshot.hpp"
 
 namespace lockstep::monitoring {
@@ -14,6 +16,7 @@ struct node_view {
     std::vector<control::snapshot> resources;
     std::vector<std::string> silent; // whose engines run, and do not answer
     std::string version;
+    std::optional<daemon::cluster_status> cluster = std::nullopt; // none: no lockstepd answers
 };
 
 std::string metrics_text(const node_view& now);

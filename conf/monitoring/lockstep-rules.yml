@@ -32,3 +32,21 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "lockstep-exporter on {{ $labels.instance }} can't be reached"
+      - alert: ClusterCannotFailOver
+        expr: lockstep_cluster_resource_safe == 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.name }} would not outlive the loss of a node: lockstep status on {{ $labels.instance }} says why"
+      - alert: ClusterWithoutMajority
+        expr: lockstep_cluster_majority == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} is cut off from the majority of its cluster"
+      - alert: ClusterFencingDeviceBroken
+        expr: lockstep_fencing_device_broken == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "fencing device {{ $labels.device }} does not work: lockstep status on {{ $labels.instance }} says why"

@@ -64,8 +64,9 @@ int run(const request& what, const options& how) {
     }
     const auto text = how.as_json                  ? result<std::string>(said->text + "\n")
                       : what.what == verb::explain ? daemon::explanation_for_people(said->text)
-                      : what.what == verb::log     ? daemon::log_for_people(said->text)
-                                                   : daemon::status_for_people(said->text);
+                      : what.what == verb::log
+                          ? daemon::log_for_people(said->text)
+                          : daemon::status_for_people(said->text, ::isatty(STDOUT_FILENO) != 0);
     if (!text) {
         return complain(text.error().text());
     }
@@ -146,7 +147,8 @@ int main(int argc, char** argv) {
     with_node(create, "--in-sync")->description("the node whose disk has the data");
     with_resource(command(verb::remove, "ends the record of a resource"))->required();
     const CLI::App* setup = nullptr;
-    for (const auto& [name, about] : {std::pair("doctor", "what is wrong with the set-up"),
+    for (const auto& [name, about] : {std::pair("setup", "makes a pair or a trio, by questions"),
+                                      std::pair("doctor", "what is wrong with the set-up"),
                                       std::pair("from-cman", "converts a cluster.conf")}) {
         CLI::App* const made = program.add_subcommand(name, about);
         made->set_help_flag();

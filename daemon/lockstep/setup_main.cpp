@@ -1,4 +1,4 @@
-// lockstep-setup: what `lockstep doctor` and `lockstep from-cman` do. A program of its own, for
+// lockstep-setup: what `lockstep setup`, `doctor` and `from-cman` do. A program of its own, for
 // what it reads needs libraries that the engines' handlers should not wait for.
 #include <unistd.h>
 
@@ -18,8 +18,10 @@
 #include "daemon/doctor/checks.hpp"
 #include "daemon/doctor/report.hpp"
 #include "daemon/fencing/settings.hpp"
+#include "daemon/lockstep/setup_command.hpp"
 #include "daemon/lockstep/this_pacemaker.hpp"
 #include "daemon/lockstep/this_setup.hpp"
+#include "daemon/setup/interview.hpp"
 
 namespace {
 
@@ -33,6 +35,15 @@ int complain(const error& why) {
 std::string name_of_this_host() {
     std::array<char, 256> name = {};
     return ::gethostname(name.data(), name.size() - 1) == 0 ? name.data() : "";
+}
+
+void add_setup(CLI::App& program, daemon::setup_options& into) {
+    CLI::App* const made = program.add_subcommand("setup", "makes a pair or a trio, by questions");
+    for (const setup::question& each : setup::questions_for(into.given)) {
+        made->add_option(each.option, *each.answer, each.text);
+    }
+    made->add_flag("--yes", into.yes, "Asks nothing, and takes what it would suggest");
+    made->add_flag("--dry-run", into.dry_run, "Shows the plan, and ends");
 }
 
 // --- doctor ---
@@ -126,13 +137,19 @@ int run_conversion(const conversion_options& how) {
 } // namespace
 
 int main(int argc, char** argv) {
+    daemon::setup_options wanted;
     doctor_options examined;
     conversion_options converted;
     CLI::App program("lockstep-setup: the set-up of a cluster", "lockstep");
     program.set_version_flag("--version", LOCKSTEP_VERSION);
     program.require_subcommand(1);
+    add_setup(program, wanted);
     add_doctor(program, examined);
     add_conversion(program, converted);
     CLI11_PARSE(program, argc, argv);
+    if (program.got_subcommand("setup")) {
+        const result<> done = daemon::set_up(wanted, name_of_this_host());
+        return done ? 0 : complain(done.error());
+    }
     return program.got_subcommand("doctor") ? run_doctor(examined) : run_conversion(converted);
 }

@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
+#include "daemon/outlook/outlook.hpp"
 #include "kernel/base/local_time.hpp"
 
 namespace lockstep::daemon {
@@ -97,7 +98,7 @@ std::string broken_devices(const json& fencing) {
     return lines;
 }
 
-std::string text_of_status(const json& all) {
+std::string text_of_status(const json& all, const std::map<std::string, std::string>& sentences) {
     const node_names names = names_of(all);
     std::string out = head(all) + broken_devices(all.at("fencing"));
     for (const json& its : all.at("resources")) {
@@ -113,6 +114,9 @@ std::string text_of_status(const json& all) {
         }
         out += its.contains("explanation") ? fmt::format("  here: {}\n", text(its, "explanation"))
                                            : "";
+        if (const auto found = sentences.find(text(its, "name")); found != sentences.end()) {
+            out += fmt::format("  {}\n", found->second);
+        }
     }
     return out;
 }
@@ -137,7 +141,7 @@ std::string text_of_log(const json& lines) {
 }
 
 // The daemon may have another version.
-result<std::string> read(std::string_view from, std::string (*as_text)(const json&)) {
+result<std::string> read(std::string_view from, const auto& as_text) {
     try {
         return as_text(json::parse(from));
     } catch (const json::exception& wrong) {
@@ -147,8 +151,15 @@ result<std::string> read(std::string_view from, std::string (*as_text)(const jso
 
 } // namespace
 
-result<std::string> status_for_people(std::string_view status) {
-    return read(status, text_of_status);
+result<std::string> status_for_people(std::string_view status, bool with_sentences) {
+    std::map<std::string, std::string> sentences;
+    if (with_sentences) {
+        const cluster_status cluster = parse_cluster_status(status).value_or(cluster_status());
+        for (const cluster_status::resource& each : cluster.resources) {
+            sentences[each.name] = outlook_of(cluster, each).sentence;
+        }
+    }
+    return read(status, [&](const json& all) { return text_of_status(all, sentences); });
 }
 
 result<std::string> explanation_for_people(std::string_view explanation) {

@@ -8,7 +8,7 @@
 
 namespace lockstep::daemon {
 
-result<std::string> status_for_people(std::string_view status);
+result<std::string> status_for_people(std::string_view status, bool with_sentences);
 result<std::string> explanation_for_people(std::string_view explanation);
 result<std::string> log_for_people(std::string_view log);
 

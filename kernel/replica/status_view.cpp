@@ -139,7 +139,8 @@ volume_status view_volume(const machinery& all, const volume& target) {
     out.lower_pending = target.counters.local_pending;
     out.at_peer.pending = target.at_peer.counters.net_pending + target.at_peer.run.in_flight;
     out.at_peer.unacked = target.at_peer.counters.unacked;
-    out.log_pending = static_cast<std::uint32_t>(target.waiting_log.size() + target.waiting_slot.size() + target.peer_waiting_log.size());
+    out.log_pending = static_cast<std::uint32_t>(
+        target.waiting_log.size() + target.waiting_slot.size() + target.peer_waiting_log.size());
     out.upper_pending = target.counters.application;
     out.at_peer.application_in_flight_sectors = target.at_peer.application_in_flight_sectors;
     out.at_peer.resync_in_flight_sectors = target.at_peer.run.in_flight_sectors;

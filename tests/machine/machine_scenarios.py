@@ -6,6 +6,7 @@ types, and what pulls the plug.
 
 import sys
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from machine_pair import Pair, Room  # first: it knows where the next ones are
@@ -77,8 +78,26 @@ def usual_tools_know_the_device(pair: Pair) -> None:
     alpha.run("umount /mnt && drbdadm secondary r0")
 
 
+def setup_offers_the_unused_disks_and_makes_a_pair(pair: Pair) -> None:
+    alpha, beta = pair.both
+    disk = "/dev/mapper/vg-spare"
+    for machine in pair.both:
+        machine.run(f"systemctl disable drbd && lvcreate -qy -L 8M -n spare vg && blkdiscard -fz {disk}")
+    _, offered = alpha.try_run("script -qec 'lockstep setup' /dev/null </dev/null")
+    expect(f"not in use: {disk}  8M" in offered and pair.disks[1] not in offered and "root" not in offered, offered)
+    line = (f"lockstep setup --yes --resource spare --first alpha --first-address {alpha.address} --first-disk {disk} "
+            f"--second beta --second-address {beta.address} --second-disk {disk} --minor 77 --port 7877")
+    with ThreadPoolExecutor(2) as beside:
+        list(beside.map(lambda machine: machine.run(line, 300), pair.both))
+    alpha.run("mkfs.ext4 -q /dev/drbd77 && udevadm settle")
+    for machine in pair.both:
+        machine.run("systemctl is-enabled drbd && systemctl disable drbd && drbdadm down spare && "
+                    "rm /etc/drbd.d/spare.res && lvremove -qy vg/spare")
+
+
 # The first of each group makes what the others use.
-GROUPS = [[a_service_moves_and_survives_a_pulled_plug, *systemd_scenarios.SCENARIOS, usual_tools_know_the_device,
+GROUPS = [[setup_offers_the_unused_disks_and_makes_a_pair],
+          [a_service_moves_and_survives_a_pulled_plug, *systemd_scenarios.SCENARIOS, usual_tools_know_the_device,
            who_holds_the_device_is_named], *storage_scenarios.GROUPS]
 for each_group in GROUPS:
     first_of(each_group)

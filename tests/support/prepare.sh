@@ -55,7 +55,7 @@ fi
 unit_packages="drbd-utils libxml2-utils nbdkit libnbd-bin qemu-utils man-db groff-base git file systemd
   nftables fio xfsprogs pcs faketime wireguard-tools lvm2 prometheus tmux zstd"
 test_packages="$unit_packages clang clang-format clang-tidy lld pyflakes3 shellcheck
-  qemu-system-common qemu-system-x86 busybox-static cpio mmdebstrap spin"
+  qemu-system-common qemu-system-x86 busybox-static cpio mmdebstrap spin chromium"
 
 # prepare_packages GROUP...: installs what is missing of core, build, run, pacemaker, test.
 prepare_packages() {

@@ -74,6 +74,12 @@ void without_its_peer_it_says_what_is_at_stake(void**) {
 }
 
 void a_resync_says_who_has_everything(void**) {
+    says(urgency::at_once,
+         "Neither node has current data. For a new pair: drbdadm primary --force, on the node "
+         "whose disk is to count.",
+         [](snapshot& now) {
+             now.volumes[0].state.disk = now.volumes[0].state.peer_disk = disk::inconsistent;
+         });
     says(urgency::soon,
          "The peer is being brought up to date (0 % done, 261 min left): until then only this node "
          "has "

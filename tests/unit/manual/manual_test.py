@@ -15,9 +15,9 @@ import pages
 from configurations import reader_of
 from room import Programs, enter
 
-# No example: a line that a program prints, which begins with a word and a colon, or a table; or what status
-# or drbdmon shows.
-SAID = re.compile(r"\A\w+ role:|\A\w+  [a-z ]+: \d|\A\w+ [A-Z]+: |\A\w+: |\A(\w[\w .]*   +\w[^#\n]*\n)+\Z")
+# No example: a line that a program prints, which begins with a word and a colon, or a table; or what status,
+# setup or drbdmon shows.
+SAID = re.compile(r"\AThis is |\A\w+ role:|\A\w+  [a-z ]+: \d|\A\w+ [A-Z]+: |\A\w+: |\A(\w[\w .]*   +\w[^#\n]*\n)+\Z")
 
 
 def every_example_works(programs: Programs, stage: str) -> list[str]:

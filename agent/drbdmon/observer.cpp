@@ -1,0 +1,36 @@
+#include "agent/drbdmon/observer.hpp"
+
+#include <unistd.h>
+
+#include <array>
+#include <ctime>
+
+#include <fmt/format.h>
+
+namespace lockstep::drbdmon {
+
+namespace {
+
+std::string time_now() {
+    const std::time_t seconds = std::time(nullptr);
+    std::tm local{};
+    ::localtime_r(&seconds, &local);
+    return fmt::format("{:02}:{:02}:{:02}", local.tm_hour, local.tm_min, local.tm_sec);
+}
+
+std::string host_name() {
+    std::array<char, 256> name{};
+    return ::gethostname(name.data(), name.size() - 1) == 0 ? name.data() : "this node";
+}
+
+} // namespace
+
+void observer::look(scene& into) {
+    engines_.look(into.resources, into.silent);
+    into.node = host_name();
+    into.time = time_now();
+    changes_.look(into.resources, into.time);
+    into.changes = changes_.lines();
+}
+
+} // namespace lockstep::drbdmon

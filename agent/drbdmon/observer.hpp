@@ -1,0 +1,20 @@
+// Keeps a scene up to date with the engines of this node.
+#pragma once
+
+#include "agent/drbdmon/changes.hpp"
+#include "agent/drbdmon/picture.hpp"
+#include "agent/drbdsetup/engine_watch.hpp"
+
+namespace lockstep::drbdmon {
+
+class observer {
+public:
+    // Leaves what is chosen, and what is said, as it is.
+    void look(scene& into);
+
+private:
+    drbdsetup::engine_watch engines_{control::runtime_directory()};
+    changes changes_;
+};
+
+} // namespace lockstep::drbdmon

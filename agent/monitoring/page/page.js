@@ -1,0 +1,96 @@
+// Asks for the state each second, and changes what has changed. All that comes is set as text.
+
+/** @typedef {{permille: number, speedKib: number, text: string}} Sync */
+/** @typedef {{minor: number, connection: string, disk: string, peerDisk: string, writtenKib: number,
+ *             waitsFor?: string, sync?: Sync}} Volume */
+/** @typedef {{name: string, role: string, urgency: number, sentence: string, volumes: Volume[]}} Resource */
+
+const URGENCIES = ["safe", "not protected", "needs somebody"];
+const GRAPH_SECONDS = 120;
+
+/** @type {{at: number, written: number, synced: number}[]} */
+let samples = [];
+let before = {at: 0, writtenKib: new Map()};
+
+/** @type {(id: string, text: string) => void} */
+function say(id, text) {
+  const place = document.getElementById(id);
+  if (place.textContent !== text) place.textContent = text;
+}
+
+/** @type {(tag: string, ...content: (Node|string)[]) => HTMLElement} */
+function element(tag, ...content) {
+  const made = document.createElement(tag);
+  made.append(...content);
+  return made;
+}
+
+/** @type {(volume: Volume) => HTMLElement} */
+function volumeLine({minor, connection, disk, peerDisk, waitsFor, sync}) {
+  const words = [`drbd${minor}`, connection, `${disk}/${peerDisk}`, waitsFor, sync?.text];
+  const line = element("p", ...words.filter(Boolean).map(each => element("span", each)));
+  line.className = "volume";
+  if (sync) line.append(Object.assign(element("progress"), {max: 1000, value: sync.permille}));
+  return line;
+}
+
+/** @type {(resources: Resource[]) => void} */
+function showResources(resources) {
+  const list = document.getElementById("resources");
+  resources.forEach((each, at) => {
+    const shown = JSON.stringify(each, (key, value) => key === "writtenKib" ? undefined : value);
+    const old = list.children[at];
+    if (old?.dataset.shown === shown) return;
+    const card = element("article", element("header", element("h2", each.name), each.role),
+                         element("p", each.sentence), ...each.volumes.map(volumeLine));
+    Object.assign(card.dataset, {shown, urgency: each.urgency});
+    if (old) old.replaceWith(card); else list.append(card);
+  });
+  while (list.children.length > resources.length) list.lastChild.remove();
+}
+
+/** @type {(volumes: Volume[]) => void} */
+function showGraph(volumes) {
+  const at = performance.now() / 1000;
+  const sum = of => volumes.reduce((all, each) => all + of(each), 0) / 1024;
+  // A counter begins anew with its engine.
+  const grown = each => Math.max(0, each.writtenKib - (before.writtenKib.get(each.minor) ?? Infinity));
+  const now = {at, written: sum(grown) / (at - before.at), synced: sum(each => each.sync?.speedKib ?? 0)};
+  before = {at, writtenKib: new Map(volumes.map(each => [each.minor, each.writtenKib]))};
+  samples = [...samples.filter(each => at - each.at <= GRAPH_SECONDS), now];
+  const top = Math.ceil(Math.max(1, ...samples.flatMap(each => [each.written, each.synced])));
+  for (const line of ["written", "synced"]) {
+    const points = samples.map(each => `${GRAPH_SECONDS - (at - each.at)},${100 - 100 * each[line] / top}`);
+    document.getElementById(line).setAttribute("points", points.join(" "));
+    say(`${line}-now`, `${line} ${now[line].toFixed(1)} MiB/s`);
+  }
+  say("scale", `2 min, up to ${top} MiB/s`);
+}
+
+/** @type {(state: {node: string, time: string, changes: string[], resources: Resource[]}) => void} */
+function show({node, time, changes, resources}) {
+  const counts = URGENCIES.map((word, at) => [word, resources.filter(each => each.urgency === at).length])
+    .filter(([, count]) => count).reverse().map(each => each.join(": ")).join(", ") || "no resource is up";
+  document.title = `${node}: ${counts}`;
+  say("node", node);
+  say("counts", counts);
+  say("time", time);
+  say("lost", "");
+  say("changes", changes.reverse().join("\n"));
+  showResources(resources.sort((one, other) => other.urgency - one.urgency));
+  showGraph(resources.flatMap(each => each.volumes));
+}
+
+async function look() {
+  try {
+    show(await (await fetch("state.json", {signal: AbortSignal.timeout(5000)})).json());
+  } catch {
+    // Nobody may take an old "safe" for the present.
+    document.title = "no answer";
+    say("counts", "");
+    say("lost", "The node does not answer. This is what it said last.");
+  }
+  setTimeout(look, 1000);
+}
+
+look();

@@ -1,0 +1,60 @@
+#include "agent/monitoring/page_state.hpp"
+
+#include <nlohmann/json.hpp>
+
+#include "agent/health/health.hpp"
+
+namespace lockstep::monitoring {
+
+namespace {
+
+using json = nlohmann::json;
+
+json volume_for_page(const control::snapshot& resource, const control::volume_snapshot& from) {
+    json its;
+    its["minor"] = from.minor;
+    its["connection"] = resource.has_net ? state::name(from.state.connection) : "no peer";
+    its["disk"] = state::name(from.state.disk);
+    its["peerDisk"] = state::name(from.state.peer_disk);
+    its["writtenKib"] = from.written_kib;
+    if (!from.waiting_for.empty()) {
+        its["waitsFor"] = from.waiting_for;
+    }
+    if (from.progress.running) {
+        its["sync"] = {{"permille", from.progress.done_permille},
+                       {"speedKib", from.progress.speed_kib},
+                       {"text", drbdmon::progress_text(from.progress)}};
+    }
+    return its;
+}
+
+json resource_for_page(const std::string& name, std::string_view role, const health& how) {
+    json its;
+    its["name"] = name;
+    its["role"] = role;
+    its["urgency"] = static_cast<int>(how.how);
+    its["sentence"] = how.sentence;
+    its["volumes"] = json::array();
+    return its;
+}
+
+} // namespace
+
+std::string page_state(const drbdmon::scene& now) {
+    json all = {{"node", now.node}, {"time", now.time}, {"changes", now.changes}};
+    json& resources = all["resources"] = json::array();
+    for (const std::string& each : now.silent) {
+        resources.push_back(
+            resource_for_page(each, "", {urgency::at_once, "Its engine does not answer."}));
+    }
+    for (const control::snapshot& each : now.resources) {
+        resources.push_back(
+            resource_for_page(each.resource, state::name(each.role), health_of(each)));
+        for (const control::volume_snapshot& volume : each.volumes) {
+            resources.back()["volumes"].push_back(volume_for_page(each, volume));
+        }
+    }
+    return all.dump(-1, ' ', false, json::error_handler_t::replace);
+}
+
+} // namespace lockstep::monitoring

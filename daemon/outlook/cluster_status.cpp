@@ -1,0 +1,94 @@
+#include "daemon/outlook/cluster_status.hpp"
+
+#include <algorithm>
+
+#include <nlohmann/json.hpp>
+
+namespace lockstep::daemon {
+
+namespace {
+
+using json = nlohmann::json;
+
+// "power: left-pdu right-pdu" works only if all of its devices do.
+bool works(const std::string& method, const cluster_status& cluster) {
+    const std::string words = " " + method + " ";
+    return std::none_of(cluster.devices.begin(), cluster.devices.end(), [&](const auto& each) {
+        return each.broken && words.find(" " + each.name + " ") != std::string::npos;
+    });
+}
+
+bool can_be_fenced(const std::string& node, const json& fencing, const cluster_status& cluster) {
+    for (const json& each : fencing.at("nodes")) {
+        if (each.at("name").get<std::string>() == node) {
+            const auto methods = each.at("methods").get<std::vector<std::string>>();
+            return each.at("pacemaker").get<bool>() ||
+                   std::any_of(methods.begin(), methods.end(),
+                               [&](const std::string& method) { return works(method, cluster); });
+        }
+    }
+    return false;
+}
+
+cluster_status::resource resource_of(const json& from) {
+    cluster_status::resource its;
+    from.at("name").get_to(its.name);
+    its.promotion = from.value("promotion", "");
+    its.protects = from.value("protects", true);
+    its.recorded = from.contains("record");
+    std::vector<std::uint32_t> in_sync;
+    if (its.recorded) {
+        from.at("record").at("held").get_to(its.held);
+        from.at("record").at("in-sync").get_to(in_sync);
+    }
+    for (const json& each : from.at("nodes")) {
+        const auto is = [&](const char* key) {
+            return each.at("running").get<bool>() && each.at(key).get<bool>();
+        };
+        const bool on_record =
+            std::count(in_sync.begin(), in_sync.end(), each.at("id").get<std::uint32_t>()) != 0;
+        its.replicas.push_back({each.at("name").get<std::string>(), is("primary"),
+                                on_record && is("up-to-date"), is("connected"), is("able")});
+    }
+    return its;
+}
+
+cluster_status cluster_of(const json& from) {
+    cluster_status its;
+    from.at("name").get_to(its.self);
+    from.at("majority").get_to(its.majority);
+    from.at("standby").get_to(its.standby);
+    from.at("view").get_to(its.view);
+    its.members = from.at("members").size();
+    for (const json& each : from.at("fencing").at("devices")) {
+        its.devices.push_back(
+            {each.at("name").get<std::string>(), each.at("health").get<std::string>() == "broken"});
+    }
+    if (from.contains("nodes")) {
+        for (const json& each : from.at("nodes")) {
+            const auto name = each.at("name").get<std::string>();
+            its.voters.push_back({name, each.at("votes").get<std::uint32_t>(),
+                                  each.at("here").get<bool>(),
+                                  can_be_fenced(name, from.at("fencing"), its)});
+        }
+    }
+    for (const json& each : from.at("resources")) {
+        its.resources.push_back(resource_of(each));
+    }
+    return its;
+}
+
+} // namespace
+
+result<cluster_status> parse_cluster_status(std::string_view text) {
+    if (text.size() > cluster_status_bytes_max) {
+        return fail("it is longer than 32 MiB", "answer of lockstepd");
+    }
+    try {
+        return cluster_of(json::parse(text));
+    } catch (const json::exception& wrong) {
+        return fail(wrong.what(), "answer of lockstepd", "are both of one version?");
+    }
+}
+
+} // namespace lockstep::daemon

@@ -1,0 +1,57 @@
+// What `lockstep status --json` says, as far as other programs go by it.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "kernel/base/error.hpp"
+
+namespace lockstep::daemon {
+
+struct cluster_status {
+    struct voter {
+        std::string name;
+        std::uint32_t votes = 1;
+        bool here = false;
+        bool can_be_fenced = false;
+    };
+    struct fencing_device {
+        std::string name;
+        bool broken = false;
+    };
+    struct replica {
+        std::string node;
+        bool primary = false;
+        bool current = false; // the record and its engine both say so
+        bool connected = false;
+        bool able = false;
+    };
+    struct resource {
+        std::string name;
+        bool recorded = false;
+        bool held = false;
+        std::string
+            promotion; // as in lockstep.conf; empty: this node has no replica, and can't tell
+        bool protects = true; // one Primary, protocol C, fencing resource-and-stonith
+        std::vector<replica> replicas;
+    };
+
+    std::string self;
+    bool majority = false;
+    bool standby = false;
+    std::uint64_t view = 0;
+    std::size_t members = 0; // daemons in the group, voters or not
+    std::vector<voter> voters;
+    std::vector<fencing_device> devices;
+    std::vector<resource> resources;
+};
+
+// A resource takes about a kibibyte.
+constexpr std::size_t cluster_status_bytes_max = std::size_t{32} << 20;
+
+result<cluster_status> parse_cluster_status(std::string_view text);
+
+} // namespace lockstep::daemon

@@ -1,0 +1,118 @@
+#include "daemon/outlook/outlook.hpp"
+
+#include <algorithm>
+#include <optional>
+
+#include <fmt/format.h>
+
+namespace lockstep::daemon {
+
+namespace {
+
+using replica = cluster_status::replica;
+
+// As arbiter::decisive(): half of the votes will do once the lost node is known to be off.
+bool decides_without(const cluster_status& cluster, const std::string& lost) {
+    std::uint64_t all = 0;
+    std::uint64_t left = 0;
+    bool is_turned_off = false;
+    for (const cluster_status::voter& each : cluster.voters) {
+        all += each.votes;
+        left += each.here && each.name != lost ? each.votes : 0;
+        is_turned_off |= each.name == lost && each.can_be_fenced;
+    }
+    return left * 2 > all || (left * 2 == all && is_turned_off);
+}
+
+std::string called(const cluster_status& cluster, const std::string& node) {
+    return node == cluster.self ? "this node" : node;
+}
+
+std::optional<outlook> short_of_votes(const cluster_status& cluster, const std::string& lost) {
+    if (decides_without(cluster, lost)) {
+        return std::nullopt;
+    }
+    const auto away = std::find_if(cluster.voters.begin(), cluster.voters.end(),
+                                   [](const auto& each) { return !each.here; });
+    return outlook{
+        false, fmt::format("Not safe: if {} died now, no majority would be left. {}.",
+                           called(cluster, lost),
+                           away == cluster.voters.end()
+                               ? "It needs a fencing device that works, or one more node that votes"
+                               : "Start lockstepd on " + away->name)};
+}
+
+outlook with_two_copies(const cluster_status& cluster, const cluster_status::resource& its,
+                        const replica& primary, const replica& other) {
+    if (!its.protects) {
+        return {false, "Not safe: a failover could lose writes. That needs one Primary, protocol C "
+                       "and fencing resource-and-stonith in drbd.conf."};
+    }
+    for (const std::string& lost : {primary.node, cluster.self}) {
+        if (const auto trouble = short_of_votes(cluster, lost)) {
+            return *trouble;
+        }
+    }
+    const std::string died = fmt::format("if {} died now", called(cluster, primary.node));
+    const std::string next = called(cluster, other.node);
+    if (!other.able) {
+        return {false, fmt::format("Not safe: {}, {} would have the data, and not run it. Mend "
+                                   "what its line names, or end its standby: lockstep online.",
+                                   died, next)};
+    }
+    if (its.held) {
+        return {false, fmt::format(
+                           "On hold: {}, {} would have the data, and wait for lockstep release {}.",
+                           died, next, its.name)};
+    }
+    const std::string how = its.promotion == "self"        ? "would take over by itself"
+                            : its.promotion == "pacemaker" ? "could be promoted by Pacemaker"
+                            : its.promotion == "manual"
+                                ? "would wait for lockstep promote " + its.name
+                                : "could take over";
+    const std::string beside =
+        primary.node == cluster.self
+            ? ""
+            : fmt::format(" Without this node {} would go on.", primary.node);
+    return {true, fmt::format("Safe: {}, {} {}.{}", died, next, how, beside)};
+}
+
+} // namespace
+
+outlook outlook_of(const cluster_status& cluster, const cluster_status::resource& resource) {
+    if (!cluster.majority) {
+        return {false, fmt::format("Not safe: without a majority nothing is promoted here. "
+                                   "lockstep explain {} says who is missing.",
+                                   resource.name)};
+    }
+    if (!resource.recorded) {
+        return {false,
+                fmt::format(
+                    "The daemons do not look after it until: lockstep create {} --in-sync NODE.",
+                    resource.name)};
+    }
+    const std::vector<replica>& all = resource.replicas;
+    const auto primary =
+        std::find_if(all.begin(), all.end(), [](const replica& each) { return each.primary; });
+    if (primary == all.end()) {
+        return {false, fmt::format("No node that is here serves it: lockstep explain {} says why.",
+                                   resource.name)};
+    }
+    const auto other = std::find_if(all.begin(), all.end(), [&](const replica& each) {
+        return &each != &*primary && each.current && each.connected;
+    });
+    if (primary->current && other != all.end()) {
+        return with_two_copies(cluster, resource, *primary, *other);
+    }
+    if (!primary->current && other == all.end()) {
+        return {false, fmt::format("Not safe: {} is Primary without current data. lockstep explain "
+                                   "{} says what to do.",
+                                   called(cluster, primary->node), resource.name)};
+    }
+    return {false, fmt::format("Not safe: if {} died now, no node that is here would have "
+                               "everything. See drbdadm status {}.",
+                               called(cluster, primary->current ? primary->node : other->node),
+                               resource.name)};
+}
+
+} // namespace lockstep::daemon

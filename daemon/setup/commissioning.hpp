@@ -1,0 +1,18 @@
+// Carries a plan out, meets the other nodes, and follows the first sync. Tells of each step on
+// standard output.
+#pragma once
+
+#include <string>
+
+#include "daemon/setup/plan.hpp"
+
+namespace lockstep::setup {
+
+result<> carry_out(const plan& what);
+
+// Waits for the others as long as they take. Only the first node changes anything.
+result<> join_the_others(const plan& what, const answers& wanted, const std::string& host);
+
+result<> follow_sync(const std::string& resource);
+
+} // namespace lockstep::setup

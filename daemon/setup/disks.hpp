@@ -1,0 +1,36 @@
+// The disks of this node: which could be taken, and whether one can.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "kernel/base/error.hpp"
+
+namespace lockstep::setup {
+
+struct unused_disk {
+    std::string path; // one that outlives a boot, where there is such
+    std::string size;
+    std::string content; // "ext4"; empty: nothing that is known
+};
+
+std::vector<unused_disk> unused_disks();
+
+enum class disk_content : std::uint8_t {
+    nothing,
+    data,     // with room for metadata behind it
+    metadata, // of an earlier run with the same answers
+};
+
+struct disk_use {
+    std::string path;
+    std::string minor;
+    bool keeps_data = false;    // else the first sync overwrites it
+    bool is_configured = false; // the resource's file is there already
+};
+
+// Writes nothing. An error: why it can't be taken without a loss.
+result<disk_content> examine_disk(const disk_use& use);
+
+} // namespace lockstep::setup

@@ -1,0 +1,253 @@
+#include "daemon/setup/interview.hpp"
+
+#include <arpa/inet.h>
+
+#include <algorithm>
+#include <cctype>
+#include <charconv>
+#include <istream>
+#include <ostream>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+namespace lockstep::setup {
+
+namespace {
+
+bool consists_of(const std::string& text, std::string_view marks, std::size_t length_max) {
+    return !text.empty() && text.size() <= length_max &&
+           std::all_of(text.begin(), text.end(), [&](char each) {
+               return std::isalnum(static_cast<unsigned char>(each)) != 0 ||
+                      marks.find(each) != std::string_view::npos;
+           });
+}
+
+std::string wrong_name(const std::string& name) {
+    return consists_of(name, "._-", 64) && consists_of(name.substr(0, 1), "", 1) && name != "all"
+               ? ""
+               : "a name has up to 64 letters and digits, with . _ - between them, and is not "
+                 "'all'";
+}
+
+bool is_used_before(const answers& so_far, std::size_t at, std::string member::*field) {
+    return std::any_of(so_far.nodes.begin(), so_far.nodes.begin() + at, [&](const member& each) {
+        return each.*field == so_far.nodes.at(at).*field;
+    });
+}
+
+std::string suggested_node(const answers& so_far, std::size_t at, const survey& here) {
+    if (at == 0) {
+        return here.host;
+    }
+    const auto is_new = [&](const std::string& name) {
+        return name != so_far.nodes[0].name && name != so_far.nodes[1].name;
+    };
+    if (is_new(here.host)) {
+        return here.host;
+    }
+    for (const doctor::corosync_node& each : here.cluster) {
+        if (is_new(each.name)) {
+            return each.name;
+        }
+    }
+    return at == 2 ? "none" : "";
+}
+
+std::string suggested_address(const std::string& node, const survey& here) {
+    const auto listed = std::find_if(here.cluster.begin(), here.cluster.end(),
+                                     [&](const auto& each) { return each.name == node; });
+    const std::string known =
+        here.address_of(listed != here.cluster.end() ? listed->address : node);
+    return known.empty() && node == here.host && !here.addresses.empty() ? here.addresses.front()
+                                                                         : known;
+}
+
+std::string wrong_address(const answers& so_far, std::size_t at, const survey& here) {
+    const member& node = so_far.nodes.at(at);
+    const bool is_six = so_far.nodes[0].address.find(':') != std::string::npos;
+    in6_addr binary{};
+    if (::inet_pton(is_six ? AF_INET6 : AF_INET, node.address.c_str(), &binary) != 1) {
+        return fmt::format("it has to be an IPv{} address", is_six ? 6 : 4);
+    }
+    if (node.name == here.host &&
+        std::count(here.addresses.begin(), here.addresses.end(), node.address) == 0) {
+        return fmt::format("this node has these: {}", fmt::join(here.addresses, " "));
+    }
+    return is_used_before(so_far, at, &member::address) ? "another node has it" : "";
+}
+
+void add_node(std::vector<question>& all, answers& into, std::size_t at, const std::string& option,
+              const std::string& text) {
+    member& node = into.nodes.at(at);
+    all.push_back({option, text, &node.name,
+                   [&into, at](const survey& here) { return suggested_node(into, at, here); },
+                   [&into, &node, at](const survey&) {
+                       return is_used_before(into, at, &member::name) ? "it is named already"
+                                                                      : wrong_name(node.name);
+                   }});
+    all.push_back({option + "-address", "Its IP address", &node.address,
+                   [&node](const survey& here) { return suggested_address(node.name, here); },
+                   [&into, at](const survey& here) { return wrong_address(into, at, here); }});
+    if (at == 2) {
+        return;
+    }
+    // No disk is ever taken that nobody has named.
+    all.push_back({option + "-disk", "Its disk", &node.disk, [](const survey&) { return ""; },
+                   [&node](const survey&) {
+                       return node.disk.starts_with("/dev/") &&
+                                      consists_of(node.disk, "/._-:+=@", 255)
+                                  ? ""
+                                  : "it has to be a path below /dev, without blanks or quotes";
+                   }});
+}
+
+struct number_range {
+    std::map<std::string, std::string> survey::*taken;
+    unsigned lowest;
+    unsigned usual;
+    unsigned highest;
+};
+
+question number_question(const std::string& option, const std::string& text, std::string& answer,
+                         const answers& so_far, number_range range) {
+    const auto owner = [&so_far, range](const survey& here, const std::string& number) {
+        const auto found = (here.*range.taken).find(number);
+        return found == (here.*range.taken).end() || found->second == so_far.resource
+                   ? ""
+                   : found->second;
+    };
+    const auto first_free = [=](const survey& here) {
+        unsigned number = range.usual;
+        while (!owner(here, std::to_string(number)).empty()) {
+            ++number;
+        }
+        return std::to_string(number);
+    };
+    const auto wrong = [=, &answer](const survey& here) {
+        unsigned number = 0;
+        std::from_chars(answer.data(), answer.data() + answer.size(), number);
+        if (std::to_string(number) != answer || number < range.lowest || number > range.highest) {
+            return fmt::format("it has to be a number from {} to {}", range.lowest, range.highest);
+        }
+        return owner(here, answer).empty() ? ""
+                                           : fmt::format("resource {} has it", owner(here, answer));
+    };
+    return {option, text, &answer, first_free, wrong};
+}
+
+std::string wrong_failover(const answers& so_far, const survey& here) {
+    if (so_far.failover == "manual") {
+        return so_far.members().size() == 2 ? "" : "then a third node has nothing to vote on";
+    }
+    if (so_far.failover == "pacemaker") {
+        return here.has_pacemaker && !here.cluster.empty() ? ""
+                                                           : "Pacemaker's cluster has to run first";
+    }
+    if (so_far.failover == "lockstepd") {
+        return here.has_corosync ? "" : "that needs corosync: apt-get install corosync";
+    }
+    return "it has to be manual, lockstepd or pacemaker";
+}
+
+result<> ask(const question& what, const survey& here, std::istream& person, std::ostream& out) {
+    const std::string suggested = what.suggestion(here);
+    for (;;) {
+        out << what.text << (suggested.empty() ? "" : " [" + suggested + "]") << ": " << std::flush;
+        std::string line;
+        if (!std::getline(person, line)) {
+            return fail("no answer; nothing was changed", what.option);
+        }
+        line.erase(line.find_last_not_of(" \t\r") + 1).erase(0, line.find_first_not_of(" \t"));
+        *what.answer = line.empty() ? suggested : line;
+        const std::string objection = what.objection(here);
+        if (objection.empty()) {
+            return {};
+        }
+        out << "  " << objection << "\n";
+    }
+}
+
+result<> take(const question& what, const survey& here) {
+    if (what.answer->empty()) {
+        *what.answer = what.suggestion(here);
+    }
+    if (what.answer->empty()) {
+        return fail("this option is needed", what.option, "lockstep setup --help lists all");
+    }
+    const std::string objection = what.objection(here);
+    return objection.empty() ? result<>() : fail(objection, what.option + " " + *what.answer);
+}
+
+void introduce(const survey& here, std::ostream& out) {
+    out << fmt::format("This is {}, at {}.\n", here.host, fmt::join(here.addresses, " "));
+    for (const unused_disk& each : here.disks) {
+        out << fmt::format("  not in use: {}  {}{}\n", each.path, each.size,
+                           each.content.empty() ? "" : ", holds " + each.content);
+    }
+}
+
+} // namespace
+
+std::vector<question> questions_for(answers& into) {
+    std::vector<question> all = {{"--resource", "Name of the resource", &into.resource,
+                                  [](const survey&) { return "r0"; },
+                                  [&into](const survey&) { return wrong_name(into.resource); }}};
+    add_node(all, into, 0, "--first", "Node whose data is kept");
+    add_node(all, into, 1, "--second", "Node that gets a copy");
+    add_node(all, into, 2, "--third", "Node that only votes, or none");
+    all.push_back({"--failover", "Failover: manual, lockstepd or pacemaker", &into.failover,
+                   [&into](const survey& here) {
+                       return here.has_pacemaker && !here.cluster.empty() ? "pacemaker"
+                              : into.members().size() == 3                ? "lockstepd"
+                                                                          : "manual";
+                   },
+                   [&into](const survey& here) { return wrong_failover(into, here); }});
+    all.push_back(number_question("--minor", "The N of /dev/drbdN", into.minor, into,
+                                  {&survey::minors, 0, 0, (1U << 20) - 1}));
+    all.push_back(
+        number_question("--port", "TCP port", into.port, into, {&survey::ports, 1, 7789, 65535}));
+    return all;
+}
+
+result<> interview(answers& into, const survey& here, std::istream* person, std::ostream& out) {
+    if (person != nullptr) {
+        introduce(here, out);
+    } else if (into.nodes[0].name.empty()) {
+        // Each node would suggest itself.
+        return fail("this option is needed", "--first", "name the node whose data is kept");
+    }
+    for (const question& each : questions_for(into)) {
+        if (each.answer == &into.nodes[2].address && into.members().size() == 2) {
+            if (!each.answer->empty()) {
+                return fail("there is no third node", each.option, "name it by --third");
+            }
+            continue;
+        }
+        result<> answered = person != nullptr && each.answer->empty()
+                                ? ask(each, here, *person, out)
+                                : take(each, here);
+        if (!answered) {
+            return answered;
+        }
+    }
+    return {};
+}
+
+std::string command_line_of(answers given) {
+    std::string line = "lockstep setup";
+    for (const question& each : questions_for(given)) {
+        const bool begins_line =
+            each.answer == &given.failover ||
+            std::any_of(given.nodes.begin(), given.nodes.end(), [&](const member& node) {
+                return each.answer == &node.name && node.name != "none";
+            });
+        if (!each.answer->empty()) {
+            line +=
+                fmt::format("{}{} {}", begins_line ? " \\\n    " : " ", each.option, *each.answer);
+        }
+    }
+    return line;
+}
+
+} // namespace lockstep::setup

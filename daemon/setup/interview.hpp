@@ -1,0 +1,34 @@
+// The questions. Each is an option as well, and is not asked if that is given.
+#pragma once
+
+#include <functional>
+#include <iosfwd>
+#include <string>
+#include <vector>
+
+#include "daemon/setup/answers.hpp"
+#include "daemon/setup/survey.hpp"
+
+namespace lockstep::setup {
+
+struct question {
+    std::string option; // "--first-disk"
+    std::string text;
+    std::string* answer = nullptr;
+    // By what was answered before it; empty: there is none.
+    std::function<std::string(const survey&)> suggestion;
+    // What is wrong with the answer; empty: nothing. Whatever passes can stand in a file or a
+    // command as it is.
+    std::function<std::string(const survey&)> objection;
+};
+
+// In their order; they refer to `into`.
+std::vector<question> questions_for(answers& into);
+
+// Fills in what is missing. Without `person` suggestions are taken.
+result<> interview(answers& into, const survey& here, std::istream* person, std::ostream& out);
+
+// What gives the same answers on another node.
+std::string command_line_of(answers given);
+
+} // namespace lockstep::setup

@@ -1,0 +1,89 @@
+#include "daemon/setup/plan.hpp"
+
+#include <sstream>
+#include <utility>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+namespace lockstep::setup {
+
+namespace {
+
+void add_units(plan& to, const answers& wanted, const survey& here) {
+    if (wanted.failover != "pacemaker" && !wanted.disk_of(here.host).empty()) {
+        to.commands.push_back({"systemctl", "enable", "drbd"});
+    }
+    if (wanted.failover == "lockstepd") {
+        if (here.cluster.empty()) {
+            to.commands.push_back({"systemctl", "restart", "corosync"});
+        }
+        to.commands.push_back(
+            {"systemctl", "enable", "--now", "corosync", "lockstepd", "lockstep-leave"});
+    }
+}
+
+} // namespace
+
+plan plan_for(const answers& wanted, const survey& here, std::vector<planned_file> files,
+              disk_content disk) {
+    plan made{std::move(files), {}};
+    if (!wanted.disk_of(here.host).empty()) {
+        if (disk == disk_content::nothing) {
+            made.commands.push_back({"drbdadm", "create-md", wanted.resource});
+        } else if (disk == disk_content::data) {
+            made.commands.push_back({"drbdadm", "--force", "create-md", wanted.resource});
+            // Current before it meets its peer: then it is not overwritten even by one that was
+            // told to be the first as well.
+            made.commands.push_back({"drbdmeta", "--force", wanted.minor, "v08",
+                                     wanted.disk_of(here.host), "internal", "set-gi",
+                                     fmt::format("{:016X}:0:0:0:1:1", here.generation)});
+            made.brings_data = true;
+        }
+        made.commands.push_back({"drbdadm", "adjust", wanted.resource});
+    }
+    if (here.has_systemd) {
+        add_units(made, wanted, here);
+    }
+    return made;
+}
+
+std::string text_of(const plan& what, const answers& wanted) {
+    using way = planned_file::way;
+    std::string text;
+    for (const planned_file& each : what.files) {
+        text += fmt::format("\n{} {}{}:\n", each.how == way::append ? "Add to" : "Write", each.path,
+                            each.how == way::beside_example
+                                ? fmt::format("; the example there is kept as *{}", example_suffix)
+                                : "");
+        std::istringstream lines(each.text);
+        for (std::string line; std::getline(lines, line);) {
+            text += line.empty() ? "" : "    " + line + "\n";
+        }
+    }
+    text += what.commands.empty() ? "" : "\nRun:\n";
+    for (const command& each : what.commands) {
+        text += fmt::format("    {}\n", fmt::join(each, " "));
+    }
+    return text +
+           fmt::format(
+               "\nThen, unless the pair has data already, {} of {} is copied over {} of {}.\n",
+               wanted.nodes[0].disk, wanted.nodes[0].name, wanted.nodes[1].disk,
+               wanted.nodes[1].name);
+}
+
+std::string what_comes_next(const answers& wanted) {
+    const std::string use = fmt::format(
+        "Use /dev/drbd{} where it is Primary, and never the disk below it.\n", wanted.minor);
+    if (wanted.failover == "pacemaker") {
+        return use + fmt::format("To give it to Pacemaker, on one node: crm configure load update "
+                                 "/etc/drbd.d/{}.crm\nand then: lockstep doctor\n",
+                                 wanted.resource);
+    }
+    return use +
+           (wanted.failover == "lockstepd"
+                ? "What is to run on it belongs in /etc/lockstep.conf: see lockstep.conf(5).\n"
+                : "");
+}
+
+} // namespace lockstep::setup

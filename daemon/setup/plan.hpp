@@ -1,0 +1,44 @@
+// What is to be done on this node for a set of answers. Pure. What an earlier run has done is left
+// out, so that one that was interrupted can be repeated.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "daemon/setup/answers.hpp"
+#include "daemon/setup/survey.hpp"
+
+namespace lockstep::setup {
+
+constexpr const char* example_suffix = ".example";
+
+struct planned_file {
+    enum class way : std::uint8_t { create, append, beside_example };
+    std::string path;
+    std::string text;
+    way how = way::create;
+};
+
+using command = std::vector<std::string>;
+
+struct plan {
+    std::vector<planned_file> files;
+    std::vector<command> commands; // that need no other node
+    bool brings_data = false;
+};
+
+std::string resource_file_of(const answers& wanted);
+
+// An error: something is in the way.
+result<std::vector<planned_file>> files_for(const answers& wanted, const survey& here);
+
+plan plan_for(const answers& wanted, const survey& here, std::vector<planned_file> files,
+              disk_content disk);
+
+std::string text_of(const plan& what, const answers& wanted);
+
+// What is left to people.
+std::string what_comes_next(const answers& wanted);
+
+} // namespace lockstep::setup

@@ -1,0 +1,160 @@
+// The files of a plan.
+#include <algorithm>
+#include <sstream>
+
+#include <fmt/format.h>
+
+#include "daemon/setup/plan.hpp"
+
+namespace lockstep::setup {
+
+namespace {
+
+constexpr const char* corosync_file = "/etc/corosync/corosync.conf";
+constexpr const char* settings_file = "/etc/lockstep.conf";
+
+std::string resource_text(const answers& wanted) {
+    std::string text =
+        fmt::format("resource \"{}\" {{\n    device minor {};\n    meta-disk internal;\n",
+                    wanted.resource, wanted.minor);
+    if (wanted.failover != "manual") {
+        text += "    net { protocol C; ping-int 1; }\n"
+                "    disk { fencing resource-and-stonith; }\n";
+        text += wanted.failover == "lockstepd"
+                    ? "    handlers { fence-peer \"lockstep fence-peer\"; }\n"
+                    : "    handlers {\n"
+                      "        fence-peer \"/usr/lib/drbd/crm-fence-peer.9.sh\";\n"
+                      "        after-resync-target \"/usr/lib/drbd/crm-unfence-peer.9.sh\";\n"
+                      "    }\n";
+    }
+    for (const member& each : wanted.replicas()) {
+        const bool is_six = each.address.find(':') != std::string::npos;
+        text +=
+            fmt::format("    on \"{}\" {{ disk \"{}\"; address {}:{}; }}\n", each.name, each.disk,
+                        is_six ? "ipv6 [" + each.address + "]" : each.address, wanted.port);
+    }
+    return text + "}\n";
+}
+
+std::string corosync_text(const answers& wanted) {
+    std::string text = fmt::format(R"(totem {{
+    version: 2
+    cluster_name: lockstep
+    token: 1000
+    token_coefficient: 0
+}}
+quorum {{
+    provider: corosync_votequorum
+{}}}
+logging {{
+    to_syslog: yes
+}}
+nodelist {{
+)",
+                                   wanted.members().size() == 2 ? "    two_node: 1\n" : "");
+    unsigned id = 0;
+    for (const member& each : wanted.members()) {
+        text += fmt::format(R"(    node {{
+        name: {}
+        nodeid: {}
+        ring0_addr: {}
+    }}
+)",
+                            each.name, ++id, each.address);
+    }
+    return text + "}\n";
+}
+
+std::string pacemaker_text(const answers& wanted) {
+    return fmt::format(R"(primitive drbd_{0} ocf:lockstep:drbd params drbd_resource={0} \
+    op start timeout=240s interval=0 op stop timeout=100s interval=0 \
+    op promote timeout=120s interval=0 op demote timeout=90s interval=0 \
+    op notify timeout=90s interval=0 \
+    op monitor role=Promoted interval=10s timeout=20s \
+    op monitor role=Unpromoted interval=20s timeout=20s
+clone ms_{0} drbd_{0} meta promotable=true notify=true interleave=true clone-max=2
+location ms_{0}-with-disks ms_{0} resource-discovery=never \
+    rule -inf: #uname ne {1} and #uname ne {2}
+)",
+                       wanted.resource, wanted.nodes[0].name, wanted.nodes[1].name);
+}
+
+bool has_section(const std::string& settings, const std::string& resource) {
+    std::istringstream lines(settings);
+    std::string before;
+    for (std::string line; std::getline(lines, line);) {
+        std::replace_if(
+            line.begin(), line.end(),
+            [](char each) { return each == '{' || each == '}' || each == '"'; }, ' ');
+        std::istringstream words(line.substr(0, line.find('#')));
+        for (std::string word; words >> word; before = word) {
+            if (before == "resource" && word == resource) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+result<> check_names(const answers& wanted, const survey& here) {
+    const auto has = [](const auto& nodes, const std::string& name) {
+        return std::any_of(nodes.begin(), nodes.end(),
+                           [&](const auto& each) { return each.name == name; });
+    };
+    if (!has(wanted.members(), here.host)) {
+        return fail("this node is none of those that are named", here.host,
+                    "a node's name is what uname -n prints");
+    }
+    for (const member& each : wanted.members()) {
+        if (wanted.failover != "manual" && !here.cluster.empty() && !has(here.cluster, each.name)) {
+            return fail("it has no node " + each.name, corosync_file,
+                        "add that one there, or name its nodes");
+        }
+    }
+    const bool is_known = std::any_of(here.ports.begin(), here.ports.end(), [&](const auto& each) {
+        return each.second == wanted.resource;
+    });
+    if (is_known && !here.file(resource_file_of(wanted))) {
+        return fail("drbd.conf has such a resource already", wanted.resource, "take another name");
+    }
+    return {};
+}
+
+} // namespace
+
+std::string resource_file_of(const answers& wanted) {
+    return "/etc/drbd.d/" + wanted.resource + ".res";
+}
+
+result<std::vector<planned_file>> files_for(const answers& wanted, const survey& here) {
+    using way = planned_file::way;
+    if (const result<> good = check_names(wanted, here); !good) {
+        return tl::unexpected(good.error());
+    }
+    std::vector<planned_file> all = {{resource_file_of(wanted), resource_text(wanted)}};
+    if (wanted.failover == "pacemaker") {
+        all.push_back({"/etc/drbd.d/" + wanted.resource + ".crm", pacemaker_text(wanted)});
+    }
+    if (wanted.failover == "lockstepd" && here.cluster.empty()) {
+        all.push_back({corosync_file, corosync_text(wanted),
+                       here.has_example_cluster ? way::beside_example : way::create});
+    }
+    std::erase_if(all, [&](const planned_file& each) { return here.file(each.path) == each.text; });
+    for (const planned_file& each : all) {
+        const std::string needed =
+            each.path + (each.how == way::beside_example ? example_suffix : "");
+        if (here.file(needed)) {
+            return fail("it is there, and says something else", needed,
+                        "give the answers that it was made by, or move it away");
+        }
+    }
+    if (wanted.failover == "lockstepd" &&
+        !has_section(here.file(settings_file).value_or(""), wanted.resource)) {
+        all.push_back({settings_file,
+                       fmt::format("\nresource {} {{\n    promotion self;\n}}\n", wanted.resource),
+                       way::append});
+    }
+    return all;
+}
+
+} // namespace lockstep::setup

@@ -1,0 +1,106 @@
+#include "daemon/setup/survey.hpp"
+
+#include <ifaddrs.h>
+#include <netdb.h>
+#include <netinet/in.h>
+
+#include <array>
+#include <filesystem>
+#include <fstream>
+#include <iterator>
+#include <memory>
+#include <random>
+
+#include "daemon/process/run_to_end.hpp"
+
+namespace lockstep::setup {
+
+namespace {
+
+// Empty for one that means nothing to another node.
+std::string reachable_text(const sockaddr* address) {
+    std::array<char, NI_MAXHOST> buffer{};
+    if (address == nullptr || (address->sa_family != AF_INET && address->sa_family != AF_INET6)) {
+        return {};
+    }
+    const socklen_t size =
+        address->sa_family == AF_INET ? sizeof(sockaddr_in) : sizeof(sockaddr_in6);
+    ::getnameinfo(address, size, buffer.data(), buffer.size(), nullptr, 0, NI_NUMERICHOST);
+    const std::string text = buffer.data();
+    return text.starts_with("127.") || text == "::1" || text.starts_with("fe80:") ? "" : text;
+}
+
+std::vector<std::string> own_addresses() {
+    ifaddrs* first = nullptr;
+    if (::getifaddrs(&first) != 0) {
+        return {};
+    }
+    const std::unique_ptr<ifaddrs, void (*)(ifaddrs*)> owned(first, ::freeifaddrs);
+    std::vector<std::string> all;
+    for (const ifaddrs* each = first; each != nullptr; each = each->ifa_next) {
+        if (const std::string text = reachable_text(each->ifa_addr); !text.empty()) {
+            all.push_back(text);
+        }
+    }
+    return all;
+}
+
+std::string resolved(const std::string& host) {
+    addrinfo* first = nullptr;
+    if (::getaddrinfo(host.c_str(), nullptr, nullptr, &first) != 0) {
+        return {};
+    }
+    const std::unique_ptr<addrinfo, void (*)(addrinfo*)> owned(first, ::freeaddrinfo);
+    return reachable_text(first->ai_addr);
+}
+
+std::optional<std::string> content_of(const std::string& path) {
+    std::ifstream file(path);
+    if (!file) {
+        return std::nullopt;
+    }
+    return std::string(std::istreambuf_iterator<char>(file), {});
+}
+
+void note_numbers(const config::resource& resource, survey& into) {
+    for (const auto& host : resource.hosts) {
+        if (host->address) {
+            into.ports[host->address->port] = resource.name;
+        }
+        for (const config::volume& each : host->volumes) {
+            if (each.minor) {
+                into.minors[std::to_string(*each.minor)] = resource.name;
+            }
+        }
+    }
+}
+
+} // namespace
+
+survey survey_of(const doctor::setup& configured) {
+    survey here;
+    here.host = configured.host;
+    here.addresses = own_addresses();
+    here.disks = unused_disks();
+    for (const auto& each : configured.drbd.resources) {
+        note_numbers(*each, here);
+    }
+    if (configured.corosync) {
+        const auto& nodes = configured.corosync->nodes;
+        here.has_example_cluster =
+            nodes.size() == 1 && nodes[0].name == "node1" && nodes[0].address == "127.0.0.1";
+        if (!here.has_example_cluster) {
+            here.cluster = nodes;
+        }
+    }
+    here.has_corosync = daemon::run_to_end({{"corosync", "-v"}, {}, {}}).good();
+    here.has_pacemaker = configured.pacemaker.has_value();
+    here.has_systemd = std::filesystem::exists("/run/systemd/system");
+    std::random_device dice;
+    here.generation = std::uniform_int_distribution<std::uint64_t>()(dice) & ~std::uint64_t{1};
+    here.address_of = resolved;
+    here.file = content_of;
+    return here;
+}
+
+} // namespace lockstep::setup

@@ -1,0 +1,161 @@
+"""lockstep setup on nodes that have nothing but the package, and what is then said of their cluster. They have
+no systemd, so the test starts their daemons; tests/machine has it with units.
+
+    setup_scenarios.py STAGE     prints TAP
+"""
+
+import contextlib
+import re
+import sys
+from concurrent.futures import ThreadPoolExecutor
+
+from nodes import Cluster, main, run_scenarios, until
+from pacemaker_nodes import PacemakerCluster
+from pair import ended, expect
+from pictures import keep_text
+from screen import Screen
+
+DISK = 32 << 20
+
+
+@contextlib.contextmanager
+def new_nodes(*names):
+    with Cluster("setup", sys.argv[1]) as cluster:
+        nodes = [cluster.node(name) for name in names]
+        for node in nodes[:2]:
+            node.add_disk("sdb1", DISK)
+        for node in nodes:
+            node.start()
+            node.write("/etc/hosts", "".join(f"{each.address} {each.name}\n" for each in nodes))
+        yield nodes
+
+
+SCRIPTED = "lockstep setup --first alpha --first-disk /dev/sdb1 --second beta --second-disk /dev/sdb1".split()
+
+
+def a_pair_takes_one_conversation_and_keeps_the_data_that_it_has():
+    with new_nodes("alpha", "beta") as (alpha, beta):
+        alpha.shell("mkdir /tmp/old && echo kept >/tmp/old/file && mkfs.ext4 -q -d /tmp/old /dev/sdb1 16M")
+        with Screen(alpha, "lockstep setup", 120, 150) as screen:
+            for question, answer in (
+                    ("resource [r0]", ""), ("is kept [alpha]", ""), (f"[{alpha.address}]", ""), ("Its disk", "sdb1")):
+                screen.answer(question, answer)
+            screen.shows("it has to be a path below /dev")
+            for question, answer in (
+                    ("Its disk", "/dev/sdb1"), ("a copy", "beta"), (f"[{beta.address}]", ""), ("Its disk", "/dev/sdb1"),
+                    ("[none]", ""), ("[manual]", ""), ("drbdN [0]", ""), ("[7789]", "")):
+                screen.answer(question, answer)
+            screen.shows("Do that?")
+            alpha.run("test", "!", "-e", "/etc/drbd.d/r0.res")
+            screen.answer("Do that?", "yes")
+            screen.shows("Waiting for beta")
+            line = re.search(r"^lockstep setup .*?--port \d+", screen.text(), re.M | re.S).group() + " --yes"
+            beta.shell(line)
+            screen.shows("exit 0")
+            keep_text("first-pair.md", "setup", screen.text().replace("exit 0", "").replace(
+                alpha.address, "192.0.2.1").replace(beta.address, "192.0.2.2"))
+        read = "drbdadm primary r0 && debugfs -R 'cat file' /dev/drbd0 2>/dev/null && drbdadm secondary r0"
+        alpha.run("drbdadm", "secondary", "r0")
+        expect(beta.shell(read) == "kept\n", "the copy lacks the data")
+        expect("create-md" not in beta.shell(line), "a second run makes new metadata")
+        # The first node is installed anew, and somebody runs the script of the first time.
+        alpha.shell("drbdadm down r0 && rm /etc/drbd.d/r0.res && blkdiscard -fz /dev/sdb1")
+        expect("primary --force" not in alpha.shell(line), "the empty disk was made to count")
+        expect(alpha.shell(read) == "kept\n", "the data is lost")
+
+
+def data_outlives_two_nodes_that_are_each_told_to_be_the_first():
+    with new_nodes("alpha", "beta") as (alpha, beta):
+        alpha.run("mkfs.ext4", "-q", "/dev/sdb1", "16M")
+        with Screen(alpha, " ".join([*SCRIPTED, "--yes"])) as screen:
+            screen.shows("Waiting for beta")
+            alpha.run("pkill", "-x", "lockstep-setup")
+            screen.shows("exit 143")
+        beta.run(*({"alpha": "beta", "beta": "alpha"}.get(word, word) for word in SCRIPTED), "--yes")
+        beta.shell("drbdadm primary r0 && e2fsck -nf /dev/drbd0")
+
+
+def what_is_in_the_way_is_named_and_nothing_is_changed():
+    with new_nodes("alpha", "beta") as (alpha, beta):
+        def refused(node, words, *said):
+            state = "sha256sum /dev/sdb1 /etc/drbd.d/* /etc/lockstep.conf /etc/corosync/*.conf*"
+            before = node.shell(state)
+            ended(node.try_run(*words), 1, *said)
+            expect(node.shell(state) == before, "something was changed")
+
+        yes = [*SCRIPTED, "--yes"]
+        ended(alpha.try_run(*SCRIPTED, "--dry-run"), 0, "Write /etc/drbd.d/r0.res", "drbdadm create-md r0")
+        refused(alpha, SCRIPTED, "Write /etc/drbd.d/r0.res", "it needs --yes")
+        refused(alpha, ["lockstep", "setup", "--yes"], "--first")
+        refused(alpha, [*yes, "--resource", '../x"; }'], "--resource", "letters and digits")
+        refused(alpha, [*yes, "--first-address", beta.address], f"this node has these: {alpha.address}")
+        refused(alpha, [*yes, "--port", "70000"], "from 1 to 65535")
+        for node in (alpha, beta):
+            node.run("mkfs.ext4", "-q", "/dev/sdb1")
+        refused(alpha, yes, "create-md would refuse it", "shrink that filesystem")
+        refused(beta, yes, "it holds ext4, which would be overwritten")
+        alpha.run("mount", "-r", "/dev/sdb1", "/mnt")
+        refused(alpha, yes, "busy")
+        beta.shell("blkdiscard -fz /dev/sdb1 && drbdmeta 0 v08 /dev/sdb1 internal create-md")
+        refused(beta, yes, "it holds drbd")
+        beta.shell("sed -i s/node1/delta/ /etc/corosync/corosync.conf")
+        refused(beta, [*yes, "--third", "none", "--failover", "lockstepd"], "it has no node alpha")
+        beta.write("/etc/drbd.d/r0.res", "# somebody's\n")
+        refused(beta, [*yes, "--third", "none"], "/etc/drbd.d/r0.res", "says something else")
+
+
+def status_says(node, sentence):
+    def on_a_terminal():
+        with Screen(node, "lockstep status") as screen:
+            screen.shows("exit 0")
+            return screen.text().replace("exit 0", "")
+    until(lambda: sentence in on_a_terminal(), f"{node.name} says {sentence!r}", 60)
+    return on_a_terminal()
+
+
+def a_trio_by_a_script_does_what_its_status_promises():
+    with ThreadPoolExecutor(3) as beside, new_nodes("alpha", "beta", "gamma") as nodes:
+        alpha, beta, gamma = nodes
+        alpha.run("mkfs.ext4", "-q", "/dev/sdb1", "16M")
+        example = alpha.run("cat", "/etc/corosync/corosync.conf")
+        runs = [beside.submit(node.run, *SCRIPTED, "--third", "gamma", "--yes", seconds=120) for node in nodes]
+        for node in nodes:
+            until(lambda here=node: "\nresource r0" in here.run("cat", "/etc/lockstep.conf"), "the files")
+            node.shell("corosync && { lockstepd >/dev/null 2>&1 & echo $! >/run/daemon; }")
+        for each in runs:
+            each.result()
+        expect(alpha.run("cat", "/etc/corosync/corosync.conf.example") == example, "the example is lost")
+        keep_text("monitoring.md", "status",
+                  status_says(alpha, "Safe: if this node died now, beta would take over by itself."))
+        status_says(gamma, "Safe: if alpha died now, beta could take over.")
+        expect("Safe" not in alpha.shell("lockstep status && lockstep status --json"), "a program gets the sentence")
+        ended(beta.try_run("lockstep-exporter", "--once"), 0, 'lockstep_cluster_resource_safe{name="r0"} 1')
+        alpha.power_off()
+        status_says(beta, "Not safe: if this node died now, no node that is here would have everything.")
+        expect(beta.state()[1].startswith("Primary"), "beta has not taken over")
+        ended(beta.try_run("lockstep-exporter", "--once"), 0, 'lockstep_cluster_resource_safe{name="r0"} 0',
+              'lockstep_cluster_node_here{node="alpha"} 0', "lockstep_cluster_majority 1")
+        beta.shell("kill -STOP $(cat /run/daemon)")
+        ended(beta.try_run("lockstep-exporter", "--once"), 0, "lockstep_daemon_answers 0", "drbd_resource_role{")
+
+
+def a_cluster_of_pacemaker_is_found_and_takes_the_resource():
+    with ThreadPoolExecutor(2) as beside, PacemakerCluster("setup", sys.argv[1], ["alpha", "beta"]) as cluster:
+        for node in cluster.nodes:
+            node.add_disk("sdb1", DISK)
+        cluster.start()
+        cluster.until_online(*cluster.nodes)
+        said, _ = beside.map(lambda node: node.run(*SCRIPTED, "--yes"), cluster.nodes)
+        cluster.nodes[0].shell(re.search(r"crm configure load .*", said).group())
+        cluster.until(lambda view: view.promoted_on("drbd_r0") and len(view.runs_on("drbd_r0")) == 2, "it runs")
+        cluster.nodes[0].run("lockstep", "doctor")
+
+
+if __name__ == "__main__":
+    main(lambda: 1 if run_scenarios([
+        a_pair_takes_one_conversation_and_keeps_the_data_that_it_has,
+        data_outlives_two_nodes_that_are_each_told_to_be_the_first,
+        what_is_in_the_way_is_named_and_nothing_is_changed,
+        a_trio_by_a_script_does_what_its_status_promises,
+        a_cluster_of_pacemaker_is_found_and_takes_the_resource,
+    ]) else 0)

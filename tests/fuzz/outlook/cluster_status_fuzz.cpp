@@ -1,0 +1,17 @@
+// Any text as the status of a daemon: refused, or each of its resources has a sentence.
+#include <cstdint>
+#include <cstdlib>
+
+#include "daemon/outlook/outlook.hpp"
+
+extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+    using namespace lockstep::daemon;
+    if (const auto cluster = parse_cluster_status({reinterpret_cast<const char*>(data), size})) {
+        for (const cluster_status::resource& each : cluster->resources) {
+            if (outlook_of(*cluster, each).sentence.empty()) {
+                std::abort();
+            }
+        }
+    }
+    return 0;
+}

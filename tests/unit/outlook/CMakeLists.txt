@@ -1,0 +1,1 @@
+lockstep_test(daemon_outlook_test SOURCES outlook_test.cpp DEPENDS daemon/outlook)
