@@ -21,6 +21,17 @@ bool is_asked(const session& run, std::string_view option) {
                        [&](const setup_option& given) { return given.text == option; });
 }
 
+run_outcome show(const session& run, const config::resource& owner) {
+    run_request request;
+    request.words = run.backend.show(owner);
+    request.resource = owner.name;
+    request.standard_output = output::capture;
+    request.standard_error = output::hide; // it says so if there is no such resource
+    request.reports_failure = false;
+    request.is_query = true;
+    return run.runner.run(request);
+}
+
 // FAKE_DRBDSETUP_SHOW names a file that is read in place of the engine's answer.
 result<std::string> shown_text(const session& run, const config::resource& owner) {
     if (const char* fake = ::getenv("FAKE_DRBDSETUP_SHOW")) {
@@ -32,14 +43,7 @@ result<std::string> shown_text(const session& run, const config::resource& owner
         text << file.rdbuf();
         return text.str();
     }
-    run_request request;
-    request.words = run.backend.show(owner);
-    request.resource = owner.name;
-    request.standard_output = output::capture;
-    request.standard_error = output::hide; // it says so if there is no such resource
-    request.reports_failure = false;
-    request.is_query = true;
-    const run_outcome outcome = run.runner.run(request);
+    const run_outcome outcome = show(run, owner);
     if (outcome.timed_out) {
         return fail(
             fmt::format("what runs for resource {} is not known: nothing is changed", owner.name));
@@ -47,16 +51,12 @@ result<std::string> shown_text(const session& run, const config::resource& owner
     return outcome.code == 0 ? outcome.captured_output : std::string{};
 }
 
-// The resource as the engine has it, with me and peer set; an empty document if it has none.
-result<std::shared_ptr<config::document>> running(const session& run,
-                                                  const config::resource& owner) {
-    const auto text = shown_text(run, owner);
-    if (!text) {
-        return tl::unexpected(text.error());
-    }
+// With me and peer set.
+result<std::shared_ptr<config::document>> read_shown(const std::string& what,
+                                                     const std::string& text) {
     config::diagnostics found;
-    const std::string name = fmt::format("drbdsetup show {}", owner.name);
-    std::shared_ptr<config::document> doc = config::parse_show(name, *text, found);
+    std::shared_ptr<config::document> doc =
+        config::parse_show("drbdsetup show " + what, text, found);
     if (!found.valid()) {
         return fail(fmt::format("the engine's answer cannot be read, nothing is changed\n{}",
                                 found.text()));
@@ -67,6 +67,26 @@ result<std::shared_ptr<config::document>> running(const session& run,
         config::select_peer(*one, std::nullopt, false, found);
     }
     return doc;
+}
+
+// The resource as the engine has it; the document lacks it if it has none. A process for each of
+// many is slow, and nothing is changed before all are compared: one answer does for all, unless an
+// engine is missing from it.
+result<std::shared_ptr<config::document>> running(session& run, const config::resource& owner) {
+    constexpr unsigned one_by_one = 8;
+    if (run.shows++ == one_by_one && ::getenv("FAKE_DRBDSETUP_SHOW") == nullptr) {
+        config::resource all;
+        all.name = "all";
+        if (const run_outcome said = show(run, all); said.code == 0 && !said.timed_out) {
+            run.all_running = read_shown(all.name, said.captured_output).value_or(nullptr);
+        }
+    }
+    if (run.all_running != nullptr && run.all_running->unusable.empty()) {
+        return run.all_running;
+    }
+    return shown_text(run, owner).and_then([&](const std::string& text) {
+        return read_shown(owner.name, text);
+    });
 }
 
 // Collects the calls; what they refer to lives in the session and in `shown`.

@@ -26,6 +26,9 @@ struct session {
     drbdadm::backend backend;
     drbdadm::runner runner;
     deferred_commands deferred;
+    // For adjust: how many resources it has asked for, and all that run, once they are many.
+    unsigned shows = 0;
+    std::shared_ptr<config::document> all_running = nullptr;
 
     bool dry() const { return request.dry_run != 0; }
     // Remembers which file configured an object, for the engine's calls; not in a dry run.

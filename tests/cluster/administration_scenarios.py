@@ -495,6 +495,22 @@ def down_may_be_repeated_and_needs_no_file(pair):
     expect(exit_of(pair.alpha, "test", "-e", "/dev/drbd0") != 0, "/dev/drbd0 is still there")
 
 
+def adjust_finds_the_few_of_many_resources_that_differ(pair):
+    """So many that it asks for all at once."""
+    alpha = pair.alpha
+    text = "".join(f"resource m{each} {{ device minor {each}; disk /dev/none{each}; meta-disk internal; "
+                   f"net {{ ping-int {each}; }} on alpha {{ address {alpha.address}:79{each}; }} "
+                   f"on beta {{ address {pair.beta.address}:79{each}; }} }}\n" for each in range(10, 22))
+    drbdadm = "drbdadm -c /tmp/many.conf"
+    alpha.write("/tmp/many.conf", text)
+    alpha.shell(f"{drbdadm} adjust --skip-disk all && {drbdadm} down m21")
+    alpha.write("/tmp/many.conf", text.replace("ping-int 19", "ping-int 30"))
+    plan = alpha.shell(f"{drbdadm} -d adjust --skip-disk all")
+    alpha.shell(f"{drbdadm} down all")
+    expect([line.split()[1:3] for line in plan.splitlines()] ==
+           [["new-resource", "m21"], ["net-options", f"ipv4:{alpha.address}:7919"], ["connect", "m21"]], plan)
+
+
 SCENARIOS = [
     the_first_default_file_that_exists_is_read,
     a_filesystem_in_the_way_survives, a_disk_in_use_is_refused_and_its_user_named,
@@ -509,7 +525,7 @@ SCENARIOS = [
     io_is_frozen_and_let_go, a_sync_is_paused_and_goes_on,
     metadata_move_when_a_disk_grew_offline, the_metadata_can_be_looked_at_up_and_down,
     the_activity_log_changes_under_a_device_in_use, a_primary_is_not_outdated,
-    down_may_be_repeated_and_needs_no_file,
+    down_may_be_repeated_and_needs_no_file, adjust_finds_the_few_of_many_resources_that_differ,
 ]
 
 

@@ -1,0 +1,85 @@
+"""Three pairs in the same two machines, with Linux 6.12, on volumes of the same disks: the in-kernel DRBD 8.4, ours
+on ublk, ours on a loop device. Each has protocol C and its own defaults."""
+
+import json
+import statistics
+import sys
+from pathlib import Path
+
+sys.path.append(str(Path(__file__).resolve().parents[1] / "machine"))
+
+from machine_pair import Pair, room_with_ublk  # first: it knows where the next one is
+from package_scenarios import make_package
+
+KERNEL, UBLK, LOOP = "the in-kernel DRBD", "ublk", "loop"
+MINORS = {UBLK: 0, LOOP: 1, KERNEL: 2}
+ORIGINAL = Path("/lib/drbd/drbdsetup-84")
+JOBS = (("randwrite", "4k", 1, 1.3), ("randwrite", "4k", 32, 2.5), ("write", "1M", 4, 1.5))
+
+
+def drbdsetup(kind: str) -> str:
+    return "/root/drbdsetup-84" if kind == KERNEL else f"LOCKSTEP_ENGINE_OPTIONS=--device={kind} drbdsetup"
+
+
+def seconds_of(pair: Pair, script: str) -> float:
+    began, *_, ended = pair.alpha.run(f"echo $EPOCHREALTIME\n{script}\necho $EPOCHREALTIME", 900).split()
+    return float(ended) - float(began)
+
+
+def first_sync(pair: Pair, kind: str) -> float:
+    """Makes the pair; MiB a second."""
+    minor, setup = MINORS[kind], drbdsetup(kind)
+    disk = f"/dev/vg/r{minor}"
+    for here, there in (pair.both, pair.both[::-1]):
+        here.run(f"""lvcreate -q -L 128M -n r{minor} vg
+                     dd if=/dev/urandom of={disk} bs=4M count=32 oflag=direct
+                     drbdmeta --force {minor} v08 {disk} internal create-md
+                     {setup} new-resource r{minor}
+                     {setup} new-minor r{minor} {minor} 0
+                     {setup} attach {minor} {disk} {disk} internal
+                     {setup} connect r{minor} ipv4:{here.address}:779{minor} ipv4:{there.address}:779{minor}""")
+    pair.alpha.run(f"{setup} wait-connect {minor}")
+    return 128 / seconds_of(pair, f"""{setup} primary {minor} --force
+                                      until [ $({setup} dstate {minor}) = UpToDate/UpToDate ]; do sleep 0.5; done""")
+
+
+def writes(pair: Pair, kind: str, how: str, block: str, depth: int, seconds: float) -> float:
+    said = pair.alpha.run(f"fio --name=job --filename=/dev/drbd{MINORS[kind]} --rw={how} --bs={block} "
+                          f"--iodepth={depth} --ioengine=libaio --direct=1 --time_based --ramp_time=1 "
+                          f"--runtime={seconds * 1000:.0f}ms --output-format=json")
+    return json.loads(said[said.index("{"):])["jobs"][0]["write"]["iops"]
+
+
+def pause_ms(pair: Pair) -> float:
+    """The longest that a write takes while the engine is replaced."""
+    said = pair.alpha.run("""drbdsetup wait-sync 0
+        fio --name=job --filename=/dev/drbd0 --rw=randwrite --size=4M --direct=1 --time_based --runtime=5 \\
+            --rate_iops=100 --output-format=json &
+        before=$(drbdsetup status --statistics r0)
+        while [ "$(drbdsetup status --statistics r0)" = "$before" ]; do sleep 0.2; done
+        drbdsetup restart-engine r0 >/dev/null
+        wait $!""")
+    return json.loads(said[said.index("{"):])["jobs"][0]["write"]["lat_ns"]["max"] / 1e6
+
+
+def machine(bench) -> None:
+    package = Path(make_package(Path(bench.stage).parent, "package-for-bench"))
+    with room_with_ublk(Path.home() / ".cache/lockstep/machine-images", package) as room:
+        pair = Pair(room, package)
+        for each in pair.both:
+            each.put(ORIGINAL, drbdsetup(KERNEL))
+            each.run(f"chmod +x {drbdsetup(KERNEL)} && modprobe drbd usermode_helper=/bin/true")
+
+        def rows(what: str, values: dict[str, float], unit: str, goal: float) -> None:
+            for kind in (UBLK, LOOP):
+                bench.row(f"emulated machines, {kind}: {what}", values[kind], unit, KERNEL, values[KERNEL],
+                          goal if kind == UBLK else None)
+
+        rows("first sync of 128 MiB, once", {kind: first_sync(pair, kind) for kind in MINORS}, "MiB/s", 5)
+        for how, block, depth, goal in JOBS:
+            turns = [{kind: writes(pair, kind, how, block, depth, bench.seconds) for kind in MINORS}
+                     for _ in range(bench.runs)]
+            rows(f"{how} {block} depth {depth}",
+                 {kind: statistics.median(each[kind] for each in turns) for kind in MINORS}, "iops", goal)
+        bench.row("emulated machines, ublk: pause of restart-engine",
+                  statistics.median(pause_ms(pair) for _ in range(bench.runs)), "ms", "a second", 1000, 1, below=True)
