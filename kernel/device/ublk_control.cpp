@@ -10,6 +10,7 @@
 #include <cstring>
 #include <filesystem>
 #include <fstream>
+#include <new>
 #include <sstream>
 #include <string>
 #include <thread>
@@ -66,8 +67,9 @@ private:
         io_uring_sqe* const entry = io_uring_get_sqe(&ring_);
         io_uring_prep_rw(IORING_OP_URING_CMD, entry, control_.get(), nullptr, 0, 0);
         entry->cmd_op = command;
-        std::memcpy(reinterpret_cast<std::byte*>(entry) + offsetof(io_uring_sqe, cmd), &words,
-                    sizeof words);
+        // The entry is twice as long as the compiler takes it to be.
+        std::memcpy(std::launder(reinterpret_cast<std::byte*>(entry)) + offsetof(io_uring_sqe, cmd),
+                    &words, sizeof words);
         io_uring_cqe* ended = nullptr;
         int waited = io_uring_submit(&ring_);
         while (ended == nullptr && (waited >= 0 || waited == -EINTR)) {

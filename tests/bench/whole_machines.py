@@ -21,13 +21,8 @@ def drbdsetup(kind: str) -> str:
     return "/root/drbdsetup-84" if kind == KERNEL else f"LOCKSTEP_ENGINE_OPTIONS=--device={kind} drbdsetup"
 
 
-def seconds_of(pair: Pair, script: str) -> float:
-    began, *_, ended = pair.alpha.run(f"echo $EPOCHREALTIME\n{script}\necho $EPOCHREALTIME", 900).split()
-    return float(ended) - float(began)
-
-
 def first_sync(pair: Pair, kind: str) -> float:
-    """Makes the pair; MiB a second."""
+    """Makes the pair; MiB a second, of the first 20 at most."""
     minor, setup = MINORS[kind], drbdsetup(kind)
     disk = f"/dev/vg/r{minor}"
     for here, there in (pair.both, pair.both[::-1]):
@@ -38,9 +33,16 @@ def first_sync(pair: Pair, kind: str) -> float:
                      {setup} new-minor r{minor} {minor} 0
                      {setup} attach {minor} {disk} {disk} internal
                      {setup} connect r{minor} ipv4:{here.address}:779{minor} ipv4:{there.address}:779{minor}""")
-    pair.alpha.run(f"{setup} wait-connect {minor}")
-    return 128 / seconds_of(pair, f"""{setup} primary {minor} --force
-                                      until [ $({setup} dstate {minor}) = UpToDate/UpToDate ]; do sleep 0.5; done""")
+    pair.alpha.run(f"until [ $({setup} cstate {minor}) = Connected ]; do sleep 0.5; done")
+    began, ended, left = pair.alpha.run(f"""echo $EPOCHREALTIME
+        {setup} primary {minor} --force
+        until [ $({setup} dstate {minor}) = UpToDate/UpToDate ] || ((SECONDS > 20)); do sleep 0.5; done
+        echo $EPOCHREALTIME
+        {setup} status --statistics --verbose r{minor} | sed -n 's/.*out-of-sync:\\([0-9]*\\).*/\\1/p'""").split()
+    for each in pair.both:
+        each.run(f"{setup} disk-options {minor} --c-plan-ahead=0 --c-min-rate=0 --resync-rate=100M")
+    pair.alpha.run(f"until [ $({setup} dstate {minor}) = UpToDate/UpToDate ]; do sleep 0.5; done")
+    return (128 - int(left) / 1024) / (float(ended) - float(began))
 
 
 def writes(pair: Pair, kind: str, how: str, block: str, depth: int, seconds: float) -> float:
@@ -75,7 +77,7 @@ def machine(bench) -> None:
                 bench.row(f"emulated machines, {kind}: {what}", values[kind], unit, KERNEL, values[KERNEL],
                           goal if kind == UBLK else None)
 
-        rows("first sync of 128 MiB, once", {kind: first_sync(pair, kind) for kind in MINORS}, "MiB/s", 5)
+        rows("first sync with default settings, once", {kind: first_sync(pair, kind) for kind in MINORS}, "MiB/s", 5)
         for how, block, depth, goal in JOBS:
             turns = [{kind: writes(pair, kind, how, block, depth, bench.seconds) for kind in MINORS}
                      for _ in range(bench.runs)]

@@ -92,7 +92,7 @@ def setup_offers_the_unused_disks_and_makes_a_pair(pair: Pair) -> None:
     alpha.run("mkfs.ext4 -q /dev/drbd77 && udevadm settle")
     for machine in pair.both:
         machine.run("systemctl is-enabled drbd && systemctl disable drbd && drbdadm down spare && "
-                    "rm /etc/drbd.d/spare.res && lvremove -qy vg/spare")
+                    f"rm /etc/drbd.d/spare.res && blkdiscard -fz {disk} && lvremove -qy vg/spare")
 
 
 # The first of each group makes what the others use.
