@@ -2,6 +2,7 @@
 on ublk, ours on a loop device. Each has protocol C and its own defaults."""
 
 import json
+import re
 import statistics
 import sys
 from pathlib import Path
@@ -18,7 +19,8 @@ JOBS = (("randwrite", "4k", 1, 1.3), ("randwrite", "4k", 32, 2.5), ("write", "1M
 
 
 def drbdsetup(kind: str) -> str:
-    return "/root/drbdsetup-84" if kind == KERNEL else f"LOCKSTEP_ENGINE_OPTIONS=--device={kind} drbdsetup"
+    ours = f"LOCKSTEP_ENGINE_OPTIONS='--device={kind} --helper=disabled' drbdsetup"
+    return "/root/drbdsetup-84" if kind == KERNEL else ours
 
 
 def first_sync(pair: Pair, kind: str) -> float:
@@ -34,11 +36,13 @@ def first_sync(pair: Pair, kind: str) -> float:
                      {setup} attach {minor} {disk} {disk} internal
                      {setup} connect r{minor} ipv4:{here.address}:779{minor} ipv4:{there.address}:779{minor}""")
     pair.alpha.run(f"until [ $({setup} cstate {minor}) = Connected ]; do sleep 0.5; done")
-    began, ended, left = pair.alpha.run(f"""echo $EPOCHREALTIME
+    began, ended, devices = pair.alpha.run(f"""SECONDS=0
+        echo $EPOCHREALTIME
         {setup} primary {minor} --force
         until [ $({setup} dstate {minor}) = UpToDate/UpToDate ] || ((SECONDS > 20)); do sleep 0.5; done
         echo $EPOCHREALTIME
-        {setup} status --statistics --verbose r{minor} | sed -n 's/.*out-of-sync:\\([0-9]*\\).*/\\1/p'""").split()
+        {"cat /proc/drbd" if kind == KERNEL else "drbdsetup proc"}""").split(maxsplit=2)
+    left = re.search(rf" {minor}: cs:.*?oos:(\d+)", devices, re.S).group(1)
     for each in pair.both:
         each.run(f"{setup} disk-options {minor} --c-plan-ahead=0 --c-min-rate=0 --resync-rate=100M")
     pair.alpha.run(f"until [ $({setup} dstate {minor}) = UpToDate/UpToDate ]; do sleep 0.5; done")
