@@ -77,7 +77,7 @@ std::vector<unused_disk> unused_disks() {
     for (const auto& each : listed["blockdevices"]) {
         const std::string path = text(each, "path");
         const bool may_be_ours =
-            path.starts_with("/dev/loop") || path.starts_with("/dev/mapper/drbd");
+            path.starts_with("/dev/loop") || path.find("ublk") != std::string::npos;
         if (!may_be_ours && passed_over.insert(text(each, "kname")).second && is_free(path)) {
             all.push_back({lasting_name(path), text(each, "size"), text(each, "fstype")});
         }

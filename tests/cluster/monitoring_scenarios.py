@@ -104,6 +104,21 @@ def a_lost_peer_is_an_alarm_and_its_return_ends_it(pair):
         until(lambda: now.alarms() == {"ReplicationNobodyServes"}, "nobody serves", 30)
 
 
+def a_first_write_to_a_disk_that_hangs_waits_for_the_activity_log(pair):
+    pair.fresh(primary=pair.alpha)
+    alpha = pair.alpha
+
+    def waiting():
+        return re.search(r"^lockstep_device_logpending\S+ (\d+)", alpha.run("lockstep-exporter", "--once"), re.M)[1]
+    alpha.hang(pair.faults, True)
+    try:
+        alpha.shell("dd if=/dev/zero of=/dev/drbd0 bs=4k count=1 oflag=direct >/dev/null 2>&1 &")
+        until(lambda: waiting() == "1", "the write is counted")
+    finally:
+        alpha.hang(pair.faults, False)
+    until(lambda: waiting() == "0", "it has gone on")
+
+
 def the_plug_in_says_what_is_wrong(pair):
     pair.fresh(primary=pair.alpha)
     plug_in = "/usr/lib/drbd/check_drbd"
@@ -124,4 +139,5 @@ if __name__ == "__main__":
         prometheus_takes_the_metrics_and_the_rules,
         a_lost_peer_is_an_alarm_and_its_return_ends_it,
         the_plug_in_says_what_is_wrong,
+        a_first_write_to_a_disk_that_hangs_waits_for_the_activity_log,
     ]))

@@ -71,6 +71,19 @@ void an_engine_that_does_not_answer_is_counted(void**) {
     has_line(text, "lockstep_engine_answers{name=\"r7\"} 0");
 }
 
+void a_daemon_adds_its_view_and_its_fencing_devices(void**) {
+    monitoring::node_view now;
+    has_line(metrics_text(now), "lockstep_daemon_answers 0");
+    now.cluster = daemon::cluster_status();
+    now.cluster->view = 7;
+    now.cluster->devices = {{"left \"pdu\"", true}, {"right", false}};
+    const std::string text = metrics_text(now);
+    has_line(text, "lockstep_daemon_answers 1");
+    has_line(text, "lockstep_cluster_view 7");
+    has_line(text, R"(lockstep_fencing_device_broken{device="left \"pdu\""} 1)");
+    has_line(text, R"(lockstep_fencing_device_broken{device="right"} 0)");
+}
+
 } // namespace
 
 int main() {
@@ -79,6 +92,7 @@ int main() {
         cmocka_unit_test(each_metric_is_explained_once_before_its_samples),
         cmocka_unit_test(names_stay_text),
         cmocka_unit_test(an_engine_that_does_not_answer_is_counted),
+        cmocka_unit_test(a_daemon_adds_its_view_and_its_fencing_devices),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }
