@@ -175,7 +175,8 @@ std::string installed_tool(const std::string& name) {
     for (int levels = 0; levels < 3 && !text.empty(); ++levels) { // PREFIX/lib/lockstep/PROGRAM
         text.erase(text.rfind('/'));
     }
-    for (const std::string& place : {text + "/sbin/" + name, "/usr/sbin/" + name}) {
+    const std::string own = text + "/sbin/" + name;
+    for (const std::string& place : {own, "/usr/sbin/" + name}) {
         if (::access(place.c_str(), X_OK) == 0) {
             return place;
         }
