@@ -98,7 +98,7 @@ RULES = [
      "in_sync ? all_.peer.net.protocol == options::protocol::c\n", "in_sync ? false\n"),
     ("who gave the connection up by himself is connected again",
      "daemon/arbiter/peer_link.cpp", 8000001487, ["--cluster"],
-     "        keep_dropped(true);\n        connect_from_ =\n", "        connect_from_ =\n"),
+     "        keep_dropped(true);\n        not_connected();\n", "        not_connected();\n"),
     ("a survivor is promoted while the others stay away",
      "daemon/arbiter/resource_promotion.cpp", 1, ["--cluster"],
      "    if (alone && drop_link()) {\n", "    if (alone) {\n"),
