@@ -32,6 +32,8 @@ class Pair:
         def install(machine: Machine) -> None:
             machine.put(package, "/root/lockstep.deb")
             machine.run("dpkg --install /root/lockstep.deb", 300)
+            # A program's first start takes seconds on an emulated processor that is shared.
+            machine.run("sed -i 's/usage-count no;/& cmd-timeout-short 60;/' /etc/drbd.d/global_common.conf")
             machine.run(f"vgcreate -q vg {self.disks[1]}")
 
         with ThreadPoolExecutor(2) as beside:
