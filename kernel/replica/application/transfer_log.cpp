@@ -337,6 +337,9 @@ void transfer_log::send_again() {
             if (some_lost) {
                 flush->target->writes_lost = false; // this one tells
                 all_.writes.flush_reached_peer(*flush, false);
+            } else if (flush->target->at_peer.state.peer_disk < state::disk::inconsistent) {
+                // Nothing flushes the disk that it had, which counts until somebody says otherwise.
+                all_.writes.flush_reached_peer(*flush, false);
             } else {
                 flushes.push_back(*flush);
             }
