@@ -184,7 +184,10 @@ result<> start_ublk(ublk_id id, pid_t server) {
 result<> begin_ublk_recovery(ublk_id id) {
     ublk_driver driver;
     int problem = 0;
-    while ((problem = driver.tell(ublk::changing(UBLK_CMD_START_USER_RECOVERY), id)) == EBUSY) {
+    // No event tells when the kernel has let go of the engine before.
+    const auto deadline = std::chrono::steady_clock::now() + std::chrono::minutes(1);
+    while ((problem = driver.tell(ublk::changing(UBLK_CMD_START_USER_RECOVERY), id)) == EBUSY &&
+           std::chrono::steady_clock::now() < deadline) {
         std::this_thread::sleep_for(std::chrono::milliseconds(5));
     }
     // EINVAL: that was done for an engine that has died before it came any further.
