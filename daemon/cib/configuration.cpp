@@ -123,6 +123,7 @@ private:
         node_state made;
         made.is_member = is_since(text_of(of, "in_ccm"), "true");
         made.is_online = is_since(text_of(of, "crmd"), "online");
+        made.was_admitted = text_of(of, "join") == "member" || text_of(of, "expected") == "member";
         made.is_banned = text_of(of, "join") == "banned";
         made.is_expected_down = text_of(of, "expected") == "down";
         for (const xmlNode* each : elements(of, "transient_attributes")) {
@@ -327,7 +328,8 @@ const node_state* configuration::state_of_host(std::string_view name) const {
 
 bool configuration::has_joined(std::string_view name) const {
     const node_state* const its = state_of_host(name);
-    return its != nullptr && its->is_member && its->is_online;
+    // A controller that starts calls itself online before it has the others' configuration.
+    return its != nullptr && its->is_member && its->is_online && its->was_admitted;
 }
 
 bool configuration::is_on(const std::string& property, bool unless_said) const {

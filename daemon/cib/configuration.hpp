@@ -32,6 +32,7 @@ struct cluster_node {
 struct node_state {
     bool is_member = false;        // of corosync's membership
     bool is_online = false;        // its controller is
+    bool was_admitted = false;     // by the designated coordinator
     bool is_banned = false;        // it did not join in time
     bool is_expected_down = false; // it left in good order, or was fenced
     values attributes;             // the transient ones

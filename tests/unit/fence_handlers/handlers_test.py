@@ -70,6 +70,9 @@ def a_node_that_has_not_joined_knows_nothing(b):
     subprocess.run(["cp", f"{b.path}/cib.xml", f"{b.path}/joined"], check=True)
     b.write("cib.xml", text)
     equal((b.unfence("--dc-timeout=1"), b.permitted()), (1, {"beta"}))
+    starting = f'<node_state id="1" uname="{b.host}" crmd="online" in_ccm="true" expected="down"/>'
+    b.write("cib.xml", text.replace("</status>", starting + "</status>"))
+    equal((b.unfence("--dc-timeout=1"), b.permitted()), (1, {"beta"}))
     b.during(2, "cp joined cib.xml")
     equal((b.unfence("--dc-timeout=30"), b.permitted()), (0, None))
 
