@@ -75,13 +75,19 @@ engine_client::~engine_client() {
 result<std::unique_ptr<engine_client>> engine_client::open(const control::runtime_directory& where,
                                                            const std::string& resource) {
     const std::int64_t deadline = now_ms() + patience_ms;
-    auto made = begin(where, resource, deadline);
-    if (made) {
-        if (const result<> greeted = (*made)->greeted(deadline); !greeted) {
-            return tl::unexpected<error>(greeted.error());
+    for (;;) {
+        auto made = begin(where, resource, deadline);
+        if (made) {
+            if (const result<> greeted = (*made)->greeted(deadline); !greeted) {
+                made = tl::unexpected<error>(greeted.error());
+            }
         }
+        // One that was dying has not been asked for anything yet. Now there is none, or the next.
+        if (made || made.error().code != error_engine_gone || now_ms() >= deadline) {
+            return made;
+        }
+        ::poll(nullptr, 0, 20);
     }
-    return made;
 }
 
 result<std::unique_ptr<engine_client>> engine_client::begin(const control::runtime_directory& where,

@@ -45,6 +45,7 @@ class Pair:
         """Both new, in sync, `primary` promoted."""
         self.heal()
         for node in (self.alpha, self.beta):
+            node.link(True)  # a scenario that has failed may have left it out
             node.try_run("drbdadm", "down", "r0")
         self.configure(**options)
         for node in (self.alpha, self.beta):

@@ -1,10 +1,13 @@
 // An engine that does not answer is named, and the others are not kept waiting by it.
+#include <poll.h>
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <unistd.h>
 
 #include <chrono>
 #include <string>
+#include <thread>
+#include <utility>
 
 #include "unit/drbdsetup/played_run.hpp"
 
@@ -31,6 +34,12 @@ public:
     ~hung_engine() { ::close(listening_); }
     hung_engine(const hung_engine&) = delete;
     hung_engine& operator=(const hung_engine&) = delete;
+
+    void die_when_called() {
+        pollfd called = {listening_, POLLIN, 0};
+        ::poll(&called, 1, -1);
+        ::close(std::exchange(listening_, -1));
+    }
 
 private:
     int listening_;
@@ -72,6 +81,16 @@ void an_engine_that_does_not_answer_is_not_in_the_way_of_another_connection(void
     assert_true(contains(got.errors, "did not answer"));
 }
 
+void an_engine_that_dies_before_it_greets_is_one_that_is_not_there(void**) {
+    const scratch_runtime runtime;
+    hung_engine dying(runtime, "r0");
+    std::thread beside([&] { dying.die_when_called(); });
+    const end got = run(runtime, {"down", "r0"});
+    beside.join();
+    assert_string_equal(got.errors.c_str(), "");
+    assert_int_equal(got.code, 0);
+}
+
 } // namespace
 
 int main() {
@@ -79,6 +98,7 @@ int main() {
         cmocka_unit_test(an_engine_that_does_not_answer_is_named_and_the_others_are_shown),
         cmocka_unit_test(engines_that_do_not_answer_are_waited_for_together),
         cmocka_unit_test(an_engine_that_does_not_answer_is_not_in_the_way_of_another_connection),
+        cmocka_unit_test(an_engine_that_dies_before_it_greets_is_one_that_is_not_there),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }
