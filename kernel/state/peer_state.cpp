@@ -112,11 +112,12 @@ bool answers_later(const peer_state_facts& facts) {
            facts.reported.peer_disk < disk::negotiating;
 }
 
-refusal_consequence on_refusal(const peer_state_facts& facts, bool peer_asked_dry_run) {
+refusal_consequence on_refusal(const peer_state_facts& facts, bool peer_refuses_too,
+                               bool peer_asked_dry_run) {
     if (facts.own.disk == disk::negotiating) {
         return refusal_consequence::fail_own_disk;
     }
-    if (facts.reported.disk == disk::negotiating) {
+    if (facts.reported.disk == disk::negotiating && peer_refuses_too) {
         return refusal_consequence::peer_attach_aborted;
     }
     return peer_asked_dry_run ? refusal_consequence::drop : refusal_consequence::disconnect;

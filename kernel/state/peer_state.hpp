@@ -60,7 +60,9 @@ enum class refusal_consequence : std::uint8_t {
     fail_own_disk,       // our attach is given up: the disk goes to Failed, we stay Connected
     peer_attach_aborted, // the peer's attach is given up: its disk counts as Diskless, Connected
 };
-refusal_consequence on_refusal(const peer_state_facts& facts, bool peer_asked_dry_run);
+// A peer that has no reason to refuse keeps the disk that it attaches, and would wait for ever.
+refusal_consequence on_refusal(const peer_state_facts& facts, bool peer_refuses_too,
+                               bool peer_asked_dry_run);
 
 struct adoption {
     state_change wanted;

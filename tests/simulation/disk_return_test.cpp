@@ -426,6 +426,26 @@ void a_newer_disk_counts_though_the_peer_had_an_old_one(void**) {
     it.converge();
 }
 
+// Only the Primary has a reason to refuse, and the other one would wait for its answer for ever.
+void a_newer_disk_is_attached_beside_a_frozen_primary(void**) {
+    fenced_pair it;
+    it.handler_hangs(it.a, "fence-peer");
+    it.handler_hangs(it.a, "fence-disk");
+    it.lose_link();
+    it.handler_exits(it.b, "fence-peer", 4);
+    it.expect(it.primary(it.b), "B goes on");
+    it.write(it.b, 0, 0, 8);
+    it.wait_quiet();
+    it.expect(it.secondary(it.b), "and is demoted");
+    detach(it, it.b);
+    it.net.faults.cut = false;
+    it.wait([&] { return it.peer_disk_of(it.a) == disk::diskless; }, "B is back without its disk");
+    it.nodes[it.b]->attach(0, [](const replica::outcome&) {});
+    it.run_for(second);
+    it.expect(it.disk_of(it.b) != disk::negotiating, "the attach has come to an end");
+    it.expect(it.frozen(), "A completes nothing");
+}
+
 } // namespace
 
 int main() {
@@ -448,6 +468,7 @@ int main() {
         cmocka_unit_test(a_disk_is_not_current_because_the_peer_has_none),
         cmocka_unit_test(nor_does_a_primary_take_its_old_disk_for_current),
         cmocka_unit_test(a_newer_disk_counts_though_the_peer_had_an_old_one),
+        cmocka_unit_test(a_newer_disk_is_attached_beside_a_frozen_primary),
     };
     return cmocka_run_group_tests_name("disk_return", tests, nullptr, nullptr);
 }

@@ -285,8 +285,10 @@ bool handshake::decide(peer_volume& target, const state::peer_state_facts& facts
     }
     call_handlers(target, decision);
     if (decision.refused()) {
+        const bool is_mutual =
+            decision.refusal != state::refusal::target_is_primary && !input.demotion_refused;
         // Who only wanted to know is done; the other waits for a connection that is meant.
-        switch (state::on_refusal(facts, peer_tentative_ && !tentative_)) {
+        switch (state::on_refusal(facts, is_mutual, peer_tentative_ && !tentative_)) {
         case state::refusal_consequence::disconnect:
             if (decision.refusal == state::refusal::target_is_primary) {
                 all_.fencing.peer_is_newer();

@@ -204,13 +204,14 @@ void the_peers_pauses_are_ours(void**) {
 
 void a_refusal_ends_the_attach_or_the_connection(void**) {
     peer_state_facts facts = meeting();
-    assert_int_equal(on_refusal(facts, false), refusal_consequence::disconnect);
-    assert_int_equal(on_refusal(facts, true), refusal_consequence::drop);
+    assert_int_equal(on_refusal(facts, true, false), refusal_consequence::disconnect);
+    assert_int_equal(on_refusal(facts, true, true), refusal_consequence::drop);
     facts = connected();
     facts.reported.disk = disk::negotiating;
-    assert_int_equal(on_refusal(facts, false), refusal_consequence::peer_attach_aborted);
+    assert_int_equal(on_refusal(facts, true, false), refusal_consequence::peer_attach_aborted);
+    assert_int_equal(on_refusal(facts, false, false), refusal_consequence::disconnect);
     facts.own.disk = disk::negotiating;
-    assert_int_equal(on_refusal(facts, false), refusal_consequence::fail_own_disk);
+    assert_int_equal(on_refusal(facts, true, false), refusal_consequence::fail_own_disk);
 }
 
 void frozen_writes_do_not_go_to_a_restarted_peer(void**) {
