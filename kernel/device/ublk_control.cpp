@@ -173,10 +173,12 @@ result<ublk_id> add_ublk(const ublk_request& wanted) {
 
 result<> start_ublk(ublk_id id, pid_t server) {
     const int problem = ublk_driver().tell(ublk::changing(UBLK_CMD_START_DEV), id, server);
-    // The disks below have their own scheduler. And one tag stays unused: by a tag that it has the
-    // kernel notices at once that the engine has died.
+    // The disks below schedule and throttle, and the mapping above counts. And one tag stays
+    // unused: by a tag that it has the kernel notices at once that the engine has died.
     const std::string queue = "/sys/block/ublkb" + std::to_string(id) + "/queue/";
     std::ofstream(queue + "scheduler") << "none";
+    std::ofstream(queue + "wbt_lat_usec") << 0;
+    std::ofstream(queue + "iostats") << 0;
     std::ofstream(queue + "nr_requests") << ublk::queue_depth - 1;
     return unless_refused(problem, "cannot start the ublk device");
 }

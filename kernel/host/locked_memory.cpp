@@ -40,6 +40,8 @@ result<memory_arena> memory_arena::create(std::size_t bytes) {
     if (head != huge_page) {
         ::munmap(begin + head + bytes, huge_page - head);
     }
+    // A request then lies in one piece: the disk's driver pins and maps it at once.
+    ::madvise(begin + head, bytes, MADV_HUGEPAGE);
     std::memset(begin + head, 0, bytes);
     return memory_arena(begin + head, bytes);
 }
