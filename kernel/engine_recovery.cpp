@@ -70,15 +70,15 @@ std::string obstacle_of_volumes(const control::snapshot& now) {
     return {};
 }
 
-result<> prepare_disks(const control::snapshot& before, const std::string& drbdmeta,
-                       const std::string& scratch) {
+result<> prepare_disks(const control::snapshot& before, const std::string& drbdmeta) {
     for (const control::volume_snapshot& each : before.volumes) {
         const bool is_internal = each.meta_index == "internal";
+        const std::string minor = std::to_string(each.minor);
         // drbdmeta would ask this very engine whether the minor is attached.
         const auto apply_log = [&] {
-            return host::run_program({drbdmeta, std::to_string(each.minor), "v08", each.meta_device,
+            return host::run_program({drbdmeta, minor, "v08", each.meta_device,
                                       is_internal ? "internal" : "flex-external", "apply-al"},
-                                     {"LOCKSTEP_RUNTIME_DIRECTORY=" + scratch});
+                                     {"LOCKSTEP_DETACHED_MINOR=" + minor});
         };
         auto prepared = wait_until_free(each.backing_device)
                             .and_then([&] { return wait_until_free(each.meta_device); })

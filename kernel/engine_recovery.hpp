@@ -22,9 +22,8 @@ result<control::snapshot> read_recovery_note(const std::string& text);
 std::string obstacle_of_volumes(const control::snapshot& now);
 
 // Waits until the disks have ended what the dead engine had begun, and does what drbdadm does
-// before an attach. `scratch`: a directory without engines. Blocks.
-result<> prepare_disks(const control::snapshot& before, const std::string& drbdmeta,
-                       const std::string& scratch);
+// before an attach. Blocks.
+result<> prepare_disks(const control::snapshot& before, const std::string& drbdmeta);
 
 // The commands that give a new engine the same volumes and disks; and the same peer.
 std::vector<control::request> requests_for_volumes(const control::snapshot& before);

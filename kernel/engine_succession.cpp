@@ -80,8 +80,7 @@ result<> process::recover(host::held_items held) {
     settings_.options = before->options;
     is_recovering_ = true;
     owned_fd listening = std::move(held.at(held_control_socket).fds.at(0));
-    return prepare_disks(*before, settings_.drbdmeta,
-                         runtime_.resource_directory(settings_.resource))
+    return prepare_disks(*before, settings_.drbdmeta)
         .and_then([&] { return choose_device(); })
         .and_then([&] { return start_rooms(); })
         .and_then([&] {
