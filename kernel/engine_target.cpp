@@ -27,6 +27,14 @@ reply in_use(const std::string& who) {
 
 } // namespace
 
+control::snapshot target::look() const {
+    control::snapshot seen = inner_.look();
+    for (const auto& each : log_.lines()) {
+        seen.log.push_back({each.time_us, std::string(each.text())});
+    }
+    return seen;
+}
+
 void target::execute(const request& what, on_reply done) {
     switch (what.what) {
     case command::primary:

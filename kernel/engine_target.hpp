@@ -20,18 +20,19 @@
 #include "kernel/control/target.hpp"
 #include "kernel/engine_volumes.hpp"
 #include "kernel/host/event_loop.hpp"
+#include "kernel/host/recent_log.hpp"
 
 namespace lockstep::engine {
 
 class target final : public control::target {
 public:
     target(host::event_loop& loop, control::target& inner, volumes& volumes,
-           std::function<void()> options_changed)
-        : loop_(loop), inner_(inner), volumes_(volumes),
+           const host::recent_log& log, std::function<void()> options_changed)
+        : loop_(loop), inner_(inner), volumes_(volumes), log_(log),
           options_changed_(std::move(options_changed)) {}
     ~target() override { loop_.clear_timer(patience_); }
 
-    control::snapshot look() const override { return inner_.look(); }
+    control::snapshot look() const override;
     void execute(const control::request& what, on_reply done) override;
 
     // `down --force`.
@@ -56,6 +57,7 @@ private:
     host::event_loop& loop_;
     control::target& inner_;
     volumes& volumes_;
+    const host::recent_log& log_;
     std::function<void()> options_changed_;
     bool busy_ = false;
     std::deque<std::function<void()>> waiting_;

@@ -1,5 +1,9 @@
 #include "agent/drbdmon/changes.hpp"
 
+#include <algorithm>
+#include <array>
+#include <ctime>
+#include <iterator>
 #include <utility>
 
 #include <fmt/format.h>
@@ -9,6 +13,18 @@ namespace lockstep::drbdmon {
 namespace {
 
 constexpr std::size_t lines_max = 200;
+
+// What was there at the first look may be weeks old. A line may quote what a peer has sent.
+std::string shown(control::log_line line, bool with_day) {
+    const auto seconds = static_cast<std::time_t>(line.time_us / 1'000'000);
+    std::tm local{};
+    ::localtime_r(&seconds, &local);
+    std::array<char, 32> time{};
+    std::strftime(time.data(), time.size(), with_day ? "%F %T " : "%T ", &local);
+    std::ranges::replace_if(
+        line.text, [](char each) { return each < ' ' || each > '~'; }, '?');
+    return time.data() + line.text;
+}
 
 } // namespace
 
@@ -29,7 +45,23 @@ changes::states changes::states_of(const std::vector<control::snapshot>& now) {
     return all;
 }
 
+void changes::add_log(const std::vector<control::snapshot>& now) {
+    std::vector<control::log_line> fresh;
+    for (const control::snapshot& each : now) {
+        std::vector<control::log_line>& known = logged_[each.resource];
+        std::ranges::copy_if(each.log, std::back_inserter(fresh), [&](const auto& line) {
+            return std::ranges::find(known, line) == known.end();
+        });
+        known = each.log;
+    }
+    std::ranges::stable_sort(fresh, {}, &control::log_line::time_us);
+    for (control::log_line& each : fresh) {
+        lines_.push_back(shown(std::move(each), is_first_));
+    }
+}
+
 void changes::look(const std::vector<control::snapshot>& now, const std::string& time) {
+    add_log(now);
     states present = states_of(now);
     for (const auto& [what, is] : present) {
         const auto was = before_.find(what);

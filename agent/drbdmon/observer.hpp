@@ -11,6 +11,7 @@ class observer {
 public:
     // Leaves what is chosen, and what is said, as it is.
     void look(scene& into);
+    drbdsetup::engine_watch& engines() { return engines_; }
 
 private:
     drbdsetup::engine_watch engines_{control::runtime_directory()};

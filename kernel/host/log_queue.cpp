@@ -19,6 +19,9 @@ log_queue::~log_queue() {
 }
 
 void log_queue::put(log_severity severity, std::string_view text) {
+    if (severity <= log_severity::notice) {
+        recent_.put(text);
+    }
     if (severity > level_) {
         return;
     }

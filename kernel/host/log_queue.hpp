@@ -10,6 +10,7 @@
 
 #include "kernel/host/event_loop.hpp"
 #include "kernel/host/log_record.hpp"
+#include "kernel/host/recent_log.hpp"
 
 namespace lockstep::host {
 
@@ -27,6 +28,7 @@ public:
     // Lines above this severity's number are not logged.
     void set_level(log_severity level) { level_ = level; }
 
+    const recent_log& recent() const { return recent_; }
     std::uint64_t dropped() const { return dropped_total_; }
     std::size_t waiting() const { return count_; }
     // Cancels what is pending; runs passes of the loop until that is done.
@@ -46,6 +48,7 @@ private:
     event_loop& loop_;
     int socket_;
     log_severity level_ = log_severity::info;
+    recent_log recent_;
     std::vector<line> ring_;
     std::size_t first_ = 0;
     std::size_t count_ = 0;

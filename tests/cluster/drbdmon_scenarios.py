@@ -36,6 +36,14 @@ def a_pair_is_promoted_and_loses_its_peer_on_the_screen(pair):
         screen.shows("exit 0")
 
 
+def who_comes_later_reads_why_the_disk_is_gone(pair):
+    pair.fresh(primary=pair.alpha)
+    pair.fail("read")
+    pair.checksum(pair.alpha, seek=9)
+    with Screen(pair.alpha, "drbdmon") as screen:
+        screen.shows("local READ IO error at sector")
+
+
 def without_a_terminal_it_prints_once(pair):
     pair.fresh(primary=pair.alpha)
     text = pair.alpha.run("drbdmon")
@@ -45,5 +53,6 @@ def without_a_terminal_it_prints_once(pair):
 if __name__ == "__main__":
     main(lambda: run_pair("drbdmon", [
         a_pair_is_promoted_and_loses_its_peer_on_the_screen,
+        who_comes_later_reads_why_the_disk_is_gone,
         without_a_terminal_it_prints_once,
     ]))

@@ -76,6 +76,13 @@ struct volume_snapshot {
     bool operator==(const volume_snapshot&) const = default;
 };
 
+struct log_line {
+    std::uint64_t time_us = 0; // since 1970
+    std::string text;
+
+    bool operator==(const log_line&) const = default;
+};
+
 struct snapshot {
     std::string resource;
     state::role role = state::role::secondary;
@@ -100,6 +107,7 @@ struct snapshot {
     std::uint32_t peer_read_lease_ms = 0; // of the last peer's, if one was met
     std::string link_waits_for;           // why the peer can't reach this node, in words
     std::vector<volume_snapshot> volumes; // by volume number
+    std::vector<log_line> log;            // its last errors, warnings and notices, the oldest first
 
     bool suspended() const { return suspended_user || suspended_no_data || suspended_fencing; }
     bool operator==(const snapshot&) const = default;

@@ -70,6 +70,10 @@ constexpr auto resource_table = std::make_tuple(
     named{"peer-read-lease-ms", &snapshot::peer_read_lease_ms},
     named{"link-waiting-for", &snapshot::link_waits_for});
 
+constexpr auto log_table =
+    std::make_tuple(named{"time", &log_line::time_us}, named{"text", &log_line::text});
+
+constexpr std::size_t max_log_lines = 256;
 constexpr std::size_t max_text_bytes = 4096;
 
 template <class Owner, class Table>
@@ -168,6 +172,20 @@ void take_history(json_fields& from, volume_snapshot& into) {
     });
 }
 
+void take_log(json_fields& from, std::vector<log_line>& into) {
+    from.array("log", max_log_lines, [&](const json& element) {
+        if (!element.is_object()) {
+            from.wrong("log", "an array of objects");
+            return;
+        }
+        json_fields fields(element, "line of the log");
+        take_all(fields, into.emplace_back(), log_table);
+        if (const result<> good = fields.finish(true); !good) {
+            from.adopt(good.error());
+        }
+    });
+}
+
 result<volume_snapshot> volume_from_json(const json& object) {
     if (!object.is_object()) {
         return fail("Field \"volumes\" must be an array of objects", "snapshot");
@@ -205,6 +223,9 @@ json to_json(const snapshot& value) {
         volumes.push_back(volume_json(volume));
     }
     object["volumes"] = std::move(volumes);
+    for (const log_line& each : value.log) {
+        put_all(object["log"].emplace_back(), each, log_table);
+    }
     return object;
 }
 
@@ -221,6 +242,7 @@ result<snapshot> snapshot_from_json(const json& object) {
     taken.connection = common.connection;
     take_options(fields, "net", taken.net);
     take_options(fields, "options", taken.options);
+    take_log(fields, taken.log);
     fields.array("volumes", 65536, [&](const json& element) {
         result<volume_snapshot> volume = volume_from_json(element);
         if (volume) {

@@ -121,6 +121,7 @@ void a_snapshot_comes_back_whole(void**) {
     state.volumes[0].progress = samples::sync_begun();
     state.volumes[0].was_degraded = true;
     state.volumes[0].waiting_for = "waiting for the fence-peer handler";
+    state.log = {{7, "one"}, {9, "two"}};
     state.link_waits_for = "the port is in use";
     state.volumes.push_back(samples::volume_in_sync());
     state.volumes[1].volume = 5;

@@ -111,6 +111,22 @@ void a_change_is_told_once(void**) {
     assert_string_equal(seen.lines().back().c_str(), "12:00:03 r0 role: Primary -> gone");
 }
 
+void a_line_of_a_log_is_shown_once_and_as_text(void**) {
+    std::vector<control::snapshot> now(2);
+    now[0].resource = "r0";
+    now[0].log = {{2, "later \x1b[2J"}};
+    now[1].resource = "r1";
+    now[1].log = {{1, "earlier"}};
+    changes seen;
+    seen.look(now, "");
+    now[1].log.push_back({3, "last"});
+    seen.look(now, "");
+    assert_int_equal(seen.lines().size(), 3);
+    assert_true(seen.lines()[0].ends_with(" earlier"));
+    assert_true(seen.lines()[1].ends_with(" later ?[2J"));
+    assert_true(seen.lines()[2].ends_with(" last"));
+}
+
 } // namespace
 
 int main() {
@@ -119,6 +135,7 @@ int main() {
         cmocka_unit_test(no_terminal_is_too_small),
         cmocka_unit_test(the_chosen_one_is_always_there),
         cmocka_unit_test(a_change_is_told_once),
+        cmocka_unit_test(a_line_of_a_log_is_shown_once_and_as_text),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }
