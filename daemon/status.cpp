@@ -10,6 +10,8 @@ namespace lockstep::daemon {
 namespace {
 
 using json = nlohmann::json;
+// For what each resource has: json's own braces make an array of each member first.
+using object = json::object_t;
 
 std::string_view word(arbiter::report::service_state is) {
     constexpr std::array<std::string_view, 6> words = {"none",    "stopped",  "starting",
@@ -27,14 +29,14 @@ json record_of(const arbiter::resource_record& record) {
     const auto node = [](const std::optional<node_id>& id) {
         return id ? json(*id) : json(nullptr);
     };
-    return {{"view", record.at.view},
-            {"counter", record.at.counter},
-            {"epoch", record.epoch},
-            {"primary", node(record.primary)},
-            {"in-sync", record.in_sync},
-            {"held", record.held},
-            {"preferred", node(record.preferred)},
-            {"moving", record.moving}};
+    return object{{"view", record.at.view},
+                  {"counter", record.at.counter},
+                  {"epoch", record.epoch},
+                  {"primary", node(record.primary)},
+                  {"in-sync", record.in_sync},
+                  {"held", record.held},
+                  {"preferred", node(record.preferred)},
+                  {"moving", record.moving}};
 }
 
 // As each node's daemon has said.
@@ -42,15 +44,15 @@ json nodes_of(const placement::reports::of_nodes& reports,
               const corosync::cluster_settings& cluster) {
     json all = json::array();
     for (const auto& [node, its] : reports) {
-        all.push_back({{"id", node},
-                       {"name", cluster.name_of(node)},
-                       {"running", its.running},
-                       {"primary", its.primary},
-                       {"up-to-date", its.up_to_date},
-                       {"connected", its.connected},
-                       {"able", its.able},
-                       {"services", word(its.services)},
-                       {"trouble", its.trouble}});
+        all.emplace_back(object{{"id", node},
+                                {"name", cluster.name_of(node)},
+                                {"running", its.running},
+                                {"primary", its.primary},
+                                {"up-to-date", its.up_to_date},
+                                {"connected", its.connected},
+                                {"able", its.able},
+                                {"services", word(its.services)},
+                                {"trouble", its.trouble}});
     }
     return all;
 }
@@ -67,12 +69,12 @@ json services_of(const local_resource& its) {
 }
 
 json engine_of(const arbiter::engine_facts& engine) {
-    return {{"running", engine.running},
-            {"primary", engine.primary},
-            {"up-to-date", engine.up_to_date},
-            {"connected", engine.connected},
-            {"peer-up-to-date", engine.peer_up_to_date},
-            {"peer-reads-bounded", engine.peer_lease != 0}};
+    return object{{"running", engine.running},
+                  {"primary", engine.primary},
+                  {"up-to-date", engine.up_to_date},
+                  {"connected", engine.connected},
+                  {"peer-up-to-date", engine.peer_up_to_date},
+                  {"peer-reads-bounded", engine.peer_lease != 0}};
 }
 
 json lost_disks_of(const status_sources& from, const std::string& resource) {

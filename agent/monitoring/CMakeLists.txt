@@ -1,8 +1,8 @@
 pkg_check_modules(MICROHTTPD REQUIRED IMPORTED_TARGET libmicrohttpd)
 
 lockstep_room(agent/monitoring
-  SOURCES metrics_text.cpp page_state.cpp
-  DEPENDS agent/drbdmon agent/health daemon/outlook kernel/base kernel/options kernel/state
+  SOURCES cluster_watch.cpp metrics_text.cpp page_state.cpp
+  DEPENDS agent/drbdmon agent/health daemon/control daemon/outlook kernel/base kernel/options kernel/state
           kernel/control/protocol
   PRIVATE fmt::fmt nlohmann_json::nlohmann_json)
 
@@ -14,7 +14,7 @@ configure_file(page/page_files.hpp.in page_files.hpp @ONLY)
 
 add_executable(lockstep-exporter exporter.cpp)
 target_include_directories(lockstep-exporter PRIVATE ${CMAKE_CURRENT_BINARY_DIR})
-target_link_libraries(lockstep-exporter PRIVATE agent_monitoring agent_drbdsetup daemon_process fmt::fmt
+target_link_libraries(lockstep-exporter PRIVATE agent_monitoring agent_drbdsetup fmt::fmt
                                                 PkgConfig::MICROHTTPD)
 target_compile_definitions(lockstep-exporter PRIVATE LOCKSTEP_VERSION="${PROJECT_VERSION}")
 install(TARGETS lockstep-exporter RUNTIME DESTINATION ${CMAKE_INSTALL_SBINDIR})

@@ -3,13 +3,10 @@
 #include <netinet/in.h>
 
 #include <cerrno>
-#include <chrono>
 #include <csignal>
 #include <cstdint>
 #include <cstring>
-#include <filesystem>
 #include <memory>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -19,9 +16,9 @@
 #include <microhttpd.h>
 
 #include "agent/drbdmon/observer.hpp"
+#include "agent/monitoring/cluster_watch.hpp"
 #include "agent/monitoring/metrics_text.hpp"
 #include "agent/monitoring/page_state.hpp"
-#include "daemon/process/run_to_end.hpp"
 #include "page_files.hpp"
 
 namespace {
@@ -32,25 +29,13 @@ using namespace lockstep;
 constexpr unsigned connections_max = 32;
 constexpr unsigned idle_seconds_max = 10;
 
-// By a process of its own: libqb would wait for ever for a daemon that stands still.
-std::optional<daemon::cluster_status> cluster_now() {
-    std::error_code ignored;
-    const auto here = std::filesystem::read_symlink("/proc/self/exe", ignored).parent_path();
-    const auto said = daemon::run_to_end(
-        {{here / "lockstep", "status", "--json"}, {}, {}, std::chrono::seconds(2)});
-    if (!said.good()) {
-        return std::nullopt;
-    }
-    auto cluster = daemon::parse_cluster_status(said.output);
-    return cluster ? std::optional(std::move(*cluster)) : std::nullopt;
-}
-
 class this_node {
 public:
     std::string metrics() {
-        observer_.look(now_);
-        return monitoring::metrics_text(
-            {now_.resources, now_.silent, LOCKSTEP_VERSION, cluster_now()});
+        cluster_.ask();
+        observer_.engines().look(measured_.resources, measured_.silent);
+        measured_.cluster = cluster_.answer();
+        return monitoring::metrics_text(measured_);
     }
 
     std::string page_state() {
@@ -61,6 +46,8 @@ public:
 private:
     drbdmon::observer observer_;
     drbdmon::scene now_;
+    monitoring::cluster_watch cluster_;
+    monitoring::node_view measured_{{}, {}, LOCKSTEP_VERSION};
 };
 
 MHD_Result reply(MHD_Connection* to, unsigned status, std::string text,

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <cstdint>
-#include <map>
+#include <unordered_map>
 
 #include <fmt/format.h>
 
@@ -36,25 +36,32 @@ class metrics {
 public:
     void gauge(std::string_view name, std::string_view help, const std::string& labels,
                auto value) {
-        add(name, help, "gauge", labels, fmt::format("{}", value));
+        add(name, help, "gauge", labels, fmt::to_string(value));
     }
     void flag(std::string_view name, std::string_view help, const std::string& labels, bool value) {
         add(name, help, "gauge", labels, value ? "1" : "0");
     }
     void counter(std::string_view name, std::string_view help, const std::string& labels,
                  std::uint64_t value) {
-        add(name, help, "counter", labels, fmt::format("{}", value));
+        add(name, help, "counter", labels, fmt::to_string(value));
     }
     // One sample for each word; the present one is 1.
     void word(std::string_view name, std::string_view help, const std::string& labels, auto& words,
               std::string_view now) {
+        std::string& samples = samples_of(name, help, "gauge");
+        const std::string before = fmt::format("{0}{{{1},{0}=\"", name, labels);
         for (const std::string_view each : words) {
-            flag(name, help, fmt::format("{},{}=\"{}\"", labels, name, each), each == now);
+            samples.append(before).append(each).append(each == now ? "\"} 1\n" : "\"} 0\n");
         }
     }
 
     std::string text() const {
+        std::size_t size = 0;
+        for (const auto& [name, samples] : samples_) {
+            size += samples.size();
+        }
         std::string all;
+        all.reserve(size);
         for (const std::string_view name : order_) {
             all += samples_.at(name);
         }
@@ -62,13 +69,18 @@ public:
     }
 
 private:
-    void add(std::string_view name, std::string_view help, std::string_view type,
-             const std::string& labels, const std::string& value) {
+    std::string& samples_of(std::string_view name, std::string_view help, std::string_view type) {
         std::string& samples = samples_[name];
         if (samples.empty()) {
             order_.push_back(name);
             samples = fmt::format("# HELP {0} {1}\n# TYPE {0} {2}\n", name, help, type);
         }
+        return samples;
+    }
+
+    void add(std::string_view name, std::string_view help, std::string_view type,
+             const std::string& labels, const std::string& value) {
+        std::string& samples = samples_of(name, help, type);
         samples += name;
         if (!labels.empty()) {
             samples.append("{").append(labels).append("}");
@@ -77,7 +89,7 @@ private:
     }
 
     std::vector<std::string_view> order_;
-    std::map<std::string_view, std::string> samples_;
+    std::unordered_map<std::string_view, std::string> samples_;
 };
 
 void add_resource(metrics& to, const snapshot& from, const std::string& name) {

@@ -4,19 +4,12 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <memory>
-#include <vector>
 
 #include <qb/qbipcc.h>
 
 namespace lockstep::daemon {
 
 namespace {
-
-struct disconnecting {
-    void operator()(qb_ipcc_connection_t* connection) const { qb_ipcc_disconnect(connection); }
-};
-using connection = std::unique_ptr<qb_ipcc_connection_t, disconnecting>;
 
 constexpr const char* remedy = "look at its log, and start it: systemctl start lockstepd";
 
@@ -48,21 +41,37 @@ result<answer> ask(const request& what, std::optional<std::chrono::milliseconds>
                    const std::function<void()>& late) {
     const bool is_short =
         what.what == verb::fence_peer || what.what == verb::look || what.what == verb::current;
-    const connection to(
-        qb_ipcc_connect(service_name, is_short ? short_text_bytes_max : text_bytes_max));
+    return control_client::connect(is_short ? short_text_bytes_max : text_bytes_max)
+        .and_then([&](control_client&& client) { return client.ask(what, limit, late); });
+}
+
+void control_client::disconnecting::operator()(qb_ipcc_connection* connection) const {
+    qb_ipcc_disconnect(connection);
+}
+
+control_client::control_client(qb_ipcc_connection* to)
+    : to_(to), buffer_(static_cast<std::size_t>(qb_ipcc_get_buffer_size(to))) {}
+
+result<control_client> control_client::connect(std::size_t bytes_max) {
+    qb_ipcc_connection* const to = qb_ipcc_connect(service_name, bytes_max);
     if (to == nullptr) {
         return fail_errno(errno, "lockstepd of this node can't be reached", {}, remedy);
     }
+    return control_client(to);
+}
+
+result<answer> control_client::ask(const request& what,
+                                   std::optional<std::chrono::milliseconds> limit,
+                                   const std::function<void()>& late) {
     const std::string text = text_of(what);
     qb_ipc_request_header head = {};
     head.size = static_cast<std::int32_t>(sizeof head + text.size());
     const iovec parts[] = {{&head, sizeof head}, {const_cast<char*>(text.data()), text.size()}};
-    if (const ssize_t sent = qb_ipcc_sendv(to.get(), parts, 2); sent < 0) {
+    if (const ssize_t sent = qb_ipcc_sendv(to_.get(), parts, 2); sent < 0) {
         return fail_errno(static_cast<int>(-sent), "lockstepd of this node does not listen", {},
                           remedy);
     }
-    std::vector<char> buffer(static_cast<std::size_t>(qb_ipcc_get_buffer_size(to.get())));
-    const ssize_t came = receive(to.get(), buffer, limit);
+    const ssize_t came = receive(to_.get(), buffer_, limit);
     if (came == -ETIMEDOUT || came == -EAGAIN) {
         if (late) {
             late();
@@ -75,7 +84,7 @@ result<answer> ask(const request& what, std::optional<std::chrono::milliseconds>
         return fail_errno(came < 0 ? static_cast<int>(-came) : EPROTO,
                           "lockstepd of this node went away before it answered", {}, remedy);
     }
-    return parse_answer({buffer.data() + sizeof(qb_ipc_response_header),
+    return parse_answer({buffer_.data() + sizeof(qb_ipc_response_header),
                          static_cast<std::size_t>(came) - sizeof(qb_ipc_response_header)});
 }
 

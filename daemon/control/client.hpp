@@ -3,9 +3,13 @@
 
 #include <chrono>
 #include <functional>
+#include <memory>
 #include <optional>
+#include <vector>
 
 #include "daemon/control/request.hpp"
+
+struct qb_ipcc_connection;
 
 namespace lockstep::daemon {
 
@@ -13,5 +17,25 @@ namespace lockstep::daemon {
 // `late`: called when the time is up, while what was asked for still stands.
 result<answer> ask(const request& what, std::optional<std::chrono::milliseconds> limit,
                    const std::function<void()>& late = {});
+
+// For one request after the other. After an error an answer may still come: make a new one.
+class control_client {
+public:
+    // Waits for ever for a daemon that stands still.
+    static result<control_client> connect(std::size_t bytes_max = text_bytes_max);
+
+    result<answer> ask(const request& what, std::optional<std::chrono::milliseconds> limit,
+                       const std::function<void()>& late = {});
+
+private:
+    struct disconnecting {
+        void operator()(qb_ipcc_connection* connection) const;
+    };
+
+    explicit control_client(qb_ipcc_connection* to);
+
+    std::unique_ptr<qb_ipcc_connection, disconnecting> to_;
+    std::vector<char> buffer_;
+};
 
 } // namespace lockstep::daemon

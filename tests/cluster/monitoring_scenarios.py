@@ -94,7 +94,10 @@ def a_lost_peer_is_an_alarm_and_its_return_ends_it(pair):
         dashboard = json.loads(read("grafana-dashboard.json"))
         for panel in dashboard["panels"]:
             for target in panel["targets"]:
-                until(lambda its=target: now.asked(its["expr"]), f"data for {panel['title']}", 20)
+                if "lockstepd" in panel["title"]:  # none runs here
+                    expect(now.get("query?query=" + urllib.parse.quote(target["expr"])), f"refused: {target}")
+                else:
+                    until(lambda its=target: now.asked(its["expr"]), f"data for {panel['title']}", 20)
         pair.beta.run("drbdadm", "disconnect", "r0")
         until(lambda: "ReplicationNotProtected" in now.alarms(), "the alarm", 30)
         pair.beta.run("drbdadm", "connect", "r0")

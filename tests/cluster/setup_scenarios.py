@@ -16,6 +16,7 @@ from pictures import keep_text
 from screen import Screen
 
 DISK = 32 << 20
+SCRAPE = ["python3", "-c", "import urllib.request as web; print(web.urlopen('http://127.0.0.1:9942/metrics').read())"]
 
 
 @contextlib.contextmanager
@@ -137,6 +138,13 @@ def a_trio_by_a_script_does_what_its_status_promises():
               'lockstep_cluster_node_here{node="alpha"} 0', "lockstep_cluster_majority 1")
         beta.shell("kill -STOP $(cat /run/daemon)")
         ended(beta.try_run("lockstep-exporter", "--once"), 0, "lockstep_daemon_answers 0", "drbd_resource_role{")
+        beta.shell("lockstep-exporter >/dev/null 2>&1 &")
+        for what, answers in (("true", 0), ("pkill -CONT -x lockstepd", 1), ("pkill -STOP -x lockstepd", 0),
+                              ("pkill -CONT -x lockstepd", 1), ("pkill -KILL -x lockstepd", 0),
+                              ("until lockstepd; do sleep 0.1; done >/dev/null 2>&1 &", 1)):
+            beta.shell(what)
+            until(lambda its=answers: f"lockstep_daemon_answers {its}" in beta.try_run(*SCRAPE).stdout,
+                  f"a running exporter has followed: {what}", 30)
 
 
 def a_cluster_of_pacemaker_is_found_and_takes_the_resource():
