@@ -7,6 +7,7 @@ daemon's log; a program there writes to the device as soon as that takes a write
 
 $BENCH_TRACE: show that log. $MANY: with how many resources `many` measures (200)."""
 
+import contextlib
 import json
 import os
 import re
@@ -262,10 +263,12 @@ class Many(Pair):
             node.run("python3", "-c", METADATA, MANY)
         self.alpha.shell(f"for i in $(seq 0 {MANY - 1}); do lockstep create r$i --in-sync alpha; done",
                          seconds=LIMIT)
+        began = now_ms()
         ups = [subprocess.Popen(node.command("drbdadm", "up", "all"), stdout=subprocess.DEVNULL)
                for node in (self.alpha, self.beta)]
         for each in ups:
             each.wait(LIMIT)
+        self.up_ms = now_ms() - began
         self.alpha.shell("drbdadm wait-connect all; drbdadm -- --clear-bitmap new-current-uuid all",
                          seconds=LIMIT)
         until(lambda: self.placed(self.gamma, 1, [1, 2]), "all are in sync, and primary", 120)
@@ -295,7 +298,8 @@ def host_pid(node, name):
     raise Failed(f"no {name} on {node.name}")
 
 
-def many(bench):
+@contextlib.contextmanager
+def many_resources(bench):
     nodes.LOOP_NODES = 6 * MANY # a disk and a device for each on two nodes, and others' ones
     with CorosyncCluster("many", bench.stage, ("alpha", "beta", "gamma")) as cluster:
         for node in cluster.nodes[:2]:
@@ -304,6 +308,11 @@ def many(bench):
         cluster.start()
         pair = Many(cluster)
         pair.make()
+        yield pair
+
+
+def many(bench):
+    with many_resources(bench) as pair:
         cpu, memory = idle(pair.alpha, 10)
         bench.row(f"lockstepd with {MANY} resources, idle", cpu, "%", "1 % of a processor", 1, 1.0,
                   below=True)

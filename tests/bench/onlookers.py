@@ -5,17 +5,24 @@ import pty
 import statistics
 import subprocess
 import time
-import urllib.request
 from collections.abc import Callable
 
-from servers import Engine, cpu_us, listens, run, wait_until
+from node_loss import MANY, host_pid, many_resources
+from servers import cpu_us, run, wait_until
 
-RESOURCES = 200
-PORT = 19942
 SECONDS = 10
+# Within the node: the way into it takes longer than what is measured.
+TIMED = """import statistics, subprocess, sys, timeit, urllib.request
+def once():
+    if sys.argv[1].startswith("/"):
+        urllib.request.urlopen("http://127.0.0.1:9942" + sys.argv[1]).read()
+    else:
+        subprocess.run(sys.argv[1].split(), stdout=subprocess.DEVNULL, check=True)
+print(statistics.median(timeit.repeat(once, number=1, repeat=int(sys.argv[2]))) * 1000)
+"""
 
 
-def milliseconds_of(work: Callable[[], object], times: int = 15) -> float:
+def milliseconds_of(work: Callable[[], object], times: int) -> float:
     def once() -> float:
         began = time.monotonic()
         work()
@@ -32,43 +39,32 @@ def per_mille_of_a_processor(pid: int, each_second: Callable[[], object]) -> flo
     return (cpu_us(pid) - before) / SECONDS / 1000
 
 
-def fetch(path: str) -> bytes:
-    with urllib.request.urlopen(f"http://127.0.0.1:{PORT}/{path}") as answer:
-        return answer.read()
-
-
 def onlookers(bench) -> None:
-    node = Engine(bench, "many", 0, 0, size=4 << 20)
-    programs = f"{bench.stage}/usr/sbin"
-    for minor in map(str, range(1, RESOURCES)):
-        disk = node.image + minor
-        run("truncate", "--size=4M", disk)
-        run(f"{programs}/drbdmeta", "--force", minor, "v08", disk, "internal", "create-md", env=node.environment)
-        bench.cleanup.callback(node.setup, "down", f"r{minor}", check=False)
-        node.setup("new-resource", f"r{minor}")
-        node.setup("new-minor", f"r{minor}", minor, "0")
-        node.setup("attach", minor, disk, disk, "internal")
-
-    def start(*words: str, **options: int) -> subprocess.Popen:
-        process = subprocess.Popen(words, env={**node.environment, "TERM": "xterm"}, **options)
-        bench.cleanup.callback(process.kill)
-        return process
-
     def row(name: str, value: float, unit: str, limit: int, goal: int | None = 1) -> None:
-        bench.row(f"{RESOURCES} resources at rest: {name}", value, unit, f"{limit} {unit}", limit, goal, below=True)
+        bench.row(f"{MANY} resources at rest: {name}", value, unit, f"{limit} {unit}", limit, goal, below=True)
 
-    exporter = start(f"{programs}/lockstep-exporter", f"--port={PORT}")
-    wait_until(lambda: listens(PORT), "the exporter listens")
-    row("a scrape", milliseconds_of(lambda: fetch("metrics")), "ms", 20)
-    row("the exporter for a page", per_mille_of_a_processor(exporter.pid, lambda: fetch("state.json")), "ms/s", 10)
-    row("drbdsetup status", milliseconds_of(lambda: node.setup("status")), "ms", 50, None)
-    row("drbdmon's first picture", milliseconds_of(lambda: run(f"{programs}/drbdmon", env=node.environment)), "ms", 50)
-    screen, terminal = pty.openpty()
-    monitor = start(f"{programs}/drbdmon", stdin=terminal, stdout=terminal)
-    while b"q quit" not in os.read(screen, 1 << 16):
-        pass
-    row("drbdmon", per_mille_of_a_processor(monitor.pid, lambda: None), "ms/s", 10)
-    monitor.kill()
+    with many_resources(bench) as pair:
+        node = pair.alpha
+
+        def timed(what: str, times: int = 15) -> float:
+            return float(node.run("python3", "-c", TIMED, what, times))
+
+        bench.row(f"drbdadm up all, {MANY} resources, on both nodes at once", pair.up_ms, "ms", "100 ms each",
+                  100 * MANY, None)
+        node.shell("setsid lockstep-exporter >/dev/null 2>&1 </dev/null &")
+        wait_until(lambda: node.try_run("python3", "-c", TIMED, "/", 1).returncode == 0, "the exporter listens")
+        row("a scrape", timed("/metrics"), "ms", 20)
+        row("the exporter for a page",
+            per_mille_of_a_processor(host_pid(node, "lockstep-export"), lambda: timed("/state.json", 1)), "ms/s", 10)
+        row("drbdsetup status", timed("drbdsetup status"), "ms", 50, None)
+        row("drbdadm -d adjust all", timed("drbdadm -d adjust all", bench.runs), "ms", 500, None)
+        row("drbdmon's first picture", timed("drbdmon"), "ms", 50)
+        screen, terminal = pty.openpty()
+        with subprocess.Popen(node.command("TERM=xterm", "drbdmon"), stdin=terminal, stdout=terminal):
+            while b"q quit" not in os.read(screen, 1 << 16):
+                pass
+            row("drbdmon", per_mille_of_a_processor(host_pid(node, "drbdmon"), lambda: None), "ms/s", 10)
+            os.write(screen, b"q")
 
 
 def adjust(bench) -> None:

@@ -17,15 +17,15 @@ KEYS = ["name", "value", "unit", "against", "ratio", "goal", "holds"]
 ROWS = {
     ("StandAlone, randwrite 4k depth 32", "qemu's plain NBD export"): ">= 1.8",
     ("protocol C, randwrite 4k depth 32", "qemu's quorum mirror"): ">= 10",
-    ("protocol C, randwrite 4k depth 32", "our own StandAlone"): ">= 0.45",
-    ("protocol C, latency of randwrite 4k depth 1", "our own StandAlone"): "<= 1.6",
+    ("protocol C, randwrite 4k depth 32", "our own StandAlone"): ">= 0.6",
+    ("protocol C, latency of randwrite 4k depth 1", "our own StandAlone"): "<= 1.5",
     ("protocol C, latency of randwrite 4k depth 1", "qemu's quorum mirror"): "<= 1.0",
     ("protocol B, randwrite 4k depth 32", "our own StandAlone"): None,
     ("protocol A, randwrite 4k depth 32", "our own StandAlone"): None,
     ("first sync over loopback", "dd with O_DIRECT at 4 MiB"): ">= 0.7",
     ("memory under load, 1 TiB attached", "its bitmap plus 24 MiB"): "<= 1.0",
     ("memory, protocol A, peer stalled", "the same before"): "<= 1.05",
-    ("random histories of a pair", "a million in 10 h"): ">= 1.0",
+    ("random histories of a pair", "a million in 2 h"): ">= 1.0",
 }
 # Not left to the quiet hour: these do not depend on how busy the machine is.
 HOLD = {"memory under load, 1 TiB attached", "memory, protocol A, peer stalled"}
@@ -67,7 +67,7 @@ def page_has_the_table(page):
     if (before, after) != ("# before\n\n", "\n\nbehind\n"):
         return f"what is around the table has changed:\n{text}"
     wanted = ("Measured on 20", "| what | value | ratio | of | goal | |",
-              "| StandAlone, randwrite 4k depth 32 |", "| <= 1.6 |")
+              "| StandAlone, randwrite 4k depth 32 |", "| <= 1.5 |")
     missing = [each for each in wanted if each not in table]
     return f"not in the table: {missing}\n{text}" if missing or "last year" in table else ""
 

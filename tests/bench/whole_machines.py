@@ -12,14 +12,14 @@ sys.path.append(str(Path(__file__).resolve().parents[1] / "machine"))
 from machine_pair import Pair, room_with_ublk  # first: it knows where the next one is
 from package_scenarios import make_package
 
-KERNEL, UBLK, LOOP = "the in-kernel DRBD", "ublk", "loop"
+KERNEL, UBLK, LOOP, NBD = "the in-kernel DRBD", "ublk", "loop", "NBD"
 MINORS = {UBLK: 0, LOOP: 1, KERNEL: 2}
 ORIGINAL = Path("/lib/drbd/drbdsetup-84")
 JOBS = (("randwrite", "4k", 1, 1.3), ("randwrite", "4k", 32, 2.5), ("write", "1M", 4, 1.5))
 
 
 def drbdsetup(kind: str) -> str:
-    ours = f"LOCKSTEP_ENGINE_OPTIONS='--device={kind} --helper=disabled' drbdsetup"
+    ours = f"env LOCKSTEP_ENGINE_OPTIONS='--device={kind} --helper=disabled' drbdsetup"
     return "/root/drbdsetup-84" if kind == KERNEL else ours
 
 
@@ -35,25 +35,47 @@ def first_sync(pair: Pair, kind: str) -> float:
                      {setup} new-minor r{minor} {minor} 0
                      {setup} attach {minor} {disk} {disk} internal
                      {setup} connect r{minor} ipv4:{here.address}:779{minor} ipv4:{there.address}:779{minor}""")
-    pair.alpha.run(f"until [ $({setup} cstate {minor}) = Connected ]; do sleep 0.5; done")
+    pair.alpha.run(f"{setup} wait-connect {minor}")
     began, ended, devices = pair.alpha.run(f"""SECONDS=0
         echo $EPOCHREALTIME
         {setup} primary {minor} --force
-        until [ $({setup} dstate {minor}) = UpToDate/UpToDate ] || ((SECONDS > 20)); do sleep 0.5; done
+        until [ $({setup} dstate {minor}) = UpToDate/UpToDate ] || ((SECONDS >= 20)); do
+            timeout 20 {setup} wait-sync {minor} || true
+        done
         echo $EPOCHREALTIME
         {"cat /proc/drbd" if kind == KERNEL else "drbdsetup proc"}""").split(maxsplit=2)
     left = re.search(rf" {minor}: cs:.*?oos:(\d+)", devices, re.S).group(1)
     for each in pair.both:
         each.run(f"{setup} disk-options {minor} --c-plan-ahead=0 --c-min-rate=0 --resync-rate=100M")
-    pair.alpha.run(f"until [ $({setup} dstate {minor}) = UpToDate/UpToDate ]; do sleep 0.5; done")
+    pair.alpha.run(f"{setup} wait-sync {minor}")
     return (128 - int(left) / 1024) / (float(ended) - float(began))
 
 
 def writes(pair: Pair, kind: str, how: str, block: str, depth: int, seconds: float) -> float:
-    said = pair.alpha.run(f"fio --name=job --filename=/dev/drbd{MINORS[kind]} --rw={how} --bs={block} "
-                          f"--iodepth={depth} --ioengine=libaio --direct=1 --time_based --ramp_time=1 "
-                          f"--runtime={seconds * 1000:.0f}ms --output-format=json")
+    where = ("--ioengine=nbd --uri=nbd+unix:///?socket=$(find /run/lockstep -path '*/r0/nbd')" if kind == NBD else
+             f"--ioengine=libaio --direct=1 --filename=/dev/drbd{MINORS[kind]}")
+    said = pair.alpha.run(f"fio --name=job {where} --rw={how} --bs={block} --iodepth={depth} --time_based "
+                          f"--ramp_time=1 --runtime={seconds * 1000:.0f}ms --output-format=json")
     return json.loads(said[said.index("{"):])["jobs"][0]["write"]["iops"]
+
+
+def connect_ms(pair: Pair, kind: str) -> float:
+    """By the log of the node that came second."""
+    log = pair.beta.run("journalctl --output=short-unix")
+    began, ended = (float(re.search(rf"^(\S+) .* r{MINORS[kind]}\b.*conn\( {state} ->", log, re.M).group(1))
+                    for state in ("StandAlone", "WFReportParams"))
+    return (ended - began) * 1000
+
+
+def dead_peer_ms(pair: Pair) -> dict[str, float]:
+    """The longest that a write takes when the peer falls silent, for all three at once."""
+    jobs = " ".join(f"--name=r{minor} --filename=/dev/drbd{minor}" for minor in MINORS.values())
+    pair.alpha.run("drbdsetup wait-sync 0")
+    pair.beta.run("(sleep 6; ip link set eth0 down) >/dev/null 2>&1 </dev/null &")
+    said = pair.alpha.run("fio --rw=randwrite --size=4M --direct=1 --time_based --runtime=10 --thinktime=50ms "
+                          f"--output-format=json {jobs}")
+    return {kind: job["write"]["lat_ns"]["max"] / 1e6
+            for kind, job in zip(MINORS, json.loads(said[said.index("{"):])["jobs"])}
 
 
 def pause_ms(pair: Pair) -> float:
@@ -79,13 +101,19 @@ def machine(bench) -> None:
         def rows(what: str, values: dict[str, float], unit: str, goal: float) -> None:
             for kind in (UBLK, LOOP):
                 bench.row(f"emulated machines, {kind}: {what}", values[kind], unit, KERNEL, values[KERNEL],
-                          goal if kind == UBLK else None)
+                          goal if kind == UBLK else None, below=unit == "ms")
 
         rows("first sync with default settings, once", {kind: first_sync(pair, kind) for kind in MINORS}, "MiB/s", 5)
+        rows("connect, once", {kind: connect_ms(pair, kind) for kind in MINORS}, "ms", 1)
         for how, block, depth, goal in JOBS:
-            turns = [{kind: writes(pair, kind, how, block, depth, bench.seconds) for kind in MINORS}
+            kinds = [*MINORS, NBD] if depth == 32 else MINORS
+            turns = [{kind: writes(pair, kind, how, block, depth, bench.seconds) for kind in kinds}
                      for _ in range(bench.runs)]
-            rows(f"{how} {block} depth {depth}",
-                 {kind: statistics.median(each[kind] for each in turns) for kind in MINORS}, "iops", goal)
+            medians = {kind: statistics.median(each[kind] for each in turns) for kind in kinds}
+            job = f"{how} {block} depth {depth}"
+            rows(job, medians, "iops", goal)
+            if NBD in kinds:
+                bench.row(f"emulated machines, ublk: {job}", medians[UBLK], "iops", NBD, medians[NBD], 1.1)
         bench.row("emulated machines, ublk: pause of restart-engine",
                   statistics.median(pause_ms(pair) for _ in range(bench.runs)), "ms", "a second", 1000, 1, below=True)
+        rows("a write waits for a dead peer, once", dead_peer_ms(pair), "ms", 1)
