@@ -1,4 +1,4 @@
-pkg_check_modules(LIBQB REQUIRED IMPORTED_TARGET libqb)
+pkg_check_modules(LIBQB REQUIRED IMPORTED_TARGET libqb>=2.0.5)
 
 lockstep_room(daemon/control
   SOURCES client.cpp request.cpp server.cpp

@@ -1,5 +1,7 @@
 #include "daemon/control/client.hpp"
 
+#include <poll.h>
+#include <sys/socket.h>
 #include <sys/uio.h>
 
 #include <algorithm>
@@ -35,14 +37,29 @@ ssize_t receive(qb_ipcc_connection_t* from, std::vector<char>& buffer,
     }
 }
 
+// Null, and errno, if not.
+qb_ipcc_connection_t* connect_within(std::size_t bytes_max, std::chrono::milliseconds limit) {
+    pollfd accepted = {-1, POLLIN, 0};
+    qb_ipcc_connection_t* const to = qb_ipcc_connect_async(service_name, bytes_max, &accepted.fd);
+    if (to == nullptr) {
+        return nullptr;
+    }
+    if (::poll(&accepted, 1, static_cast<int>(limit.count())) != 1) {
+        ::shutdown(accepted.fd, SHUT_RDWR); // libqb frees a half-made one only when it fails
+    }
+    return qb_ipcc_connect_continue(to) == 0 ? to : nullptr;
+}
+
 } // namespace
 
 result<answer> ask(const request& what, std::optional<std::chrono::milliseconds> limit,
                    const std::function<void()>& late) {
     const bool is_short =
         what.what == verb::fence_peer || what.what == verb::look || what.what == verb::current;
-    return control_client::connect(is_short ? short_text_bytes_max : text_bytes_max)
-        .and_then([&](control_client&& client) { return client.ask(what, limit, late); });
+    return control_client::connect(is_short ? short_text_bytes_max : text_bytes_max, std::nullopt)
+        .and_then([&](control_client&& client) {
+            return client.send(what).and_then([&] { return client.await(limit, late); });
+        });
 }
 
 void control_client::disconnecting::operator()(qb_ipcc_connection* connection) const {
@@ -52,17 +69,17 @@ void control_client::disconnecting::operator()(qb_ipcc_connection* connection) c
 control_client::control_client(qb_ipcc_connection* to)
     : to_(to), buffer_(static_cast<std::size_t>(qb_ipcc_get_buffer_size(to))) {}
 
-result<control_client> control_client::connect(std::size_t bytes_max) {
-    qb_ipcc_connection* const to = qb_ipcc_connect(service_name, bytes_max);
+result<control_client> control_client::connect(std::size_t bytes_max,
+                                               std::optional<std::chrono::milliseconds> limit) {
+    qb_ipcc_connection* const to =
+        limit ? connect_within(bytes_max, *limit) : qb_ipcc_connect(service_name, bytes_max);
     if (to == nullptr) {
         return fail_errno(errno, "lockstepd of this node can't be reached", {}, remedy);
     }
     return control_client(to);
 }
 
-result<answer> control_client::ask(const request& what,
-                                   std::optional<std::chrono::milliseconds> limit,
-                                   const std::function<void()>& late) {
+result<> control_client::send(const request& what) {
     const std::string text = text_of(what);
     qb_ipc_request_header head = {};
     head.size = static_cast<std::int32_t>(sizeof head + text.size());
@@ -71,6 +88,11 @@ result<answer> control_client::ask(const request& what,
         return fail_errno(static_cast<int>(-sent), "lockstepd of this node does not listen", {},
                           remedy);
     }
+    return {};
+}
+
+result<answer> control_client::await(std::optional<std::chrono::milliseconds> limit,
+                                     const std::function<void()>& late) {
     const ssize_t came = receive(to_.get(), buffer_, limit);
     if (came == -ETIMEDOUT || came == -EAGAIN) {
         if (late) {

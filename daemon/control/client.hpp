@@ -21,11 +21,13 @@ result<answer> ask(const request& what, std::optional<std::chrono::milliseconds>
 // For one request after the other. After an error an answer may still come: make a new one.
 class control_client {
 public:
-    // Waits for ever for a daemon that stands still.
-    static result<control_client> connect(std::size_t bytes_max = text_bytes_max);
+    // Without a limit it waits for a daemon that stands still.
+    static result<control_client> connect(std::size_t bytes_max,
+                                          std::optional<std::chrono::milliseconds> limit);
 
-    result<answer> ask(const request& what, std::optional<std::chrono::milliseconds> limit,
-                       const std::function<void()>& late = {});
+    result<> send(const request& what);
+    result<answer> await(std::optional<std::chrono::milliseconds> limit,
+                         const std::function<void()>& late = {});
 
 private:
     struct disconnecting {
