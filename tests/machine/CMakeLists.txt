@@ -7,3 +7,7 @@ add_test(NAME machine_ublk
          COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/ublk_scenarios.py ${CMAKE_BINARY_DIR}
                  ${LOCKSTEP_KEPT}/machine-images)
 set_tests_properties(machine_ublk PROPERTIES LABELS machine TIMEOUT 1800 COST 90)
+add_test(NAME machine_storage
+         COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/storage_scenarios.py ${CMAKE_BINARY_DIR}
+                 ${LOCKSTEP_KEPT}/machine-images)
+set_tests_properties(machine_storage PROPERTIES LABELS machine TIMEOUT 1800 COST 95)

@@ -1,12 +1,14 @@
 """Two machines with Lockstep from its package, and resources between them."""
 
+import sys
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from machines import Machine, Room  # first: it knows where the next one is
 
-from nodes import until
-from package_scenarios import debian, needs_of
+from nodes import first_of, run_scenarios, until
+from package_scenarios import debian, make_package, needs_of
 
 MIB = 1 << 20
 HOSTS = """
@@ -62,3 +64,15 @@ class Pair:
         for machine in self.both:
             until(lambda here=machine: set(here.try_run(f"drbdadm dstate {name}")[1].split()) ==
                   {"UpToDate/UpToDate"}, f"{name} is in sync on {machine.name}", 400)
+
+
+def run_groups(name: str, groups: list[list[Callable[[Pair], None]]]) -> int:
+    """Those that the command line names, on one pair. The first of each group makes what the others use."""
+    build, images, *part = sys.argv[1:]
+    wanted = []
+    for group in groups:
+        named = [each for each in first_of(group) if "".join(part) in each.__name__]
+        wanted += named if named[:1] in ([], group[:1]) else [group[0], *named]
+    package = Path(make_package(Path(build).resolve(), f"package-for-{name}"))
+    with Room(Path(images).resolve(), debian(), sorted(needs_of(package))) as room:
+        return 1 if run_scenarios(wanted, Pair(room, package)) else 0

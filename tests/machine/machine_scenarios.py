@@ -4,17 +4,12 @@ types, and what pulls the plug.
     machine_scenarios.py BUILD IMAGES [PART-OF-A-NAME]     prints TAP; IMAGES is made if it is not there
 """
 
-import sys
-from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
-from pathlib import Path
 
-from machine_pair import Pair, Room  # first: it knows where the next ones are
+from machine_pair import Pair, run_groups  # first: it knows where the next ones are
 
-import storage_scenarios
 import systemd_scenarios
-from nodes import first_of, main, run_scenarios, until
-from package_scenarios import debian, make_package, needs_of
+from nodes import main, until
 from pair import expect
 
 # Has a view of the file system of its own.
@@ -95,28 +90,9 @@ def setup_offers_the_unused_disks_and_makes_a_pair(pair: Pair) -> None:
                     f"rm /etc/drbd.d/spare.res && blkdiscard -fz {disk} && lvremove -qy vg/spare")
 
 
-# The first of each group makes what the others use.
 GROUPS = [[setup_offers_the_unused_disks_and_makes_a_pair],
           [a_service_moves_and_survives_a_pulled_plug, *systemd_scenarios.SCENARIOS, usual_tools_know_the_device,
-           who_holds_the_device_is_named], *storage_scenarios.GROUPS]
-for each_group in GROUPS:
-    first_of(each_group)
-
-
-def wanted(part: str) -> list[Callable[[Pair], None]]:
-    found = []
-    for group in GROUPS:
-        named = [each for each in group if part in each.__name__]
-        found += named if named[:1] in ([], group[:1]) else [group[0], *named]
-    return found
-
-
-def scenarios() -> int:
-    build, images, *part = sys.argv[1:]
-    package = Path(make_package(Path(build).resolve(), "package-for-machines"))
-    with Room(Path(images).resolve(), debian(), sorted(needs_of(package))) as room:
-        return 1 if run_scenarios(wanted("".join(part)), Pair(room, package)) else 0
-
+           who_holds_the_device_is_named]]
 
 if __name__ == "__main__":
-    main(scenarios)
+    main(lambda: run_groups("machines", GROUPS))

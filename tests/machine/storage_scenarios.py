@@ -1,7 +1,11 @@
-"""What lies above and below a device: LVM, thin volumes, partitions, disks of several kinds."""
+"""What lies above and below a device: LVM, thin volumes, partitions, disks of several kinds.
 
-from machine_pair import MIB, Machine, Pair  # first: it knows where the next one is
+    storage_scenarios.py BUILD IMAGES [PART-OF-A-NAME]     prints TAP
+"""
 
+from machine_pair import MIB, Machine, Pair, run_groups  # first: it knows where the next ones are
+
+from nodes import main
 from pair import expect
 
 
@@ -143,3 +147,6 @@ GROUPS = [[volume_groups_on_the_device_are_left_alone, a_growth_arrives_while_th
           [discards_free_the_space_of_thin_volumes, partitions_are_for_whoever_asks_for_them],
           [discards_free_the_space_of_ssds], [disks_whose_names_were_exchanged_are_known_by_their_numbers],
           [the_kernels_nbd_client_mounts_what_lies_on_blocks_of_4096_bytes]]
+
+if __name__ == "__main__":
+    main(lambda: run_groups("storage", GROUPS))
