@@ -195,9 +195,9 @@ class Machine:
 
 # Who it is, and the time: the memory that it woke up with knows neither.
 INTRODUCE = """
-# The emulator translates a program anew each time that it lies at another address.
-echo kernel.randomize_va_space=0 >/etc/sysctl.d/emulated.conf
-echo 0 >/proc/sys/kernel/randomize_va_space
+    # The emulator translates a program anew each time that it lies at another address.
+    echo kernel.randomize_va_space=0 >/etc/sysctl.d/emulated.conf
+    echo 0 >/proc/sys/kernel/randomize_va_space
     echo {name} | tee /etc/hostname >/proc/sys/kernel/hostname
     echo {id} >/etc/machine-id
     echo ADDRESS={address}/24 >/etc/machine
