@@ -58,7 +58,7 @@ constexpr std::array<line, causes> lines = {{
     {"no-replica", "this node has no replica of it", "lockstep explain on a node that has one"},
     {"split-brain", "both nodes have written apart, and somebody has to say whose changes are lost",
      "there: drbdadm secondary, and drbdadm connect --discard-my-data; on the other: drbdadm "
-     "connect; a node that lockstep status calls in sync has all that was acknowledged"},
+     "connect"},
     {"no-record", "no record says whose data is current", "lockstep create, once, on one node"},
     {"nobody-in-sync", "nobody has said yet whose data is current",
      "drbdadm primary --force on the node that has it"},
