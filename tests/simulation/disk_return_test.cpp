@@ -446,6 +446,34 @@ void a_newer_disk_is_attached_beside_a_frozen_primary(void**) {
     it.expect(it.frozen(), "A completes nothing");
 }
 
+// The peer's answer to a detach comes when the disk has been taken by force, and is attached anew.
+void a_bitmap_that_is_still_to_be_read_is_not_stored(void**) {
+    for (instant after = 0; after < 3 * millisecond; after += 100'000) {
+        fenced_pair it(with_external_metadata());
+        auto& b = *it.nodes[it.b];
+        it.handler_exits(it.a, "fence-disk", 4);
+        unsigned ended = 0;
+        const auto count = [&](const replica::outcome&) { ++ended; };
+        it.net.faults.cut_from[it.a] = true;
+        b.machine().detach(0, false, count);
+        it.run_for(10 * millisecond);
+        b.machine().detach(0, true, count);
+        it.run_for(10 * millisecond);
+        b.attach(0, count);
+        it.run_for(after);
+        b.metadata_disk(0).faults.hung = true;
+        it.net.faults.cut_from[it.a] = false;
+        it.run_for(300 * millisecond);
+        b.metadata_disk(0).unhang();
+        it.wait([&] { return ended == 3; }, "all three commands end");
+        it.run_for(second);
+        if (it.disk_of(it.b) == disk::diskless) {
+            it.expect(it.attach(it.b), "it can be attached");
+        }
+        it.converge();
+    }
+}
+
 } // namespace
 
 int main() {
@@ -469,6 +497,7 @@ int main() {
         cmocka_unit_test(nor_does_a_primary_take_its_old_disk_for_current),
         cmocka_unit_test(a_newer_disk_counts_though_the_peer_had_an_old_one),
         cmocka_unit_test(a_newer_disk_is_attached_beside_a_frozen_primary),
+        cmocka_unit_test(a_bitmap_that_is_still_to_be_read_is_not_stored),
     };
     return cmocka_run_group_tests_name("disk_return", tests, nullptr, nullptr);
 }

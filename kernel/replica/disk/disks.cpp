@@ -2,6 +2,7 @@
 
 #include <array>
 #include <cstring>
+#include <utility>
 
 #include <fmt/format.h>
 
@@ -19,6 +20,12 @@ static bool is_newest_copy(const volume& target, disk_management::failed_operati
     return target.state.disk == disk::up_to_date && !target.state.suspended() &&
            target.disk->generation().bitmap != 0 && peer.state.peer_disk != disk::up_to_date &&
            (what == disk_management::failed_operation::read || !sends_data(peer.state));
+}
+
+static void report_detached(volume& target) {
+    for (auto& each : std::exchange(target.waiting_detached, {})) {
+        each(true);
+    }
 }
 
 void disk_management::io_error(volume& target, failed_operation what, std::uint64_t sector,
@@ -164,6 +171,12 @@ void disk_management::disk_failed(volume& target) {
     if (target.disk == nullptr) {
         return;
     }
+    // Nothing is stored: the bitmap in memory may not have been read yet.
+    if (target.attaching != nullptr) {
+        give_up_attach(target, "the disk was detached while it was being attached");
+        report_detached(target);
+        return;
+    }
     all_.moves.disk_failed(target);
     const bool call_handler = target.io_error_seen && target.options.on_io_error ==
                                                           options::on_io_error::call_local_io_error;
@@ -244,11 +257,7 @@ void disk_management::maybe_release(volume& target) {
     target.leaving = false;
     all_.states.change(target, state::state_change{}.with(disk::diskless),
                        state::change_kind::hard);
-    auto waiting = std::move(target.waiting_detached);
-    target.waiting_detached.clear();
-    for (auto& each : waiting) {
-        each(true);
-    }
+    report_detached(target);
     all_.writes.state_moved(target);
 }
 
