@@ -18,6 +18,7 @@ void peer_link::engine(const std::optional<engine_facts>& before, const engine_f
     const bool is_new =
         before && now.connected && (!before->connected || before->connection != now.connection);
     is_verified_ = now.connected && (is_verified_ || is_new);
+    is_drop_unseen_ = is_drop_unseen_ && now.connected && !is_new;
     if (before) {
         note_refusal(*before, now);
     } else if (now.stands_alone && now.gave_up) {
@@ -62,6 +63,7 @@ instant peer_link::drop(engine_command how) {
         return dropping_ ? never : drop_again_from_;
     }
     dropping_ = true;
+    is_drop_unseen_ = true;
     ours_until_ = never;
     keep_dropped(true);
     ports_.command(how);
@@ -113,6 +115,10 @@ void peer_link::doubt_peer() {
 }
 
 instant peer_link::is_back() {
+    // This daemon may have stood still until now, with the engine's word unread.
+    if (ports_.now() >= ours_until_ && std::exchange(is_drop_unseen_, false)) {
+        ours_until_ = ports_.now() + settings_.outdate_limit;
+    }
     if (ports_.now() < ours_until_) {
         return ours_until_;
     }

@@ -44,6 +44,7 @@ private:
     resource_ports& ports_;
     bool dropped_;
     bool dropping_ = false;       // the engine was told to
+    bool is_drop_unseen_ = false; // it has not said since that the connection is gone
     instant drop_again_from_ = 0; // if it has not said by then that it has
     instant ours_until_ = 0;      // who stands alone till then does so because of us
     bool connecting_ = false;     // the engine was told to

@@ -162,6 +162,21 @@ void a_primary_that_goes_on_alone_by_force_says_so(void**) {
     assert_true(here.kept.in_sync == node_set{self});
 }
 
+void a_link_stays_ours_though_the_daemon_stood_still_before_it_heard_of_the_drop(void**) {
+    node here;
+    resource_settings settings;
+    settings.outdate_limit = outdate_limit;
+    peer_link link(settings, here);
+    link.drop(engine_command::disconnect);
+    link.dropped();
+    here.clock += 10 * outdate_limit;
+    assert_int_equal(link.is_back(), here.clock + outdate_limit);
+    assert_true(link.is_dropped());
+    here.clock += outdate_limit; // no word has come: the command has failed
+    assert_int_equal(link.is_back(), never);
+    assert_false(link.is_dropped());
+}
+
 } // namespace
 
 int main() {
@@ -175,6 +190,8 @@ int main() {
         cmocka_unit_test(a_peer_is_put_back_when_the_engine_has_heard_that_it_was_out),
         cmocka_unit_test(a_link_that_the_daemon_before_has_dropped_late_is_connected_again),
         cmocka_unit_test(a_primary_that_goes_on_alone_by_force_says_so),
+        cmocka_unit_test(
+            a_link_stays_ours_though_the_daemon_stood_still_before_it_heard_of_the_drop),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }
