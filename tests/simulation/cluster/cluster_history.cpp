@@ -191,10 +191,10 @@ std::string cluster_history::what_they_say() {
     return all;
 }
 
-// The only thing that takes a person, and only after errors of disks: each was the only one in use
-// for a time, or one failed before it had stored the end of a resync (hides_changes). What was
-// acknowledged is on each that the record calls in sync. The history decides where `lockstep
-// explain` says that somebody has to, and types the commands that it names.
+// The only thing that takes a person, and only after errors of both disks: each was the only one in
+// use for a time, and was away when the other one was. What was acknowledged is on the one that the
+// record calls in sync. The history decides where `lockstep explain` says that somebody has to, and
+// types the commands that it names: the other one's changes are given up.
 void cluster_history::settle_split_brain() {
     const instant now = cluster_.engines.events.now();
     if ((!says(1, "split-brain") && !says(2, "split-brain")) || engine(1).awake_at() > now ||
@@ -202,11 +202,11 @@ void cluster_history::settle_split_brain() {
         return;
     }
     const node_set& good = cluster_.record().in_sync;
-    if (!settings_.pair.disk_errors || good.empty()) {
+    if (!settings_.pair.disk_errors || good.size() != 1) {
         cluster_.engines.fail_with("a split brain that no error of a disk explains");
         return;
     }
-    const node_id kept = good.size() == 1 ? *good.begin() : any_with_disk();
+    const node_id kept = *good.begin();
     const node_id other = 3 - kept;
     const auto ignored = [](const replica::outcome&) {};
     engine(other).machine().disconnect(true, ignored);
