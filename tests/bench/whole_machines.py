@@ -2,14 +2,17 @@
 on ublk, ours on a loop device. Each has protocol C and its own defaults."""
 
 import json
+import operator
 import re
 import statistics
 import sys
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 sys.path.append(str(Path(__file__).resolve().parents[1] / "machine"))
 
-from machine_pair import Pair, room_with_ublk  # first: it knows where the next one is
+from machine_pair import Pair, room_with_ublk  # first: it knows where the next ones are
+from nodes import until
 from package_scenarios import make_package
 
 KERNEL, UBLK, LOOP, NBD = "the in-kernel DRBD", "ublk", "loop", "NBD"
@@ -71,9 +74,18 @@ def dead_peer_ms(pair: Pair) -> dict[str, float]:
     """The longest that a write takes when the peer falls silent, for all three at once."""
     jobs = " ".join(f"--name=r{minor} --filename=/dev/drbd{minor}" for minor in MINORS.values())
     pair.alpha.run("drbdsetup wait-sync 0")
-    pair.beta.run("(sleep 6; ip link set eth0 down) >/dev/null 2>&1 </dev/null &")
-    said = pair.alpha.run("fio --rw=randwrite --size=4M --direct=1 --time_based --runtime=10 --thinktime=50ms "
-                          f"--output-format=json {jobs}")
+    written = " ".join(f"/sys/dev/block/$(stat -Lc %Hr:%Lr /dev/vg/r{minor})/stat" for minor in MINORS.values())
+
+    def writes_at_peer() -> list[str]:
+        return pair.beta.run(f"awk '{{print $5}}' {written}").split()
+
+    before = writes_at_peer()
+    with ThreadPoolExecutor(1) as beside:
+        load = beside.submit(pair.alpha.run, "fio --rw=randwrite --size=4M --direct=1 --time_based --runtime=15 "
+                                             f"--thinktime=50ms --output-format=json {jobs}")
+        until(lambda: all(map(operator.ne, before, writes_at_peer())), "all three write", 30)
+        pair.beta.run("ip link set eth0 down")
+        said = load.result()
     return {kind: job["write"]["lat_ns"]["max"] / 1e6
             for kind, job in zip(MINORS, json.loads(said[said.index("{"):])["jobs"])}
 

@@ -89,6 +89,7 @@ def prometheus_takes_the_metrics_and_the_rules(pair):
 
 
 def a_lost_peer_is_an_alarm_and_its_return_ends_it(pair):
+    pair.ready(primary=pair.alpha)
     with Monitored(pair) as now:
         expect(now.alarms() == set(), now.alarms())
         dashboard = json.loads(read("grafana-dashboard.json"))
@@ -96,6 +97,8 @@ def a_lost_peer_is_an_alarm_and_its_return_ends_it(pair):
             for target in panel["targets"]:
                 if "lockstepd" in panel["title"]:  # none runs here
                     expect(now.get("query?query=" + urllib.parse.quote(target["expr"])), f"refused: {target}")
+                    metric = re.search(r"lockstep_\w+", target["expr"]).group()
+                    pair.alpha.run("grep", "-qw", metric, "/usr/sbin/lockstep-exporter")
                 else:
                     until(lambda its=target: now.asked(its["expr"]), f"data for {panel['title']}", 20)
         pair.beta.run("drbdadm", "disconnect", "r0")

@@ -140,8 +140,9 @@ def a_trio_by_a_script_does_what_its_status_promises():
         ended(beta.try_run("lockstep-exporter", "--once"), 0, "lockstep_daemon_answers 0", "drbd_resource_role{")
         beta.shell("lockstep-exporter >/dev/null 2>&1 &")
         for what, answers in (("true", 0), ("pkill -CONT -x lockstepd", 1), ("pkill -STOP -x lockstepd", 0),
-                              ("pkill -CONT -x lockstepd", 1), ("pkill -KILL -x lockstepd", 0),
-                              ("until lockstepd; do sleep 0.1; done >/dev/null 2>&1 &", 1)):
+                              ("pkill -CONT -x lockstepd", 1),
+                              ("pkill -KILL -x lockstepd && { pidwait -x lockstepd || [ $? = 1 ]; }", 0),
+                              ("lockstepd >/dev/null 2>&1 &", 1)):
             beta.shell(what)
             until(lambda its=answers: f"lockstep_daemon_answers {its}" in beta.try_run(*SCRAPE).stdout,
                   f"a running exporter has followed: {what}", 30)

@@ -447,7 +447,7 @@ void a_newer_disk_is_attached_beside_a_frozen_primary(void**) {
 }
 
 // The peer's answer to a detach comes when the disk has been taken by force, and is attached anew.
-void a_bitmap_that_is_still_to_be_read_is_not_stored(void**) {
+void a_detach_that_is_answered_during_the_next_attach_ends(void**) {
     for (instant after = 0; after < 3 * millisecond; after += 100'000) {
         fenced_pair it(with_external_metadata());
         auto& b = *it.nodes[it.b];
@@ -497,7 +497,7 @@ int main() {
         cmocka_unit_test(nor_does_a_primary_take_its_old_disk_for_current),
         cmocka_unit_test(a_newer_disk_counts_though_the_peer_had_an_old_one),
         cmocka_unit_test(a_newer_disk_is_attached_beside_a_frozen_primary),
-        cmocka_unit_test(a_bitmap_that_is_still_to_be_read_is_not_stored),
+        cmocka_unit_test(a_detach_that_is_answered_during_the_next_attach_ends),
     };
     return cmocka_run_group_tests_name("disk_return", tests, nullptr, nullptr);
 }
