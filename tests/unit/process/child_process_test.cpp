@@ -5,7 +5,9 @@
 #include <optional>
 #include <string>
 
+#include <poll.h>
 #include <sys/wait.h>
+#include <unistd.h>
 
 #include "daemon/process/child_process.hpp"
 #include "unit/cmocka.hpp"
@@ -58,15 +60,22 @@ void its_environment_takes_the_place_of_ours(void**) {
     assert_string_equal(all.printed.c_str(), "now stays C\n");
 }
 
+// Whoever is started inherits the pipe, which ends when the last of them is gone. That may be a
+// while after the program itself.
 void one_that_takes_too_long_is_killed_with_what_it_started(void**) {
-    const outcome all =
-        run({{"sh", "-c", "sleep 1000 & echo $!; wait"}, {}, {}, std::chrono::milliseconds(300)});
-    assert_true(all.end.too_late);
-    assert_false(all.end.exit_code.has_value());
-    const std::string started = "/proc/" + all.printed.substr(0, all.printed.find('\n'));
-    const outcome state =
-        run({{"sh", "-c", "cat " + started + "/stat | cut -d' ' -f3"}, {}, {}, {}});
-    assert_true(state.printed.empty() || state.printed == "Z\n");
+    int ends[2];
+    assert_int_equal(::pipe(ends), 0);
+    outcome all;
+    // On a busy machine the limit may be over before the shell has started anything.
+    for (std::chrono::milliseconds limit(100); all.printed.empty(); limit *= 2) {
+        all = run({{"sh", "-c", "sleep 1000 & echo started; wait"}, {}, {}, limit});
+        assert_true(all.end.too_late);
+        assert_false(all.end.exit_code.has_value());
+    }
+    ::close(ends[1]);
+    pollfd all_gone{ends[0], POLLIN, 0};
+    assert_int_equal(::poll(&all_gone, 1, 60'000), 1);
+    ::close(ends[0]);
 }
 
 void nothing_is_left_of_one_that_nobody_waits_for(void**) {
