@@ -25,8 +25,8 @@ missing_handlers::missing_handlers(qb_loop_t* loop, std::string drbdadm, configu
       call_(loop, [this] { call_due(); }) {}
 
 void missing_handlers::engine(const std::string& resource, const arbiter::engine_facts& now) {
-    known& its = resources_[resource];
-    const arbiter::engine_facts before = std::exchange(its.engine, now);
+    known& checked = resources_[resource];
+    const arbiter::engine_facts before = std::exchange(checked.engine, now);
     // An engine that has ended is nobody's alarm.
     if (before.connected && !now.connected && now.running) {
         call_later("disconnected", resource);
@@ -44,9 +44,9 @@ void missing_handlers::members_changed() {
 
 void missing_handlers::look_at_quorum() {
     const bool lost = !has_majority_();
-    for (auto& [name, its] : resources_) {
-        const bool concerned = lost && its.engine.running && its.engine.primary;
-        if (!std::exchange(its.is_told_of_quorum, concerned) && concerned) {
+    for (auto& [name, resource] : resources_) {
+        const bool concerned = lost && resource.engine.running && resource.engine.primary;
+        if (!std::exchange(resource.is_told_of_quorum, concerned) && concerned) {
             call_later("quorum-lost", name);
         }
     }

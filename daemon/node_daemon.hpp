@@ -120,7 +120,7 @@ private:
 
     // Resources.
     result<> serve_resources();
-    void serve(const configured_resource& its, const resource_policy& policy, bool dropped);
+    void serve(const configured_resource& configured, const resource_policy& policy, bool dropped);
     std::optional<node_id> node_called(const std::vector<std::string>& names) const;
     std::set<std::string> resources_with(const std::string& handler) const;
     void look_at_all();
@@ -154,7 +154,7 @@ private:
     void wait_for(client_number who, std::function<bool()> done);
     void change_record(client_number who, const std::string& resource, std::function<bool()> done,
                        std::function<void()> propose);
-    void propose_again(waiting_change& its);
+    void propose_again(waiting_change& change);
 
     // After whoever called has returned.
     void defer(std::function<void()> what);

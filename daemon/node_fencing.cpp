@@ -46,8 +46,8 @@ result<> node_daemon::find_devices(const std::vector<settings::statement>& docum
 
 // Pacemaker's devices come and go.
 void node_daemon::look_at_devices() {
-    for (const auto& [name, its] : resources_->all()) {
-        its->configure_device(fencer_->has_device(its->terms().arbitration.peer));
+    for (const auto& [name, resource] : resources_->all()) {
+        resource->configure_device(fencer_->has_device(resource->terms().arbitration.peer));
     }
 }
 

@@ -133,8 +133,8 @@ void node_daemon::ask_resource(client_number who, const request& what,
         explain_to(who, what.resource);
         return;
     }
-    local_resource* const its = resources_->find(what.resource);
-    if (its == nullptr) {
+    local_resource* const resource = resources_->find(what.resource);
+    if (resource == nullptr) {
         refuse(who, fmt::format("resource {} is not one of this node, or its other host is no node "
                                 "of corosync's nodelist",
                                 what.resource));
@@ -146,22 +146,22 @@ void node_daemon::ask_resource(client_number who, const request& what,
             const local_resource* const now_is = resources_->find(name);
             return now_is != nullptr && now_is->is_primary();
         });
-        its->promote(who);
+        resource->promote(who);
         return;
     case verb::demote:
         wait_for(who, [this, name = what.resource] {
             const local_resource* const now_is = resources_->find(name);
             return now_is == nullptr || now_is->is_free();
         });
-        its->demote(who);
+        resource->demote(who);
         return;
     case verb::explain:
         explain_to(who, what.resource);
         return;
     case verb::look:
         // What its engine says of itself counts, not who asks.
-        if (its->engine()) {
-            arbiter_->engine(what.resource, *its->engine());
+        if (resource->engine()) {
+            arbiter_->engine(what.resource, *resource->engine());
         }
         server_->reply(who, {0, {}});
         return;
@@ -364,9 +364,11 @@ known_of_resource node_daemon::known_of(const std::string& resource) const {
 }
 
 void node_daemon::explain_to(client_number who, const std::string& resource) {
-    const explanation its = explain(known_of(resource));
-    const nlohmann::json text = {
-        {"reason", its.word}, {"why", its.why}, {"evidence", its.evidence}, {"remedy", its.remedy}};
+    const explanation explained = explain(known_of(resource));
+    const nlohmann::json text = {{"reason", explained.word},
+                                 {"why", explained.why},
+                                 {"evidence", explained.evidence},
+                                 {"remedy", explained.remedy}};
     server_->reply(who, {0, text.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace)});
 }
 
@@ -406,18 +408,18 @@ void node_daemon::change_record(client_number who, const std::string& resource,
 
 // A proposal is void if another change came first, and may be lost with the view in which it was
 // made: a command that was given in such a moment is to take its effect all the same.
-void node_daemon::propose_again(waiting_change& its) {
+void node_daemon::propose_again(waiting_change& change) {
     const arbiter::ledger& book = arbiter_->book();
-    if (!book.settled(its.resource)) {
+    if (!book.settled(change.resource)) {
         return; // soon
     }
-    const auto* const record = book.committed_resource(its.resource);
-    const arbiter::version at = its.resource.empty() ? book.state().cluster.at
-                                : record != nullptr  ? record->at
-                                                     : arbiter::version{book.view(), 0};
-    if (its.upon != at) {
-        its.upon = at;
-        its.propose();
+    const auto* const record = book.committed_resource(change.resource);
+    const arbiter::version at = change.resource.empty() ? book.state().cluster.at
+                                : record != nullptr     ? record->at
+                                                        : arbiter::version{book.view(), 0};
+    if (change.upon != at) {
+        change.upon = at;
+        change.propose();
     }
 }
 

@@ -90,22 +90,22 @@ result<> node_daemon::serve_resources() {
     return {};
 }
 
-void node_daemon::serve(const configured_resource& its, const resource_policy& policy,
+void node_daemon::serve(const configured_resource& configured, const resource_policy& policy,
                         bool dropped) {
-    const auto peer = node_called(its.peer_names);
+    const auto peer = node_called(configured.peer_names);
     if (!peer) {
         log_error(fmt::format("resource {}: its other host ({}) is no node of corosync's "
                               "nodelist: nothing is done for it",
-                              its.name, fmt::join(its.peer_names, " ")));
+                              configured.name, fmt::join(configured.peer_names, " ")));
         return;
     }
-    if (!its.protects) {
+    if (!configured.protects) {
         log_error(fmt::format("resource {}: without protocol C and fencing resource-and-stonith "
                               "acknowledged writes can be lost with a node",
-                              its.name));
+                              configured.name));
     }
     resource_terms terms;
-    terms.arbitration.name = its.name;
+    terms.arbitration.name = configured.name;
     terms.arbitration.self = cluster_.self;
     terms.arbitration.peer = *peer;
     terms.arbitration.lease = settings_.lease_ms * millisecond;
@@ -115,8 +115,8 @@ void node_daemon::serve(const configured_resource& its, const resource_policy& p
     terms.arbitration.automatic = policy.by == promotion::self;
     terms.arbitration.peer_boots_within = settings_.boot_limit_ms * millisecond;
     terms.policy = policy;
-    terms.protects = its.protects;
-    terms.two_primaries = its.two_primaries;
+    terms.protects = configured.protects;
+    terms.two_primaries = configured.two_primaries;
     resources_->serve(std::move(terms));
 }
 
@@ -201,16 +201,16 @@ node_daemon::make_services(const std::string& resource,
                            const std::vector<promoter::service_step>& steps) {
     const auto tell = [this, resource](auto what) {
         defer([this, resource, what] {
-            if (local_resource* const its = resources_->find(resource)) {
-                what(*its);
+            if (local_resource* const local = resources_->find(resource)) {
+                what(*local);
             }
         });
     };
     promoter::service_chain::hooks calls;
-    calls.running = [tell] { tell([](local_resource& its) { its.services_run(); }); };
-    calls.stopped = [tell] { tell([](local_resource& its) { its.services_stopped(); }); };
+    calls.running = [tell] { tell([](local_resource& local) { local.services_run(); }); };
+    calls.stopped = [tell] { tell([](local_resource& local) { local.services_stopped(); }); };
     calls.failed = [tell](const promoter::chain_failure& how) {
-        tell([how](local_resource& its) { its.services_failed(how); });
+        tell([how](local_resource& local) { local.services_failed(how); });
     };
     calls.said = [resource](const std::string& line) {
         log_notice(fmt::format("resource {}: {}", resource, line));

@@ -16,10 +16,10 @@ bool says(const config::option_list& list, std::string_view option, std::string_
 }
 
 // Protocol C is what the engine takes where nothing is said.
-bool protects(const config::resource& its) {
+bool protects(const config::resource& resource) {
     const bool loses =
-        says(its.net_options, "protocol", "A") || says(its.net_options, "protocol", "B");
-    return !loses && says(its.disk_options, "fencing", "resource-and-stonith");
+        says(resource.net_options, "protocol", "A") || says(resource.net_options, "protocol", "B");
+    return !loses && says(resource.disk_options, "fencing", "resource-and-stonith");
 }
 
 // As this node sees it.
@@ -35,8 +35,8 @@ result<> read_for(const std::string& node_name, const std::string& file, config:
 }
 
 // The volume's word comes first.
-std::string on_io_error_of(const config::resource& its, const config::volume& disk) {
-    for (const config::option_list* const each : {&disk.disk_options, &its.disk_options}) {
+std::string on_io_error_of(const config::resource& resource, const config::volume& disk) {
+    for (const config::option_list* const each : {&disk.disk_options, &resource.disk_options}) {
         const config::option* const policy = config::find_last_option(*each, "on-io-error");
         if (policy != nullptr && policy->value) {
             return *policy->value;
@@ -101,13 +101,13 @@ on_io_error_table read_on_io_error(const std::string& file, const std::string& n
     if (!read_for(node_name, file, read, found)) {
         return all;
     }
-    for (const auto& its : read.resources) {
-        if (its->me == nullptr) {
+    for (const auto& resource : read.resources) {
+        if (resource->me == nullptr) {
             continue;
         }
-        for (const config::volume& disk : its->me->volumes) {
+        for (const config::volume& disk : resource->me->volumes) {
             if (!disk.diskless()) {
-                all[{its->name, disk.number}] = on_io_error_of(*its, disk);
+                all[{resource->name, disk.number}] = on_io_error_of(*resource, disk);
             }
         }
     }

@@ -43,23 +43,23 @@ json record_of(const arbiter::resource_record& record) {
 json nodes_of(const placement::reports::of_nodes& reports,
               const corosync::cluster_settings& cluster) {
     json all = json::array();
-    for (const auto& [node, its] : reports) {
+    for (const auto& [node, reported] : reports) {
         all.emplace_back(object{{"id", node},
                                 {"name", cluster.name_of(node)},
-                                {"running", its.running},
-                                {"primary", its.primary},
-                                {"up-to-date", its.up_to_date},
-                                {"connected", its.connected},
-                                {"able", its.able},
-                                {"services", word(its.services)},
-                                {"trouble", its.trouble}});
+                                {"running", reported.running},
+                                {"primary", reported.primary},
+                                {"up-to-date", reported.up_to_date},
+                                {"connected", reported.connected},
+                                {"able", reported.able},
+                                {"services", word(reported.services)},
+                                {"trouble", reported.trouble}});
     }
     return all;
 }
 
-json services_of(const local_resource& its) {
+json services_of(const local_resource& resource) {
     json steps = json::array();
-    for (const promoter::step_facts& each : its.services().steps) {
+    for (const promoter::step_facts& each : resource.services().steps) {
         steps.push_back({{"name", each.name},
                          {"state", word(each.state)},
                          {"restarts", each.restarts},
@@ -93,30 +93,30 @@ json lost_disks_of(const status_sources& from, const std::string& resource) {
 
 json resource_of(const status_sources& from, const std::string& name) {
     const known_of_resource known = from.known_of(name);
-    json its = {{"name", name}, {"nodes", nodes_of(known.reports, from.cluster)}};
+    json entry = {{"name", name}, {"nodes", nodes_of(known.reports, from.cluster)}};
     if (known.record != nullptr) {
-        its["record"] = record_of(*known.record);
+        entry["record"] = record_of(*known.record);
     }
     const auto found = from.resources.all().find(name);
     if (found == from.resources.all().end()) {
-        return its;
+        return entry;
     }
     const local_resource& here = *found->second;
     if (here.engine()) {
-        its["engine"] = engine_of(*here.engine());
+        entry["engine"] = engine_of(*here.engine());
     }
     const explanation why = explain(known);
     constexpr std::array<std::string_view, 3> promotions = {"manual", "self", "pacemaker"};
-    its["promotion"] = promotions.at(static_cast<std::size_t>(known.by));
-    its["protects"] = known.protects && !known.two_primaries;
-    its["waits-for"] = why.word;
-    its["explanation"] = why.why;
-    its["failed-disks"] = lost_disks_of(from, name);
-    its["services"] = services_of(here);
+    entry["promotion"] = promotions.at(static_cast<std::size_t>(known.by));
+    entry["protects"] = known.protects && !known.two_primaries;
+    entry["waits-for"] = why.word;
+    entry["explanation"] = why.why;
+    entry["failed-disks"] = lost_disks_of(from, name);
+    entry["services"] = services_of(here);
     const auto settling =
         std::chrono::duration_cast<std::chrono::milliseconds>(here.settling_time());
-    its["settling-ms"] = settling.count();
-    return its;
+    entry["settling-ms"] = settling.count();
+    return entry;
 }
 
 json cluster_nodes(const status_sources& from, const arbiter::cluster_record& record) {
@@ -180,7 +180,7 @@ std::string status_text(const status_sources& from) {
             names.insert(name);
         }
     }
-    for (const auto& [name, its] : from.resources.all()) {
+    for (const auto& [name, resource] : from.resources.all()) {
         names.insert(name);
     }
     text["resources"] = json::array();

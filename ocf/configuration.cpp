@@ -45,24 +45,24 @@ result<configured_resource> read_configuration(const std::string& file, const st
                     fmt::format("drbdadm -c {} dump {} names each mistake", file, resource),
                     code_installed);
     }
-    const config::resource* const its = document.find_resource(resource);
-    if (its == nullptr || its->ignored) {
+    const config::resource* const configured = document.find_resource(resource);
+    if (configured == nullptr || configured->ignored) {
         return fail(
-            its == nullptr
+            configured == nullptr
                 ? fmt::format("there is no resource {} in {}", resource, file)
                 : fmt::format("resource {} has no section for {} in {}", resource, node, file),
             {},
             "write it there, correct drbd_resource, or keep the resource away from this node "
             "by a location constraint",
-            its == nullptr ? code_configured : code_installed);
+            configured == nullptr ? code_configured : code_installed);
     }
     configured_resource known;
-    known.stacked = its->stacked;
+    known.stacked = configured->stacked;
     const config::option* const two =
-        config::find_last_option(its->net_options, "allow-two-primaries");
+        config::find_last_option(configured->net_options, "allow-two-primaries");
     known.two_primaries = two != nullptr && two->value.value_or("yes") != "no";
-    for (const auto& host : its->hosts) {
-        if (host.get() != its->me && its->hosts.size() > 2) {
+    for (const auto& host : configured->hosts) {
+        if (host.get() != configured->me && configured->hosts.size() > 2) {
             known.peers_to_choose.insert(host->names.begin(), host->names.end());
         }
     }

@@ -70,9 +70,9 @@ void state_from_events::take(const engines::event_line& line) {
         primary_ = says(line, "role", "Primary");
         break;
     case engines::event_object::connection: {
-        peer& its = peers_[line.peer_node.value_or(0)];
-        its.connected = says(line, "connection", "Connected");
-        its.primary = says(line, "role", "Primary");
+        peer& known_peer = peers_[line.peer_node.value_or(0)];
+        known_peer.connected = says(line, "connection", "Connected");
+        known_peer.primary = says(line, "role", "Primary");
         break;
     }
     case engines::event_object::device:
@@ -87,20 +87,20 @@ void state_from_events::take(const engines::event_line& line) {
 }
 
 void state_from_events::take_device(const engines::event_line& line) {
-    volume& its = volumes_[line.volume.value_or(0)];
-    its.disk = disk_of(line.field("disk"));
-    its.client = says(line, "client", "yes");
+    volume& known_volume = volumes_[line.volume.value_or(0)];
+    known_volume.disk = disk_of(line.field("disk"));
+    known_volume.client = says(line, "client", "yes");
     quorate_ = quorate_ && !says(line, "quorum", "no");
     if (const std::string* minor = line.field("minor")) {
-        std::from_chars(minor->data(), minor->data() + minor->size(), its.minor);
+        std::from_chars(minor->data(), minor->data() + minor->size(), known_volume.minor);
     }
 }
 
 void state_from_events::take_peer_device(const engines::event_line& line) {
-    volume& its = peers_[line.peer_node.value_or(0)].volumes[line.volume.value_or(0)];
-    its.disk = disk_of(line.field("peer-disk"));
-    its.client = says(line, "peer-client", "yes");
-    its.replicates = !says(line, "replication", "Off");
+    volume& known_volume = peers_[line.peer_node.value_or(0)].volumes[line.volume.value_or(0)];
+    known_volume.disk = disk_of(line.field("peer-disk"));
+    known_volume.client = says(line, "peer-client", "yes");
+    known_volume.replicates = !says(line, "replication", "Off");
 }
 
 resource_state state_from_events::state() const {
@@ -113,14 +113,14 @@ resource_state state_from_events::state() const {
     now.primary = primary_;
     now.quorate = quorate_;
     now.client = is_client(volumes_);
-    for (const auto& [number, its] : volumes_) {
-        now.disks.push_back(its.disk);
-        now.minors.push_back(its.minor);
+    for (const auto& [number, known_volume] : volumes_) {
+        now.disks.push_back(known_volume.disk);
+        now.minors.push_back(known_volume.minor);
     }
-    for (const auto& [id, its] : peers_) {
-        peer_state& seen = now.peers.emplace_back(
-            peer_state{its.connected, its.primary, is_client(its.volumes), {}});
-        for (const auto& [number, disk] : its.volumes) {
+    for (const auto& [id, known_peer] : peers_) {
+        peer_state& seen = now.peers.emplace_back(peer_state{
+            known_peer.connected, known_peer.primary, is_client(known_peer.volumes), {}});
+        for (const auto& [number, disk] : known_peer.volumes) {
             seen.disks.push_back(disk.disk);
             seen.connected = seen.connected && disk.replicates;
         }

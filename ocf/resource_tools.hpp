@@ -32,8 +32,8 @@ program_end run_program(const std::vector<std::string>& words, std::chrono::mill
 class resource_tools {
 public:
     // No configuration: it can't be read, and what runs is stopped without it.
-    resource_tools(const call& how, std::optional<configured_resource> its)
-        : how_(how), its_(std::move(its)) {}
+    resource_tools(const call& how, std::optional<configured_resource> configured)
+        : how_(how), its_(std::move(configured)) {}
 
     // An error: something runs, and does not answer.
     result<resource_state> look() const;

@@ -26,9 +26,9 @@ constexpr mode_t for_others = 077;
 owned_fd open_trace() {
     const owned_fd directory(
         ::open(trace_directory, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC));
-    struct stat its {};
-    if (!directory.valid() || ::fstat(directory.get(), &its) != 0 || its.st_uid != 0 ||
-        (its.st_mode & for_others) != 0) {
+    struct stat file_status {};
+    if (!directory.valid() || ::fstat(directory.get(), &file_status) != 0 ||
+        file_status.st_uid != 0 || (file_status.st_mode & for_others) != 0) {
         return {};
     }
     return owned_fd(::openat(directory.get(), "log", O_WRONLY | O_APPEND | O_NOFOLLOW | O_CLOEXEC));

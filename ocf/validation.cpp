@@ -112,8 +112,8 @@ result<> check_driver(const parameters& with, const config::version_numbers& dri
     return {};
 }
 
-result<> check_two_primaries(const call& how, const configured_resource& its) {
-    if (how.clone.promoted_max.value_or(1) > 1 && !its.two_primaries) {
+result<> check_two_primaries(const call& how, const configured_resource& configured) {
+    if (how.clone.promoted_max.value_or(1) > 1 && !configured.two_primaries) {
         return misconfigured(fmt::format("two nodes are to be promoted, and resource {} does not "
                                          "allow it",
                                          how.with.resource),

@@ -18,6 +18,6 @@ result<> check_clone(const call& how, const config::version_numbers& driver);
 
 result<> check_driver(const parameters& with, const config::version_numbers& driver);
 
-result<> check_two_primaries(const call& how, const configured_resource& its);
+result<> check_two_primaries(const call& how, const configured_resource& configured);
 
 } // namespace lockstep::ocf

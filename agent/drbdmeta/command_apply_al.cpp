@@ -155,8 +155,8 @@ result<> apply(const session& with, metadata& target, const format::al_replay& r
 }
 
 // It comes before every attach: disks whose names were exchanged would be served as each other's.
-result<> refuse_disk_of_another_minor(const session& with, const metadata& its) {
-    const std::uint64_t uuid = its.block.device_uuid;
+result<> refuse_disk_of_another_minor(const session& with, const metadata& stored) {
+    const std::uint64_t uuid = stored.block.device_uuid;
     if (!with.minor || uuid == 0) {
         return {};
     }
@@ -170,7 +170,7 @@ result<> refuse_disk_of_another_minor(const session& with, const metadata& its) 
                                "Have the names of the disks been exchanged? Name each by "
                                "/dev/disk/by-id in the configuration.\n"
                                "If it is meant to be so: rm {}\n",
-                               its.device().name(), *other, *with.minor,
+                               stored.device().name(), *other, *with.minor,
                                last_known_path(*with.minor)));
 }
 

@@ -76,8 +76,8 @@ partner partner_in(const format::superblock_v09& block) {
     return found;
 }
 
-result<partner> choose_partner(const metadata& its) {
-    const auto& block = its.block;
+result<partner> choose_partner(const metadata& stored) {
+    const auto& block = stored.block;
     partner chosen = partner_in(block);
     std::set<std::uint64_t> generations;
     std::string list;
@@ -100,7 +100,7 @@ result<partner> choose_partner(const metadata& its) {
                     fmt::format("{} knows several peers that miss different things, and v08 has "
                                 "room for one:\n{}Take away who is not to be the peer: drbdmeta "
                                 "MINOR v09 {} INDEX forget-peer --node-id NUMBER\n",
-                                its.device().name(), list, its.device().name()));
+                                stored.device().name(), list, stored.device().name()));
     }
     if (!generations.empty()) {
         chosen.lost_in = *generations.begin();
@@ -237,12 +237,13 @@ result<> to_v08(metadata& target) {
     });
 }
 
-result<std::uint64_t> count_set_bits(metadata& its) {
+result<std::uint64_t> count_set_bits(metadata& stored) {
     aligned_buffer buffer(converted_piece_bytes);
     std::uint64_t count = 0;
-    for (std::uint64_t done = 0; done < its.bitmap_bytes();) {
-        const auto piece = buffer.first(std::min(converted_piece_bytes, its.bitmap_bytes() - done));
-        if (auto read = its.device().read(its.at().bitmap + done, piece, "bitmap"); !read) {
+    for (std::uint64_t done = 0; done < stored.bitmap_bytes();) {
+        const auto piece =
+            buffer.first(std::min(converted_piece_bytes, stored.bitmap_bytes() - done));
+        if (auto read = stored.device().read(stored.at().bitmap + done, piece, "bitmap"); !read) {
             return tl::unexpected(read.error());
         }
         count += format::count_bits(piece);

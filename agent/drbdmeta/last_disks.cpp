@@ -88,7 +88,7 @@ result<> check_whose_disks(unsigned minor, const disk_names& given) {
             continue;
         }
         const auto other = file.other_minor_with(
-            [&](const std::string& its) { return parse_last_disks(its).*which == now.*which; });
+            [&](const std::string& noted) { return parse_last_disks(noted).*which == now.*which; });
         if (other) {
             return fail(fmt::format("{} is the disk that minor {} had last, and not that of minor "
                                     "{}",
@@ -113,8 +113,8 @@ result<> remember_disks(unsigned minor, const disk_names& attached) {
         return {};
     }
     // It is no other minor's any more.
-    const auto is_ours = [&now](const std::string& its) {
-        const last_disks known = parse_last_disks(its);
+    const auto is_ours = [&now](const std::string& noted) {
+        const last_disks known = parse_last_disks(noted);
         return (!now.data.empty() && known.data == now.data) ||
                (!now.metadata.empty() && known.metadata == now.metadata);
     };

@@ -66,42 +66,43 @@ std::string duration(std::uint64_t seconds) {
 }
 
 line progress_of(const volume_snapshot& of, std::size_t columns) {
-    const control::progress_snapshot& its = of.progress;
-    const std::string after = " " + progress_text(its);
+    const control::progress_snapshot& progress = of.progress;
+    const std::string after = " " + progress_text(progress);
     constexpr std::size_t frame = 4; // two blanks, two brackets
     const std::size_t width =
         columns > after.size() + frame + 4 ? columns - after.size() - frame : 4;
-    const std::size_t done = std::min<std::size_t>(width, width * its.done_permille / 1000);
+    const std::size_t done = std::min<std::size_t>(width, width * progress.done_permille / 1000);
     return {{"  [" + std::string(done, '=') + std::string(width - done, '.') + "]", look::strong},
             {after, look::plain}};
 }
 
-std::string_view connection_of(const snapshot& its, const volume_snapshot& volume) {
-    return its.has_net ? state::name(volume.state.connection) : "no peer";
+std::string_view connection_of(const snapshot& resource, const volume_snapshot& volume) {
+    return resource.has_net ? state::name(volume.state.connection) : "no peer";
 }
 
-line row_of(const snapshot& its, const volume_snapshot& volume, const std::string& name, look how,
-            std::size_t columns) {
+line row_of(const snapshot& resource, const volume_snapshot& volume, const std::string& name,
+            look how, std::size_t columns) {
     constexpr std::size_t others = 9 + 1 + 14 + 1 + 21 + 1;
     const std::size_t width = columns > others + 8 ? columns - others : 8;
     const std::string disks =
         fmt::format("{}/{}", state::name(volume.state.disk), state::name(volume.state.peer_disk));
     return {{padded(name, width) + " ", how},
-            {padded(state::name(its.role), 9) + " ",
-             its.role == state::role::primary ? look::strong : look::plain},
-            {padded(connection_of(its, volume), 14) + " ", look::plain},
+            {padded(state::name(resource.role), 9) + " ",
+             resource.role == state::role::primary ? look::strong : look::plain},
+            {padded(connection_of(resource, volume), 14) + " ", look::plain},
             {cut(disks, 21), look::plain}};
 }
 
-block block_of(const snapshot& its, bool is_chosen, std::size_t columns) {
-    const health how = health_of(its);
+block block_of(const snapshot& resource, bool is_chosen, std::size_t columns) {
+    const health how = health_of(resource);
     const look colour = look_of_urgency.at(static_cast<std::size_t>(how.how));
-    block made{its.resource, how.how, {}};
-    for (const volume_snapshot& each : its.volumes) {
-        const std::string name = its.volumes.size() == 1
-                                     ? its.resource
-                                     : fmt::format("{}/{}", its.resource, each.volume);
-        made.lines.push_back(row_of(its, each, name, is_chosen ? look::chosen : colour, columns));
+    block made{resource.resource, how.how, {}};
+    for (const volume_snapshot& each : resource.volumes) {
+        const std::string name = resource.volumes.size() == 1
+                                     ? resource.resource
+                                     : fmt::format("{}/{}", resource.resource, each.volume);
+        made.lines.push_back(
+            row_of(resource, each, name, is_chosen ? look::chosen : colour, columns));
         if (each.progress.running) {
             made.lines.push_back(progress_of(each, columns));
         }
@@ -111,7 +112,7 @@ block block_of(const snapshot& its, bool is_chosen, std::size_t columns) {
         }
     }
     if (made.lines.empty()) {
-        made.lines.push_back({{its.resource, is_chosen ? look::chosen : colour}});
+        made.lines.push_back({{resource.resource, is_chosen ? look::chosen : colour}});
     }
     if (how.how != urgency::none || is_chosen) {
         for (line& each : wrapped(how.sentence, columns, colour)) {

@@ -94,12 +94,12 @@ result<parts> split(std::string_view typed) {
 }
 
 bool lacks_interface(const addrinfo& found) {
-    sockaddr_in6 its{};
-    if (found.ai_family != AF_INET6 || found.ai_addrlen < sizeof its) {
+    sockaddr_in6 ipv6{};
+    if (found.ai_family != AF_INET6 || found.ai_addrlen < sizeof ipv6) {
         return false;
     }
-    std::memcpy(&its, found.ai_addr, sizeof its);
-    return IN6_IS_ADDR_LINKLOCAL(&its.sin6_addr) && its.sin6_scope_id == 0;
+    std::memcpy(&ipv6, found.ai_addr, sizeof ipv6);
+    return IN6_IS_ADDR_LINKLOCAL(&ipv6.sin6_addr) && ipv6.sin6_scope_id == 0;
 }
 
 } // namespace

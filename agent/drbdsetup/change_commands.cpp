@@ -236,8 +236,8 @@ int run_change(const session& now) {
     }
     int code = exit_ok;
     for (change& each : all) {
-        const int its = each.end();
-        code = code == exit_ok ? its : code;
+        const int exit_code = each.end();
+        code = code == exit_ok ? exit_code : code;
     }
     return code;
 }

@@ -426,9 +426,9 @@ bool event_command::wait() {
         return false;
     }
     some_are_new_ |= some_do_not_answer_ || waiting[2].revents != 0;
-    auto its = waiting.begin() + 3;
+    auto polled = waiting.begin() + 3;
     for (const auto& [name, engine] : engines_) {
-        if ((its++)->revents != 0) {
+        if ((polled++)->revents != 0) {
             unread_.insert(name);
         }
     }

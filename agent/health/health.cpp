@@ -52,12 +52,12 @@ std::string progress_of(const snapshot& of) {
     if (slowest == nullptr) {
         return "";
     }
-    const control::progress_snapshot& its = slowest->progress;
-    const std::string done = fmt::format("{} % done", its.done_permille / 10);
-    if (its.seconds_left == ~std::uint64_t{0}) {
+    const control::progress_snapshot& progress = slowest->progress;
+    const std::string done = fmt::format("{} % done", progress.done_permille / 10);
+    if (progress.seconds_left == ~std::uint64_t{0}) {
         return " (" + done + ")";
     }
-    return fmt::format(" ({}, {} min left)", done, (its.seconds_left + 59) / 60);
+    return fmt::format(" ({}, {} min left)", done, (progress.seconds_left + 59) / 60);
 }
 
 health frozen(const snapshot& of) {

@@ -34,17 +34,18 @@ bool contains(const words& all, std::string_view word) {
     return std::find(all.begin(), all.end(), word) != all.end();
 }
 
-bool is_asked_for(const wishes& by, const control::snapshot& its) {
+bool is_asked_for(const wishes& by, const control::snapshot& resource) {
     return by.devices.empty() || contains(by.devices, "all") ||
-           contains(by.devices, its.resource) ||
-           std::any_of(its.volumes.begin(), its.volumes.end(), [&](const auto& each) {
+           contains(by.devices, resource.resource) ||
+           std::any_of(resource.volumes.begin(), resource.volumes.end(), [&](const auto& each) {
                return contains(by.devices, std::to_string(each.minor));
            });
 }
 
-words states_of(const control::snapshot& its) {
-    words all = {std::string(state::name(its.role)), std::string(state::name(its.connection))};
-    for (const control::volume_snapshot& each : its.volumes) {
+words states_of(const control::snapshot& resource) {
+    words all = {std::string(state::name(resource.role)),
+                 std::string(state::name(resource.connection))};
+    for (const control::volume_snapshot& each : resource.volumes) {
         all.emplace_back(state::name(each.state.connection));
         all.emplace_back(state::name(each.state.disk));
         all.emplace_back(state::name(each.state.peer_disk));
@@ -53,13 +54,13 @@ words states_of(const control::snapshot& its) {
 }
 
 // Whoever knows better says so by states.
-int level_of(const wishes& by, const control::snapshot& its, urgency how) {
-    const words states = states_of(its);
+int level_of(const wishes& by, const control::snapshot& resource, urgency how) {
+    const words states = states_of(resource);
     const auto has = [&](const words& some) {
         return std::any_of(some.begin(), some.end(),
                            [&](const std::string& each) { return contains(states, each); });
     };
-    const bool is_misplaced = !by.role.empty() && by.role != state::name(its.role);
+    const bool is_misplaced = !by.role.empty() && by.role != state::name(resource.role);
     return has(by.critical) || is_misplaced ? 2
            : has(by.warnings)               ? 1
            : has(by.fine)                   ? 0
@@ -86,12 +87,12 @@ int check(const wishes& by) {
             continue;
         }
         ++count;
-        const health its = health_of(*each.state);
-        const int level = level_of(by, *each.state, its.how);
+        const health judged = health_of(*each.state);
+        const int level = level_of(by, *each.state, judged.how);
         worst = std::max(worst, level);
         if (level != 0) {
             problems.push_back(fmt::format("{} is {}: {}", each.resource,
-                                           state::name(each.state->role), its.sentence));
+                                           state::name(each.state->role), judged.sentence));
         }
         for (const control::volume_snapshot& volume : each.state->volumes) {
             numbers.push_back(fmt::format("drbd{}_oos={}KB", volume.minor, volume.out_of_sync_kib));

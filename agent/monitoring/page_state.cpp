@@ -11,31 +11,31 @@ namespace {
 using json = nlohmann::json;
 
 json volume_for_page(const control::snapshot& resource, const control::volume_snapshot& from) {
-    json its;
-    its["minor"] = from.minor;
-    its["connection"] = resource.has_net ? state::name(from.state.connection) : "no peer";
-    its["disk"] = state::name(from.state.disk);
-    its["peerDisk"] = state::name(from.state.peer_disk);
-    its["writtenKib"] = from.written_kib;
+    json entry;
+    entry["minor"] = from.minor;
+    entry["connection"] = resource.has_net ? state::name(from.state.connection) : "no peer";
+    entry["disk"] = state::name(from.state.disk);
+    entry["peerDisk"] = state::name(from.state.peer_disk);
+    entry["writtenKib"] = from.written_kib;
     if (!from.waiting_for.empty()) {
-        its["waitsFor"] = from.waiting_for;
+        entry["waitsFor"] = from.waiting_for;
     }
     if (from.progress.running) {
-        its["sync"] = {{"permille", from.progress.done_permille},
-                       {"speedKib", from.progress.speed_kib},
-                       {"text", drbdmon::progress_text(from.progress)}};
+        entry["sync"] = {{"permille", from.progress.done_permille},
+                         {"speedKib", from.progress.speed_kib},
+                         {"text", drbdmon::progress_text(from.progress)}};
     }
-    return its;
+    return entry;
 }
 
 json resource_for_page(const std::string& name, std::string_view role, const health& how) {
-    json its;
-    its["name"] = name;
-    its["role"] = role;
-    its["urgency"] = static_cast<int>(how.how);
-    its["sentence"] = how.sentence;
-    its["volumes"] = json::array();
-    return its;
+    json entry;
+    entry["name"] = name;
+    entry["role"] = role;
+    entry["urgency"] = static_cast<int>(how.how);
+    entry["sentence"] = how.sentence;
+    entry["volumes"] = json::array();
+    return entry;
 }
 
 } // namespace

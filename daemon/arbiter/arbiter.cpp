@@ -7,7 +7,7 @@ namespace lockstep::arbiter {
 // One resource's way to the rest of the arbiter.
 struct arbiter::seat final : resource_ports {
     seat(arbiter& in, const resource_settings& settings)
-        : of(in), name(settings.name), device(settings.fencing_device), its(settings, *this) {}
+        : of(in), name(settings.name), device(settings.fencing_device), resource(settings, *this) {}
 
     const resource_record* record() const override { return of.book_.committed_resource(name); }
     const node_set& members() const override { return of.book_.members(); }
@@ -27,7 +27,7 @@ struct arbiter::seat final : resource_ports {
     const std::string name;
     bool device;
     instant wakes = never;
-    resource_arbiter its;
+    resource_arbiter resource;
 };
 
 arbiter::arbiter(node_id self, const std::optional<ledger_state>& kept, std::uint64_t nonce,
@@ -37,17 +37,17 @@ arbiter::arbiter(node_id self, const std::optional<ledger_state>& kept, std::uin
 arbiter::~arbiter() = default;
 
 void arbiter::serve(const resource_settings& settings) {
-    auto& its = seats_[settings.name];
-    if (its) {
-        its->device = settings.fencing_device;
-        its->its.configure(settings);
+    auto& place = seats_[settings.name];
+    if (place) {
+        place->device = settings.fencing_device;
+        place->resource.configure(settings);
         take_up();
     } else {
         const auto kept = book_.state().resources.find(settings.name);
         resource_settings known = settings;
         known.may_be_replaced =
             kept == book_.state().resources.end() || kept->second.primary == settings.self;
-        its = std::make_unique<seat>(*this, known);
+        place = std::make_unique<seat>(*this, known);
     }
 }
 
@@ -60,12 +60,12 @@ void arbiter::serve_no_more(const std::string& resource) {
 resource_arbiter* arbiter::find(const std::string& name) {
     look_at_clock();
     const auto found = seats_.find(name);
-    return found != seats_.end() ? &found->second->its : nullptr;
+    return found != seats_.end() ? &found->second->resource : nullptr;
 }
 
 const resource_arbiter* arbiter::resource(const std::string& name) const {
     const auto found = seats_.find(name);
-    return found != seats_.end() ? &found->second->its : nullptr;
+    return found != seats_.end() ? &found->second->resource : nullptr;
 }
 
 // --- the group and the disk ---
@@ -94,12 +94,12 @@ void arbiter::alone() {
 
 void arbiter::delivered(node_id from, const message& what) {
     if (const auto* asked = std::get_if<outdate_request>(&what)) {
-        if (resource_arbiter* const its = find(asked->resource)) {
-            its->told(from, *asked);
+        if (resource_arbiter* const resource = find(asked->resource)) {
+            resource->told(from, *asked);
         }
     } else if (const auto* done = std::get_if<outdate_answer>(&what)) {
-        if (resource_arbiter* const its = find(done->resource)) {
-            its->told(from, *done);
+        if (resource_arbiter* const resource = find(done->resource)) {
+            resource->told(from, *done);
         }
     } else {
         book_.delivered(from, what);
@@ -135,17 +135,17 @@ void arbiter::take_up() {
     look_at_clock();
     if (std::exchange(moved_, false)) {
         for (auto& [name, each] : seats_) {
-            each->its.view_moved();
+            each->resource.view_moved();
         }
     }
     for (const auto& [name, accepted] : std::exchange(judged_, {})) {
-        if (resource_arbiter* const its = find(name)) {
-            its->judged(accepted);
+        if (resource_arbiter* const resource = find(name)) {
+            resource->judged(accepted);
         }
     }
     for (const std::string& name : std::exchange(committed_, {})) {
-        if (resource_arbiter* const its = find(name)) {
-            its->record_committed();
+        if (resource_arbiter* const resource = find(name)) {
+            resource->record_committed();
         }
     }
     while (!known_off_.empty()) {
@@ -171,7 +171,7 @@ void arbiter::ask_to_fence(node_id node) {
 // cannot go on without.
 void arbiter::fence_to_decide() {
     const bool wanted = std::any_of(seats_.begin(), seats_.end(), [](const auto& each) {
-        return each.second->device && each.second->its.wants_majority();
+        return each.second->device && each.second->resource.wants_majority();
     });
     if (!wanted) {
         return;
@@ -195,7 +195,7 @@ void arbiter::fenced(node_id node, bool done) {
 
 void arbiter::tell_fenced(node_id node, bool done) {
     for (auto& [name, each] : seats_) {
-        each->its.fenced(node, done);
+        each->resource.fenced(node, done);
     }
 }
 
@@ -220,7 +220,7 @@ void arbiter::look_at_clock() {
     const standstill missed{wakes_, now - wakes_ + second};
     wakes_ = never;
     for (auto& [name, each] : seats_) {
-        each->its.stood_still(missed);
+        each->resource.stood_still(missed);
         each->wakes = each->wakes == never ? never : std::max(each->wakes, now);
     }
 }
@@ -229,22 +229,22 @@ void arbiter::timer() {
     look_at_clock();
     for (auto& [name, each] : seats_) {
         if (each->wakes <= ports_.now()) {
-            each->its.timer();
+            each->resource.timer();
         }
     }
     take_up();
 }
 
 void arbiter::abandon(const std::string& resource) {
-    if (resource_arbiter* const its = find(resource)) {
-        its->abandon();
+    if (resource_arbiter* const found = find(resource)) {
+        found->abandon();
     }
     take_up();
 }
 
 void arbiter::part(const std::string& resource, bool wanted) {
-    if (resource_arbiter* const its = find(resource)) {
-        its->part(wanted);
+    if (resource_arbiter* const found = find(resource)) {
+        found->part(wanted);
     }
     take_up();
 }
@@ -252,86 +252,86 @@ void arbiter::part(const std::string& resource, bool wanted) {
 // --- one resource's events ---
 
 void arbiter::engine(const std::string& resource, const engine_facts& now) {
-    if (resource_arbiter* const its = find(resource)) {
-        its->engine(now);
+    if (resource_arbiter* const found = find(resource)) {
+        found->engine(now);
     }
     take_up();
 }
 
 void arbiter::fence_asked(const std::string& resource, std::uint64_t request, fence_cause cause,
                           std::uint64_t link) {
-    if (resource_arbiter* const its = find(resource)) {
-        its->fence_asked(request, cause, link);
+    if (resource_arbiter* const found = find(resource)) {
+        found->fence_asked(request, cause, link);
     }
     take_up();
 }
 
 void arbiter::fence_given_up(const std::string& resource, std::uint64_t request) {
-    if (resource_arbiter* const its = find(resource)) {
-        its->fence_given_up(request);
+    if (resource_arbiter* const found = find(resource)) {
+        found->fence_given_up(request);
     }
     take_up();
 }
 
 void arbiter::outdated(const std::string& resource, bool done) {
-    if (resource_arbiter* const its = find(resource)) {
-        its->outdated(done);
+    if (resource_arbiter* const found = find(resource)) {
+        found->outdated(done);
     }
     take_up();
 }
 
 void arbiter::promoted(const std::string& resource, bool done) {
-    if (resource_arbiter* const its = find(resource)) {
-        its->promoted(done);
+    if (resource_arbiter* const found = find(resource)) {
+        found->promoted(done);
     }
     take_up();
 }
 
 void arbiter::peer_noted(const std::string& resource) {
-    if (resource_arbiter* const its = find(resource)) {
-        its->peer_noted();
+    if (resource_arbiter* const found = find(resource)) {
+        found->peer_noted();
     }
     take_up();
 }
 
 void arbiter::peer_checked(const std::string& resource, bool answered) {
-    if (resource_arbiter* const its = find(resource)) {
-        its->peer_checked(answered);
+    if (resource_arbiter* const found = find(resource)) {
+        found->peer_checked(answered);
     }
     take_up();
 }
 
 void arbiter::want_primary(const std::string& resource, bool wanted, bool by_hand) {
-    if (resource_arbiter* const its = find(resource)) {
-        its->want_primary(wanted, by_hand);
+    if (resource_arbiter* const found = find(resource)) {
+        found->want_primary(wanted, by_hand);
     }
     take_up();
 }
 
 void arbiter::steps_down(const std::string& resource, bool begun) {
-    if (resource_arbiter* const its = find(resource)) {
-        its->steps_down(begun);
+    if (resource_arbiter* const found = find(resource)) {
+        found->steps_down(begun);
     }
     take_up();
 }
 
 void arbiter::link_dropped(const std::string& resource) {
-    if (resource_arbiter* const its = find(resource)) {
-        its->link_dropped();
+    if (resource_arbiter* const found = find(resource)) {
+        found->link_dropped();
     }
     take_up();
 }
 
 void arbiter::connect_failed(const std::string& resource) {
-    if (resource_arbiter* const its = find(resource)) {
-        its->connect_failed();
+    if (resource_arbiter* const found = find(resource)) {
+        found->connect_failed();
     }
     take_up();
 }
 
 void arbiter::demoted(const std::string& resource) {
-    if (resource_arbiter* const its = find(resource)) {
-        its->demoted();
+    if (resource_arbiter* const found = find(resource)) {
+        found->demoted();
     }
     take_up();
 }

@@ -21,26 +21,26 @@ bool misses_own_disk(const engine_facts& engine) {
 // The engine has not said yet what the handler asks about: a lost link, or a disk that a Primary
 // misses. Or that disk is good again, and nothing waits for an answer: a peer that has everything
 // would leave the record for it.
-bool fence_questions::is_early(const question& its, const engine_facts& engine) {
-    return its.cause == fence_cause::link
-               ? engine.connected && (its.link == 0 || engine.link <= its.link)
-               : !engine.primary || (is_mended(its.cause, engine) && engine.suspended.empty());
+bool fence_questions::is_early(const question& asked, const engine_facts& engine) {
+    return asked.cause == fence_cause::link
+               ? engine.connected && (asked.link == 0 || engine.link <= asked.link)
+               : !engine.primary || (is_mended(asked.cause, engine) && engine.suspended.empty());
 }
 
 void fence_questions::ask(std::uint64_t request, fence_cause cause, std::uint64_t link,
                           const std::optional<engine_facts>& engine) {
     const resource_record* const record = ports_.record();
-    question& its =
+    question& asked =
         cause == fence_cause::own_disk ? about_own_disk_[request] : about_peer_[request];
-    its.cause = cause;
-    its.link = link;
+    asked.cause = cause;
+    asked.link = link;
     // If no loss is known, it is the next.
-    its.connection = engine ? engine->connection + (engine->connected ? 1 : 0) : 0;
-    its.asked = ports_.now();
-    its.since = record != nullptr ? std::optional(record->at) : std::nullopt;
+    asked.connection = engine ? engine->connection + (engine->connected ? 1 : 0) : 0;
+    asked.asked = ports_.now();
+    asked.since = record != nullptr ? std::optional(record->at) : std::nullopt;
     if (cause == fence_cause::link) {
-        last_about_link_ = its;
-        its_engine_ = engine ? engine->started : 0;
+        last_about_link_ = asked;
+        engine_started_ = engine ? engine->started : 0;
     }
 }
 
@@ -51,8 +51,8 @@ void fence_questions::give_up(std::uint64_t request) {
 
 void fence_questions::stood_still(const standstill& when) {
     for (questions* const which : {&about_peer_, &about_own_disk_}) {
-        for (auto& [request, its] : *which) {
-            when.postpone_from(its.asked, settings_.outdate_limit);
+        for (auto& [request, asked] : *which) {
+            when.postpone_from(asked.asked, settings_.outdate_limit);
         }
     }
     when.postpone_from(last_about_link_.asked, settings_.outdate_limit);
@@ -74,7 +74,7 @@ bool fence_questions::is_own_disk_settled_by(const resource_record& record) cons
 
 void fence_questions::answer(questions& which, fence_answer with) {
     is_refused_ |= with == fence_answer::self && !which.empty();
-    for (const auto& [request, its] : std::exchange(which, {})) {
+    for (const auto& [request, asked] : std::exchange(which, {})) {
         ports_.answer(request, with);
     }
 }
@@ -92,18 +92,18 @@ void fence_questions::refuse_about_peer(bool is_out) {
     answer_about_peer(is_out ? fence_answer::self : fence_answer::void_now);
 }
 
-bool fence_questions::is_void(const question& its, const engine_facts& engine) const {
+bool fence_questions::is_void(const question& asked, const engine_facts& engine) const {
     // What the handler asks about was over before it came: then no word of the engine follows.
-    if ((is_early(its, engine) || is_mended(its.cause, engine)) && is_late(its)) {
+    if ((is_early(asked, engine) || is_mended(asked.cause, engine)) && is_late(asked)) {
         return true;
     }
     // A question about the link is of one loss of it.
-    if (its.cause == fence_cause::link && its.link != 0 && engine.link != 0) {
-        return engine.link > its.link;
+    if (asked.cause == fence_cause::link && asked.link != 0 && engine.link != 0) {
+        return engine.link > asked.link;
     }
-    return its.cause == fence_cause::link &&
-           (engine.connection > its.connection ||
-            (engine.connected && engine.connection == its.connection));
+    return asked.cause == fence_cause::link &&
+           (engine.connection > asked.connection ||
+            (engine.connected && engine.connection == asked.connection));
 }
 
 void fence_questions::drop_void(const engine_facts& engine, bool is_out) {
@@ -130,9 +130,9 @@ void fence_questions::drop_void(const engine_facts& engine, bool is_out) {
 
 instant fence_questions::void_from(const engine_facts& engine) const {
     instant from = never;
-    for (const auto& [request, its] : about_own_disk_) {
+    for (const auto& [request, asked] : about_own_disk_) {
         if (!misses_own_disk(engine)) {
-            from = std::min(from, its.asked + settings_.outdate_limit);
+            from = std::min(from, asked.asked + settings_.outdate_limit);
         }
     }
     return from;
@@ -140,21 +140,21 @@ instant fence_questions::void_from(const engine_facts& engine) const {
 
 instant fence_questions::word_awaited_until(const engine_facts& engine) const {
     instant until = never;
-    for (const auto& [request, its] : about_peer_) {
-        if (is_early(its, engine)) {
-            until = std::min(until, its.asked + settings_.outdate_limit);
+    for (const auto& [request, asked] : about_peer_) {
+        if (is_early(asked, engine)) {
+            until = std::min(until, asked.asked + settings_.outdate_limit);
         }
     }
     return until;
 }
 
 instant fence_questions::word_is_old_until(const engine_facts& engine) const {
-    const question& its = last_about_link_;
-    const bool is_newer = its.link != 0 && engine.link > its.link;
-    if (its.asked == 0 || is_newer || engine.started != its_engine_) {
+    const question& asked = last_about_link_;
+    const bool is_newer = asked.link != 0 && engine.link > asked.link;
+    if (asked.asked == 0 || is_newer || engine.started != engine_started_) {
         return 0;
     }
-    return its.asked + settings_.outdate_limit;
+    return asked.asked + settings_.outdate_limit;
 }
 
 } // namespace lockstep::arbiter

@@ -70,11 +70,11 @@ private:
     };
     using questions = std::map<std::uint64_t, question>;
 
-    static bool is_early(const question& its, const engine_facts& engine);
+    static bool is_early(const question& asked, const engine_facts& engine);
     static bool are_settled_by(const questions& which, const resource_record& record);
-    bool is_void(const question& its, const engine_facts& engine) const;
-    bool is_late(const question& its) const {
-        return ports_.now() >= its.asked + settings_.outdate_limit;
+    bool is_void(const question& asked, const engine_facts& engine) const;
+    bool is_late(const question& asked) const {
+        return ports_.now() >= asked.asked + settings_.outdate_limit;
     }
     void answer(questions& which, fence_answer with);
 
@@ -83,8 +83,8 @@ private:
     questions about_peer_;
     questions about_own_disk_;
     bool is_refused_ = false;
-    question last_about_link_; // answered or not
-    instant its_engine_ = 0;   // when that was started
+    question last_about_link_;   // answered or not
+    instant engine_started_ = 0; // when that was started
 };
 
 } // namespace lockstep::arbiter

@@ -105,15 +105,15 @@ void ledger::receive(node_id from, const hello& what) {
 // What all members have is known, to all of them alike.
 void ledger::weigh() {
     std::uint64_t newest = 0;
-    for (const auto& [node, its] : told_) {
-        newest = std::max(newest, its.state.promised);
+    for (const auto& [node, told] : told_) {
+        newest = std::max(newest, told.state.promised);
     }
     // Since somebody said that a node is off it may have come back: who was in the newest view
     // knows.
     who_.excused.clear();
-    for (const auto& [node, its] : told_) {
-        if (its.state.promised == newest) {
-            who_.excused.insert(its.excused.begin(), its.excused.end());
+    for (const auto& [node, told] : told_) {
+        if (told.state.promised == newest) {
+            who_.excused.insert(told.excused.begin(), told.excused.end());
         }
     }
     for (const node_id each : members_) {
@@ -127,9 +127,9 @@ void ledger::weigh() {
 // Whether the members can form a view, which all of them find alike.
 void ledger::judge() {
     std::set<std::uint64_t> clusters;
-    for (const auto& [node, its] : told_) {
-        if (its.state.cluster.incarnation != 0) {
-            clusters.insert(its.state.cluster.incarnation);
+    for (const auto& [node, told] : told_) {
+        if (told.state.cluster.incarnation != 0) {
+            clusters.insert(told.state.cluster.incarnation);
         }
     }
     if (clusters.size() > 1) {
@@ -151,20 +151,20 @@ bool ledger::can_form(std::uint64_t incarnation) {
     best_ = {};
     who_.voters.clear();
     who_.steady.clear();
-    for (const auto& [node, its] : told_) {
-        if (!belongs(its.state, incarnation)) {
+    for (const auto& [node, told] : told_) {
+        if (!belongs(told.state, incarnation)) {
             continue;
         }
-        if (its.state.votes) {
+        if (told.state.votes) {
             who_.voters.insert(node);
         }
-        if (its.steady) {
+        if (told.steady) {
             who_.steady.insert(node);
         }
-        if (replaces(its.state.cluster, best_.cluster)) {
-            best_.cluster = its.state.cluster;
+        if (replaces(told.state.cluster, best_.cluster)) {
+            best_.cluster = told.state.cluster;
         }
-        for (const auto& [name, record] : its.state.resources) {
+        for (const auto& [name, record] : told.state.resources) {
             resource_record& best = best_.resources[name];
             if (record.at == best.at && record.lineage != best.lineage) {
                 ports_.problem(fmt::format("two different records of {} have one version", name));
@@ -257,9 +257,9 @@ void ledger::tell_what_is_stored() {
 
 void ledger::tell_records() {
     acknowledged all{view_, {}};
-    const auto add = [&](const std::string& name, const record_head& record, progress& its) {
-        if (record.at.view == view_ && its.told != record.at.counter) {
-            its.told = record.at.counter;
+    const auto add = [&](const std::string& name, const record_head& record, progress& known) {
+        if (record.at.view == view_ && known.told != record.at.counter) {
+            known.told = record.at.counter;
             all.records.push_back({name.empty(), name, record.at.counter, record.lineage});
         }
     };
@@ -290,9 +290,9 @@ void ledger::receive(node_id from, const acknowledged& what) {
                                        each.cluster ? "the cluster" : each.resource));
             continue;
         }
-        progress& its = each.cluster ? cluster_ : resources_[each.resource];
-        its.acknowledged[from] = each.counter;
-        check(each.resource, record, its);
+        progress& known = each.cluster ? cluster_ : resources_[each.resource];
+        known.acknowledged[from] = each.counter;
+        check(each.resource, record, known);
     }
     regain_vote();
 }
@@ -305,12 +305,12 @@ void ledger::check_all() {
     regain_vote();
 }
 
-void ledger::check(std::string_view name, const record_head& record, progress& its) {
-    if (its.committed) {
+void ledger::check(std::string_view name, const record_head& record, progress& known) {
+    if (known.committed) {
         return;
     }
     node_set have;
-    for (const auto& [node, counter] : its.acknowledged) {
+    for (const auto& [node, counter] : known.acknowledged) {
         if (counter >= record.at.counter) {
             have.insert(node);
         }
@@ -318,8 +318,8 @@ void ledger::check(std::string_view name, const record_head& record, progress& i
     if (!decided_by(have)) {
         return;
     }
-    its.committed = true;
-    if (&its != &cluster_) {
+    known.committed = true;
+    if (&known != &cluster_) {
         ports_.committed(name);
         return;
     }
@@ -335,8 +335,8 @@ void ledger::regain_vote() {
         return;
     }
     for (const auto& [name, record] : state_.resources) {
-        const auto its = resources_.find(name);
-        if (its == resources_.end() || !its->second.committed) {
+        const auto known = resources_.find(name);
+        if (known == resources_.end() || !known->second.committed) {
             return;
         }
     }
@@ -388,12 +388,12 @@ void ledger::receive(node_id from, const proposal& what) {
 // Once a proposal upon a version is on its way, no other one is ordered. If it turns out to be void
 // it is so for everybody, and the next one may come.
 void ledger::order(node_id from, proposal what) {
-    progress& its = what.cluster ? cluster_ : resources_[what.resource];
-    const bool is_next = what.base == present_version(what) && its.ordered != what.base;
+    progress& known = what.cluster ? cluster_ : resources_[what.resource];
+    const bool is_next = what.base == present_version(what) && known.ordered != what.base;
     what.is = is_next ? proposal::stage::ordered : proposal::stage::refused;
     what.proposer = from;
     if (is_next) {
-        its.ordered = what.base;
+        known.ordered = what.base;
     }
     ports_.broadcast(what);
 }
@@ -407,14 +407,14 @@ version ledger::present_version(const proposal& of) const {
 
 bool ledger::judge(const proposal& what) {
     const circumstances now{what.proposer, members_};
-    progress& its = what.cluster ? cluster_ : resources_[what.resource];
+    progress& known = what.cluster ? cluster_ : resources_[what.resource];
     const auto found = state_.resources.find(what.resource);
     const resource_record present =
         found != state_.resources.end() ? found->second : resource_record{};
     auto next_cluster = what.cluster ? changed(state_.cluster, what.what, now) : std::nullopt;
     auto next = what.cluster ? std::nullopt : changed(present, what.what, now);
     if (what.base != present_version(what) || !(next || next_cluster)) {
-        its.ordered.reset();
+        known.ordered.reset();
         return false;
     }
     if (next_cluster) {
@@ -423,7 +423,7 @@ bool ledger::judge(const proposal& what) {
         next->at.view = view_;
         state_.resources[what.resource] = *std::move(next);
     }
-    its.committed = false;
+    known.committed = false;
     return true;
 }
 
@@ -495,9 +495,10 @@ std::uint8_t ledger::format() const {
 }
 
 const resource_record* ledger::committed_resource(const std::string& name) const {
-    const auto its = resources_.find(name);
-    return open() && its != resources_.end() && its->second.committed ? &state_.resources.at(name)
-                                                                      : nullptr;
+    const auto known = resources_.find(name);
+    return open() && known != resources_.end() && known->second.committed
+               ? &state_.resources.at(name)
+               : nullptr;
 }
 
 bool ledger::settled(const std::string& resource) const {

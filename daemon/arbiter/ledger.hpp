@@ -129,7 +129,7 @@ private:
     void tell_what_is_stored();
     void tell_records();
     void check_all();
-    void check(std::string_view name, const record_head& record, progress& its);
+    void check(std::string_view name, const record_head& record, progress& known);
     void regain_vote();
     bool decided_by(const node_set& nodes) const;
 

@@ -80,8 +80,9 @@ public:
             }
         }
         for (const auto& [old_name, new_name] : renamed_properties) {
-            if (const auto its = made_.properties.find(new_name); its != made_.properties.end()) {
-                made_.properties[old_name] = its->second;
+            if (const auto present = made_.properties.find(new_name);
+                present != made_.properties.end()) {
+                made_.properties[old_name] = present->second;
             }
         }
     }
@@ -205,20 +206,21 @@ private:
         location made{text_of(of, "id"),   text_of(of, "rsc"),   text_of(of, "role"),
                       text_of(of, "node"), text_of(of, "score"), {}};
         for (const xmlNode* each : elements(of, "rule")) {
-            rule its{text_of(each, "role"),
-                     text_of(each, "score"),
-                     text_of(each, "boolean-op") == "or",
-                     false,
-                     {}};
+            rule parsed{text_of(each, "role"),
+                        text_of(each, "score"),
+                        text_of(each, "boolean-op") == "or",
+                        false,
+                        {}};
             for (const xmlNode* part : elements(each, "")) {
                 if (name_of(part) == "expression") {
-                    its.expressions.push_back({text_of(part, "id"), text_of(part, "attribute"),
-                                               text_of(part, "operation"), text_of(part, "value")});
+                    parsed.expressions.push_back({text_of(part, "id"), text_of(part, "attribute"),
+                                                  text_of(part, "operation"),
+                                                  text_of(part, "value")});
                 } else {
-                    its.has_more = true;
+                    parsed.has_more = true;
                 }
             }
-            made.rules.push_back(std::move(its));
+            made.rules.push_back(std::move(parsed));
         }
         return made;
     }
@@ -312,10 +314,10 @@ const cluster_node* configuration::node_of_host(std::string_view name) const {
         return same;
     }
     const auto found = std::find_if(nodes.begin(), nodes.end(), [name](const auto& each) {
-        const std::string_view its = each.name;
-        const bool has_domain = its.find('.') != its.npos;
+        const std::string_view known = each.name;
+        const bool has_domain = known.find('.') != known.npos;
         return has_domain != (name.find('.') != name.npos) &&
-               is_same(its.substr(0, its.find('.')), name.substr(0, name.find('.')));
+               is_same(known.substr(0, known.find('.')), name.substr(0, name.find('.')));
     });
     return found != nodes.end() ? &*found : nullptr;
 }
@@ -327,9 +329,9 @@ const node_state* configuration::state_of_host(std::string_view name) const {
 }
 
 bool configuration::has_joined(std::string_view name) const {
-    const node_state* const its = state_of_host(name);
+    const node_state* const node = state_of_host(name);
     // A controller that starts calls itself online before it has the others' configuration.
-    return its != nullptr && its->is_member && its->is_online && its->was_admitted;
+    return node != nullptr && node->is_member && node->is_online && node->was_admitted;
 }
 
 bool configuration::is_on(const std::string& property, bool unless_said) const {
@@ -338,9 +340,10 @@ bool configuration::is_on(const std::string& property, bool unless_said) const {
 }
 
 std::string configuration::said_as(const std::string& property) const {
-    const auto its = std::find_if(renamed_properties.begin(), renamed_properties.end(),
-                                  [&](const renamed& each) { return each.from == property; });
-    return its != renamed_properties.end() && properties.contains(its->to) ? its->to : property;
+    const auto known = std::find_if(renamed_properties.begin(), renamed_properties.end(),
+                                    [&](const renamed& each) { return each.from == property; });
+    return known != renamed_properties.end() && properties.contains(known->to) ? known->to
+                                                                               : property;
 }
 
 const collection* configuration::clone_of(std::string_view drbd_resource) const {

@@ -106,8 +106,8 @@ bool peer_constraint::permits(const cluster_node& node) const {
         if (each.attribute == node_name) {
             return ::strcasecmp(each.value.c_str(), node.name.c_str()) == 0;
         }
-        const auto its = node.attributes.find(each.attribute);
-        return its != node.attributes.end() && its->second == each.value;
+        const auto attribute = node.attributes.find(each.attribute);
+        return attribute != node.attributes.end() && attribute->second == each.value;
     });
 }
 
@@ -130,12 +130,12 @@ result<std::optional<peer_constraint>> find_constraint(const configuration& in,
         return fail(fmt::format("constraint {} is not as fencing places it", name.id()), {},
                     "remove it, or give it another name: crm configure show " + name.id());
     }
-    peer_constraint its;
+    peer_constraint constraint;
     for (const expression& each : found->rules[0].expressions) {
-        its.places.insert({each.attribute, each.value});
-        read_expression_id(each.id, name, its);
+        constraint.places.insert({each.attribute, each.value});
+        read_expression_id(each.id, name, constraint);
     }
-    return its;
+    return constraint;
 }
 
 std::string patch_to_place(const configuration& read, const constraint_name& name,

@@ -50,8 +50,8 @@ std::vector<std::string> missing_options(const agent_here& agent,
                                          const std::map<std::string, std::string>& given) {
     std::vector<std::string> all;
     if (agent.description) {
-        for (const auto& [name, its] : agent.description->parameters) {
-            if (its.required && !given.contains(name)) {
+        for (const auto& [name, parameter] : agent.description->parameters) {
+            if (parameter.required && !given.contains(name)) {
                 all.push_back(name);
             }
         }

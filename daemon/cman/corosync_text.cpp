@@ -22,20 +22,21 @@ std::vector<std::uint32_t> numbers_of(const std::vector<fencing::cman_node>& nod
     std::vector<std::uint32_t> all;
     std::uint32_t next = 1;
     for (const fencing::cman_node& each : nodes) {
-        std::uint32_t its = each.id.value_or(0);
-        if (its == 0 || taken.contains(its)) {
+        std::uint32_t number = each.id.value_or(0);
+        if (number == 0 || taken.contains(number)) {
             while (!named.insert(next).second) {
                 ++next;
             }
-            its = next;
+            number = next;
         }
-        if (each.id && each.id != its) {
-            notes.push_back(fmt::format(
-                "{}: nodeid {} {}: {} has {} now", each.fencing.where, *each.id,
-                *each.id == 0 ? "is none" : "is " + taken[*each.id] + "'s, too", each.name, its));
+        if (each.id && each.id != number) {
+            notes.push_back(
+                fmt::format("{}: nodeid {} {}: {} has {} now", each.fencing.where, *each.id,
+                            *each.id == 0 ? "is none" : "is " + taken[*each.id] + "'s, too",
+                            each.name, number));
         }
-        taken.emplace(its, each.name);
-        all.push_back(its);
+        taken.emplace(number, each.name);
+        all.push_back(number);
     }
     return all;
 }
@@ -84,7 +85,7 @@ std::string corosync_text(const fencing::cman_cluster& cluster, const ring_setti
         totem_text(rings, cluster.nodes.size(), notes), is_pair ? "    two_node: 1\n" : "");
     const auto numbers = numbers_of(cluster.nodes, notes);
     for (std::size_t at = 0; at < cluster.nodes.size(); ++at) {
-        const fencing::cman_node& its = cluster.nodes[at];
+        const fencing::cman_node& node = cluster.nodes[at];
         text += fmt::format(
             "    node {{\n"
             "        name: {0}\n"
@@ -92,11 +93,12 @@ std::string corosync_text(const fencing::cman_cluster& cluster, const ring_setti
             "        ring0_addr: {0}\n"
             "{2}{3}"
             "    }}\n",
-            its.name, numbers[at],
+            node.name, numbers[at],
             has_second_link
-                ? fmt::format("        ring1_addr: {}\n", rings.second_names.at(its.name))
+                ? fmt::format("        ring1_addr: {}\n", rings.second_names.at(node.name))
                 : "",
-            its.votes == 1 || is_pair ? "" : fmt::format("        quorum_votes: {}\n", its.votes));
+            node.votes == 1 || is_pair ? ""
+                                       : fmt::format("        quorum_votes: {}\n", node.votes));
     }
     if (is_pair && !cluster.two_node) {
         notes.emplace_back(

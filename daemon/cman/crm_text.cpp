@@ -24,8 +24,8 @@ bool has_drbd(const std::vector<service_part>& parts) {
 }
 
 // Nothing but a virtual machine: it needs no group, in which it could not migrate.
-bool is_machine(const service& its) {
-    return its.parts.size() == 1 && its.parts.front().kind == "vm";
+bool is_machine(const service& group) {
+    return group.parts.size() == 1 && group.parts.front().kind == "vm";
 }
 
 class crm_writer {
@@ -56,19 +56,20 @@ private:
         std::set<agent_call> calls;
     };
 
-    void write_service(const service& its, const std::string& id) {
+    void write_service(const service& group, const std::string& id) {
         members all;
-        add_parts(its, id, its.parts, {}, all);
+        add_parts(group, id, group.parts, {}, all);
         if (all.in_order.empty()) {
-            notes_.push_back(fmt::format("{}: service {} has nothing {}", its.where, its.name,
+            notes_.push_back(fmt::format("{}: service {} has nothing {}", group.where, group.name,
                                          all.clones.empty()
                                              ? "that could be started"
                                              : "but a replicated device: Pacemaker chooses where "
                                                "that is promoted"));
             return;
         }
-        if (!is_machine(its)) {
-            text_ += fmt::format("group {} {}{}\n", id, fmt::join(all.in_order, " "), meta_of(its));
+        if (!is_machine(group)) {
+            text_ +=
+                fmt::format("group {} {}{}\n", id, fmt::join(all.in_order, " "), meta_of(group));
         }
         for (const std::string& clone : all.clones) {
             const bool is_promoted = clone != locks_;
@@ -77,7 +78,7 @@ private:
                                  id, clone, is_promoted ? ":Promoted" : "",
                                  is_promoted ? ":promote" : ":start");
         }
-        placed_.push_back({id, &its, std::move(all.calls)});
+        placed_.push_back({id, &group, std::move(all.calls)});
     }
 
     // What contains others starts before them.
@@ -101,12 +102,12 @@ private:
         }
     }
 
-    surroundings within(const service_part& its, const surroundings& around) {
-        const std::string directory = its.option("mountpoint");
+    surroundings within(const service_part& part, const surroundings& around) {
+        const std::string directory = part.option("mountpoint");
         if (directory.empty()) {
             return around;
         }
-        const std::string fsid = its.option("fsid");
+        const std::string fsid = part.option("fsid");
         return {directory, fsid.empty() ? std::to_string(++file_systems_) : fsid};
     }
 
@@ -117,11 +118,11 @@ private:
         }
     }
 
-    void add_part(const service& owner, const std::string& id, const service_part& its,
+    void add_part(const service& owner, const std::string& id, const service_part& part,
                   const surroundings& around, members& into) {
-        const std::string what = fmt::format("{}: <{}> {}", its.where, its.kind,
-                                             its.option(its.kind == "ip" ? "address" : "name"));
-        agent_call call = call_for(its, around, here_);
+        const std::string what = fmt::format("{}: <{}> {}", part.where, part.kind,
+                                             part.option(part.kind == "ip" ? "address" : "name"));
+        agent_call call = call_for(part, around, here_);
         if (call.agent.empty()) {
             notes_.push_back(fmt::format("{} is left out: find an agent for it with `crm ra list "
                                          "ocf`",
@@ -156,7 +157,7 @@ private:
                                          "--set-parameter {} --parameter-value ...",
                                          what, fmt::join(names, ", "), id, names.front()));
         }
-        if (is_cluster_file_system(its)) {
+        if (is_cluster_file_system(part)) {
             add_clone(into, locks());
         }
         into.in_order.push_back(id);
@@ -165,9 +166,9 @@ private:
         into.calls.insert(std::move(call));
     }
 
-    static std::string id_of(const service_part& its) {
-        const std::string name = its.option("name");
-        return !name.empty() ? name : its.kind + "-" + its.option("address");
+    static std::string id_of(const service_part& part) {
+        const std::string name = part.option("name");
+        return !name.empty() ? name : part.kind + "-" + part.option("address");
     }
 
     std::string primitive_text(const std::string& id, const agent_call& call,
@@ -206,11 +207,11 @@ private:
         return locks_;
     }
 
-    std::string clone_of(const service_part& its) {
-        const std::string resource = its.option("resource");
+    std::string clone_of(const service_part& part) {
+        const std::string resource = part.option("resource");
         if (resource.empty()) {
             notes_.push_back(
-                fmt::format("{}: <drbd> names no resource: it is left out", its.where));
+                fmt::format("{}: <drbd> names no resource: it is left out", part.where));
             return {};
         }
         const auto known = clones_.find(resource);
@@ -246,23 +247,23 @@ private:
         }
     }
 
-    std::string meta_of(const service& its) const {
+    std::string meta_of(const service& group) const {
         std::map<std::string, std::string> all;
-        if (!its.starts_itself) {
+        if (!group.starts_itself) {
             all["target-role"] = "Stopped";
         }
         // A node where it failed is a way out again when the others fail, too.
-        if (its.after_failure == recovery::relocate) {
+        if (group.after_failure == recovery::relocate) {
             all["migration-threshold"] = "1";
             all["failure-timeout"] = "300s";
-        } else if (its.after_failure == recovery::restart && its.restarts_max > 0) {
-            all["migration-threshold"] = std::to_string(its.restarts_max + 1);
-            if (its.restart_counts_for > 0) {
-                all["failure-timeout"] = fmt::format("{}s", its.restart_counts_for);
+        } else if (group.after_failure == recovery::restart && group.restarts_max > 0) {
+            all["migration-threshold"] = std::to_string(group.restarts_max + 1);
+            if (group.restart_counts_for > 0) {
+                all["failure-timeout"] = fmt::format("{}s", group.restart_counts_for);
             }
         }
-        all["resource-stickiness"] = std::to_string(stickiness_of(its, services_.domains));
-        if (is_machine(its) && its.parts.front().option("migrate") != "pause") {
+        all["resource-stickiness"] = std::to_string(stickiness_of(group, services_.domains));
+        if (is_machine(group) && group.parts.front().option("migrate") != "pause") {
             all["allow-migrate"] = "true";
         }
         return " \\\n    meta" + pairs_text(all);

@@ -83,12 +83,12 @@ private:
         std::string text;
         bool is_complete = true;
         for (const fencing::device_use& each : way.uses) {
-            const fencing::device* const its = device_of(cluster_, each.device);
-            if (its == nullptr || !has_device(*its)) {
+            const fencing::device* const device = device_of(cluster_, each.device);
+            if (device == nullptr || !has_device(*device)) {
                 return {};
             }
-            const agent_here agent = here_.find("stonith:" + its->agent);
-            auto options = options_of(*its, each, agent);
+            const agent_here agent = here_.find("stonith:" + device->agent);
+            auto options = options_of(*device, each, agent);
             options["pcmk_host_list"] = node.name;
             options["pcmk_host_check"] = "static-list";
             // With several power supplies a device is there for each action: here one is enough.
@@ -99,43 +99,43 @@ private:
                     notes_.push_back(fmt::format(
                         "{}: crmsh can't write the {} of {}: crm_resource --resource {} "
                         "--set-parameter {} --parameter-value ...",
-                        its->where, name, its->agent, ids.back(), name));
+                        device->where, name, device->agent, ids.back(), name));
                 }
-                text += device_text(ids.back(), node, its->agent, options);
+                text += device_text(ids.back(), node, device->agent, options);
             }
             is_complete &= !agent.is_missing;
             if (agent.is_missing) {
                 note_once(fmt::format("{}: {} is not on this machine: install it and convert "
                                       "again, its lines begin with #",
-                                      its->where, its->agent));
+                                      device->where, device->agent));
             }
         }
         text_ += is_complete ? text : as_comment(text);
         return is_complete ? fmt::format("{}", fmt::join(ids, ",")) : "";
     }
 
-    bool has_device(const fencing::device& its) {
-        is_pacemakers_ |= its.agent == "fence_pcmk";
-        if (asks_a_person(its.agent)) {
+    bool has_device(const fencing::device& device) {
+        is_pacemakers_ |= device.agent == "fence_pcmk";
+        if (asks_a_person(device.agent)) {
             note_once(fmt::format("{}: {} has no device: when a node is lost turn it off, and say "
                                   "so: stonith_admin --confirm NODE",
-                                  its.where, its.agent));
+                                  device.where, device.agent));
         }
-        return its.agent != "fence_pcmk" && !asks_a_person(its.agent);
+        return device.agent != "fence_pcmk" && !asks_a_person(device.agent);
     }
 
-    fencing::agent_options options_of(const fencing::device& its, const fencing::device_use& use,
+    fencing::agent_options options_of(const fencing::device& device, const fencing::device_use& use,
                                       const agent_here& agent) {
         fencing::agent_options all = use.options;
-        all.insert(its.options.begin(), its.options.end());
+        all.insert(device.options.begin(), device.options.end());
         for (const char* name : {"action", "option", "nodename"}) {
             all.erase(name);
         }
         std::vector<std::string> unknown;
         all = options_for(agent, all, unknown);
         for (const std::string& name : unknown) {
-            note_once(fmt::format("{}: {} has no option '{}' any more: it is left out", its.where,
-                                  its.agent, name));
+            note_once(fmt::format("{}: {} has no option '{}' any more: it is left out",
+                                  device.where, device.agent, name));
         }
         return all;
     }

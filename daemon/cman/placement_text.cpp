@@ -16,9 +16,10 @@ constexpr int stays_among_equals = 1;
 // More than any preference, and less than INFINITY: that would hold it against `crm resource move`.
 constexpr int stays = 2 * best_score;
 
-const failover_domain* domain_of(const service& its, const std::vector<failover_domain>& domains) {
+const failover_domain* domain_of(const service& group,
+                                 const std::vector<failover_domain>& domains) {
     const auto found = std::find_if(domains.begin(), domains.end(),
-                                    [&](const auto& each) { return each.name == its.domain; });
+                                    [&](const auto& each) { return each.name == group.domain; });
     return found != domains.end() ? &*found : nullptr;
 }
 
@@ -33,17 +34,18 @@ public:
     std::string write() {
         note_strangers();
         for (const placed_service& each : services_) {
-            if (const failover_domain* const where = domain_of(*each.its, domains_)) {
+            if (const failover_domain* const where = domain_of(*each.group, domains_)) {
                 place(each, *where);
-            } else if (!each.its->domain.empty()) {
+            } else if (!each.group->domain.empty()) {
                 notes_.push_back(fmt::format("{}: there is no failover domain {}: service {} runs "
                                              "on any node, as it did",
-                                             each.its->where, each.its->domain, each.its->name));
+                                             each.group->where, each.group->domain,
+                                             each.group->name));
             }
-            if (each.its->is_exclusive) {
+            if (each.group->is_exclusive) {
                 keep_alone(each);
             }
-            if (!each.its->needs.empty()) {
+            if (!each.group->needs.empty()) {
                 follow(each);
             }
         }
@@ -91,9 +93,9 @@ private:
         }
     }
 
-    static int score_of(const failover_node& its, const failover_domain& where) {
+    static int score_of(const failover_node& member, const failover_domain& where) {
         constexpr unsigned last = 100; // of the priorities
-        const unsigned rank = std::min(its.priority == 0 ? last : its.priority, last);
+        const unsigned rank = std::min(member.priority == 0 ? last : member.priority, last);
         return where.is_ordered ? best_score - static_cast<int>(rank - 1) * score_step : best_score;
     }
 
@@ -109,7 +111,7 @@ private:
 
     void keep_alone(const placed_service& what) {
         for (const placed_service& other : services_) {
-            const bool is_told = other.its->is_exclusive && &other < &what;
+            const bool is_told = other.group->is_exclusive && &other < &what;
             if (&other != &what && !is_told) {
                 text_ +=
                     fmt::format("colocation {} -inf: {} {}\n",
@@ -121,15 +123,16 @@ private:
     void follow(const placed_service& what) {
         const auto first =
             std::find_if(services_.begin(), services_.end(), [&](const placed_service& each) {
-                return each.its->name == what.its->needs && &each != &what;
+                return each.group->name == what.group->needs && &each != &what;
             });
         if (first == services_.end()) {
             notes_.push_back(fmt::format("{}: service {} is to run after {}, which is not there",
-                                         what.its->where, what.its->name, what.its->needs));
+                                         what.group->where, what.group->name, what.group->needs));
             return;
         }
-        text_ += fmt::format("order {} {}: {} {}\n", ids_.take(what.id + "-after-" + first->id),
-                             what.its->ends_with_it ? "Mandatory" : "Optional", first->id, what.id);
+        text_ +=
+            fmt::format("order {} {}: {} {}\n", ids_.take(what.id + "-after-" + first->id),
+                        what.group->ends_with_it ? "Mandatory" : "Optional", first->id, what.id);
     }
 
     const fencing::cman_cluster& cluster_;
@@ -149,8 +152,8 @@ std::string placement_text(const fencing::cman_cluster& cluster,
     return placement_writer(cluster, domains, services, ids, notes).write();
 }
 
-int stickiness_of(const service& its, const std::vector<failover_domain>& domains) {
-    const failover_domain* const where = domain_of(its, domains);
+int stickiness_of(const service& group, const std::vector<failover_domain>& domains) {
+    const failover_domain* const where = domain_of(group, domains);
     return where != nullptr && !where->fails_back ? stays : stays_among_equals;
 }
 

@@ -14,7 +14,7 @@ namespace lockstep::cman {
 
 struct placed_service {
     std::string id; // in Pacemaker's configuration
-    const service* its;
+    const service* group;
     std::set<agent_call> calls; // what runs for it
 };
 
@@ -24,6 +24,6 @@ std::string placement_text(const fencing::cman_cluster& cluster,
                            std::vector<std::string>& notes);
 
 // How much a service likes to stay where it is, against the preferences of its domain.
-int stickiness_of(const service& its, const std::vector<failover_domain>& domains);
+int stickiness_of(const service& group, const std::vector<failover_domain>& domains);
 
 } // namespace lockstep::cman

@@ -88,8 +88,8 @@ private:
 
 class totem_writer {
 public:
-    totem_writer(const ring_settings& its, std::size_t nodes, std::vector<std::string>& notes)
-        : its_(its), times_(its.times), nodes_(nodes), notes_(notes) {}
+    totem_writer(const ring_settings& rings, std::size_t nodes, std::vector<std::string>& notes)
+        : its_(rings), times_(rings.times), nodes_(nodes), notes_(notes) {}
 
     std::string write() {
         const std::uint64_t retransmits =
@@ -146,9 +146,9 @@ result<ring_settings> parse_rings(std::string_view text, const std::string& file
     return ring_reader(file).read(xmlDocGetRootElement(document->get()));
 }
 
-std::string totem_text(const ring_settings& its, std::size_t nodes,
+std::string totem_text(const ring_settings& rings, std::size_t nodes,
                        std::vector<std::string>& notes) {
-    return totem_writer(its, nodes, notes).write();
+    return totem_writer(rings, nodes, notes).write();
 }
 
 } // namespace lockstep::cman

@@ -24,7 +24,7 @@ struct ring_settings {
 result<ring_settings> parse_rings(std::string_view text, const std::string& file);
 
 // Lines for the section totem {}, without what corosync would refuse.
-std::string totem_text(const ring_settings& its, std::size_t nodes,
+std::string totem_text(const ring_settings& rings, std::size_t nodes,
                        std::vector<std::string>& notes);
 
 } // namespace lockstep::cman

@@ -154,8 +154,8 @@ std::optional<arbiter::node_id> cluster_settings::named(const std::string& word)
 }
 
 std::string cluster_settings::name_of(arbiter::node_id id) const {
-    const cluster_node* const its = find(id);
-    return its != nullptr && !its->name.empty() ? its->name : std::to_string(id);
+    const cluster_node* const node = find(id);
+    return node != nullptr && !node->name.empty() ? node->name : std::to_string(id);
 }
 
 std::vector<std::string> warnings(const cluster_settings& of) {

@@ -196,8 +196,8 @@ private:
         if (command.find("crm-fence-peer") == command.npos) {
             return;
         }
-        const patience its = patience_of(command);
-        const seconds longest = std::max(its.for_peer, its.for_cluster);
+        const patience limits = patience_of(command);
+        const seconds longest = std::max(limits.for_peer, limits.for_cluster);
         if (limit_of("promote") <= longest) {
             into_.warning(
                 place(its_.id),

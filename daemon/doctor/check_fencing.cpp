@@ -153,8 +153,8 @@ void check_own_devices(const setup& all, const config::resource& resource, findi
     for (const auto* host : named_hosts(resource)) {
         const bool has_device =
             std::any_of(host->names.begin(), host->names.end(), [&](const std::string& name) {
-                const auto* const its = all.devices.find_node(name);
-                return its != nullptr && !its->methods.empty();
+                const auto* const node = all.devices.find_node(name);
+                return node != nullptr && !node->methods.empty();
             });
         if (!has_device) {
             into.error(

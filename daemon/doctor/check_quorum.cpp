@@ -53,11 +53,11 @@ void check_nodes(const corosync_conf& conf, const std::map<std::string, std::str
     }
     std::map<std::uint32_t, std::string> owners; // of the numbers
     for (const corosync_node& each : conf.nodes) {
-        if (const auto [its, is_new] = owners.emplace(each.id, called(each));
+        if (const auto [owner, is_new] = owners.emplace(each.id, called(each));
             !is_new && each.id != 0) {
             into.error(each.where,
                        fmt::format("nodeid {} is that of {}, too: corosync does not start", each.id,
-                                   its->second),
+                                   owner->second),
                        fmt::format("give {} a number of its own", called(each)));
         }
         if (each.name.empty()) {

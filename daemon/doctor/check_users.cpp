@@ -76,11 +76,13 @@ private:
     // What constraints may name for it: itself, its group, and the clone of that. Those before it
     // in the group lead it, too.
     void add_names(const std::string& id) {
-        const cib::resource* const its = pacemaker_.find_resource(id);
+        const cib::resource* const resource = pacemaker_.find_resource(id);
         const cib::collection* const group = pacemaker_.find_collection(id);
-        std::string above = its != nullptr ? its->parent : group != nullptr ? group->parent : "";
+        std::string above = resource != nullptr ? resource->parent
+                            : group != nullptr  ? group->parent
+                                                : "";
         names_.insert(id);
-        if (its != nullptr && !above.empty()) {
+        if (resource != nullptr && !above.empty()) {
             for (const cib::resource& each : pacemaker_.resources) {
                 if (each.id == id) {
                     break;

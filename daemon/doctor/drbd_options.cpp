@@ -67,12 +67,12 @@ patience patience_of(const std::string& command) {
     for (std::string each; text >> each;) {
         words.push_back(each);
     }
-    patience its;
+    patience limits;
     for (std::size_t at = 0; at < words.size(); ++at) {
-        take_seconds(words, at, "--timeout", "-t", its.for_peer);
-        take_seconds(words, at, "--dc-timeout", "-d", its.for_cluster);
+        take_seconds(words, at, "--timeout", "-t", limits.for_peer);
+        take_seconds(words, at, "--dc-timeout", "-d", limits.for_cluster);
     }
-    return its;
+    return limits;
 }
 
 std::vector<const config::host_section*> named_hosts(const config::resource& resource) {

@@ -29,8 +29,8 @@ void disk_losses::take(const event_line& event, wall_time now) {
     const bool exists = event.action == event_action::exists;
     if (exists && std::exchange(begins_, false)) {
         // What is told again keeps its time.
-        for (auto& [of, its] : volumes_) {
-            its.disk.clear();
+        for (auto& [of, known_volume] : volumes_) {
+            known_volume.disk.clear();
         }
     }
     if (event.action == event_action::destroy && event.object == event_object::resource) {
@@ -48,58 +48,61 @@ void disk_losses::take(const event_line& event, wall_time now) {
         volumes_.erase(of);
         return;
     }
-    volume& its = volumes_[of];
+    volume& known_volume = volumes_[of];
     if (const std::string* const word = event.field("disk")) {
-        take_disk(its, *word, exists);
+        take_disk(known_volume, *word, exists);
     }
     if (const std::string* const word = event.field("peer-disk")) {
-        its.peer_disk = *word;
+        known_volume.peer_disk = *word;
     }
     if (const std::string* const word = event.field("replication")) {
-        take_replication(its, *word);
+        take_replication(known_volume, *word);
     }
-    const bool lost = is_lost(its);
-    if (lost && !its.is_lost && !exists) {
-        its.since = now;
+    const bool lost = is_lost(known_volume);
+    if (lost && !known_volume.is_lost && !exists) {
+        known_volume.since = now;
     } else if (!lost) {
-        its.since.reset();
-        its.is_told = false;
+        known_volume.since.reset();
+        known_volume.is_told = false;
     }
-    its.is_lost = lost;
+    known_volume.is_lost = lost;
 }
 
-void disk_losses::take_disk(volume& its, const std::string& word, bool exists) {
-    const bool is_another = is_without_disk(its.disk) && !is_without_disk(word);
-    its.disk = word;
+void disk_losses::take_disk(volume& known_volume, const std::string& word, bool exists) {
+    const bool is_another = is_without_disk(known_volume.disk) && !is_without_disk(word);
+    known_volume.disk = word;
     if (is_another) {
-        its.was_good = its.is_behind = false;
+        known_volume.was_good = known_volume.is_behind = false;
     }
-    its.was_there |= exists || !is_without_disk(word);
+    known_volume.was_there |= exists || !is_without_disk(word);
     if (word == up_to_date) {
-        its.was_good = true;
-        its.is_behind = false;
+        known_volume.was_good = true;
+        known_volume.is_behind = false;
     }
 }
 
-void disk_losses::take_replication(volume& its, const std::string& word) {
-    its.replication = word;
+void disk_losses::take_replication(volume& known_volume, const std::string& word) {
+    known_volume.replication = word;
     // Without a source it waits for one, and is behind still.
-    its.is_behind = is_of_target(word) || (its.is_behind && word != "Established");
+    known_volume.is_behind =
+        is_of_target(word) || (known_volume.is_behind && word != "Established");
 }
 
-bool disk_losses::is_lost(const volume& its) {
-    if (is_without_disk(its.disk)) {
-        return its.was_there;
+bool disk_losses::is_lost(const volume& known_volume) {
+    if (is_without_disk(known_volume.disk)) {
+        return known_volume.was_there;
     }
-    const bool only_peer_is_good = its.replication == "Established" && its.peer_disk == up_to_date;
-    return its.disk == inconsistent && !its.is_behind && (its.was_good || only_peer_is_good);
+    const bool only_peer_is_good =
+        known_volume.replication == "Established" && known_volume.peer_disk == up_to_date;
+    return known_volume.disk == inconsistent && !known_volume.is_behind &&
+           (known_volume.was_good || only_peer_is_good);
 }
 
 std::vector<disk_loss> disk_losses::all() const {
     std::vector<disk_loss> lost;
-    for (const auto& [of, its] : volumes_) {
-        if (its.is_lost) {
-            lost.push_back({of.first, of.second, its.disk, its.since});
+    for (const auto& [of, known_volume] : volumes_) {
+        if (known_volume.is_lost) {
+            lost.push_back({of.first, of.second, known_volume.disk, known_volume.since});
         }
     }
     return lost;
@@ -107,9 +110,9 @@ std::vector<disk_loss> disk_losses::all() const {
 
 std::vector<disk_loss> disk_losses::news() {
     std::vector<disk_loss> lost;
-    for (auto& [of, its] : volumes_) {
-        if (its.is_lost && !std::exchange(its.is_told, true)) {
-            lost.push_back({of.first, of.second, its.disk, its.since});
+    for (auto& [of, known_volume] : volumes_) {
+        if (known_volume.is_lost && !std::exchange(known_volume.is_told, true)) {
+            lost.push_back({of.first, of.second, known_volume.disk, known_volume.since});
         }
     }
     return lost;

@@ -51,9 +51,9 @@ private:
     };
     using name = std::pair<std::string, std::uint32_t>;
 
-    static void take_disk(volume& its, const std::string& word, bool exists);
-    static void take_replication(volume& its, const std::string& word);
-    static bool is_lost(const volume& its);
+    static void take_disk(volume& known_volume, const std::string& word, bool exists);
+    static void take_replication(volume& known_volume, const std::string& word);
+    static bool is_lost(const volume& known_volume);
 
     bool begins_ = false;
     std::map<name, volume> volumes_;

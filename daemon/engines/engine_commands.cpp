@@ -203,8 +203,8 @@ struct engine_commands::joint_run {
     std::unique_ptr<daemon::child_process> child;
 };
 
-void engine_commands::gather(command what, member its) {
-    gathered_[what].push_back(std::move(its));
+void engine_commands::gather(command what, member joined) {
+    gathered_[what].push_back(std::move(joined));
     if (!begin_gathered_.is_set()) {
         begin_gathered_.set({});
     }
@@ -224,7 +224,7 @@ void engine_commands::begin_gathered() {
 // If anything goes wrong each is done alone, which says what it was: done twice they do no harm.
 void engine_commands::run_together(command what, std::vector<member> members) {
     if (members.size() == 1) {
-        members.front().its->start();
+        members.front().commands->start();
         return;
     }
     std::vector<std::string> objects;
@@ -235,13 +235,13 @@ void engine_commands::run_together(command what, std::vector<member> members) {
     joint_runs_.push_back({std::move(members), nullptr});
     const auto run = std::prev(joint_runs_.end());
     const auto ended = [this, run](const daemon::child_end& end) {
-        const joint_run its = std::move(*run);
+        const joint_run joint = std::move(*run);
         joint_runs_.erase(run);
-        for (const member& each : its.members) {
+        for (const member& each : joint.members) {
             if (end.exit_code == 0) {
-                each.its->done_together();
+                each.commands->done_together();
             } else {
-                each.its->start();
+                each.commands->start();
             }
         }
     };
@@ -264,11 +264,11 @@ engine_commands::engine_commands(qb_loop_t* loop, command_settings settings)
 engine_commands::~engine_commands() = default;
 
 void engine_commands::run(const std::string& resource, command what, on_end ended) {
-    auto& its = queues_[resource];
-    if (!its) {
-        its = std::make_unique<queue>(*this, resource);
+    auto& waiting = queues_[resource];
+    if (!waiting) {
+        waiting = std::make_unique<queue>(*this, resource);
     }
-    its->add(what, std::move(ended));
+    waiting->add(what, std::move(ended));
 }
 
 } // namespace lockstep::engines

@@ -68,12 +68,12 @@ public:
 private:
     class queue;
     struct member {
-        queue* its;
+        queue* commands;
         std::string object; // as drbdsetup is told of it
     };
     struct joint_run;
 
-    void gather(command what, member its);
+    void gather(command what, member joined);
     void begin_gathered();
     void run_together(command what, std::vector<member> members);
 

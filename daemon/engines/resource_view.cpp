@@ -101,33 +101,33 @@ void resource_view::take_end_of_exists(instant now) {
         engines_.clear();
     }
     begun_.reset();
-    for (auto& [name, its] : engines_) {
-        its.started = now;
+    for (auto& [name, known_engine] : engines_) {
+        known_engine.started = now;
     }
-    for (auto& [name, its] : histories_) {
-        if (!its.facts.running) {
+    for (auto& [name, past] : histories_) {
+        if (!past.facts.running) {
             continue;
         }
         // As if it had ended just now, whether it did or not.
-        its.facts.connection += its.facts.connected ? 1 : 0;
-        its.facts.connected = false;
-        its.facts.separated = now;
-        its.linked = false;
+        past.facts.connection += past.facts.connected ? 1 : 0;
+        past.facts.connected = false;
+        past.facts.separated = now;
+        past.linked = false;
         look(name, now);
     }
-    for (const auto& [name, its] : engines_) {
+    for (const auto& [name, known_engine] : engines_) {
         look(name, now);
     }
 }
 
 void resource_view::take_rename(const event_line& event, instant now) {
     const std::string* const name = event.field("new_name");
-    auto its = engines_.extract(event.resource);
-    if (name == nullptr || its.empty()) {
+    auto gone = engines_.extract(event.resource);
+    if (name == nullptr || gone.empty()) {
         return;
     }
-    its.key() = *name;
-    engines_.insert(std::move(its));
+    gone.key() = *name;
+    engines_.insert(std::move(gone));
     look(event.resource, now);
     look(*name, now);
 }
@@ -153,11 +153,11 @@ void resource_view::set(engine& of, const event_line& event) {
         }
         break;
     case event_object::peer_device: {
-        volume_link& its = of.peers[peer_of(event)].volumes[*event.volume];
-        set_if_told(its.up_to_date, event, "peer-disk", "UpToDate");
+        volume_link& link = of.peers[peer_of(event)].volumes[*event.volume];
+        set_if_told(link.up_to_date, event, "peer-disk", "UpToDate");
         if (const std::string* word = event.field("replication")) {
-            its.replicates = *word != "Off";
-            of.peers[peer_of(event)].meets &= !its.replicates;
+            link.replicates = *word != "Off";
+            of.peers[peer_of(event)].meets &= !link.replicates;
         }
         break;
     }
@@ -172,117 +172,118 @@ void resource_view::set(engine& of, const event_line& event) {
 }
 
 void resource_view::set_link(engine& of, const event_line& event) {
-    peer& its = of.peers[peer_of(event)];
-    const bool was_linked = its.is_linked;
-    its.link = number_of(event, "link").value_or(its.link);
-    set_if_told(its.is_linked, event, "connection", "Connected");
-    set_if_told(its.stands_alone, event, "connection", "StandAlone");
-    set_if_told(its.primary, event, "role", "Primary");
-    set_lease(its.lease, event);
+    peer& known_peer = of.peers[peer_of(event)];
+    const bool was_linked = known_peer.is_linked;
+    known_peer.link = number_of(event, "link").value_or(known_peer.link);
+    set_if_told(known_peer.is_linked, event, "connection", "Connected");
+    set_if_told(known_peer.stands_alone, event, "connection", "StandAlone");
+    set_if_told(known_peer.primary, event, "role", "Primary");
+    set_lease(known_peer.lease, event);
     const std::string* const word = event.field("connection");
     if (word == nullptr || *word == "Disconnecting") {
         return;
     }
-    its.gave_up = its.superseded = false;
-    if (const std::string* const told = event.field("gave-up"); told && its.stands_alone) {
-        its.meets = false;
-        its.superseded = *told == "superseded";
-        its.gave_up = its.superseded || *told == "yes";
-        of.refusals += its.gave_up ? 1 : 0;
+    known_peer.gave_up = known_peer.superseded = false;
+    if (const std::string* const told = event.field("gave-up"); told && known_peer.stands_alone) {
+        known_peer.meets = false;
+        known_peer.superseded = *told == "superseded";
+        known_peer.gave_up = known_peer.superseded || *told == "yes";
+        of.refusals += known_peer.gave_up ? 1 : 0;
         of.split_brain |= *told == "split-brain";
-    } else if (its.stands_alone) {
-        end_link(of, its);
+    } else if (known_peer.stands_alone) {
+        end_link(of, known_peer);
     } else {
-        its.meets = its.is_linked && (its.meets || !was_linked);
-        of.split_brain &= its.is_linked; // somebody has decided, and connects them
+        known_peer.meets = known_peer.is_linked && (known_peer.meets || !was_linked);
+        of.split_brain &= known_peer.is_linked; // somebody has decided, and connects them
     }
 }
 
 // Who disconnects two that replicate wants them to be apart. Those that have only just met part by
 // themselves: they can't work with each other as they are.
-void resource_view::end_link(engine& of, peer& its) {
-    of.refusals += std::exchange(its.meets, false) ? 1 : 0;
+void resource_view::end_link(engine& of, peer& known_peer) {
+    of.refusals += std::exchange(known_peer.meets, false) ? 1 : 0;
 }
 
 // An engine begins without a disk, and has it in a moment.
-void resource_view::set_disk(volume_disk& its, const std::string* word) {
+void resource_view::set_disk(volume_disk& disk, const std::string* word) {
     if (word == nullptr) {
         return;
     }
-    its.up_to_date = *word == "UpToDate";
-    its.maybe_up_to_date = *word == "Attaching" || *word == "Negotiating" ||
-                           *word == "Consistent" || (*word == "Diskless" && !its.was_there);
-    its.consistent = *word == "Consistent";
-    its.was_there |= *word != "Diskless";
+    disk.up_to_date = *word == "UpToDate";
+    disk.maybe_up_to_date = *word == "Attaching" || *word == "Negotiating" ||
+                            *word == "Consistent" || (*word == "Diskless" && !disk.was_there);
+    disk.consistent = *word == "Consistent";
+    disk.was_there |= *word != "Diskless";
 }
 
 void resource_view::remove(engine& of, const event_line& event) {
-    const auto its = of.peers.find(peer_of(event));
+    const auto found = of.peers.find(peer_of(event));
     if (event.object == event_object::device) {
         of.disks.erase(*event.volume);
         of.minors.erase(*event.volume);
-    } else if (its == of.peers.end()) {
+    } else if (found == of.peers.end()) {
         return;
     } else if (event.object == event_object::connection) {
-        end_link(of, its->second);
-        of.peers.erase(its);
+        end_link(of, found->second);
+        of.peers.erase(found);
     } else if (event.object == event_object::peer_device) {
-        its->second.volumes.erase(*event.volume);
+        found->second.volumes.erase(*event.volume);
     }
 }
 
 // That a volume of ours is missing over there is no replication, either.
-bool resource_view::is_connected(const engine& its) {
-    return some_and_all(its.peers, [&](const auto& each) {
+bool resource_view::is_connected(const engine& known_engine) {
+    return some_and_all(known_engine.peers, [&](const auto& each) {
         const peer& other = each.second;
-        const bool has_all = some_and_all(
-            its.disks, [&](const auto& volume) { return other.volumes.count(volume.first) != 0; });
+        const bool has_all = some_and_all(known_engine.disks, [&](const auto& volume) {
+            return other.volumes.count(volume.first) != 0;
+        });
         return other.is_linked && has_all && some_and_all(other.volumes, [](const auto& volume) {
                    return volume.second.replicates;
                });
     });
 }
 
-engine_facts resource_view::state_of(const engine& its) {
+engine_facts resource_view::state_of(const engine& known_engine) {
     engine_facts now;
     now.running = true;
-    now.primary = its.primary;
-    now.suspended = its.suspended;
+    now.primary = known_engine.primary;
+    now.suspended = known_engine.suspended;
     now.up_to_date =
-        some_and_all(its.disks, [](const auto& each) { return each.second.up_to_date; });
+        some_and_all(known_engine.disks, [](const auto& each) { return each.second.up_to_date; });
     now.maybe_up_to_date =
-        !now.up_to_date && !now.primary && some_and_all(its.disks, [](const auto& each) {
+        !now.up_to_date && !now.primary && some_and_all(known_engine.disks, [](const auto& each) {
             return each.second.up_to_date || each.second.maybe_up_to_date;
         });
-    now.consistent = now.maybe_up_to_date && some_and_all(its.disks, [](const auto& each) {
+    now.consistent = now.maybe_up_to_date && some_and_all(known_engine.disks, [](const auto& each) {
                          return each.second.up_to_date || each.second.consistent;
                      });
-    now.connected = is_connected(its);
-    now.stands_alone = std::all_of(its.peers.begin(), its.peers.end(),
+    now.connected = is_connected(known_engine);
+    now.stands_alone = std::all_of(known_engine.peers.begin(), known_engine.peers.end(),
                                    [](const auto& each) { return each.second.stands_alone; });
-    now.peer_up_to_date = some_and_all(its.peers, [](const auto& each) {
+    now.peer_up_to_date = some_and_all(known_engine.peers, [](const auto& each) {
         return some_and_all(each.second.volumes,
                             [](const auto& volume) { return volume.second.up_to_date; });
     });
-    now.peer_primary = std::any_of(its.peers.begin(), its.peers.end(),
+    now.peer_primary = std::any_of(known_engine.peers.begin(), known_engine.peers.end(),
                                    [](const auto& each) { return each.second.primary; });
-    now.gave_up = std::any_of(its.peers.begin(), its.peers.end(),
+    now.gave_up = std::any_of(known_engine.peers.begin(), known_engine.peers.end(),
                               [](const auto& each) { return each.second.gave_up; });
     now.superseded =
-        now.primary && std::any_of(its.peers.begin(), its.peers.end(),
+        now.primary && std::any_of(known_engine.peers.begin(), known_engine.peers.end(),
                                    [](const auto& each) { return each.second.superseded; });
-    for (const auto& [number, other] : its.peers) {
+    for (const auto& [number, other] : known_engine.peers) {
         now.link = std::max<std::uint64_t>(now.link, other.link);
     }
-    now.split_brain = its.split_brain;
-    now.started = its.started;
+    now.split_brain = known_engine.split_brain;
+    now.started = known_engine.started;
     return now;
 }
 
 // With several peers each of them may be the one that is replaced.
-std::optional<instant> resource_view::lease_of(const engine& its) {
+std::optional<instant> resource_view::lease_of(const engine& known_engine) {
     std::optional<instant> longest;
-    for (const auto& [number, other] : its.peers) {
+    for (const auto& [number, other] : known_engine.peers) {
         longest = std::max(longest, other.lease);
     }
     return longest;
@@ -290,25 +291,25 @@ std::optional<instant> resource_view::lease_of(const engine& its) {
 
 void resource_view::look(const std::string& resource, instant now) {
     const auto found = engines_.find(resource);
-    history& its = histories_[resource];
+    history& past = histories_[resource];
     engine_facts facts = found == engines_.end() ? engine_facts{} : state_of(found->second);
     const bool linked = found != engines_.end() &&
                         std::any_of(found->second.peers.begin(), found->second.peers.end(),
                                     [](const auto& each) { return each.second.is_linked; });
-    facts.connection = its.facts.connection + (its.facts.connected && !facts.connected ? 1 : 0);
-    facts.refusals = its.facts.refusals;
+    facts.connection = past.facts.connection + (past.facts.connected && !facts.connected ? 1 : 0);
+    facts.refusals = past.facts.refusals;
     if (found != engines_.end()) {
         facts.refusals += std::exchange(found->second.refusals, 0);
     }
     // The link goes before the replication is told to have ended, and is there before that begins.
-    const bool is_lost = (its.linked || its.facts.connected) && !linked;
-    const bool is_new = facts.running && its.facts.started != facts.started;
-    facts.separated = (is_lost || is_new) ? now : its.facts.separated;
+    const bool is_lost = (past.linked || past.facts.connected) && !linked;
+    const bool is_new = facts.running && past.facts.started != facts.started;
+    facts.separated = (is_lost || is_new) ? now : past.facts.separated;
     // What is gone with the connection counts until there is another one.
     const auto lease = found != engines_.end() ? lease_of(found->second) : std::nullopt;
-    facts.peer_lease = lease.value_or(its.facts.peer_lease);
-    its.linked = linked;
-    its.facts = facts;
+    facts.peer_lease = lease.value_or(past.facts.peer_lease);
+    past.linked = linked;
+    past.facts = facts;
     changed_.insert(resource);
 }
 
@@ -322,9 +323,9 @@ std::optional<std::uint32_t> resource_view::minor_of(const std::string& resource
 
 std::map<std::string, std::uint32_t> resource_view::promotion_scores() const {
     std::map<std::string, std::uint32_t> all;
-    for (const auto& [name, its] : engines_) {
-        if (its.promotion_score) {
-            all[name] = *its.promotion_score;
+    for (const auto& [name, known_engine] : engines_) {
+        if (known_engine.promotion_score) {
+            all[name] = *known_engine.promotion_score;
         }
     }
     return all;
@@ -336,11 +337,11 @@ std::vector<facts_change> resource_view::changes() {
         return all;
     }
     for (const std::string& name : changed_) {
-        history& its = histories_.at(name);
-        const bool was_never_heard_of = !its.told && !its.facts.running;
-        if (!was_never_heard_of && its.told != its.facts) {
-            its.told = its.facts;
-            all.push_back({name, its.facts});
+        history& past = histories_.at(name);
+        const bool was_never_heard_of = !past.told && !past.facts.running;
+        if (!was_never_heard_of && past.told != past.facts) {
+            past.told = past.facts;
+            all.push_back({name, past.facts});
         }
     }
     changed_.clear();

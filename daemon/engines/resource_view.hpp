@@ -90,12 +90,12 @@ private:
 
     static void set(engine& of, const event_line& event);
     static void set_link(engine& of, const event_line& event);
-    static void end_link(engine& of, peer& its);
-    static void set_disk(volume_disk& its, const std::string* word); // null: not told
+    static void end_link(engine& of, peer& known_peer);
+    static void set_disk(volume_disk& disk, const std::string* word); // null: not told
     static void remove(engine& of, const event_line& event);
-    static bool is_connected(const engine& its);
-    static engine_facts state_of(const engine& its);
-    static std::optional<instant> lease_of(const engine& its);
+    static bool is_connected(const engine& known_engine);
+    static engine_facts state_of(const engine& known_engine);
+    static std::optional<instant> lease_of(const engine& known_engine);
 
     engines engines_;
     std::optional<engines> begun_; // while a stream says what exists

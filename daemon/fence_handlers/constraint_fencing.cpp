@@ -112,9 +112,9 @@ std::optional<constraint_fencing::view> constraint_fencing::look() {
 cib::permitted_place constraint_fencing::place_of(const cib::configuration& cluster,
                                                   const std::string& node) const {
     if (const auto* const found = cluster.find_node(node)) {
-        const auto its = found->attributes.find(settings_.attribute);
-        if (its != found->attributes.end()) {
-            return {its->first, its->second};
+        const auto attribute = found->attributes.find(settings_.attribute);
+        if (attribute != found->attributes.end()) {
+            return {attribute->first, attribute->second};
         }
     }
     return {"#uname", node};

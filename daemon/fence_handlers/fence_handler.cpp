@@ -248,14 +248,17 @@ private:
 };
 
 void add_options(CLI::App& program, options& into) {
-    constraint_settings& its = into.constraint;
+    constraint_settings& constraint = into.constraint;
     program.option_defaults()->multi_option_policy(CLI::MultiOptionPolicy::TakeLast);
-    program.add_option("-r,--resource", its.resource, "of drbd.conf")->envname("DRBD_RESOURCE");
-    program.add_option("-i,--master-id", its.clone, "Pacemaker's clone that runs it");
-    program.add_option("-l,--role", its.role, "that the constraint forbids: Master");
-    program.add_option("-a,--fencing-attribute", its.attribute, "of nodes, that tells them apart")
+    program.add_option("-r,--resource", constraint.resource, "of drbd.conf")
+        ->envname("DRBD_RESOURCE");
+    program.add_option("-i,--master-id", constraint.clone, "Pacemaker's clone that runs it");
+    program.add_option("-l,--role", constraint.role, "that the constraint forbids: Master");
+    program
+        .add_option("-a,--fencing-attribute", constraint.attribute,
+                    "of nodes, that tells them apart")
         ->capture_default_str();
-    program.add_option("-p,--id-prefix", its.id_prefix, "of the constraint's id")
+    program.add_option("-p,--id-prefix", constraint.id_prefix, "of the constraint's id")
         ->capture_default_str();
     program
         .add_option("-t,--timeout", into.timeout,
@@ -269,12 +272,12 @@ void add_options(CLI::App& program, options& into) {
         .add_option("--network-hickup,--net-hickup", into.hiccup,
                     "seconds for the link to come back, if the peer is there")
         ->capture_default_str();
-    program.add_flag("--quiet", its.quiet, "say nothing where nothing is done");
-    program.add_flag("--unfence-only-if-owner-match", its.only_own,
+    program.add_flag("--quiet", constraint.quiet, "say nothing where nothing is done");
+    program.add_flag("--unfence-only-if-owner-match", constraint.only_own,
                      "a constraint against this node stays");
-    program.add_flag("--CTS-mode", its.pretend_unseen,
+    program.add_flag("--CTS-mode", constraint.pretend_unseen,
                      "a node that was never seen counts as reachable");
-    program.add_flag("--unreachable-peer-is-outdated", its.unreachable_is_outdated,
+    program.add_flag("--unreachable-peer-is-outdated", constraint.unreachable_is_outdated,
                      "a person knows that; from a terminal only");
     program.add_flag("--suicide-on-failure-if-primary", into.suicide,
                      "a Primary that can't fence is reset");

@@ -14,16 +14,16 @@ peer_is condition_of(const cib::configuration& cluster, const std::string& node,
                    ? peer_is::awaited
                    : peer_is::gone;
     }
-    const cib::node_state& its = *found;
-    const bool has_left = !its.is_member && !its.is_online;
-    if (has_left && its.is_expected_down) {
+    const cib::node_state& peer = *found;
+    const bool has_left = !peer.is_member && !peer.is_online;
+    if (has_left && peer.is_expected_down) {
         return peer_is::off;
     }
     if (cluster.is_on("stonith-enabled", true)) {
-        return its.is_member && its.is_online && !its.is_banned ? peer_is::online
-                                                                : peer_is::awaited;
+        return peer.is_member && peer.is_online && !peer.is_banned ? peer_is::online
+                                                                   : peer_is::awaited;
     }
-    return its.is_online ? peer_is::online : peer_is::gone;
+    return peer.is_online ? peer_is::online : peer_is::gone;
 }
 
 verdict judge(const circumstances& all) {

@@ -26,17 +26,17 @@ result<target> settled_target(const std::string& host, std::chrono::seconds time
         if (!read) {
             return tl::unexpected(read.error());
         }
-        target its;
+        target victim;
         const auto* const node = read->node_of_host(host);
-        its.name = node != nullptr ? node->name : host;
+        victim.name = node != nullptr ? node->name : host;
         const auto action = read->properties.find("stonith-action");
-        its.reboot = action == read->properties.end() || action->second == "reboot";
-        its.now_is = condition_of(*read, host, false);
-        its.has_quorum = read->has_quorum && cluster.has_quorum();
-        const bool is_open = its.now_is == peer_is::awaited ||
-                             (its.now_is == peer_is::online && !cluster.answers(its.name));
+        victim.reboot = action == read->properties.end() || action->second == "reboot";
+        victim.now_is = condition_of(*read, host, false);
+        victim.has_quorum = read->has_quorum && cluster.has_quorum();
+        const bool is_open = victim.now_is == peer_is::awaited ||
+                             (victim.now_is == peer_is::online && !cluster.answers(victim.name));
         if (!is_open || cluster.elapsed() >= timeout) {
-            return its;
+            return victim;
         }
         cluster.wait(look_at_nodes_after);
     }
@@ -57,21 +57,21 @@ answer shoot_peers(const std::string& peers, std::chrono::seconds timeout, clust
     std::string host;
     unsigned count = 0;
     for (; names >> host; ++count) {
-        const auto its = settled_target(host, timeout, cluster);
-        if (!its) {
-            return give_up(its.error().text());
+        const auto victim = settled_target(host, timeout, cluster);
+        if (!victim) {
+            return give_up(victim.error().text());
         }
-        if (!its->has_quorum) {
+        if (!victim->has_quorum) {
             return give_up("this node is without quorum");
         }
-        if (its->now_is == peer_is::off) {
-            cluster.say(false, fmt::format("{} is off already", its->name));
+        if (victim->now_is == peer_is::off) {
+            cluster.say(false, fmt::format("{} is off already", victim->name));
             continue;
         }
-        if (const auto done = fencer.turn_off(its->name, its->reboot); !done) {
-            return give_up(fmt::format("{}: {}", its->name, done.error().text()));
+        if (const auto done = fencer.turn_off(victim->name, victim->reboot); !done) {
+            return give_up(fmt::format("{}: {}", victim->name, done.error().text()));
         }
-        cluster.say(false, fmt::format("{} is turned off", its->name));
+        cluster.say(false, fmt::format("{} is turned off", victim->name));
     }
     return count != 0 ? answer::off : give_up("DRBD_PEERS names no peer");
 }

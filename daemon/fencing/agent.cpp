@@ -28,14 +28,14 @@ std::string lines_of(const agent_options& all) {
 }
 
 bool is_required(const agent_metadata& agent, const char* name) {
-    const auto its = agent.parameters.find(name);
-    return its != agent.parameters.end() && its->second.required;
+    const auto parameter = agent.parameters.find(name);
+    return parameter != agent.parameters.end() && parameter->second.required;
 }
 
 // By this name, by an old one, or by the one that took its place.
 bool is_given(const agent_metadata& agent, const std::string& name, const agent_options& options) {
-    const auto& its = agent.parameters.at(name);
-    return options.contains(name) || options.contains(its.instead_of) ||
+    const auto& parameter = agent.parameters.at(name);
+    return options.contains(name) || options.contains(parameter.instead_of) ||
            std::any_of(agent.parameters.begin(), agent.parameters.end(), [&](const auto& each) {
                return each.second.instead_of == name && options.contains(each.first);
            });
@@ -43,7 +43,7 @@ bool is_given(const agent_metadata& agent, const std::string& name, const agent_
 
 std::string unknown_option(const agent_metadata& agent, const std::string& name) {
     std::vector<std::string_view> known;
-    for (const auto& [each, its] : agent.parameters) {
+    for (const auto& [each, parameter] : agent.parameters) {
         known.emplace_back(each);
     }
     const std::string_view meant = config::nearest(name, known);
@@ -69,9 +69,9 @@ result<agent_metadata> parse_agent_metadata(std::string_view text, const std::st
     agent_metadata made;
     for (const xmlNode* list : elements(root, "parameters")) {
         for (const xmlNode* each : elements(list, "parameter")) {
-            auto& its = made.parameters[attribute(each, "name").value_or("")];
-            its.required = attribute(each, "required") == "1";
-            its.instead_of = attribute(each, "obsoletes").value_or("");
+            auto& parameter = made.parameters[attribute(each, "name").value_or("")];
+            parameter.required = attribute(each, "required") == "1";
+            parameter.instead_of = attribute(each, "obsoletes").value_or("");
         }
     }
     for (const xmlNode* list : elements(root, "actions")) {
@@ -100,9 +100,9 @@ std::vector<std::string> misfits(const agent_metadata& agent, const device& of,
                 found.insert(unknown_option(agent, name));
             }
         }
-        for (const auto& [name, its] : agent.parameters) {
+        for (const auto& [name, parameter] : agent.parameters) {
             const bool is_ours = name == "action" || name == plug || name == port;
-            if (its.required && !is_ours && !is_given(agent, name, options)) {
+            if (parameter.required && !is_ours && !is_given(agent, name, options)) {
                 found.insert(fmt::format("it needs the option '{}'", name));
             }
         }

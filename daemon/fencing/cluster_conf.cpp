@@ -90,14 +90,14 @@ private:
         made.fencing.where = place_of(of, file_);
         for (const xmlNode* fence : elements(of, "fence")) {
             for (const xmlNode* way : elements(fence, "method")) {
-                method its{attribute(way, "name").value_or(""), {}};
+                method level{attribute(way, "name").value_or(""), {}};
                 for (const xmlNode* use : elements(way, "device")) {
-                    its.uses.push_back(
+                    level.uses.push_back(
                         {required(use, "name"), options(use), std::nullopt, place_of(use, file_)});
                 }
                 // Editors leave methods behind that were never filled.
-                if (!its.uses.empty()) {
-                    made.fencing.methods.push_back(std::move(its));
+                if (!level.uses.empty()) {
+                    made.fencing.methods.push_back(std::move(level));
                 }
             }
         }

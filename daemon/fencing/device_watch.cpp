@@ -55,8 +55,8 @@ void device_watch::pause(bool still) {
 }
 
 const agent_metadata* device_watch::metadata(const std::string& agent) const {
-    const auto its = agents_.find(agent);
-    return its != agents_.end() && its->second ? &*its->second : nullptr;
+    const auto found = agents_.find(agent);
+    return found != agents_.end() && found->second ? &*found->second : nullptr;
 }
 
 void device_watch::next() {
@@ -99,16 +99,17 @@ void device_watch::ask_agent(const device& of) {
 
 void device_watch::tell_misfits(const std::string& agent) {
     for (std::size_t at = 0; at < facts_.size(); ++at) {
-        const device& its = plan_.devices[at];
-        if (its.agent != agent) {
+        const device& fence_device = plan_.devices[at];
+        if (fence_device.agent != agent) {
             continue;
         }
-        misfits_[at] = fmt::format(
-            "{}", fmt::join(misfits(*agents_[agent], its, uses_of(plan_, its.name)), "; "));
+        misfits_[at] = fmt::format("{}", fmt::join(misfits(*agents_[agent], fence_device,
+                                                           uses_of(plan_, fence_device.name)),
+                                                   "; "));
         if (!misfits_[at].empty()) {
             facts_[at].complaint = misfits_[at];
-            calls_.problem(fmt::format("{}: fence device {} ({}): {}", its.where, its.name, agent,
-                                       misfits_[at]));
+            calls_.problem(fmt::format("{}: fence device {} ({}): {}", fence_device.where,
+                                       fence_device.name, agent, misfits_[at]));
         }
     }
 }
@@ -130,16 +131,16 @@ void device_watch::found(std::size_t at, const agent_end& end) {
     }
     again_ = false;
     ++at_;
-    device_facts& its = facts_[at];
-    const health before = std::exchange(its.is, good ? health::good : health::broken);
-    its.monitored = std::time(nullptr);
-    its.complaint = good ? misfits_[at] : end.complaint;
+    device_facts& facts = facts_[at];
+    const health before = std::exchange(facts.is, good ? health::good : health::broken);
+    facts.monitored = std::time(nullptr);
+    facts.complaint = good ? misfits_[at] : end.complaint;
     if (!good && before != health::broken) {
         calls_.problem(fmt::format("fence device {} does not work, and nodes that it turns off "
                                    "can't be fenced by it: {}",
-                                   its.name, end.complaint));
+                                   facts.name, end.complaint));
     } else if (good && before == health::broken) {
-        calls_.note(fmt::format("fence device {} works again", its.name));
+        calls_.note(fmt::format("fence device {} works again", facts.name));
     }
 }
 

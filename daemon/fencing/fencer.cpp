@@ -114,9 +114,9 @@ void fencer::parts::tell_mistakes() {
 }
 
 std::optional<node_id> fencer::parts::node_called(const std::string& name) const {
-    const auto its = std::find_if(names.begin(), names.end(),
-                                  [&](const auto& each) { return each.second == name; });
-    return its != names.end() ? std::optional(its->first) : std::nullopt;
+    const auto found = std::find_if(names.begin(), names.end(),
+                                    [&](const auto& each) { return each.second == name; });
+    return found != names.end() ? std::optional(found->first) : std::nullopt;
 }
 
 const fenced_node* fencer::parts::plan_of(node_id node) const {
@@ -144,8 +144,8 @@ void fencer::parts::ask(node_id node, done_function done, clock::duration after)
         job->later.set({});
         return;
     }
-    if (const fenced_node* const its = plan_of(node)) {
-        after += its->delay;
+    if (const fenced_node* const fenced = plan_of(node)) {
+        after += fenced->delay;
     }
     if (const auto before = failed.find(node); before != failed.end()) {
         after = std::max(after, before->second.when + before->second.pause - clock::now());
@@ -185,8 +185,8 @@ void fencer::parts::begin_pacemaker(node_id node) {
 }
 
 void fencer::parts::begin_own(node_id node) {
-    const fenced_node* const its = plan_of(node);
-    if (its == nullptr) {
+    const fenced_node* const fenced = plan_of(node);
+    if (fenced == nullptr) {
         const std::string why = cluster_manager ? cluster_manager->complaint() : "";
         settle(node, {false,
                       {},
@@ -197,14 +197,14 @@ void fencer::parts::begin_own(node_id node) {
         over(node);
         return;
     }
-    calls.note(fmt::format("node {} is fenced, as {} says", its->name, settings.source));
+    calls.note(fmt::format("node {} is fenced, as {} says", fenced->name, settings.source));
     devices.pause(true);
     node_fencing::hooks to;
     to.metadata = [this](const std::string& agent) { return devices.metadata(agent); };
     to.problem = calls.problem;
     to.settled = [this, node](const outcome& what) { settle(node, what); };
     to.over = [this, node] { over(node); };
-    jobs.at(node)->own = std::make_unique<node_fencing>(loop, settings, *its, std::move(to));
+    jobs.at(node)->own = std::make_unique<node_fencing>(loop, settings, *fenced, std::move(to));
 }
 
 // Once for each job. Who is told may ask again, which waits for the end of this one.
@@ -220,9 +220,9 @@ void fencer::parts::settle(node_id node, const outcome& what) {
         off[node] = clock::now();
         calls.note(fmt::format("node {} is fenced: {}", name, what.text));
     } else {
-        failure& its = failed[node];
-        its = {clock::now(),
-               std::clamp<clock::duration>(2 * its.pause, pause_after_failure, pause_max)};
+        failure& last_failure = failed[node];
+        last_failure = {clock::now(), std::clamp<clock::duration>(2 * last_failure.pause,
+                                                                  pause_after_failure, pause_max)};
         calls.problem(fmt::format("node {} is not fenced: {}", name, what.text));
     }
     for (const done_function& each : std::exchange(job.waiting, {})) {
@@ -303,19 +303,19 @@ void fencer::members(const node_set& now) {
 }
 
 fencing_facts fencer::facts() const {
-    const parts& its = *parts_;
-    fencing_facts all{its.settings.source,
-                      its.cluster_manager && its.cluster_manager->runs(),
-                      its.devices.facts(),
+    const parts& given = *parts_;
+    fencing_facts all{given.settings.source,
+                      given.cluster_manager && given.cluster_manager->runs(),
+                      given.devices.facts(),
                       {}};
-    if (its.cluster_manager && !its.cluster_manager->complaint().empty()) {
+    if (given.cluster_manager && !given.cluster_manager->complaint().empty()) {
         all.devices.push_back({"pacemaker", "", device_facts::health::broken, std::nullopt,
-                               its.cluster_manager->complaint()});
+                               given.cluster_manager->complaint()});
     }
-    for (const auto& [id, name] : its.names) {
-        node_facts node{id, name, {}, false, its.jobs.contains(id), std::nullopt};
-        node.pacemaker = its.cluster_manager && its.cluster_manager->has_device(name);
-        if (const fenced_node* const plan = its.plan_of(id)) {
+    for (const auto& [id, name] : given.names) {
+        node_facts node{id, name, {}, false, given.jobs.contains(id), std::nullopt};
+        node.pacemaker = given.cluster_manager && given.cluster_manager->has_device(name);
+        if (const fenced_node* const plan = given.plan_of(id)) {
             for (const method& way : plan->methods) {
                 std::vector<std::string> used;
                 std::transform(way.uses.begin(), way.uses.end(), std::back_inserter(used),
@@ -323,7 +323,7 @@ fencing_facts fencer::facts() const {
                 node.methods.push_back(fmt::format("{}: {}", way.name, fmt::join(used, " ")));
             }
         }
-        if (const auto last = its.last.find(id); last != its.last.end()) {
+        if (const auto last = given.last.find(id); last != given.last.end()) {
             node.last = last->second;
         }
         all.nodes.push_back(std::move(node));

@@ -52,15 +52,16 @@ outcome node_fencing::result() const {
 }
 
 void node_fencing::run(const course_step& what) {
-    const device& its = *plan_.find_device(what.use.device);
-    const agent_metadata* const known = calls_.metadata(its.agent);
+    const device& fence_device = *plan_.find_device(what.use.device);
+    const agent_metadata* const known = calls_.metadata(fence_device.agent);
     const power action = possible(what.action, known);
     if (std::exchange(method_, what.method) != what.method) {
         devices_.clear();
     }
     run_ = std::make_unique<agent_run>(
-        loop_, its.agent, input_of(its, what.use, node_, action, known), plan_.limit,
-        [this, name = fmt::format("{}/{}: {}", what.method, its.name, name_of(action))](
+        loop_, fence_device.agent, input_of(fence_device, what.use, node_, action, known),
+        plan_.limit,
+        [this, name = fmt::format("{}/{}: {}", what.method, fence_device.name, name_of(action))](
             const agent_end& end) { ended(name, end); });
 }
 

@@ -35,8 +35,8 @@ pacemaker::pacemaker(qb_loop_t* loop, std::string client, std::vector<std::strin
 }
 
 bool pacemaker::has_device(const std::string& node) const {
-    const auto its = has_device_.find(node);
-    return runs_ && its != has_device_.end() && its->second;
+    const auto found = has_device_.find(node);
+    return runs_ && found != has_device_.end() && found->second;
 }
 
 // --- what it says by itself ---

@@ -26,16 +26,16 @@ constexpr std::array<const char*, 2> names_of_action = {"action", "option"};
 result<std::optional<power>> take_action(agent_options& from, const std::string& where) {
     std::optional<power> found;
     for (const char* const name : names_of_action) {
-        const auto its = from.find(name);
-        if (its == from.end()) {
+        const auto named = from.find(name);
+        if (named == from.end()) {
             continue;
         }
-        found = power_called(its->second);
+        found = power_called(named->second);
         if (!found) {
-            return fail(fmt::format("'{}' turns no node off", its->second), where,
+            return fail(fmt::format("'{}' turns no node off", named->second), where,
                         "the action is off, on or reboot");
         }
-        from.erase(its);
+        from.erase(named);
     }
     return found;
 }
@@ -77,15 +77,15 @@ tl::unexpected<error> unknown_device(const plan& of, const device_use& use) {
 } // namespace
 
 const device* plan::find_device(const std::string& name) const {
-    const auto its = std::find_if(devices.begin(), devices.end(),
-                                  [&](const device& each) { return each.name == name; });
-    return its != devices.end() ? &*its : nullptr;
+    const auto found = std::find_if(devices.begin(), devices.end(),
+                                    [&](const device& each) { return each.name == name; });
+    return found != devices.end() ? &*found : nullptr;
 }
 
 const fenced_node* plan::find_node(const std::string& name) const {
-    const auto its = std::find_if(nodes.begin(), nodes.end(),
-                                  [&](const fenced_node& each) { return each.name == name; });
-    return its != nodes.end() ? &*its : nullptr;
+    const auto found = std::find_if(nodes.begin(), nodes.end(),
+                                    [&](const fenced_node& each) { return each.name == name; });
+    return found != nodes.end() ? &*found : nullptr;
 }
 
 std::optional<power> power_called(std::string_view name) {

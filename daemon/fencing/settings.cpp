@@ -134,8 +134,8 @@ private:
             } else if (each.name() == "method") {
                 made.methods.push_back(method_of(each));
             } else if (each.name() == "device") {
-                const device_use its = use(each);
-                made.methods.push_back({its.device, {its}});
+                const device_use used = use(each);
+                made.methods.push_back({used.device, {used}});
             } else if (has_own) {
                 option(each, own.options);
             } else {

@@ -144,9 +144,9 @@ private:
     }
 
     void changed(const std::string& what, bool is) {
-        const auto [its, is_new] = said_.emplace(what, is);
-        if (is_new || its->second != is) {
-            its->second = is;
+        const auto [last, is_new] = said_.emplace(what, is);
+        if (is_new || last->second != is) {
+            last->second = is;
             say(what + (is ? " yes" : " no"));
         }
     }

@@ -58,13 +58,13 @@ message message_of(const std::string& event, const std::string& resource) {
                                 resource, [](const char* name) { return std::getenv(name); });
     const std::string where = fmt::format("Node {}, {}.\n\n", at.node, at.place());
     if (what) {
-        const handlers::handler_entry& its = handlers::entry_of(*what);
+        const handlers::handler_entry& handler = handlers::entry_of(*what);
         return {fmt::format("DRBD {}: resource {} on {}", event, at.with_volume(), at.node),
-                where +
-                    fmt::format("What has happened: {}.\n"
-                                "What to do now: {}.\n",
-                                its.happened,
-                                fmt::format(fmt::runtime(its.advice), resource, at.with_volume()))};
+                where + fmt::format(
+                            "What has happened: {}.\n"
+                            "What to do now: {}.\n",
+                            handler.happened,
+                            fmt::format(fmt::runtime(handler.advice), resource, at.with_volume()))};
     }
     if (event == "emergency-reboot" || event == "emergency-shutdown") {
         const char* const deed = event == "emergency-reboot" ? "reset" : "switched off";

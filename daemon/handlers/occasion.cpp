@@ -39,16 +39,16 @@ std::string occasion::place() const {
 
 occasion read_occasion(handler what, std::string node, std::string resource,
                        const variables& from) {
-    occasion its;
-    its.what = what;
-    its.node = std::move(node);
-    its.resource = std::move(resource);
-    its.volume = first_of(from, {"DRBD_VOLUME"});
-    its.minors = first_of(from, {"DRBD_MINOR", "DRBD_MINOR_0"});
-    its.disk = first_of(from, {"DRBD_LL_DISK", "DRBD_BACKING_DEV"});
-    its.peer = first_of(from, {"DRBD_PEER", "DRBD_PEERS", "DRBD_PEER_ADDRESS"});
-    its.connection = first_of(from, {"DRBD_CSTATE"});
-    return its;
+    occasion event;
+    event.what = what;
+    event.node = std::move(node);
+    event.resource = std::move(resource);
+    event.volume = first_of(from, {"DRBD_VOLUME"});
+    event.minors = first_of(from, {"DRBD_MINOR", "DRBD_MINOR_0"});
+    event.disk = first_of(from, {"DRBD_LL_DISK", "DRBD_BACKING_DEV"});
+    event.peer = first_of(from, {"DRBD_PEER", "DRBD_PEERS", "DRBD_PEER_ADDRESS"});
+    event.connection = first_of(from, {"DRBD_CSTATE"});
+    return event;
 }
 
 } // namespace lockstep::handlers

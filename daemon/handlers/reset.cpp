@@ -18,8 +18,8 @@ constexpr ino_t first_namespace = 0xEFFFFFFC;
 constexpr unsigned off_within_s = 5;
 
 bool has_the_machine() {
-    struct stat its = {};
-    return ::stat("/proc/self/ns/pid", &its) == 0 && its.st_ino == first_namespace;
+    struct stat file_status = {};
+    return ::stat("/proc/self/ns/pid", &file_status) == 0 && file_status.st_ino == first_namespace;
 }
 
 // Needs neither a file system nor a lock of the kernel's.

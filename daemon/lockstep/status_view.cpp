@@ -77,9 +77,9 @@ std::string node_line(const json& node) {
         services == "none" ? "" : ", services " + services, trouble.empty() ? "" : "; " + trouble);
 }
 
-std::string step_lines(const json& its) {
+std::string step_lines(const json& entry) {
     std::string all;
-    for (const json& each : its.value("services", json::array())) {
+    for (const json& each : entry.value("services", json::array())) {
         const std::string problem = text(each, "problem");
         all += fmt::format("    {}: {}{}\n", text(each, "name"), text(each, "state"),
                            problem.empty() ? "" : "; " + problem);
@@ -101,30 +101,31 @@ std::string broken_devices(const json& fencing) {
 std::string text_of_status(const json& all, const std::map<std::string, std::string>& sentences) {
     const node_names names = names_of(all);
     std::string out = head(all) + broken_devices(all.at("fencing"));
-    for (const json& its : all.at("resources")) {
-        out += fmt::format("{}:\n", text(its, "name"));
-        out += its.contains("record") ? record_line(its.at("record"), names)
-                                      : "  no record of it is committed\n";
-        for (const json& each : its.at("nodes")) {
+    for (const json& entry : all.at("resources")) {
+        out += fmt::format("{}:\n", text(entry, "name"));
+        out += entry.contains("record") ? record_line(entry.at("record"), names)
+                                        : "  no record of it is committed\n";
+        for (const json& each : entry.at("nodes")) {
             out += node_line(each);
         }
-        out += step_lines(its);
-        for (const json& disk : its.value("failed-disks", json::array())) {
+        out += step_lines(entry);
+        for (const json& disk : entry.value("failed-disks", json::array())) {
             out += fmt::format("  here: {}\n", text(disk, "explanation"));
         }
-        out += its.contains("explanation") ? fmt::format("  here: {}\n", text(its, "explanation"))
-                                           : "";
-        if (const auto found = sentences.find(text(its, "name")); found != sentences.end()) {
+        out += entry.contains("explanation")
+                   ? fmt::format("  here: {}\n", text(entry, "explanation"))
+                   : "";
+        if (const auto found = sentences.find(text(entry, "name")); found != sentences.end()) {
             out += fmt::format("  {}\n", found->second);
         }
     }
     return out;
 }
 
-std::string text_of_explanation(const json& its) {
-    const std::string evidence = text(its, "evidence");
-    const std::string remedy = text(its, "remedy");
-    return fmt::format("{}\n{}{}", text(its, "why"),
+std::string text_of_explanation(const json& entry) {
+    const std::string evidence = text(entry, "evidence");
+    const std::string remedy = text(entry, "remedy");
+    return fmt::format("{}\n{}{}", text(entry, "why"),
                        evidence.empty() ? "" : fmt::format("  seen: {}\n", evidence),
                        remedy.empty() ? "" : fmt::format("  to change it: {}\n", remedy));
 }

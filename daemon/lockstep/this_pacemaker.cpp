@@ -21,12 +21,12 @@ constexpr std::chrono::seconds answers_within{30};
 cman::agent_here ask(const std::string& agent) {
     const finished_program said =
         run_to_end({{program_of_agents, "--show-metadata", agent}, {}, {}, answers_within});
-    cman::agent_here its;
-    its.is_missing = !said.good();
+    cman::agent_here installed;
+    installed.is_missing = !said.good();
     if (auto description = fencing::parse_agent_metadata(said.output, agent)) {
-        its.description = *std::move(description);
+        installed.description = *std::move(description);
     }
-    return its;
+    return installed;
 }
 
 bool has_fence_devices() {

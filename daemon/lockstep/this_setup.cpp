@@ -88,23 +88,24 @@ private:
         }
     }
 
-    void note_resource(const config::resource& its) {
-        if (policies_.of(its.name).by == promotion::self) {
-            made_.by_lockstepd.insert(its.name);
+    void note_resource(const config::resource& resource) {
+        if (policies_.of(resource.name).by == promotion::self) {
+            made_.by_lockstepd.insert(resource.name);
         }
-        for (std::string& each : drbdadm::missing_handler_programs(its)) {
+        for (std::string& each : drbdadm::missing_handler_programs(resource)) {
             made_.missing_programs.push_back(std::move(each));
         }
-        const auto* const secret = config::find_last_option(its.net_options, "shared-secret");
+        const auto* const secret = config::find_last_option(resource.net_options, "shared-secret");
         if (secret != nullptr && secret->at.file != nullptr) {
             secret_files_.insert(secret->at.file->path);
         }
     }
 
     void note_file(const std::string& path, bool has_secret) {
-        struct stat its = {};
-        if (::stat(path.c_str(), &its) == 0 && S_ISREG(its.st_mode)) {
-            made_.files.push_back({path, its.st_mode & 07777U, its.st_uid == 0, has_secret});
+        struct stat file_status = {};
+        if (::stat(path.c_str(), &file_status) == 0 && S_ISREG(file_status.st_mode)) {
+            made_.files.push_back(
+                {path, file_status.st_mode & 07777U, file_status.st_uid == 0, has_secret});
         }
     }
 
@@ -226,8 +227,8 @@ private:
     void note_units() {
         for (const auto& each : made_.drbd.resources) {
             for (const promoter::service_step& step : policies_.of(each->name).services) {
-                if (const auto* const its = std::get_if<promoter::unit_step>(&step.what)) {
-                    note_unit(step.where, its->unit, false);
+                if (const auto* const unit = std::get_if<promoter::unit_step>(&step.what)) {
+                    note_unit(step.where, unit->unit, false);
                 }
             }
         }
@@ -244,9 +245,10 @@ private:
     void note_unit(const std::string& where, const std::string& name, bool by_pacemaker) {
         constexpr std::chrono::seconds answers_within{10};
         const auto told = run_to_end({promoter::question_about(name), {}, {}, answers_within});
-        const auto its = promoter::parse_collective_unit(told.output);
-        if (its.runs_nothing) {
-            made_.idle_units.push_back({where, name, promoter::members_text(its), by_pacemaker});
+        const auto collective = promoter::parse_collective_unit(told.output);
+        if (collective.runs_nothing) {
+            made_.idle_units.push_back(
+                {where, name, promoter::members_text(collective), by_pacemaker});
         }
     }
 

@@ -31,14 +31,14 @@ bool can_be_fenced(const std::string& node, const json& fencing, const cluster_s
 }
 
 cluster_status::resource resource_of(const json& from) {
-    cluster_status::resource its;
-    from.at("name").get_to(its.name);
-    its.promotion = from.value("promotion", "");
-    its.protects = from.value("protects", true);
-    its.recorded = from.contains("record");
+    cluster_status::resource resource;
+    from.at("name").get_to(resource.name);
+    resource.promotion = from.value("promotion", "");
+    resource.protects = from.value("protects", true);
+    resource.recorded = from.contains("record");
     std::vector<std::uint32_t> in_sync;
-    if (its.recorded) {
-        from.at("record").at("held").get_to(its.held);
+    if (resource.recorded) {
+        from.at("record").at("held").get_to(resource.held);
         from.at("record").at("in-sync").get_to(in_sync);
     }
     for (const json& each : from.at("nodes")) {
@@ -47,35 +47,35 @@ cluster_status::resource resource_of(const json& from) {
         };
         const bool on_record =
             std::count(in_sync.begin(), in_sync.end(), each.at("id").get<std::uint32_t>()) != 0;
-        its.replicas.push_back({each.at("name").get<std::string>(), is("primary"),
-                                on_record && is("up-to-date"), is("connected"), is("able")});
+        resource.replicas.push_back({each.at("name").get<std::string>(), is("primary"),
+                                     on_record && is("up-to-date"), is("connected"), is("able")});
     }
-    return its;
+    return resource;
 }
 
 cluster_status cluster_of(const json& from) {
-    cluster_status its;
-    from.at("name").get_to(its.self);
-    from.at("majority").get_to(its.majority);
-    from.at("standby").get_to(its.standby);
-    from.at("view").get_to(its.view);
-    its.members = from.at("members").size();
+    cluster_status status;
+    from.at("name").get_to(status.self);
+    from.at("majority").get_to(status.majority);
+    from.at("standby").get_to(status.standby);
+    from.at("view").get_to(status.view);
+    status.members = from.at("members").size();
     for (const json& each : from.at("fencing").at("devices")) {
-        its.devices.push_back(
+        status.devices.push_back(
             {each.at("name").get<std::string>(), each.at("health").get<std::string>() == "broken"});
     }
     if (from.contains("nodes")) {
         for (const json& each : from.at("nodes")) {
             const auto name = each.at("name").get<std::string>();
-            its.voters.push_back({name, each.at("votes").get<std::uint32_t>(),
-                                  each.at("here").get<bool>(),
-                                  can_be_fenced(name, from.at("fencing"), its)});
+            status.voters.push_back({name, each.at("votes").get<std::uint32_t>(),
+                                     each.at("here").get<bool>(),
+                                     can_be_fenced(name, from.at("fencing"), status)});
         }
     }
     for (const json& each : from.at("resources")) {
-        its.resources.push_back(resource_of(each));
+        status.resources.push_back(resource_of(each));
     }
-    return its;
+    return status;
 }
 
 } // namespace

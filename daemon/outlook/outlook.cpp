@@ -42,9 +42,9 @@ std::optional<outlook> short_of_votes(const cluster_status& cluster, const std::
                                : "Start lockstepd on " + away->name)};
 }
 
-outlook with_two_copies(const cluster_status& cluster, const cluster_status::resource& its,
+outlook with_two_copies(const cluster_status& cluster, const cluster_status::resource& resource,
                         const replica& primary, const replica& other) {
-    if (!its.protects) {
+    if (!resource.protects) {
         return {false, "Not safe: a failover could lose writes. That needs one Primary, protocol C "
                        "and fencing resource-and-stonith in drbd.conf."};
     }
@@ -60,15 +60,15 @@ outlook with_two_copies(const cluster_status& cluster, const cluster_status::res
                                    "what its line names, or end its standby: lockstep online.",
                                    died, next)};
     }
-    if (its.held) {
+    if (resource.held) {
         return {false, fmt::format(
                            "On hold: {}, {} would have the data, and wait for lockstep release {}.",
-                           died, next, its.name)};
+                           died, next, resource.name)};
     }
-    const std::string how = its.promotion == "self"        ? "would take over by itself"
-                            : its.promotion == "pacemaker" ? "could be promoted by Pacemaker"
-                            : its.promotion == "manual"
-                                ? "would wait for lockstep promote " + its.name
+    const std::string how = resource.promotion == "self"        ? "would take over by itself"
+                            : resource.promotion == "pacemaker" ? "could be promoted by Pacemaker"
+                            : resource.promotion == "manual"
+                                ? "would wait for lockstep promote " + resource.name
                                 : "could take over";
     const std::string beside =
         primary.node == cluster.self

@@ -7,9 +7,9 @@ namespace lockstep::placement {
 namespace {
 
 bool can_run(const situation& now, node_id node) {
-    const auto its = now.reports.find(node);
+    const auto reported = now.reports.find(node);
     return now.members.contains(node) && now.record.in_sync.contains(node) &&
-           its != now.reports.end() && its->second.able;
+           reported != now.reports.end() && reported->second.able;
 }
 
 // The lower, the better. A person's word counts for more than the settings.
@@ -31,17 +31,17 @@ std::optional<node_id> best(const situation& now) {
 // would interrupt what goes on well.
 choice beside_primary(const situation& now, node_id primary) {
     const auto place = best(now);
-    const auto its = now.reports.find(primary);
-    if (!place || *place == primary || its == now.reports.end()) {
+    const auto reported = now.reports.find(primary);
+    if (!place || *place == primary || reported == now.reports.end()) {
         return {primary, rule::stays};
     }
-    if (!its->second.able) {
+    if (!reported->second.able) {
         return {place, rule::failed};
     }
     // The number of a node only decides where nothing else does: no reason to move.
     const auto [not_by_hand, rank, number] = order(now, *place);
     const bool is_better = std::tuple(not_by_hand, rank) <
-                           std::tuple(now.record.preferred != primary, its->second.rank);
+                           std::tuple(now.record.preferred != primary, reported->second.rank);
     return now.moves_back && is_better ? choice{place, rule::back} : choice{primary, rule::stays};
 }
 

@@ -6,18 +6,18 @@ duty duty_of(const local_situation& now) {
     const bool is_primary = now.engine_primary && (now.holds || !now.decided);
     const bool is_place = now.chosen.node == now.self;
     const bool is_elsewhere = now.chosen.node && !is_place;
-    duty its;
+    duty due;
     // What was claimed is brought to its end, also if a change of the view came in between.
     const bool claimed = now.was_wanted && (now.holds || !now.decided);
-    its.want_primary = !is_primary && !now.asked_to_demote &&
+    due.want_primary = !is_primary && !now.asked_to_demote &&
                        (now.asked_to_promote || is_place || (claimed && !is_elsewhere));
-    its.demote = is_primary && now.decided && (now.asked_to_demote || is_elsewhere);
+    due.demote = is_primary && now.decided && (now.asked_to_demote || is_elsewhere);
     // Cut off from the majority and from the peer it writes nothing any more, and another node may
     // be about to start the same services. With the link it is still the only one.
     const bool is_cut_off = !now.majority && !now.engine_connected;
     // Before it is recorded, who has promoted it may be about to make its file system.
-    its.serve = is_primary && !its.demote && !is_cut_off && (now.recorded || now.was_served);
-    return its;
+    due.serve = is_primary && !due.demote && !is_cut_off && (now.recorded || now.was_served);
+    return due;
 }
 
 } // namespace lockstep::placement

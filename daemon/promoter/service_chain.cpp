@@ -24,10 +24,11 @@ service_chain::service_chain(qb_loop_t* loop, std::vector<service_step> steps, h
     : steps_(std::move(steps)), calls_(std::move(calls)), sequence_(steps_),
       next_(loop, [this] { go_on(); }) {
     for (std::size_t at = 0; at < steps_.size(); ++at) {
-        step_runner::hooks its;
-        its.ended = [this, at](verb what, const step_end& how) { ended(at, what, how); };
-        its.said = calls_.said;
-        runners_.push_back(std::make_unique<step_runner>(loop, steps_[at], std::move(its)));
+        step_runner::hooks runner_hooks;
+        runner_hooks.ended = [this, at](verb what, const step_end& how) { ended(at, what, how); };
+        runner_hooks.said = calls_.said;
+        runners_.push_back(
+            std::make_unique<step_runner>(loop, steps_[at], std::move(runner_hooks)));
     }
 }
 

@@ -39,15 +39,16 @@ std::vector<std::string> words_for(const mount_step& mount) {
 
 // A unit that stands for others is started and stopped with them, which takes until the last one
 // has ended; it runs as long as all of them do.
-std::vector<std::string> words_for(const std::string& name, verb what, const collective_unit& its) {
+std::vector<std::string> words_for(const std::string& name, verb what,
+                                   const collective_unit& unit) {
     constexpr const char* all_active = "for unit; do systemctl is-active \"$unit\" || exit; done";
     std::vector<std::string> words = {"systemctl", name_of(what, "is-active"), name};
-    if (what == verb::look && its.members.size() > 1) {
+    if (what == verb::look && unit.members.size() > 1) {
         words = {"/bin/sh", "-c", all_active, "is-active"};
-    } else if (what == verb::look && !its.members.empty()) {
+    } else if (what == verb::look && !unit.members.empty()) {
         words.pop_back();
     }
-    words.insert(words.end(), its.members.begin(), its.members.end());
+    words.insert(words.end(), unit.members.begin(), unit.members.end());
     return words;
 }
 
@@ -153,8 +154,8 @@ daemon::program program_for(const service_step& step, verb what, bool is_probe,
         made.words = words_for(*mount);
     } else if (const auto* const links = std::get_if<links_step>(&step.what)) {
         made.words = {"drbdlinks", "-c", links->file, name_of(what, "monitor")};
-    } else if (const auto* const its = std::get_if<unit_step>(&step.what)) {
-        made.words = words_for(its->unit, what, unit);
+    } else if (const auto* const as_unit = std::get_if<unit_step>(&step.what)) {
+        made.words = words_for(as_unit->unit, what, unit);
     } else if (const auto* const agent = std::get_if<agent_step>(&step.what)) {
         made.words = {fmt::format("{}/resource.d/{}/{}", ocf_root, agent->provider, agent->type),
                       name_of(what, "monitor")};

@@ -94,49 +94,50 @@ void step_sequence::stop() {
 }
 
 void step_sequence::ended(std::size_t step, verb what, const step_end& how, instant now) {
-    entry& its = steps_.at(step);
-    const step_state before = its.known.state;
+    entry& step_entry = steps_.at(step);
+    const step_state before = step_entry.known.state;
     if (what == verb::look) {
-        its.looking = false;
+        step_entry.looking = false;
     }
-    its.known.state = state_after(before, what, how.how);
-    if (its.known.state == step_state::running) {
-        its.look_at = now + its.interval;
+    step_entry.known.state = state_after(before, what, how.how);
+    if (step_entry.known.state == step_state::running) {
+        step_entry.look_at = now + step_entry.interval;
         if (before != step_state::running) {
-            its.running_since = now;
+            step_entry.running_since = now;
         }
     }
-    if (before == its.known.state || how.how == step_end::kind::done) {
+    if (before == step_entry.known.state || how.how == step_end::kind::done) {
         return;
     }
     // What was in a bad state when it was found is none of our failures.
     if (before == step_state::unknown) {
-        its.known.problem = how.how == step_end::kind::not_running ? std::string() : how.reason;
+        step_entry.known.problem =
+            how.how == step_end::kind::not_running ? std::string() : how.reason;
     } else {
         failed(step, what, how, now);
     }
 }
 
 void step_sequence::failed(std::size_t step, verb during, const step_end& how, instant now) {
-    entry& its = steps_[step];
-    its.known.problem = how.reason;
+    entry& step_entry = steps_[step];
+    step_entry.known.problem = how.reason;
     // One that ends while it is about to be stopped has done what it is to do.
     const bool matters = during == verb::stop ? goal_ != goal::none : goal_ == goal::run;
     if (!matters) {
         return;
     }
-    if (during == verb::look && now - its.running_since >= restarts_forgotten_after) {
-        its.known.restarts = 0;
+    if (during == verb::look && now - step_entry.running_since >= restarts_forgotten_after) {
+        step_entry.known.restarts = 0;
     }
     const bool is_tried_again = during != verb::stop && how.how != step_end::kind::impossible &&
-                                its.known.restarts < its.restarts_max;
+                                step_entry.known.restarts < step_entry.restarts_max;
     if (is_tried_again) {
-        ++its.known.restarts;
-        its.not_before = during == verb::start ? now + start_again_after : now;
+        ++step_entry.known.restarts;
+        step_entry.not_before = during == verb::start ? now + start_again_after : now;
         return;
     }
     goal_ = goal::none;
-    failure_ = {its.known.name, during, how.reason};
+    failure_ = {step_entry.known.name, during, how.reason};
 }
 
 std::vector<step_order> step_sequence::orders(instant now) {
@@ -146,13 +147,13 @@ std::vector<step_order> step_sequence::orders(instant now) {
     }
     order_looks(now, all);
     if (const auto its_turn = turn(); its_turn && !is_under_way(*its_turn)) {
-        entry& its = steps_[its_turn->step];
+        entry& step_entry = steps_[its_turn->step];
         if (its_turn->what == verb::stop) {
-            its.known.state = step_state::stopping;
-            its.looking = false;
+            step_entry.known.state = step_state::stopping;
+            step_entry.looking = false;
             all.push_back(*its_turn);
-        } else if (start_time(its) <= now) {
-            its.known.state = step_state::starting;
+        } else if (start_time(step_entry) <= now) {
+            step_entry.known.state = step_state::starting;
             all.push_back(*its_turn);
         }
     }

@@ -71,40 +71,41 @@ constexpr std::array<line, causes> lines = {{
      "drbdadm resume-io"},
 }};
 
-std::string names(const known_of_resource& its, const arbiter::node_set& nodes) {
+std::string names(const known_of_resource& known, const arbiter::node_set& nodes) {
     std::string all;
     for (const arbiter::node_id each : nodes) {
-        all += (all.empty() ? "" : " ") + its.name_of(each);
+        all += (all.empty() ? "" : " ") + known.name_of(each);
     }
     return all.empty() ? "none" : all;
 }
 
-std::string votes(const known_of_resource& its) {
+std::string votes(const known_of_resource& known) {
     std::uint64_t all = 0;
     std::uint64_t here = 0;
-    if (its.cluster == nullptr || its.cluster->nodes.empty()) {
+    if (known.cluster == nullptr || known.cluster->nodes.empty()) {
         return "no record of a cluster is known: lockstep init, once, on one node";
     }
-    for (const auto& [node, count] : its.cluster->nodes) {
+    for (const auto& [node, count] : known.cluster->nodes) {
         all += count;
-        here += its.members.contains(node) ? count : 0;
+        here += known.members.contains(node) ? count : 0;
     }
-    return fmt::format("daemons here: {}, with {} of {} votes", names(its, its.members), here, all);
+    return fmt::format("daemons here: {}, with {} of {} votes", names(known, known.members), here,
+                       all);
 }
 
-std::string record(const known_of_resource& its) {
-    if (its.record == nullptr) {
+std::string record(const known_of_resource& known) {
+    if (known.record == nullptr) {
         return "no committed record of it: lockstep create";
     }
-    return fmt::format("record {}.{}: primary {}, in sync {}", its.record->at.view,
-                       its.record->at.counter,
-                       its.record->primary ? its.name_of(*its.record->primary) : "none",
-                       names(its, its.record->in_sync));
+    return fmt::format("record {}.{}: primary {}, in sync {}", known.record->at.view,
+                       known.record->at.counter,
+                       known.record->primary ? known.name_of(*known.record->primary) : "none",
+                       names(known, known.record->in_sync));
 }
 
-std::string choice(const known_of_resource& its) {
-    const auto place = its.chosen.node ? its.name_of(*its.chosen.node) : "none";
-    switch (its.chosen.because) {
+std::string choice(const known_of_resource& known) {
+    const auto place = known.chosen.node ? known.name_of(*known.chosen.node) : "none";
+    switch (known.chosen.because) {
     case placement::rule::moved:
         return fmt::format("it was moved to {} by hand", place);
     case placement::rule::back:
@@ -123,133 +124,136 @@ std::string choice(const known_of_resource& its) {
     return fmt::format("it runs on {}, and stays there", place);
 }
 
-std::string_view trouble_of(const known_of_resource& its, node_id node,
+std::string_view trouble_of(const known_of_resource& known, node_id node,
                             const arbiter::report::entry& said) {
     return !said.trouble.empty() ? std::string_view(said.trouble)
            : !said.running       ? "no engine runs"
-           : its.record != nullptr && !its.record->in_sync.contains(node)
+           : known.record != nullptr && !known.record->in_sync.contains(node)
                ? "its data lacks acknowledged writes"
            : !said.up_to_date ? "its disk is not UpToDate"
                               : "it is leaving";
 }
 
-std::string troubles(const known_of_resource& its) {
+std::string troubles(const known_of_resource& known) {
     std::vector<std::string> all;
-    for (const auto& [node, said] : its.reports) {
-        all.push_back(fmt::format("{}: {}", its.name_of(node), trouble_of(its, node, said)));
+    for (const auto& [node, said] : known.reports) {
+        all.push_back(fmt::format("{}: {}", known.name_of(node), trouble_of(known, node, said)));
     }
-    for (const node_id each : its.record != nullptr ? its.record->in_sync : arbiter::node_set{}) {
-        if (!its.members.contains(each)) {
-            all.push_back(fmt::format("{}: it is in sync, and not here", its.name_of(each)));
+    for (const node_id each :
+         known.record != nullptr ? known.record->in_sync : arbiter::node_set{}) {
+        if (!known.members.contains(each)) {
+            all.push_back(fmt::format("{}: it is in sync, and not here", known.name_of(each)));
         }
     }
     return all.empty() ? "no node has it in its drbd.conf"
                        : fmt::format("{}", fmt::join(all, "; "));
 }
 
-std::string engine(const known_of_resource& its) {
+std::string engine(const known_of_resource& known) {
     return fmt::format("its disk is {}, the peer is {}, suspended:{}; {}",
-                       its.engine.up_to_date ? "UpToDate" : "not UpToDate",
-                       !its.engine.connected        ? "not connected"
-                       : its.engine.peer_up_to_date ? "UpToDate"
-                                                    : "not UpToDate",
-                       its.engine.suspended.empty() ? "no" : its.engine.suspended, record(its));
+                       known.engine.up_to_date ? "UpToDate" : "not UpToDate",
+                       !known.engine.connected        ? "not connected"
+                       : known.engine.peer_up_to_date ? "UpToDate"
+                                                      : "not UpToDate",
+                       known.engine.suspended.empty() ? "no" : known.engine.suspended,
+                       record(known));
 }
 
-std::string evidence(const known_of_resource& its, cause why) {
+std::string evidence(const known_of_resource& known, cause why) {
     switch (why) {
     case cause::no_majority:
-        return its.members.empty() ? "this daemon is not in corosync's group" : votes(its);
+        return known.members.empty() ? "this daemon is not in corosync's group" : votes(known);
     case cause::trouble:
-        return its.trouble;
+        return known.trouble;
     case cause::elsewhere:
-        return choice(its);
+        return choice(known);
     case cause::nobody_able:
-        return troubles(its);
+        return troubles(known);
     case cause::no_record:
-        return its.cluster == nullptr || its.cluster->nodes.empty() ? votes(its) : record(its);
+        return known.cluster == nullptr || known.cluster->nodes.empty() ? votes(known)
+                                                                        : record(known);
     case cause::no_data:
     case cause::suspended:
     case cause::unanswered:
-        return engine(its);
+        return engine(known);
     default:
-        return record(its);
+        return record(known);
     }
 }
 
 // Of a Primary whose I/O waits, though the arbiter waits for nothing.
-cause cause_of_frozen(const known_of_resource& its) {
-    return its.engine.suspended.find("user") != std::string::npos ? cause::suspended
-                                                                  : cause::unanswered;
+cause cause_of_frozen(const known_of_resource& known) {
+    return known.engine.suspended.find("user") != std::string::npos ? cause::suspended
+                                                                    : cause::unanswered;
 }
 
 // Whoever asked for its promotion would be refused.
-bool is_out_of_sync(const known_of_resource& its) {
-    return its.record != nullptr && !its.record->in_sync.empty() &&
-           !its.record->in_sync.contains(its.self);
+bool is_out_of_sync(const known_of_resource& known) {
+    return known.record != nullptr && !known.record->in_sync.empty() &&
+           !known.record->in_sync.contains(known.self);
 }
 
 // It has started anew, and is in sync.
-bool needs_peer(const known_of_resource& its) {
-    return its.engine.consistent && !its.engine.connected && its.record != nullptr &&
-           its.record->in_sync.contains(its.self);
+bool needs_peer(const known_of_resource& known) {
+    return known.engine.consistent && !known.engine.connected && known.record != nullptr &&
+           known.record->in_sync.contains(known.self);
 }
 
-bool has_data(const arbiter::engine_facts& its) {
-    return its.up_to_date || (its.connected && its.peer_up_to_date);
+bool has_data(const arbiter::engine_facts& engine) {
+    return engine.up_to_date || (engine.connected && engine.peer_up_to_date);
 }
 
 } // namespace
 
-cause cause_of(const known_of_resource& its) {
+cause cause_of(const known_of_resource& known) {
     // The arbiter's reasons but the first two have causes, in the same order.
     static_assert(static_cast<int>(reason::peer_data) - static_cast<int>(reason::no_engine) ==
                   static_cast<int>(cause::peer_data));
-    if (its.engine.split_brain) {
+    if (known.engine.split_brain) {
         return cause::split_brain;
     }
-    if (its.engine.primary && !has_data(its.engine)) {
+    if (known.engine.primary && !has_data(known.engine)) {
         return cause::no_data;
     }
-    if (its.waits_for == reason::no_majority && its.has_majority) {
-        return its.is_recorded ? cause::commit : cause::no_record;
+    if (known.waits_for == reason::no_majority && known.has_majority) {
+        return known.is_recorded ? cause::commit : cause::no_record;
     }
-    if (its.waits_for == reason::not_in_sync && its.record != nullptr &&
-        its.record->in_sync.empty()) {
+    if (known.waits_for == reason::not_in_sync && known.record != nullptr &&
+        known.record->in_sync.empty()) {
         return cause::nobody_in_sync;
     }
-    if (its.waits_for > reason::not_wanted) {
-        return static_cast<cause>(static_cast<int>(its.waits_for) -
+    if (known.waits_for > reason::not_wanted) {
+        return static_cast<cause>(static_cast<int>(known.waits_for) -
                                   static_cast<int>(reason::no_engine));
     }
-    if (!its.has_replica) {
+    if (!known.has_replica) {
         return cause::no_replica;
     }
-    if (needs_peer(its)) {
+    if (needs_peer(known)) {
         return cause::peer_data;
     }
-    if (its.engine.primary && !its.engine.suspended.empty()) {
-        return cause_of_frozen(its);
+    if (known.engine.primary && !known.engine.suspended.empty()) {
+        return cause_of_frozen(known);
     }
-    if (its.is_primary && its.trouble.empty()) {
+    if (known.is_primary && known.trouble.empty()) {
         return cause::primary;
     }
-    if (!its.trouble.empty()) {
+    if (!known.trouble.empty()) {
         return cause::trouble;
     }
-    if (its.by != promotion::self && its.chosen.node != std::nullopt) {
+    if (known.by != promotion::self && known.chosen.node != std::nullopt) {
         return cause::elsewhere; // moved by hand
     }
-    if (its.by != promotion::self) {
-        if (is_out_of_sync(its)) {
+    if (known.by != promotion::self) {
+        if (is_out_of_sync(known)) {
             return cause::not_in_sync;
         }
-        return its.by == promotion::manual ? cause::manual : cause::pacemaker;
+        return known.by == promotion::manual ? cause::manual : cause::pacemaker;
     }
-    if (its.two_primaries || !its.protects) {
-        return its.two_primaries ? cause::two_primaries : cause::not_protected;
+    if (known.two_primaries || !known.protects) {
+        return known.two_primaries ? cause::two_primaries : cause::not_protected;
     }
-    switch (its.chosen.because) {
+    switch (known.chosen.because) {
     case placement::rule::held:
         return cause::held;
     case placement::rule::nobody:
@@ -257,14 +261,14 @@ cause cause_of(const known_of_resource& its) {
     case placement::rule::unknown_yet:
         return cause::unknown_yet;
     default:
-        return its.chosen.node == its.self ? cause::commit : cause::elsewhere;
+        return known.chosen.node == known.self ? cause::commit : cause::elsewhere;
     }
 }
 
-explanation explain(const known_of_resource& its) {
-    const cause why = cause_of(its);
+explanation explain(const known_of_resource& known) {
+    const cause why = cause_of(known);
     const line& text = lines.at(static_cast<std::size_t>(why));
-    return {std::string(text.word), std::string(text.why), evidence(its, why),
+    return {std::string(text.word), std::string(text.why), evidence(known, why),
             std::string(text.remedy)};
 }
 

@@ -81,7 +81,7 @@ struct explanation {
     std::string remedy;   // what would change it; empty: nothing has to
 };
 
-cause cause_of(const known_of_resource& its);
-explanation explain(const known_of_resource& its);
+cause cause_of(const known_of_resource& known);
+explanation explain(const known_of_resource& known);
 
 } // namespace lockstep::daemon

@@ -126,13 +126,13 @@ const arbiter::resource_record* local_resource::record() const {
 
 // The engine says so before its device is there.
 bool local_resource::is_promoted() const {
-    const auto* const its = node_.arbiter.resource(name());
-    return engine_ && engine_->primary && !(its != nullptr && its->is_promoting());
+    const auto* const resource = node_.arbiter.resource(name());
+    return engine_ && engine_->primary && !(resource != nullptr && resource->is_promoting());
 }
 
 bool local_resource::is_primary() const {
-    const auto* const its = record();
-    return is_promoted() && its != nullptr && its->primary == node_.self;
+    const auto* const recorded = record();
+    return is_promoted() && recorded != nullptr && recorded->primary == node_.self;
 }
 
 bool local_resource::is_free() const {
@@ -152,8 +152,8 @@ bool local_resource::is_taken_over() const {
         return true;
     }
     const auto& all = node_.reports.of(name());
-    const auto its = all.find(*successor);
-    return its == all.end() || its->second.primary;
+    const auto reported = all.find(*successor);
+    return reported == all.end() || reported->second.primary;
 }
 
 bool local_resource::is_automatic() const {
@@ -162,9 +162,9 @@ bool local_resource::is_automatic() const {
 
 // A Primary without a disk of its own is able: it works through the peer's.
 bool local_resource::is_able() const {
-    const auto* const its = node_.arbiter.resource(name());
+    const auto* const resource = node_.arbiter.resource(name());
     const bool has_data = engine_ && (engine_->primary || engine_->up_to_date ||
-                                      (its != nullptr && its->may_follow_peer()));
+                                      (resource != nullptr && resource->may_follow_peer()));
     return has_data && engine_->running && trouble_.empty() && node_.leaving == departure::none;
 }
 
@@ -181,31 +181,31 @@ const arbiter::resource_record* local_resource::last_record() const {
 // Also without a majority: where only a fenced peer is missing to decide, somebody has to want
 // that.
 placement::choice local_resource::chosen() const {
-    const auto* const its = last_record();
-    if (its == nullptr) {
+    const auto* const recorded = last_record();
+    if (recorded == nullptr) {
         return {std::nullopt, placement::rule::unknown_yet};
     }
-    return placement::choose({*its, node_.arbiter.book().members(), node_.reports.of(name()),
+    return placement::choose({*recorded, node_.arbiter.book().members(), node_.reports.of(name()),
                               node_.reports.complete(), is_automatic(), terms_.policy.move_back});
 }
 
 report::entry local_resource::report() const {
-    report::entry its;
-    its.resource = name();
+    report::entry entry;
+    entry.resource = name();
     if (engine_) {
-        its.running = engine_->running;
-        its.primary = is_promoted();
-        its.up_to_date = engine_->up_to_date;
-        its.connected = engine_->connected;
+        entry.running = engine_->running;
+        entry.primary = is_promoted();
+        entry.up_to_date = engine_->up_to_date;
+        entry.connected = engine_->connected;
     }
-    its.able = is_able();
+    entry.able = is_able();
     const auto& preferred = terms_.policy.prefer;
     const auto place = std::find(preferred.begin(), preferred.end(), node_.name);
-    its.rank = static_cast<std::uint32_t>(place - preferred.begin());
-    its.services = terms_.policy.services.empty() ? report::service_state::none
-                                                  : told_state(services_->facts().state);
-    its.trouble = trouble_;
-    return its;
+    entry.rank = static_cast<std::uint32_t>(place - preferred.begin());
+    entry.services = terms_.policy.services.empty() ? report::service_state::none
+                                                    : told_state(services_->facts().state);
+    entry.trouble = trouble_;
+    return entry;
 }
 
 // --- what happens ---
@@ -229,9 +229,9 @@ void local_resource::run(engines::command what, engines::engine_commands::on_end
 }
 
 void local_resource::obey(arbiter::engine_command what) {
-    const obedience its = meaning_of(what);
-    node_.ports.note(fmt::format("resource {}: the engine is told to {}", name(), its.words));
-    run(its.command, [this, what](const engines::command_end& how) { obeyed(what, how); });
+    const obedience obeys = meaning_of(what);
+    node_.ports.note(fmt::format("resource {}: the engine is told to {}", name(), obeys.words));
+    run(obeys.command, [this, what](const engines::command_end& how) { obeyed(what, how); });
 }
 
 void local_resource::obeyed(arbiter::engine_command what, const engines::command_end& how) {
@@ -321,14 +321,14 @@ void local_resource::timer() {
 }
 
 placement::local_situation local_resource::situation() const {
-    const auto* const its = record();
+    const auto* const recorded = record();
     const auto lost = node_.majority_lost;
     placement::local_situation now;
     now.self = node_.self;
     now.chosen = chosen();
     now.majority = !lost || node_.ports.now() < *lost + majority_patience;
-    now.decided = its != nullptr;
-    now.holds = now.decided && its->primary == now.self;
+    now.decided = recorded != nullptr;
+    now.holds = now.decided && recorded->primary == now.self;
     now.recorded = last_record() != nullptr;
     now.engine_primary = is_promoted();
     now.engine_connected = engine_ && engine_->connected;
@@ -409,8 +409,8 @@ std::chrono::nanoseconds local_resource::settling_time() const {
 // node: until its daemon says that nothing runs there any more, or, if it can't be heard, until it
 // must have stopped by itself.
 arbiter::instant local_resource::settled_at() const {
-    for (const auto& [node, its] : node_.reports.of(name())) {
-        if (node != node_.self && may_serve(its.services)) {
+    for (const auto& [node, reported] : node_.reports.of(name())) {
+        if (node != node_.self && may_serve(reported.services)) {
             return never;
         }
     }

@@ -42,28 +42,28 @@ local_resource* local_resources::find(const std::string& name) {
 // --- what happens ---
 
 void local_resources::engine(const std::string& resource, const arbiter::engine_facts& now) {
-    if (local_resource* const its = find(resource)) {
-        its->engine(now);
+    if (local_resource* const local = find(resource)) {
+        local->engine(now);
     }
 }
 
 void local_resources::engines_listed() {
-    for (const auto& [name, its] : all_) {
-        if (!its->engine()) {
-            its->engine({});
+    for (const auto& [name, resource] : all_) {
+        if (!resource->engine()) {
+            resource->engine({});
         }
     }
 }
 
 void local_resources::obey(const std::string& resource, arbiter::engine_command what) {
-    if (local_resource* const its = find(resource)) {
-        its->obey(what);
+    if (local_resource* const local = find(resource)) {
+        local->obey(what);
     }
 }
 
 void local_resources::committed(const std::string& resource) {
-    if (local_resource* const its = find(resource)) {
-        its->look();
+    if (local_resource* const local = find(resource)) {
+        local->look();
     }
 }
 
@@ -94,9 +94,9 @@ void local_resources::majority_may_differ() {
 // A node that corosync has lost is dead, or cut off from corosync only. The engines know as soon as
 // they ask, and nobody takes over from a Primary that is alive: they ask now, not after ping-int.
 void local_resources::lost(const node_set& nodes) {
-    for (const auto& [name, its] : all_) {
-        if (its->engine() && its->engine()->connected &&
-            nodes.contains(its->terms().arbitration.peer)) {
+    for (const auto& [name, resource] : all_) {
+        if (resource->engine() && resource->engine()->connected &&
+            nodes.contains(resource->terms().arbitration.peer)) {
             node_.ports.run(name, engines::command::check_peer, [](const engines::command_end&) {});
         }
     }
@@ -104,11 +104,11 @@ void local_resources::lost(const node_set& nodes) {
 
 void local_resources::timer() {
     instant next = arbiter::never;
-    for (const auto& [name, its] : all_) {
-        if (its->wakes() <= node_.ports.now()) {
-            its->timer();
+    for (const auto& [name, resource] : all_) {
+        if (resource->wakes() <= node_.ports.now()) {
+            resource->timer();
         }
-        next = std::min(next, its->wakes());
+        next = std::min(next, resource->wakes());
     }
     if (next != arbiter::never) {
         node_.ports.wake_resources_at(next);
@@ -122,27 +122,27 @@ void local_resources::look() {
     } else if (!node_.majority_lost) {
         node_.majority_lost = node_.ports.now();
     }
-    for (const auto& [name, its] : all_) {
-        its->look();
+    for (const auto& [name, resource] : all_) {
+        resource->look();
     }
     node_.ports.changed();
 }
 
 void local_resources::leave(departure how) {
     node_.leaving = how;
-    for (const auto& [name, its] : all_) {
+    for (const auto& [name, resource] : all_) {
         if (how == departure::leaves) {
-            its->depart();
+            resource->depart();
         } else if (how == departure::none) {
-            its->stay();
+            resource->stay();
         }
     }
     look();
 }
 
 void local_resources::forget(asker who) {
-    for (const auto& [name, its] : all_) {
-        its->forget(who);
+    for (const auto& [name, resource] : all_) {
+        resource->forget(who);
     }
 }
 
@@ -163,11 +163,11 @@ bool local_resources::is_serving() const {
 std::optional<arbiter::report> local_resources::news() {
     arbiter::report what;
     what.is_all = !std::exchange(told_all_, true);
-    for (const auto& [name, its] : all_) {
-        if (!its->engine()) {
+    for (const auto& [name, resource] : all_) {
+        if (!resource->engine()) {
             continue; // nobody knows yet: the others would take it for one that can't go on
         }
-        const arbiter::report::entry now_is = its->report();
+        const arbiter::report::entry now_is = resource->report();
         arbiter::report::entry& before = told_[name];
         if (what.is_all || before != now_is) {
             before = now_is;
@@ -191,17 +191,17 @@ known_of_resource local_resources::known_of(const std::string& resource,
     const auto found = all_.find(resource);
     const auto* const served = std::as_const(node_.arbiter).resource(resource);
     if (found != all_.end() && served != nullptr) {
-        const local_resource& its = *found->second;
+        const local_resource& local = *found->second;
         known.has_replica = true;
         known.waits_for = served->is_promoting() ? arbiter::resource_arbiter::reason::promotion
                                                  : served->waits_for();
-        known.is_primary = its.is_primary();
-        known.by = its.terms().policy.by;
-        known.protects = its.terms().protects;
-        known.two_primaries = its.terms().two_primaries;
-        known.chosen = its.chosen();
-        known.trouble = its.trouble();
-        known.engine = its.engine().value_or(arbiter::engine_facts{});
+        known.is_primary = local.is_primary();
+        known.by = local.terms().policy.by;
+        known.protects = local.terms().protects;
+        known.two_primaries = local.terms().two_primaries;
+        known.chosen = local.chosen();
+        known.trouble = local.trouble();
+        known.engine = local.engine().value_or(arbiter::engine_facts{});
     }
     return known;
 }

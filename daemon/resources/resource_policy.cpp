@@ -131,11 +131,11 @@ result<policies> policies::read(const std::vector<settings::statement>& document
             if (each.words.size() != 2) {
                 return fail("a resource has one name", each.where, "write: resource NAME { ... }");
             }
-            const auto [its, is_new] = all.resources_.emplace(each.words[1], all.common_);
+            const auto [policy, is_new] = all.resources_.emplace(each.words[1], all.common_);
             if (!is_new) {
                 return fail(fmt::format("resource {} is there twice", each.words[1]), each.where);
             }
-            if (auto taken = take_all(each, each.words[1], its->second); !taken) {
+            if (auto taken = take_all(each, each.words[1], policy->second); !taken) {
                 return tl::unexpected(taken.error());
             }
         } else if (std::find(sections.begin(), sections.end(), each.name()) == sections.end()) {

@@ -47,15 +47,15 @@ int set(const scores::attribute_change& what) {
 
 // As Pacemaker looks for the first time whether it runs: then an agent tells its score whatever it
 // has told before.
-void look(const cib::resource& its) {
+void look(const cib::resource& resource) {
     constexpr std::string_view standard = "ocf:";
-    if (!its.agent.starts_with(standard)) {
+    if (!resource.agent.starts_with(standard)) {
         return;
     }
-    std::string path = its.agent.substr(standard.size());
+    std::string path = resource.agent.substr(standard.size());
     std::replace(path.begin(), path.end(), ':', '/');
     std::vector<std::string> environment{"OCF_ROOT=/usr/lib/ocf",
-                                         "OCF_RESOURCE_INSTANCE=" + its.id,
+                                         "OCF_RESOURCE_INSTANCE=" + resource.id,
                                          "OCF_RESKEY_CRM_meta_timeout=20000",
                                          "OCF_RESKEY_CRM_meta_interval=0",
                                          "OCF_RESKEY_CRM_meta_notify=true",
@@ -63,7 +63,7 @@ void look(const cib::resource& its) {
                                          "OCF_RESKEY_CRM_meta_clone_node_max=1",
                                          "OCF_RESKEY_CRM_meta_master_max=1",
                                          "OCF_RESKEY_CRM_meta_master_node_max=1"};
-    for (const auto& [name, value] : its.parameters) {
+    for (const auto& [name, value] : resource.parameters) {
         environment.push_back(fmt::format("OCF_RESKEY_{}={}", name, value));
     }
     daemon::run_to_end(

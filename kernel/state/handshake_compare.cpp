@@ -152,8 +152,9 @@ outcome same_but_outdated(const view& at) {
 // Primary may have lost what was not flushed.
 outcome same_but_survived(const view& at) {
     const disk own_disk = disk_as_seen(at.input);
-    const auto survives = [](const replica_record& which, disk its, bool replica_record::*by) {
-        return which.*by && its > disk::outdated;
+    const auto survives = [](const replica_record& which, disk disk_state,
+                             bool replica_record::*by) {
+        return which.*by && disk_state > disk::outdated;
     };
     for (const auto by : {&replica_record::peer_is_out, &replica_record::has_stayed}) {
         const bool own = survives(at.input.self, own_disk, by);
