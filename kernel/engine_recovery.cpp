@@ -117,7 +117,7 @@ control::request request_for_peer(const control::snapshot& before) {
     return made;
 }
 
-replica::recovery_facts facts_of(const control::snapshot& before) {
+replica::per_peer<replica::recovery_facts> facts_of(const control::snapshot& before) {
     replica::recovery_facts facts;
     facts.link = before.link;
     facts.parted = before.gave_up == "yes"           ? replica::parting::refused
@@ -126,7 +126,7 @@ replica::recovery_facts facts_of(const control::snapshot& before) {
     for (const control::volume_snapshot& each : before.volumes) {
         facts.states[static_cast<replica::volume_number>(each.volume)] = each.state;
     }
-    return facts;
+    return {{facts}};
 }
 
 } // namespace lockstep::engine

@@ -28,6 +28,6 @@ result<> prepare_disks(const control::snapshot& before, const std::string& drbdm
 // The commands that give a new engine the same volumes and disks; and the same peer.
 std::vector<control::request> requests_for_volumes(const control::snapshot& before);
 control::request request_for_peer(const control::snapshot& before);
-replica::recovery_facts facts_of(const control::snapshot& before);
+replica::per_peer<replica::recovery_facts> facts_of(const control::snapshot& before);
 
 } // namespace lockstep::engine

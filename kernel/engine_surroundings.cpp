@@ -144,7 +144,7 @@ result<> process::set_addresses(const std::string& local, const std::string& pee
         return claimed;
     }
     claimed_peer_ = "peer-" + theirs->text();
-    auto set = ports_->wire().set_addresses(*ours, *theirs);
+    auto set = ports_->wire(replica::only_peer).set_addresses(*ours, *theirs);
     if (!set) {
         clear_addresses();
     }
@@ -152,14 +152,14 @@ result<> process::set_addresses(const std::string& local, const std::string& pee
 }
 
 void process::clear_addresses() {
-    ports_->wire().close();
-    ports_->wire().clear_addresses();
+    ports_->wire(replica::only_peer).close();
+    ports_->wire(replica::only_peer).clear_addresses();
     claims_.release(std::exchange(claimed_local_, {}));
     claims_.release(std::exchange(claimed_peer_, {}));
 }
 
 std::string process::link_obstacle() const {
-    return ports_->wire().obstacle();
+    return ports_->wire(replica::only_peer).obstacle();
 }
 
 // --- host::port_hooks ---
@@ -204,20 +204,20 @@ host::helper_facts process::facts_for_helper() {
     for (const auto& [volume, device] : devices_) {
         facts.volumes.push_back({volume, device.minor, device.backing_device});
     }
-    if (const auto& local = ports_->wire().local()) {
+    if (const auto& local = ports_->wire(replica::only_peer).local()) {
         facts.my_family = local->family;
         facts.my_address = local->host;
     }
-    if (const auto& peer = ports_->wire().peer()) {
+    if (const auto& peer = ports_->wire(replica::only_peer).peer()) {
         facts.peer_family = peer->family;
         facts.peer_address = peer->host;
     }
     const replica::resource_status now = resource_->status();
-    state::connection connection = now.peer.connection;
+    state::connection connection = now.peers[replica::only_peer].connection;
     if (connection == state::connection::wf_report_params && !now.volumes.empty()) {
-        connection = now.volumes.front().state.connection;
+        connection = now.volumes.front().at[replica::only_peer].state.connection;
         for (const replica::volume_status& each : now.volumes) {
-            connection = std::min(connection, each.state.connection);
+            connection = std::min(connection, each.at[replica::only_peer].state.connection);
         }
     }
     facts.connection = std::string(state::name(connection));
@@ -225,7 +225,8 @@ host::helper_facts process::facts_for_helper() {
     facts.peer_up_to_date = !now.volumes.empty();
     for (const replica::volume_status& each : now.volumes) {
         facts.own_up_to_date &= each.state.disk == state::disk::up_to_date;
-        facts.peer_up_to_date &= each.state.peer_disk == state::disk::up_to_date;
+        facts.peer_up_to_date &=
+            each.at[replica::only_peer].state.peer_disk == state::disk::up_to_date;
     }
     return facts;
 }

@@ -15,8 +15,8 @@
 
 namespace lockstep::host {
 
-// Whoever is at this end of the link: replica::resource (see there), or a test. May close the link
-// from inside any of these, and open another.
+// Whoever is at this end of the link: replica::peer_handle (see there), or a test. May close the
+// link from inside any of these, and open another.
 class link_user {
 public:
     virtual ~link_user() = default;

@@ -31,7 +31,7 @@ public:
     const std::optional<socket_address>& local() const { return local_; }
     const std::optional<socket_address>& peer() const { return peer_; }
 
-    // As ports::open_link() and its companions.
+    // As link_ports::open_link() and its companions.
     void open(const options::net_options& net);
     void close();
     void want_send(replica::channel which);

@@ -9,8 +9,6 @@
 
 namespace lockstep::host {
 
-using replica::channel;
-
 log_severity severity_of(replica::log_level level) {
     switch (level) {
     case replica::log_level::error:
@@ -37,8 +35,8 @@ replica_ports::replica_ports(const parts& use, port_hooks& hooks)
                      resource_->disk_done(request, error);
                  }
              }),
-      wire_(use.loop, *this,
-            [this](replica::log_level level, std::string_view text) { log(level, text); }),
+      links_{{replica_link(use.loop, [this](replica::log_level level,
+                                            std::string_view text) { log(level, text); })}},
       marks_(use.claims.directory()), note_(use.note), faults_(use.faults) {}
 
 replica_ports::~replica_ports() {
@@ -48,6 +46,7 @@ replica_ports::~replica_ports() {
 
 void replica_ports::connect_to(replica::resource& resource) {
     resource_ = &resource;
+    links_[replica::only_peer].connect_to(resource.peer(replica::only_peer));
     loop_.set_deadline_source(this);
 }
 
@@ -78,7 +77,9 @@ void replica_ports::show_minor_busy(std::uint32_t minor, bool busy) {
 void replica_ports::disconnect() {
     resource_ = nullptr;
     loop_.set_deadline_source(nullptr);
-    wire_.close();
+    for (replica_link& each : links_) {
+        each.disconnect();
+    }
 }
 
 std::uint64_t replica_ports::random_number() {
@@ -94,10 +95,6 @@ std::uint64_t replica_ports::random_number() {
 void replica_ports::release_disk(replica::volume_number volume) {
     disks_.close(volume);
     hooks_.disk_released(volume);
-}
-
-void replica_ports::open_link(const options::net_options& net) {
-    wire_.open(net);
 }
 
 // The replica may end a request from inside submit(); its owner hears of it later.
@@ -147,43 +144,7 @@ void replica_ports::log(replica::log_level level, std::string_view text) {
     log_.put(severity_of(level), text);
 }
 
-// --- events of the link and of time ---
-
-void replica_ports::link_established(bool resolve_conflicts) {
-    if (resource_ != nullptr) {
-        resource_->link_established(resolve_conflicts);
-    }
-}
-
-void replica_ports::link_lost(channel which, int error) {
-    if (resource_ != nullptr) {
-        resource_->link_lost(which, error);
-    }
-}
-
-std::size_t replica_ports::receive(channel which, const_byte_span bytes) {
-    return resource_ != nullptr ? resource_->receive(which, bytes) : bytes.size();
-}
-
-byte_span replica_ports::receive_target(channel which) {
-    return resource_ != nullptr ? resource_->receive_target(which) : byte_span();
-}
-
-void replica_ports::received_in_place(channel which, std::size_t count) {
-    if (resource_ != nullptr) {
-        resource_->received_in_place(which, count);
-    }
-}
-
-std::size_t replica_ports::gather(channel which, std::span<replica::output_segment> segments) {
-    return resource_ != nullptr ? resource_->gather(which, segments) : 0;
-}
-
-void replica_ports::sent(channel which, std::size_t bytes) {
-    if (resource_ != nullptr) {
-        resource_->sent(which, bytes);
-    }
-}
+// --- events of time ---
 
 instant replica_ports::next_deadline() const {
     return resource_ != nullptr ? resource_->next_deadline() : never;

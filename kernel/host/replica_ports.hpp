@@ -8,10 +8,9 @@
 #include "kernel/host/event_loop.hpp"
 #include "kernel/host/fault_injection.hpp"
 #include "kernel/host/helper_calls.hpp"
-#include "kernel/host/link_stream.hpp"
 #include "kernel/host/log_queue.hpp"
-#include "kernel/host/peer_link.hpp"
 #include "kernel/host/rate_limit.hpp"
+#include "kernel/host/replica_link.hpp"
 #include "kernel/host/resync_marks.hpp"
 #include "kernel/host/run_note.hpp"
 #include "kernel/host/volume_disks.hpp"
@@ -37,7 +36,7 @@ public:
     virtual void helper_ended(const replica::helper_call& call, int exit_code) = 0;
 };
 
-class replica_ports final : public replica::ports, private link_user, private deadline_source {
+class replica_ports final : public replica::ports, private deadline_source {
 public:
     struct parts {
         event_loop& loop;
@@ -59,7 +58,7 @@ public:
     void disconnect();
 
     volume_disks& disks() { return disks_; }
-    peer_link& wire() { return wire_; }
+    peer_link& wire(replica::peer_id peer) { return links_[peer].wire(); }
     fault_injection& faults() { return faults_; }
 
     instant now() const override { return loop_.now(); }
@@ -68,10 +67,7 @@ public:
     void submit(replica::disk_request& request) override;
     void release_disk(replica::volume_number volume) override;
     std::optional<replica::disk_properties> measure_disk(replica::volume_number volume) override;
-    void open_link(const options::net_options& net) override;
-    void close_link() override { wire_.close(); }
-    void want_send(replica::channel which) override { wire_.want_send(which); }
-    void want_receive(replica::channel which) override { wire_.want_receive(which); }
+    replica::link_ports& link_to(replica::peer_id peer) override { return links_[peer]; }
     void io_done(replica::io_request& request, int error) override;
     bool in_use(replica::volume_number volume) override { return hooks_.in_use(volume); }
     void size_changed(replica::volume_number volume, std::uint64_t sectors) override;
@@ -94,14 +90,6 @@ private:
         replica::io_request* last = nullptr;
     };
 
-    void link_established(bool resolve_conflicts) override;
-    void link_lost(replica::channel which, int error) override;
-    std::size_t receive(replica::channel which, const_byte_span bytes) override;
-    byte_span receive_target(replica::channel which) override;
-    void received_in_place(replica::channel which, std::size_t count) override;
-    std::size_t gather(replica::channel which,
-                       std::span<replica::output_segment> segments) override;
-    void sent(replica::channel which, std::size_t bytes) override;
     instant next_deadline() const override;
     void expire() override;
 
@@ -111,7 +99,7 @@ private:
     replica::resource* resource_ = nullptr;
     helper_calls helpers_;
     volume_disks disks_;
-    peer_link wire_;
+    replica::per_peer<replica_link> links_;
     resync_marks marks_;
     run_note note_;
     fault_injection faults_;

@@ -2,7 +2,8 @@ find_package(OpenSSL REQUIRED COMPONENTS Crypto)
 
 lockstep_room(kernel/replica
   SOURCES buffer_pool.cpp command_queue.cpp commands.cpp continuity.cpp digests.cpp fencing.cpp
-          helpers.cpp interval_set.cpp machinery.cpp option_checks.cpp promotion.cpp resource.cpp
+          helpers.cpp interval_set.cpp machinery.cpp option_checks.cpp outcome.cpp peer_handle.cpp
+          promotion.cpp resource.cpp
           recovery.cpp resync_order.cpp size_changes.cpp state_changes.cpp state_consequences.cpp
           status_view.cpp volume_removal.cpp
           application/read_path.cpp application/transfer_log.cpp application/write_admission.cpp
@@ -16,7 +17,8 @@ lockstep_room(kernel/replica
           peer/peer_requests.cpp peer/peer_settings.cpp peer/peer_writes.cpp
           peer/peer_writes_given_up.cpp peer/rate_marks.cpp peer/read_lease.cpp peer/receiver.cpp
           peer/resync.cpp peer/resync_pace.cpp peer/resync_source.cpp peer/resync_target.cpp
-          peer/resync_throttle.cpp peer/write_conflicts.cpp
+          peer/resync_throttle.cpp peer/sent_writes.cpp peer/sent_writes_answers.cpp
+          peer/write_conflicts.cpp
   DEPENDS kernel/base kernel/options kernel/format kernel/wire kernel/state
   LIBRARIES fmt::fmt
   PRIVATE OpenSSL::Crypto)

@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "kernel/replica/command_target.hpp"
 #include "kernel/replica/disk/attach_job.hpp"
 #include "kernel/replica/machinery.hpp"
 #include "kernel/replica/option_checks.hpp"
@@ -20,39 +21,6 @@ using state::role;
 using state::verdict;
 
 namespace {
-
-outcome no_such_volume() {
-    return refused(127, "Device minor not allocated", "create it first: drbdsetup new-minor");
-}
-
-outcome no_disk() {
-    return refused(138, "Device does not have a disk-config", "attach the disk first");
-}
-
-// Runs `action` for an existing volume, and settles.
-template <class Action>
-void with_volume(machinery& all, volume_number number, const on_outcome& done, Action&& action) {
-    if (volume* target = all.find(number)) {
-        action(*target);
-    } else {
-        done(no_such_volume());
-    }
-    all.settle();
-}
-
-// The same for what is about the disk: one that is being attached is known only when that has
-// ended.
-void with_known_disk(machinery& all, volume_number number, const on_outcome& done,
-                     const std::function<void(volume&)>& action) {
-    with_volume(all, number, done, [&](volume& target) {
-        if (target.attaching == nullptr) {
-            action(target);
-            return;
-        }
-        target.attaching->waiting.emplace_back(
-            [&all, number, done, action] { with_known_disk(all, number, done, action); });
-    });
-}
 
 // It is Outdated unless the peer, with which it is being compared, says that it has everything.
 void outdate_negotiating(volume& target, const on_outcome& done) {
@@ -162,44 +130,6 @@ void resource::detach(volume_number number, bool force, on_outcome done) {
     }
 }
 
-outcome resource::connect(const connect_arguments& arguments) {
-    machinery& all = *machinery_;
-    if (all.peer.common.connection != connection::standalone) {
-        return refused(125, "Device has a net-config (use disconnect first)",
-                       "disconnect first, or use net-options to change settings");
-    }
-    if (auto refused = check_net_options(all, arguments.net); !refused.ok) {
-        return refused;
-    }
-    if (arguments.discard_my_data && all.common.role == role::primary) {
-        return refused(123, "--discard-my-data not allowed when primary", "demote first");
-    }
-    all.peer.handshake.set_discard_my_data(arguments.discard_my_data);
-    all.peer.handshake.set_tentative(arguments.tentative);
-    outcome begun = begin_connecting(all, arguments.net);
-    if (begun.ok) {
-        all.settle();
-    }
-    return begun;
-}
-
-void resource::disconnect(bool force, on_outcome done) {
-    machinery& all = *machinery_;
-    if (force) {
-        all.states.disconnect_at_once("disconnect --force", parting::by_command);
-        all.settle();
-        done({});
-        return;
-    }
-    disconnect_politely(all, std::move(done));
-    all.settle();
-}
-
-void resource::outdate_peer() {
-    machinery_->fencing.peer_is_excluded();
-    machinery_->settle();
-}
-
 void resource::primary(bool force, on_outcome done) {
     promote(*machinery_, force, std::move(done));
     machinery_->settle();
@@ -209,8 +139,8 @@ std::string_view resource::recovery_obstacle() const {
     return replica::recovery_obstacle(*machinery_);
 }
 
-outcome resource::recover_primary(const recovery_facts& before) {
-    outcome result = replica::recover_primary(*machinery_, before);
+outcome resource::recover_primary(const per_peer<recovery_facts>& before) {
+    outcome result = replica::recover_primary(*machinery_, before[only_peer]);
     machinery_->settle();
     return result;
 }
@@ -267,60 +197,6 @@ void resource::invalidate(volume_number number, on_outcome done) {
     });
 }
 
-void resource::invalidate_remote(volume_number number, on_outcome done) {
-    machinery& all = *machinery_;
-    with_known_disk(all, number, done, [&all, done](volume& target) {
-        if (target.disk == nullptr) {
-            done(no_disk());
-            return;
-        }
-        if (target.at_peer.connected() && target.at_peer.state.peer_disk < disk::inconsistent) {
-            done(outcome_of(verdict::no_remote_disk));
-            return;
-        }
-        if (!target.at_peer.connected() && all.common.role == role::primary) {
-            target.disk->bits.set_all();
-            target.disk->bits.mark_all_dirty();
-            target.disk->store_bitmap([](bool) {});
-            done({});
-            return;
-        }
-        all.commands.change_volume(target, state::state_change{}.with(connection::starting_sync_s),
-                                   done);
-    });
-}
-
-void resource::pause_sync(volume_number number, on_outcome done) {
-    with_volume(*machinery_, number, done, [&](volume& target) {
-        if (target.at_peer.state.sync_paused_user) {
-            done(refused(134, "Sync-pause flag is already set", "resume-sync clears it"));
-            return;
-        }
-        done(outcome_of(machinery_->states.change(
-            target, state::state_change{}.with_paused_user(true), state::change_kind::soft)));
-    });
-}
-
-void resource::resume_sync(volume_number number, on_outcome done) {
-    with_volume(*machinery_, number, done, [&](volume& target) {
-        if (!target.at_peer.state.sync_paused_user) {
-            const int code = target.at_peer.state.sync_paused_after  ? 156
-                             : target.at_peer.state.sync_paused_peer ? 157
-                                                                     : 135;
-            done(refused(code,
-                         code == 157   ? "Sync-pause flag is set by the peer"
-                         : code == 156 ? "Sync-pause flag is set by resync-after"
-                                       : "Sync-pause flag is already cleared",
-                         code == 157   ? "resume it on the peer"
-                         : code == 156 ? "it goes on when the other resource is in sync"
-                                       : "nothing is paused"));
-            return;
-        }
-        done(outcome_of(machinery_->states.change(
-            target, state::state_change{}.with_paused_user(false), state::change_kind::soft)));
-    });
-}
-
 void resource::suspend_io(on_outcome done) {
     machinery& all = *machinery_;
     done(outcome_of(all.states.change_all(state::state_change{}.with_suspended_user(true),
@@ -335,14 +211,6 @@ void resource::resume_io(on_outcome done) {
     all.peer.handshake.when_over([&all, done = std::move(done)] {
         done(go_on(all));
         all.settle();
-    });
-}
-
-void resource::check_peer(on_outcome done) {
-    machinery_->peer.keepalive.ping([done = std::move(done)](bool answered) {
-        constexpr int code = static_cast<int>(verdict::need_connection);
-        done(answered ? outcome{}
-                      : refused(code, "The peer does not answer", "there is no connection now"));
     });
 }
 
@@ -382,13 +250,6 @@ void resource::new_current_uuid(volume_number number, bool clear_bitmap, on_outc
         own.store_superblock([done](bool stored) {
             done(stored ? outcome{} : refused(118, "IO error on the meta data", "look at the log"));
         });
-    });
-}
-
-void resource::verify(volume_number number, std::uint64_t start_sector, std::uint64_t stop_sector,
-                      on_outcome done) {
-    with_volume(*machinery_, number, done, [&](volume& target) {
-        machinery_->peer.verify.start(target.at_peer, start_sector, stop_sector, std::move(done));
     });
 }
 
@@ -457,33 +318,6 @@ void resource::change_activity_log(volume_number number, const options::disk_opt
                                                        renewed.error().remedy));
                             });
     });
-}
-
-outcome resource::change_net_options(const options::net_options& options) {
-    machinery& all = *machinery_;
-    if (!all.peer.has_net) {
-        return refused(162, "Device does not have a net-config", "connect first");
-    }
-    if (auto refused = check_net_options(all, options); !refused.ok) {
-        return refused;
-    }
-    if (auto refused = check_net_change(all, options); !refused.ok) {
-        return refused;
-    }
-    all.peer.net = options;
-    if (all.peer.link.up && !all.peer.handshake.before_parameters()) {
-        if (all.peer.link.rules.has_ack_flags()) {
-            all.peer.handshake.send_protocol(wire::command::protocol_update);
-        }
-        for (auto& [number, each] : all.volumes) {
-            if (each->at_peer.connected()) {
-                all.peer.handshake.send_sync_settings(each->at_peer);
-            }
-        }
-    }
-    all.world.changed();
-    all.settle();
-    return {};
 }
 
 outcome resource::change_resource_options(const options::resource_options& options) {

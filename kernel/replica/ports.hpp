@@ -14,6 +14,7 @@
 
 #include "kernel/options/options.hpp"
 #include "kernel/replica/intrusive_list.hpp"
+#include "kernel/replica/peer_id.hpp"
 #include "kernel/state/types.hpp"
 
 namespace lockstep::replica {
@@ -92,6 +93,22 @@ struct helper_call {
     bool unlimited = false;   // until limit_helper()
 };
 
+// The link to one peer.
+class link_ports {
+public:
+    virtual ~link_ports() = default;
+
+    // Makes both connections (peer_handle::link_established() tells), again and again until
+    // close_link(). After link_lost() the host opens nothing by itself.
+    virtual void open_link(const options::net_options& net) = 0;
+    // Closes both, and forgets what was queued; nothing of this link is delivered afterwards.
+    virtual void close_link() = 0;
+    // There is something to fetch with peer_handle::gather().
+    virtual void want_send(channel which) = 0;
+    // peer_handle::receive() took less than it was offered and can take more now.
+    virtual void want_receive(channel which) = 0;
+};
+
 class ports {
 public:
     virtual ~ports() = default;
@@ -113,15 +130,8 @@ public:
     // be looked at.
     virtual std::optional<disk_properties> measure_disk(volume_number volume) = 0;
 
-    // The link. open_link(): make both connections (resource::link_established() tells), again and
-    // again until close_link(). close_link(): close both, forget what was queued; nothing of this
-    // link is delivered afterwards. After link_lost() the host opens nothing by itself.
-    virtual void open_link(const options::net_options& net) = 0;
-    virtual void close_link() = 0;
-    // There is something to fetch with resource::gather().
-    virtual void want_send(channel which) = 0;
-    // resource::receive() took less than it was offered and can take more now.
-    virtual void want_receive(channel which) = 0;
+    // It stays the same for the life of the resource.
+    virtual link_ports& link_to(peer_id peer) = 0;
 
     // Front ends.
     virtual void io_done(io_request& request, int error) = 0;

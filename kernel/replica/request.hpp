@@ -45,6 +45,8 @@ struct peer_half {
     bool settles_block = false;     // the peer has it, in a resync, and our disk not yet
     bool counted_in_flight = false; // see congestion
     instant sent_at = 0;
+
+    bool under_way() const { return net == net_part::queued || net == net_part::sent; }
 };
 
 // One part of an io_request: at most max_io_bytes, and inside one activity log extent.
@@ -61,7 +63,7 @@ struct app_request : list_hook<in_waiting>, list_hook<in_epoch>, list_hook<in_vo
     buffer_ref left_to_disk; // the memory of a read that a disk was given up with
 
     local_part local = local_part::none;
-    peer_half at_peer;
+    per_peer<peer_half> at;
     bool disk_was_lost = false; // before its bits were set because the peer lacks it
     bool postponed = false;     // lost against the other Primary's write: begins again behind it
     bool on_disk_only = false;  // as a postponed one our disk has it, and the peer does not

@@ -285,7 +285,7 @@ void state_changes::forget_peer_of(peer_volume& target) {
 
 void state_changes::clean_up_link() {
     all_.peer.link.stop();
-    all_.world.close_link();
+    all_.peer.sockets.close_link();
     all_.peer.keepalive.stop();
     all_.peer.receiver.stop();
     all_.peer.handshake.stop();
@@ -377,7 +377,7 @@ void state_changes::disconnect_at_once(std::string_view reason, parting how) {
 void state_changes::start_connecting() {
     if (all_.peer.common.connection == connection::unconnected) {
         set_connection(connection::wf_connection);
-        all_.world.open_link(all_.peer.net);
+        all_.peer.sockets.open_link(all_.peer.net);
     }
 }
 

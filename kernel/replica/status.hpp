@@ -28,8 +28,9 @@ struct progress_status {
     std::uint64_t seconds_paused = 0;
 };
 
-// How a volume stands to the peer.
+// How a volume stands to a peer.
 struct peer_volume_status {
+    state::peer_part state;
     std::uint64_t sent_kib = 0;
     std::uint64_t received_kib = 0;
     std::uint32_t pending = 0;
@@ -44,7 +45,7 @@ struct peer_volume_status {
 struct volume_status {
     volume_number volume = 0;
     std::uint32_t minor = 0;
-    state::volume_state state;
+    state::own_part state;
     options::disk_options disk_options;
     bool attached = false;
     bool was_degraded = false; // degr-wfc-timeout is the one that counts
@@ -70,9 +71,11 @@ struct volume_status {
     std::uint32_t epochs = 0;
     char write_ordering = 'f'; // b, f, d or n
     bool al_suspended = false;
-    peer_volume_status at_peer;
+    per_peer<peer_volume_status> at;
     // Why something waits, in words; empty if nothing does ("waiting for the fence-peer handler").
     std::string waiting_for;
+
+    state::volume_state state_towards(peer_id peer) const { return {state, at[peer].state}; }
 };
 
 // How a resource came to stand alone.
@@ -83,7 +86,7 @@ enum class parting : std::uint8_t {
     superseded,  // this Primary has older data than the peer, and is frozen until it is demoted
 };
 
-// The peer, and the connection to it.
+// A peer, and the connection to it.
 struct peer_status {
     state::role role = state::role::unknown;
     state::connection connection = state::connection::standalone;
@@ -96,7 +99,7 @@ struct peer_status {
     bool is_lockstep = false;
     // For so long our reads may be completed without it, in ms; 0: without an end.
     std::uint32_t read_lease_ms = 0;
-    std::optional<std::uint32_t> its_read_lease_ms; // of the last peer; none before there was one
+    std::optional<std::uint32_t> peer_read_lease_ms; // of the last peer; none before there was one
 };
 
 struct resource_status {
@@ -107,7 +110,7 @@ struct resource_status {
     bool suspended_no_data = false;
     bool suspended_fencing = false;
     options::resource_options resource;
-    peer_status peer;
+    per_peer<peer_status> peers;
     std::vector<volume_status> volumes; // by volume number
 };
 

@@ -19,34 +19,6 @@ bool has_progress(state::connection value) {
            is_verify(value);
 }
 
-progress_status progress_of(const machinery& all, const volume& target) {
-    using state::connection;
-    progress_status out;
-    const auto now = target.at_peer.state.connection;
-    if (!has_progress(now) || target.disk == nullptr) {
-        return out;
-    }
-    const bool verify = is_verify(now);
-    const std::uint64_t left = verify ? target.at_peer.run.left_bits : target.disk->bits.weight();
-    const auto progress =
-        target.at_peer.marks.progress(all.now(), std::min(left, target.at_peer.marks.total_bits()));
-    out.running = true;
-    out.total_bits = target.at_peer.marks.total_bits();
-    out.left_bits = progress.left_bits;
-    out.failed_bits = target.at_peer.run.failed_bits;
-    out.done_permille = progress.done_permille;
-    out.seconds_left = progress.seconds_left;
-    out.speed_kib = progress.speed_kib;
-    out.average_kib = progress.average_kib;
-    out.want_kib = now == connection::sync_target || now == connection::verify_s
-                       ? target.at_peer.pace.want_kib()
-                       : 0;
-    out.stalled = progress.stalled;
-    out.seconds_running = progress.seconds_running;
-    out.seconds_paused = progress.seconds_paused;
-    return out;
-}
-
 std::string waiting_for(const machinery& all, const volume& target) {
     if (target.state.suspended_fencing && all.fencing.superseded()) {
         return "frozen: this node's data does not count any more; stop what uses the device and "
@@ -107,11 +79,72 @@ std::string waiting_for(const machinery& all, const volume& target) {
     return {};
 }
 
+progress_status progress_of(const peer_volume& there) {
+    using state::connection;
+    progress_status out;
+    const auto now = there.state.connection;
+    if (!has_progress(now) || there.own.disk == nullptr) {
+        return out;
+    }
+    const bool verify = is_verify(now);
+    const std::uint64_t left = verify ? there.run.left_bits : there.own.disk->bits.weight();
+    const auto progress =
+        there.marks.progress(there.peer.all.now(), std::min(left, there.marks.total_bits()));
+    out.running = true;
+    out.total_bits = there.marks.total_bits();
+    out.left_bits = progress.left_bits;
+    out.failed_bits = there.run.failed_bits;
+    out.done_permille = progress.done_permille;
+    out.seconds_left = progress.seconds_left;
+    out.speed_kib = progress.speed_kib;
+    out.average_kib = progress.average_kib;
+    out.want_kib =
+        now == connection::sync_target || now == connection::verify_s ? there.pace.want_kib() : 0;
+    out.stalled = progress.stalled;
+    out.seconds_running = progress.seconds_running;
+    out.seconds_paused = progress.seconds_paused;
+    return out;
+}
+
+peer_volume_status view_peer_volume(const peer_volume& there) {
+    peer_volume_status out;
+    out.state = there.state;
+    out.out_of_sync_kib = there.own.disk != nullptr ? there.own.disk->bits.weight() * 4 : 0;
+    out.sent_kib = there.counters.sent_sectors / 2;
+    out.received_kib = there.counters.received_sectors / 2;
+    out.pending = there.counters.net_pending + there.run.in_flight;
+    out.unacked = there.counters.unacked;
+    out.application_in_flight_sectors = there.application_in_flight_sectors;
+    out.resync_in_flight_sectors = there.run.in_flight_sectors;
+    out.congested = there.peer.link.queued_bytes(channel::data) > (1U << 20);
+    out.progress = progress_of(there);
+    return out;
+}
+
+peer_status view_peer(const peer& other) {
+    peer_status out;
+    out.role = other.common.peer_role;
+    out.connection = other.common.connection;
+    out.has_net = other.has_net;
+    out.link = other.link.serial;
+    out.parted = other.parted;
+    out.net = other.net;
+    out.read_lease_ms = other.lease.in_force_ms();
+    out.peer_read_lease_ms = other.lease.peer_length_ms();
+    if (other.link.up && other.link.rules.version >= wire::version_min) {
+        out.protocol_version = other.link.rules.version;
+        out.features = other.link.rules.features;
+        out.is_lockstep = other.handshake.peer_is_lockstep();
+    }
+    return out;
+}
+
 volume_status view_volume(const machinery& all, const volume& target) {
     volume_status out;
     out.volume = target.number;
     out.minor = target.minor;
-    out.state = target.at_peer.whole_state();
+    out.state = target.state;
+    out.at[target.at_peer.peer.id] = view_peer_volume(target.at_peer);
     out.disk_options = target.options;
     out.was_degraded = target.was_degraded;
     out.attached = target.disk != nullptr && target.attaching == nullptr;
@@ -130,23 +163,14 @@ volume_status view_volume(const machinery& all, const volume& target) {
         out.metadata_flags = super.flags;
         out.al_writes = target.disk->log_writes;
         out.bm_writes = target.disk->bitmap_writes;
-        out.at_peer.out_of_sync_kib = target.disk->bits.weight() * 4;
     }
-    out.at_peer.sent_kib = target.at_peer.counters.sent_sectors / 2;
-    out.at_peer.received_kib = target.at_peer.counters.received_sectors / 2;
     out.written_kib = target.counters.written_sectors / 2;
     out.read_kib = target.counters.read_sectors / 2;
     out.lower_pending = target.counters.local_pending;
-    out.at_peer.pending = target.at_peer.counters.net_pending + target.at_peer.run.in_flight;
-    out.at_peer.unacked = target.at_peer.counters.unacked;
     out.log_pending = static_cast<std::uint32_t>(
         target.waiting_log.size() + target.waiting_slot.size() + target.peer_waiting_log.size());
     out.upper_pending = target.counters.application;
-    out.at_peer.application_in_flight_sectors = target.at_peer.application_in_flight_sectors;
-    out.at_peer.resync_in_flight_sectors = target.at_peer.run.in_flight_sectors;
     out.epochs = std::max<std::uint32_t>(1, all.peer.epochs.open());
-    out.at_peer.congested = all.peer.link.queued_bytes(channel::data) > (1U << 20);
-    out.at_peer.progress = progress_of(all, target);
     out.waiting_for = waiting_for(all, target);
     return out;
 }
@@ -157,24 +181,12 @@ resource_status view_status(const machinery& all) {
     resource_status out;
     out.name = all.name;
     out.role = all.common.role;
-    out.peer.role = all.peer.common.peer_role;
-    out.peer.connection = all.peer.common.connection;
     out.suspended = all.common.suspended();
     out.suspended_user = all.common.suspended_user;
     out.suspended_no_data = all.common.suspended_no_data;
     out.suspended_fencing = all.common.suspended_fencing;
-    out.peer.has_net = all.peer.has_net;
-    out.peer.link = all.peer.link.serial;
-    out.peer.parted = all.peer.parted;
-    out.peer.net = all.peer.net;
+    out.peers[all.peer.id] = view_peer(all.peer);
     out.resource = all.resource_options;
-    if (all.peer.link.up && all.peer.link.rules.version >= wire::version_min) {
-        out.peer.protocol_version = all.peer.link.rules.version;
-        out.peer.features = all.peer.link.rules.features;
-        out.peer.is_lockstep = all.peer.handshake.peer_is_lockstep();
-    }
-    out.peer.read_lease_ms = all.peer.lease.in_force_ms();
-    out.peer.its_read_lease_ms = all.peer.lease.peer_length_ms();
     for (const auto& [number, each] : all.volumes) {
         out.volumes.push_back(view_volume(all, *each));
     }

@@ -33,8 +33,8 @@ struct volume_counters {
 
 struct volume {
     volume(machinery& all, replica::peer& with, timers& clock, volume_number which,
-           std::uint32_t its_minor, std::function<void()> on_resync_tick)
-        : owner(&all), number(which), minor(its_minor),
+           std::uint32_t device_minor, std::function<void()> on_resync_tick)
+        : owner(&all), number(which), minor(device_minor),
           at_peer(*this, with, clock, which, std::move(on_resync_tick)) {}
 
     machinery* owner;

@@ -101,7 +101,8 @@ struct slow_target : story {
         }
         wait_quiet();
         expect(attach(a), "attached again");
-        wait([&] { return volume(a).state.connection == connection::sync_target; }, "target");
+        wait([&] { return volume(a).at[only_peer].state.connection == connection::sync_target; },
+             "target");
     }
     static simulation::node_settings settings_of(options::protocol protocol) {
         auto settings = settings_with(on_io_error::detach);
@@ -201,8 +202,9 @@ void a_connection_that_is_made_meanwhile_compares_the_generations(void**) {
             it.connect_both();
             it.nodes[1 - side]->on_changed = [&] {
                 const auto now = it.volume(1 - side);
-                if (now.state.connection >= connection::connected &&
-                    now.state.peer_disk == disk::up_to_date && now.at_peer.out_of_sync_kib > 0) {
+                if (now.at[only_peer].state.connection >= connection::connected &&
+                    now.at[only_peer].state.peer_disk == disk::up_to_date &&
+                    now.at[only_peer].out_of_sync_kib > 0) {
                     it.fail_with("the disk is taken for UpToDate before it was compared");
                 }
             };
@@ -342,7 +344,7 @@ void two_that_attach_at_once_do_not_both_stay_source(void**) {
         it.net.faults.delay_max = millisecond;
         if (!it.is_in_sync()) {
             const auto refused = [&](unsigned side) {
-                return it.volume(side).state.connection == connection::standalone;
+                return it.volume(side).at[only_peer].state.connection == connection::standalone;
             };
             it.expect(refused(it.a) || refused(it.b), "the contradiction is found");
             it.disconnect(it.a);
@@ -380,7 +382,7 @@ void disks_that_are_attached_as_the_nodes_connect_are_compared(bool both) {
         }
         it.connect_both();
         const auto compares = [&](unsigned side) {
-            return it.volume(side).state.connection == connection::wf_report_params;
+            return it.volume(side).at[only_peer].state.connection == connection::wf_report_params;
         };
         it.wait([&] { return compares(it.a) && compares(it.b); }, "the handshake begins");
         it.run_for(after);

@@ -324,7 +324,10 @@ void a_flush_alone_waits_until_the_disk_says_that_it_went_on_alone(void**) {
     it.some_writes_succeed(0, 4);
     it.nodes[0]->crash(true);
     it.expect_within(
-        [&] { return it.nodes[1]->status().peer.connection == state::connection::wf_connection; },
+        [&] {
+            return it.nodes[1]->status().peers[only_peer].connection ==
+                   state::connection::wf_connection;
+        },
         "the loss is noticed");
     it.nodes[1]->metadata_disk(0).faults.hung = true;
     it.nodes[1]->machine().primary(false, [](const replica::outcome&) {});
@@ -354,7 +357,10 @@ void a_crashed_primary_resyncs_the_extents_of_its_log_and_no_more(void**) {
     it.nodes[0]->crash(true);
     it.models[0].forget_unflushed(); // A comes back as the source, without what its cache had
     it.expect_within(
-        [&] { return it.nodes[1]->status().peer.connection == state::connection::wf_connection; },
+        [&] {
+            return it.nodes[1]->status().peers[only_peer].connection ==
+                   state::connection::wf_connection;
+        },
         "the loss is noticed");
     std::vector<std::string> began;
     it.nodes[0]->start();

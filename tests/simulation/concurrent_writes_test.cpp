@@ -232,7 +232,7 @@ void verify_what_lost(unsigned asks, instant later) {
         it.nodes[side]->machine().suspend_io([](const replica::outcome&) {});
     }
     const auto ended = it.run([&](replica::on_outcome done) {
-        it.nodes[asks]->machine().verify(0, 0, 512, std::move(done));
+        it.nodes[asks]->peer().verify(0, 0, 512, std::move(done));
     });
     it.expect(ended.ok, "a verify begins");
     it.wait([&] { return it.is_in_sync(); }, "the verify ends", 20 * second);

@@ -188,7 +188,7 @@ void al_updates_off_writes_no_log_and_costs_a_full_sync_after_a_crash(void**) {
         it.run_for(second);
         it.nodes[0]->start();
         it.check(it.attach(0), "attached again");
-        const auto out_of_sync = it.status(0).at_peer.out_of_sync_kib;
+        const auto out_of_sync = it.status(0).at[only_peer].out_of_sync_kib;
         if (updates) {
             it.check(out_of_sync > 0 && out_of_sync <= 5 * 4096, "the hot extents are out of sync");
         } else {
@@ -232,7 +232,7 @@ void the_log_changes_while_the_disk_is_written_to(void**) {
         it.run_for(second);
         it.nodes[0]->start();
         it.check(it.attach(0), "attached again");
-        const auto out_of_sync = it.status(0).at_peer.out_of_sync_kib;
+        const auto out_of_sync = it.status(0).at[only_peer].out_of_sync_kib;
         it.check(updates ? out_of_sync > 0 && out_of_sync <= 2 * 4096
                          : out_of_sync >= it.status(0).size_sectors / 2,
                  "what a crash leaves to sync is what the new log says");
@@ -478,7 +478,7 @@ std::pair<std::uint64_t, std::uint64_t> thin_sync(std::uint32_t granularity) {
     settings.disk.rs_discard_granularity = granularity;
     story it(settings);
     it.up_and_synced(); // all of it is zeroes
-    return {it.status(0).at_peer.sent_kib, it.nodes[1]->data_disk(0).counters.zeroes};
+    return {it.status(0).at[only_peer].sent_kib, it.nodes[1]->data_disk(0).counters.zeroes};
 }
 
 void rs_discard_granularity_resyncs_zeroes_as_discards(void**) {
@@ -504,7 +504,7 @@ void discard_zeroes_if_aligned_frees_space_on_disks_that_promise_no_zeroes(void*
         settings.disk.rs_discard_granularity = 65536;
         story it(settings);
         it.up_and_synced();
-        assert_int_equal(it.status(0).at_peer.sent_kib < 2 * 1024, frees);
+        assert_int_equal(it.status(0).at[only_peer].sent_kib < 2 * 1024, frees);
         // In units of what the disk frees at a time, and not of what was asked for; the rest of the
         // last one is copied.
         assert_int_equal(it.nodes[1]->data_disk(0).counters.zeroes, frees ? 63 : 0);

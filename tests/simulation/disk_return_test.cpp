@@ -99,8 +99,11 @@ void a_disk_is_compared_with_what_the_peer_says_when_it_knows_of_it(void**) {
     metadata_of_b.faults.hung = true;
     it.nodes[it.b]->attach(0, [](const replica::outcome&) {});
     it.net.faults.cut = false;
-    it.wait([&] { return it.volume(it.b).state.connection == connection::wf_report_params; },
-            "B tells that it has no disk");
+    it.wait(
+        [&] {
+            return it.volume(it.b).at[only_peer].state.connection == connection::wf_report_params;
+        },
+        "B tells that it has no disk");
     it.net.faults.cut_from[it.a] = true;
     it.wait([&] { return it.peer_disk_of(it.a) == disk::diskless; }, "A has heard that");
     metadata_of_b.unhang();
@@ -120,7 +123,7 @@ void a_disk_that_was_never_compared_is_behind_what_the_peer_had_shown(void**) {
     it.write(it.a, 0, 0, 8);
     it.wait_quiet();
     it.net.faults.cut = false;
-    it.wait([&] { return it.volume(it.b).state.connection == connection::connected; },
+    it.wait([&] { return it.volume(it.b).at[only_peer].state.connection == connection::connected; },
             "B sees A's data");
     it.net.faults.cut_from[it.a] = true;
     it.expect(it.attach(it.b), "B has its disk again");
@@ -164,11 +167,15 @@ void a_disk_that_a_primary_takes_for_its_own_is_not_behind(void**) {
     it.lose_link();
     it.run_for(second);
     it.net.faults.cut = false;
-    it.wait([&] { return it.volume(it.a).state.connection == connection::wf_report_params; },
-            "A tells of its generation");
+    it.wait(
+        [&] {
+            return it.volume(it.a).at[only_peer].state.connection == connection::wf_report_params;
+        },
+        "A tells of its generation");
     it.net.faults.cut_from[it.b] = true;
-    it.wait([&] { return it.volume(it.b).state.connection == connection::wf_bitmap_t; },
-            "B is to get what A has written alone");
+    it.wait(
+        [&] { return it.volume(it.b).at[only_peer].state.connection == connection::wf_bitmap_t; },
+        "B is to get what A has written alone");
     metadata_of_a.faults.write_error_permille = 1000;
     metadata_of_a.unhang();
     it.wait([&] { return it.disk_of(it.a) == disk::diskless; }, "A's disk has failed");
@@ -231,8 +238,11 @@ void what_was_kept_for_the_peer_is_sent_when_the_data_are_back(void**) {
         it.wait([&] { return it.disk_of(it.a) == disk::diskless; }, "A's disk has failed");
         it.lose_link();
         it.net.faults.cut = false;
-        it.wait([&] { return it.volume(it.a, 1).state.connection == connection::connected; },
-                "connected again");
+        it.wait(
+            [&] {
+                return it.volume(it.a, 1).at[only_peer].state.connection == connection::connected;
+            },
+            "connected again");
         it.run_for(second);
         it.expect(!it.quiet(), "all is frozen");
         it.break_writes(it.a, false);
@@ -257,7 +267,7 @@ void a_disk_that_is_back_without_the_peer_is_not_read(void**) {
     });
     it.lose_link();
     it.run([&](replica::on_outcome done) {
-        it.nodes[it.a]->machine().disconnect(true, std::move(done));
+        it.nodes[it.a]->peer().disconnect(true, std::move(done));
     });
     it.expect(it.attach(it.a), "it is good again");
     assert_true(it.disk_of(it.a) < disk::up_to_date);
@@ -295,8 +305,11 @@ void a_disk_that_comes_back_to_a_lonely_primary_gets_a_generation(void**) {
     it.write(it.a, 0, 0, 8);
     it.wait_quiet();
     it.nodes[it.a]->crash(true);
-    it.wait([&] { return it.volume(it.b).state.connection < state::connection::connected; },
-            "the loss is noticed");
+    it.wait(
+        [&] {
+            return it.volume(it.b).at[only_peer].state.connection < state::connection::connected;
+        },
+        "the loss is noticed");
     auto& metadata_of_b = it.nodes[it.b]->metadata_disk(0);
     it.nodes[it.b]->on_log = [&](unsigned, std::string_view line) {
         if (line.find("new current UUID") != std::string_view::npos) {

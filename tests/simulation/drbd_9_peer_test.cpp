@@ -106,7 +106,7 @@ void a_forced_promotion_there_is_agreed_to(void**) {
     nine_story it;
     it.up();
     it.check(it.primary(b, true), "primary --force on the DRBD 9 side");
-    it.check(it.status(a).state.peer_role == role::primary, "we know");
+    it.check(it.status(a).at[only_peer].state.peer_role == role::primary, "we know");
     it.check(it.wait_in_sync(), "the first sync runs");
 }
 
@@ -126,7 +126,7 @@ void who_is_outdated_is_outdated_also_after_a_restart(void**) {
             it.check(each->machine().change_disk_options(0, options).ok, "fencing");
         }
         const auto left = it.run([&](replica::on_outcome done) {
-            it.nodes[primary]->machine().disconnect(false, std::move(done));
+            it.nodes[primary]->peer().disconnect(false, std::move(done));
         });
         const unsigned other = 1 - primary;
         it.check(left.ok, "the Primary leaves");
@@ -172,9 +172,8 @@ void a_disk_that_waits_for_the_peer_does_not_hold_up_a_disconnect(void**) {
     it.write_one(b, 0);
     it.silent_after_attach = true;
     it.check(it.attach(a), "attached");
-    const auto left = it.run([&](replica::on_outcome done) {
-        it.nodes[a]->machine().disconnect(false, std::move(done));
-    });
+    const auto left = it.run(
+        [&](replica::on_outcome done) { it.nodes[a]->peer().disconnect(false, std::move(done)); });
     it.check(left.ok, "disconnected");
 }
 

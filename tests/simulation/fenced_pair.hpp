@@ -20,8 +20,11 @@ struct fenced_pair : story {
 
     void lose_link() {
         net.faults.cut = true;
-        wait([this] { return volume(a).state.connection < state::connection::connected; },
-             "the loss is noticed");
+        wait(
+            [this] {
+                return volume(a).at[only_peer].state.connection < state::connection::connected;
+            },
+            "the loss is noticed");
     }
     // A write that is not completed as long as nobody has answered.
     void write_frozen(std::uint64_t at = 0) {

@@ -33,7 +33,8 @@ void a_write_that_the_peers_disk_refuses_is_held_until_the_answer(void**) {
         assert_int_equal(it.called(it.a, "fence-peer"), 0);
         // What its disk is, the peer itself has said; no answer makes it Outdated.
         assert_int_equal(it.peer_disk_of(it.a), disk::diskless);
-        it.expect(it.volume(it.a).at_peer.out_of_sync_kib > 0, "what the peer lacks is noted");
+        it.expect(it.volume(it.a).at[only_peer].out_of_sync_kib > 0,
+                  "what the peer lacks is noted");
         it.break_writes(it.b, false);
         it.expect(it.attach(it.b), "attached again");
         it.converge();
@@ -164,7 +165,8 @@ void an_answer_at_the_end_of_the_resync_leaves_both_in_one_generation(void**) {
     const std::uint64_t question = it.last_call(it.a).id;
     it.expect(it.attach(it.b), "attached again");
     it.wait([&] { return it.disk_of(it.b) == disk::up_to_date; }, "it is resynced");
-    it.expect(it.volume(it.a).state.connection == connection::sync_source, "A has yet to hear it");
+    it.expect(it.volume(it.a).at[only_peer].state.connection == connection::sync_source,
+              "A has yet to hear it");
     it.nodes[it.a]->end_helper(question, 4);
     it.converge();
 }
@@ -173,7 +175,7 @@ void an_answer_at_the_end_of_the_resync_leaves_both_in_one_generation(void**) {
 void who_parts_from_a_primary_is_behind_on_disk_before_that_knows(void**) {
     for (const unsigned leaves : {story::a, story::b}) {
         fenced_pair it;
-        it.nodes[leaves]->machine().disconnect(false, [](const replica::outcome&) {});
+        it.nodes[leaves]->peer().disconnect(false, [](const replica::outcome&) {});
         it.wait([&] { return it.peer_disk_of(it.a) != disk::up_to_date; }, "A knows");
         it.expect(it.peer_disk_of(it.a) == disk::outdated && !it.frozen(), "and goes on");
         const auto stored = simulation::read_superblock(it.nodes[it.b]->metadata_at(0));
@@ -302,7 +304,7 @@ void what_was_frozen_is_sent_again_once(void**) {
     fenced_pair it(settings);
     it.handler_hangs(it.a, "fence-peer");
     for (std::uint64_t round = 0; round < 20; ++round) {
-        const std::uint64_t before = it.volume(it.a).at_peer.sent_kib;
+        const std::uint64_t before = it.volume(it.a).at[only_peer].sent_kib;
         it.net.faults.cut = true;
         for (unsigned volume = 0; volume < settings.volumes; ++volume) {
             it.write(it.a, volume, 8 * round, 8);
@@ -311,7 +313,7 @@ void what_was_frozen_is_sent_again_once(void**) {
         it.expect(it.frozen() && !it.quiet(), "the writes are held");
         it.net.faults.cut = false;
         it.wait_quiet();
-        assert_int_equal(it.volume(it.a).at_peer.sent_kib - before, 8); // with the first time
+        assert_int_equal(it.volume(it.a).at[only_peer].sent_kib - before, 8); // with the first time
     }
     it.converge();
 }
@@ -364,14 +366,16 @@ void a_refused_volume_keeps_the_other_frozen(void**) {
     const auto ignored = [](const replica::outcome&) {};
     it.nodes[it.a]->machine().detach(1, false, ignored);
     it.run_for(second / 10);
-    it.nodes[it.a]->machine().disconnect(true, ignored);
-    it.wait([&] { return it.volume(it.b).state.connection < connection::connected; }, "parted");
+    it.nodes[it.a]->peer().disconnect(true, ignored);
+    it.wait([&] { return it.volume(it.b).at[only_peer].state.connection < connection::connected; },
+            "parted");
     it.expect(it.frozen(), "frozen");
     it.write(it.a, 0, 0, 8);
     it.net.faults.cut_from[it.b] = false;
     it.connect_both();
-    it.wait([&] { return it.volume(it.a).state.connection == connection::standalone; },
-            "volume 1 is refused");
+    it.wait(
+        [&] { return it.volume(it.a).at[only_peer].state.connection == connection::standalone; },
+        "volume 1 is refused");
     it.run_for(10 * second);
     it.expect(it.frozen() && !it.quiet(), "the write is held");
 }

@@ -17,8 +17,11 @@ struct lone_survivor : fenced_pair {
     // B is alone, and does not know what has become of A.
     explicit lone_survivor(options::fencing policy = stonith) : fenced_pair(policy) {
         nodes[a]->crash(true);
-        wait([this] { return nodes[b]->status().peer.connection == connection::wf_connection; },
-             "alone");
+        wait(
+            [this] {
+                return nodes[b]->status().peers[only_peer].connection == connection::wf_connection;
+            },
+            "alone");
     }
 };
 
@@ -101,7 +104,8 @@ void who_attached_beside_a_diskless_peer_may_be_behind(void**) {
     it.net.faults.cut = true;
     it.expect(it.attach(it.b), "attached, and not compared");
     assert_int_equal(it.disk_of(it.b), disk::negotiating);
-    it.wait([&] { return it.volume(it.b).state.connection < connection::connected; }, "alone");
+    it.wait([&] { return it.volume(it.b).at[only_peer].state.connection < connection::connected; },
+            "alone");
     assert_int_equal(it.disk_of(it.b), disk::consistent);
     assert_int_equal(it.peer_disk_of(it.b), disk::unknown);
     it.handler_exits(it.b, "fence-peer", 6);
@@ -167,8 +171,9 @@ void who_was_to_go_on_without_a_crashed_primary_is_not_overwritten_by_it(void**)
         it.wait_quiet();
     }
     it.nodes[it.a]->crash(true);
-    it.wait([&] { return it.volume(it.b).state.connection < connection::connected; }, "alone");
-    it.nodes[it.b]->machine().outdate_peer();
+    it.wait([&] { return it.volume(it.b).at[only_peer].state.connection < connection::connected; },
+            "alone");
+    it.nodes[it.b]->peer().outdate_peer();
     it.run_for(second);
     it.nodes[it.b]->kill();
     for (const unsigned side : {it.a, it.b}) {

@@ -28,7 +28,8 @@ struct slow_pair : fenced_pair {
         run([this](replica::on_outcome done) {
             nodes[b]->machine().invalidate(0, std::move(done));
         });
-        wait([this] { return volume(a).state.connection == connection::sync_source; }, "resynced");
+        wait([this] { return volume(a).at[only_peer].state.connection == connection::sync_source; },
+             "resynced");
     }
     void restart_source() {
         nodes[a]->crash(true);
@@ -110,7 +111,7 @@ void what_was_frozen_reaches_a_volume_that_is_in_sync(void**) {
     it.net.faults.cut = false;
     it.wait(
         [&] {
-            return it.volume(it.a).state.connection == connection::connected &&
+            return it.volume(it.a).at[only_peer].state.connection == connection::connected &&
                    it.volume(it.b, 1).state.disk == disk::outdated;
         },
         "the first volume is in sync, the second one is not");
@@ -139,7 +140,8 @@ void a_target_that_is_demoted_as_its_resync_ends_is_known_as_secondary(void**) {
         it.run_for(after);
         it.expect(it.secondary(it.a), "A is demoted");
         it.converge();
-        it.expect(it.volume(it.b).state.peer_role == state::role::secondary, "B has heard of it");
+        it.expect(it.volume(it.b).at[only_peer].state.peer_role == state::role::secondary,
+                  "B has heard of it");
         it.expect(it.primary(it.b), "and can be promoted");
     }
 }
@@ -155,7 +157,8 @@ void a_source_that_crashes_at_the_end_is_no_split_brain(void**) {
     it.wait([&] { return it.disk_of(it.b) == disk::inconsistent; }, "it is resynced");
     it.wait([&] { return it.disk_of(it.b) == disk::up_to_date; }, "that ends");
     it.nodes[it.a]->crash(true);
-    it.wait([&] { return it.volume(it.b).state.connection < connection::connected; }, "alone");
+    it.wait([&] { return it.volume(it.b).at[only_peer].state.connection < connection::connected; },
+            "alone");
     it.expect(it.primary(it.b), "B goes on");
     it.nodes[it.a]->start();
     it.expect(it.attach(it.a), "A is back");
@@ -177,7 +180,7 @@ void what_was_frozen_when_both_crashed_is_no_split_brain(void**) {
     it.expect(it.attach(it.b), "B is back");
     it.net.faults.cut = false;
     it.nodes[it.b]->connect();
-    it.wait([&] { return it.volume(it.a).at_peer.out_of_sync_kib > 0; },
+    it.wait([&] { return it.volume(it.a).at[only_peer].out_of_sync_kib > 0; },
             "A has met a peer that crashed");
     it.net.faults.cut = true;
     it.run_for(second);
@@ -227,9 +230,10 @@ void a_primary_that_meets_newer_data_says_that_it_is_superseded(void**) {
     it.expect(it.attach(it.a), "attached again");
     it.net.faults.cut_from.at(it.b) = false;
     it.net.faults.cut = false;
-    it.wait([&] { return it.volume(it.a).state.connection == connection::standalone; },
-            "A gives up");
-    assert_true(it.nodes[it.a]->status().peer.parted == replica::parting::superseded);
+    it.wait(
+        [&] { return it.volume(it.a).at[only_peer].state.connection == connection::standalone; },
+        "A gives up");
+    assert_true(it.nodes[it.a]->status().peers[only_peer].parted == replica::parting::superseded);
     it.expect(it.secondary(it.a), "nothing but that helps");
     it.connect_both();
     it.converge();

@@ -125,7 +125,8 @@ void a_restarted_peer_is_not_current_before_its_resync(void**) {
     bool resynced = false;
     bool early = false;
     it.nodes[it.b]->on_changed = [&] {
-        resynced |= it.volume(it.b).state.connection == state::connection::sync_target;
+        resynced |=
+            it.volume(it.b).at[only_peer].state.connection == state::connection::sync_target;
         early |= !resynced && it.disk_of(it.b) == disk::up_to_date;
     };
     it.connect_both();
@@ -231,7 +232,7 @@ void a_waiting_handler_blocks_no_command(void**) {
     it.expect(!demotion.ok && !demotion.remedy.empty(), "demotion says what is pending");
     ends([&](on_outcome done) { machine.outdate(0, std::move(done)); });
     ends([&](on_outcome done) { machine.suspend_io(std::move(done)); });
-    ends([&](on_outcome done) { machine.disconnect(false, std::move(done)); });
+    ends([&](on_outcome done) { machine.peer(only_peer).disconnect(false, std::move(done)); });
     it.expect(machine.status().volumes[0].waiting_for == "waiting for the fence-peer handler",
               "status says why");
     ends([&](on_outcome done) { machine.resume_io(std::move(done)); });
@@ -246,10 +247,10 @@ void protocol_a_is_refused_with_stonith(void**) {
     fenced_pair it(settings);
     options::net_options asynchronous = settings.net;
     asynchronous.protocol = options::protocol::a;
-    const auto refused = it.nodes[it.a]->machine().change_net_options(asynchronous);
+    const auto refused = it.nodes[it.a]->peer().change_net_options(asynchronous);
     assert_int_equal(refused.code, 154);
     fenced_pair other(options::fencing::dont_care);
-    assert_true(other.nodes[0]->machine().change_net_options(asynchronous).ok);
+    assert_true(other.nodes[0]->peer().change_net_options(asynchronous).ok);
     other.run_for(second);
     assert_int_equal(other.nodes[0]->machine().change_disk_options(0, settings.disk).code, 154);
 }

@@ -31,15 +31,17 @@ struct replaced_disk : world {
         assert_true(attach(0) && attach(1));
         connect_both();
         assert_true(run_until([this] {
-            return nodes[0]->status().volumes[0].state.connection == connection::connected;
+            return nodes[0]->status().volumes[0].at[only_peer].state.connection ==
+                   connection::connected;
         }));
         assert_true(primary(0, true));
         assert_true(wait_in_sync());
         write(0, 0, 0, 64);
         assert_true(run_until([this] { return quiet(); }));
         nodes[1]->crash(true);
-        assert_true(run_until(
-            [this] { return nodes[0]->status().peer.connection == connection::wf_connection; }));
+        assert_true(run_until([this] {
+            return nodes[0]->status().peers[only_peer].connection == connection::wf_connection;
+        }));
         simulation::create_metadata(nodes[1]->metadata_at(0));
         nodes[1]->start();
         assert_true(attach(1));
@@ -77,15 +79,16 @@ struct unheard_answer : simulation::story {
         wait_quiet();
         net.faults.cut_from[b] = true;
         nodes[a]->machine().invalidate(0, [](const replica::outcome&) {});
-        wait([this] { return volume(b).state.connection == connection::sync_source; },
+        wait([this] { return volume(b).at[only_peer].state.connection == connection::sync_source; },
              "B takes itself for the source of a resync");
     }
     void lose_link() {
         net.break_connection();
         wait(
             [this] {
-                return nodes[a]->status().peer.connection == connection::wf_connection &&
-                       nodes[b]->status().peer.connection == connection::wf_connection;
+                return nodes[a]->status().peers[only_peer].connection ==
+                           connection::wf_connection &&
+                       nodes[b]->status().peers[only_peer].connection == connection::wf_connection;
             },
             "the link is lost");
     }
@@ -143,20 +146,27 @@ void overtake_answer(bool pauses) {
     const auto ignored = [](const replica::outcome&) {};
     pair.nodes[pair.a]->machine().invalidate(0, ignored);
     if (pauses) {
-        pair.wait([&] { return pair.volume(pair.b).state.connection > connection::connected; },
-                  "B has agreed");
-        pair.nodes[pair.a]->machine().pause_sync(0, ignored);
+        pair.wait(
+            [&] {
+                return pair.volume(pair.b).at[only_peer].state.connection > connection::connected;
+            },
+            "B has agreed");
+        pair.nodes[pair.a]->peer().pause_sync(0, ignored);
     }
-    pair.wait([&] { return pair.volume(pair.b).state.connection >= connection::sync_source; },
-              "B is the source of a resync");
+    pair.wait(
+        [&] {
+            return pair.volume(pair.b).at[only_peer].state.connection >= connection::sync_source;
+        },
+        "B is the source of a resync");
     pair.run_for(200 * simulation::millisecond);
-    pair.expect(pair.volume(pair.a).state.connection == connection::connected,
+    pair.expect(pair.volume(pair.a).at[only_peer].state.connection == connection::connected,
                 "A begins nothing before it has heard that B agrees");
     pair.late = false;
-    pair.wait([&] { return pair.volume(pair.a).state.connection > connection::connected; },
-              "A has heard it");
+    pair.wait(
+        [&] { return pair.volume(pair.a).at[only_peer].state.connection > connection::connected; },
+        "A has heard it");
     pair.run_for(simulation::second);
-    pair.nodes[pair.a]->machine().resume_sync(0, ignored);
+    pair.nodes[pair.a]->peer().resume_sync(0, ignored);
     pair.converge();
 }
 
@@ -174,9 +184,10 @@ void a_sync_of_another_cause_does_not_wait_for_an_answer(void**) {
     auto settings = simulation::story::small_pair();
     settings.net.verify_alg = "crc32c";
     late_answers pair(settings);
-    pair.nodes[pair.a]->machine().verify(0, 0, 1024, [](const replica::outcome&) {});
-    pair.wait([&] { return pair.volume(pair.b).state.connection == connection::verify_t; },
-              "B has agreed");
+    pair.nodes[pair.a]->peer().verify(0, 0, 1024, [](const replica::outcome&) {});
+    pair.wait(
+        [&] { return pair.volume(pair.b).at[only_peer].state.connection == connection::verify_t; },
+        "B has agreed");
     pair.run([&](replica::on_outcome done) {
         pair.nodes[pair.a]->machine().detach(0, true, std::move(done));
     });
@@ -197,13 +208,13 @@ void a_volume_in_sync_has_no_part_in_a_forced_promotion(void**) {
             command(pair.nodes[side]->machine(), std::move(done));
         });
     };
-    run(pair.b, [](auto& on, auto done) { on.pause_sync(1, std::move(done)); });
+    run(pair.b, [](auto& on, auto done) { on.peer(only_peer).pause_sync(1, std::move(done)); });
     run(pair.b, [](auto& on, auto done) { on.invalidate(1, std::move(done)); });
     pair.wait([&] { return pair.volume(pair.b, 1).state.disk == state::disk::inconsistent; },
               "B's disk is to be synced");
     run(pair.a, [](auto& on, auto done) { on.detach(1, true, std::move(done)); });
     pair.expect(pair.primary(pair.b, true), "B is promoted by force");
-    run(pair.b, [](auto& on, auto done) { on.resume_sync(1, std::move(done)); });
+    run(pair.b, [](auto& on, auto done) { on.peer(only_peer).resume_sync(1, std::move(done)); });
     pair.expect(pair.attach(pair.a), "A's disk is back");
     pair.converge();
 }

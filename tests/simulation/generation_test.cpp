@@ -35,9 +35,11 @@ void a_primary_that_is_demoted_while_suspended_has_what_the_peer_lacks(void**) {
     it.wait_quiet();
     suspend_io(it, it.a);
     suspend_io(it, it.b);
-    it.wait([&] { return it.volume(it.a).state.connection < connection::connected; }, "alone");
+    it.wait([&] { return it.volume(it.a).at[only_peer].state.connection < connection::connected; },
+            "alone");
     it.expect(it.secondary(it.a), "A is demoted");
-    it.wait([&] { return it.volume(it.b).state.connection < connection::connected; }, "alone");
+    it.wait([&] { return it.volume(it.b).at[only_peer].state.connection < connection::connected; },
+            "alone");
     it.expect(it.primary(it.b), "B is promoted, and writes nothing");
     it.net.faults.cut = false;
     crash_both(it);
@@ -99,7 +101,9 @@ void a_peer_that_has_lost_writes_does_not_stand_in_for_the_disk_that_has_them(vo
         it.wait_quiet();
         it.nodes[it.a]->data_disk(0).faults.hung = true;
         it.nodes[it.b]->crash(true);
-        it.wait([&] { return it.volume(it.a).state.connection < connection::connected; }, "alone");
+        it.wait(
+            [&] { return it.volume(it.a).at[only_peer].state.connection < connection::connected; },
+            "alone");
         it.run([&](replica::on_outcome done) {
             it.nodes[it.a]->machine().detach(0, true, std::move(done));
         });
@@ -129,7 +133,9 @@ void nor_where_that_disk_was_dropped_before_the_crash_was_noticed(void**) {
         it.run([&](replica::on_outcome done) {
             it.nodes[it.a]->machine().detach(0, true, std::move(done));
         });
-        it.wait([&] { return it.volume(it.a).state.connection < connection::connected; }, "alone");
+        it.wait(
+            [&] { return it.volume(it.a).at[only_peer].state.connection < connection::connected; },
+            "alone");
         it.nodes[it.b]->start();
         it.expect(it.attach(it.b), "B is back");
         it.connect_both();
@@ -251,7 +257,7 @@ void what_came_from_a_primary_that_had_left_is_known(void**) {
         auto settings = story::small_pair();
         settings.external_metadata = true;
         story it(settings);
-        it.nodes[it.a]->machine().disconnect(false, [](const replica::outcome&) {});
+        it.nodes[it.a]->peer().disconnect(false, [](const replica::outcome&) {});
         it.run_for(after);
         it.nodes[it.a]->metadata_disk(0).faults.dead = true;
         it.write(it.a, 0, 0, 8); // the first there: the activity log can't be written
@@ -291,9 +297,9 @@ void a_primary_that_wrote_alone_and_lost_its_disk_does_not_go_on_with_the_old_da
     story it(story::small_pair());
     auto& a = *it.nodes[it.a];
     it.handler_hangs(it.b, "before-resync-target");
-    it.run([&](replica::on_outcome done) { a.machine().invalidate_remote(0, std::move(done)); });
+    it.run([&](replica::on_outcome done) { a.peer().invalidate_remote(0, std::move(done)); });
     it.wait_called(it.b, "before-resync-target");
-    it.run([&](replica::on_outcome done) { a.machine().disconnect(true, std::move(done)); });
+    it.run([&](replica::on_outcome done) { a.peer().disconnect(true, std::move(done)); });
     it.write(it.a, 0, 0, 8, true);
     it.wait_quiet();
     it.run([&](replica::on_outcome done) { a.machine().detach(0, true, std::move(done)); });
@@ -316,7 +322,8 @@ void a_source_whose_disk_hung_at_the_end_of_the_resync_has_no_changes_of_its_own
     it.wait_quiet();
     it.expect(it.secondary(it.a), "A is demoted");
     it.connect_both();
-    it.wait([&] { return it.volume(it.b).at_peer.received_kib != 0; }, "the block has arrived");
+    it.wait([&] { return it.volume(it.b).at[only_peer].received_kib != 0; },
+            "the block has arrived");
     a.data_disk(0).faults.hung = true;
     it.expect(it.wait_in_sync() && it.primary(it.b), "B is in sync, and promoted");
     it.run([&](replica::on_outcome done) { a.machine().detach(0, true, std::move(done)); });
@@ -335,8 +342,9 @@ void a_disk_that_has_leave_to_go_does_not_count_again(void**) {
     it.net.faults.cut_from[it.a] = true;
     b.machine().detach(0, false, [](const replica::outcome&) {});
     it.wait([&] { return it.peer_disk_of(it.a) == state::disk::failed; }, "the Primary agrees");
-    b.machine().pause_sync(0, [](const replica::outcome&) {});
-    it.wait([&] { return it.volume(it.a).state.sync_paused_peer; }, "it hears of something else");
+    b.peer().pause_sync(0, [](const replica::outcome&) {});
+    it.wait([&] { return it.volume(it.a).at[only_peer].state.sync_paused_peer; },
+            "it hears of something else");
     it.expect(it.peer_disk_of(it.a) == state::disk::failed, "and goes on without that disk");
 }
 

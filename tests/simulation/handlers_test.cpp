@@ -27,7 +27,9 @@ struct handled_pair : story {
         const auto found = std::ranges::find(calls, handler, &replica::helper_call::name);
         return found != calls.end() && found->for_volume && found->volume == 0;
     }
-    connection connection_of(unsigned side) const { return volume(side).state.connection; }
+    connection connection_of(unsigned side) const {
+        return volume(side).at[only_peer].state.connection;
+    }
 };
 
 void a_resync_calls_before_and_after_on_its_nodes(void**) {
@@ -64,8 +66,11 @@ void before_resync_target_can_refuse(void**) {
     it.handler_exits(it.b, "before-resync-target", 1);
     it.make_b_stale();
     it.connect_both();
-    it.wait([&] { return it.nodes[it.b]->status().peer.connection == connection::standalone; },
-            "the connection is dropped");
+    it.wait(
+        [&] {
+            return it.nodes[it.b]->status().peers[only_peer].connection == connection::standalone;
+        },
+        "the connection is dropped");
     assert_int_equal(it.disk_of(it.b), disk::outdated); // not Inconsistent: it has not begun
     it.run_for(20 * second);
     assert_int_equal(it.called(it.b, "before-resync-target"), 1);
@@ -79,8 +84,11 @@ void before_resync_source_can_refuse_except_with_3(void**) {
     it.handler_exits(it.a, "before-resync-source", 1);
     it.make_b_stale();
     it.connect_both();
-    it.wait([&] { return it.nodes[it.a]->status().peer.connection == connection::standalone; },
-            "the connection is dropped");
+    it.wait(
+        [&] {
+            return it.nodes[it.a]->status().peers[only_peer].connection == connection::standalone;
+        },
+        "the connection is dropped");
     it.handler_exits(it.a, "before-resync-source", 3);
     it.connect_both();
     it.converge();
@@ -116,8 +124,11 @@ void a_before_resync_handler_that_hangs_counts_as_a_refusal(void**) {
     it.wait_quiet(); // nobody waits for it
     assert_string_equal(it.volume(it.b).waiting_for.c_str(),
                         "waiting for the before-resync handler");
-    it.wait([&] { return it.nodes[it.b]->status().peer.connection == connection::standalone; },
-            "ended by the time limit", 400 * second);
+    it.wait(
+        [&] {
+            return it.nodes[it.b]->status().peers[only_peer].connection == connection::standalone;
+        },
+        "ended by the time limit", 400 * second);
 }
 
 void the_source_unfences_when_all_volumes_are_in_sync(void**) {
@@ -138,8 +149,8 @@ void the_source_unfences_when_all_volumes_are_in_sync(void**) {
         bool early = false;
         it.nodes[it.a]->on_changed = [&] {
             early |= it.called(it.a, "unfence-peer") != 0 && !it.is_in_sync() &&
-                     (it.volume(it.a, 0).state.peer_disk != disk::up_to_date ||
-                      it.volume(it.a, 1).state.peer_disk != disk::up_to_date);
+                     (it.volume(it.a, 0).at[only_peer].state.peer_disk != disk::up_to_date ||
+                      it.volume(it.a, 1).at[only_peer].state.peer_disk != disk::up_to_date);
         };
         it.net.faults.cut = false;
         it.converge();
@@ -175,13 +186,13 @@ void verify_that_finds_something_says_so(void**) {
             it.nodes[it.b]->data_disk(0).write_now(80 * 512, other);
         }
         it.run([&](replica::on_outcome done) {
-            it.nodes[it.a]->machine().verify(0, 0, ~std::uint64_t{0}, std::move(done));
+            it.nodes[it.a]->peer().verify(0, 0, ~std::uint64_t{0}, std::move(done));
         });
         it.wait([&] { return it.connection_of(it.a) == connection::connected; }, "verified");
         it.run_for(second);
         assert_int_equal(it.called(it.a, "out-of-sync"), differs ? 1 : 0);
         it.expect(!differs || it.volume_call(it.a, "out-of-sync"), "for the volume");
-        assert_int_equal(it.volume(it.a).at_peer.out_of_sync_kib, differs ? 4 : 0);
+        assert_int_equal(it.volume(it.a).at[only_peer].out_of_sync_kib, differs ? 4 : 0);
     }
 }
 
@@ -207,8 +218,11 @@ struct superseded_pair : handled_pair {
         wait_quiet();
         expect(secondary(b), "and demoted");
         net.faults.cut = false;
-        wait([this] { return nodes[a]->status().peer.connection == connection::standalone; },
-             "refused: a Primary is never a sync target");
+        wait(
+            [this] {
+                return nodes[a]->status().peers[only_peer].connection == connection::standalone;
+            },
+            "refused: a Primary is never a sync target");
         assert_int_equal(nodes[a]->status().role, role::primary);
         assert_int_equal(disk_of(a), disk::up_to_date);
     }

@@ -77,7 +77,7 @@ void other_commands_wait_as_well(void**) {
                 } else if (name == std::string("outdate")) {
                     machine.outdate(0, std::move(done));
                 } else {
-                    machine.disconnect(false, std::move(done));
+                    machine.peer(only_peer).disconnect(false, std::move(done));
                 }
             });
         }
@@ -98,13 +98,18 @@ void resume_io_waits_as_well(void**) {
         std::optional<replica::outcome> ended;
         bool asked = false;
         it.on_event = [&] {
-            if (!asked && it.volume(a).state.connection == connection::wf_report_params) {
+            if (!asked &&
+                it.volume(a).at[only_peer].state.connection == connection::wf_report_params) {
                 asked = true;
                 it.nodes[a]->machine().resume_io([&](const auto& end) { ended = end; });
             }
         };
-        it.wait([&] { return asked || it.volume(a).state.connection == connection::connected; },
-                "the two meet");
+        it.wait(
+            [&] {
+                return asked ||
+                       it.volume(a).at[only_peer].state.connection == connection::connected;
+            },
+            "the two meet");
         met += asked ? 1 : 0;
         it.wait([&] { return !asked || ended.has_value(); }, "resume-io ends");
         it.wait_quiet();
@@ -125,10 +130,12 @@ void resume_io_ends_a_handshake_that_takes_too_long(void**) {
     it.nodes[b]->grow_device(0, 24576);
     it.nodes[b]->metadata_disk(0).faults.latency_max = 2 * second;
     it.net.faults.cut = false;
-    it.wait([&] { return it.volume(a).state.connection == connection::wf_report_params; },
-            "the two meet");
+    it.wait(
+        [&] { return it.volume(a).at[only_peer].state.connection == connection::wf_report_params; },
+        "the two meet");
     it.resume_io();
-    it.expect(it.volume(b).state.connection < connection::connected, "before B has answered");
+    it.expect(it.volume(b).at[only_peer].state.connection < connection::connected,
+              "before B has answered");
     it.nodes[b]->metadata_disk(0).faults.latency_max = millisecond;
     it.wait_quiet();
     it.converge();
@@ -168,8 +175,7 @@ void who_asks_to_part_and_can_not_any_more_meets_the_peer_anew(void**) {
             it.nodes[a]->data_disk(0).faults.dead = true;
             it.write(a, 0, 0, 8);
             std::optional<replica::outcome> left;
-            it.nodes[a]->machine().disconnect(false,
-                                              [&](const replica::outcome& end) { left = end; });
+            it.nodes[a]->peer().disconnect(false, [&](const replica::outcome& end) { left = end; });
             it.expect_within([&] { return left.has_value(); }, "the command ends");
             it.run_for(5 * second);
             const auto state_of_b = it.state_of(b).connection;

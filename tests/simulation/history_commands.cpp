@@ -18,7 +18,9 @@ void history::command_step() {
     switch (choices_.below(12)) {
     case 0:
     case 1:
-        ask([&](replica::on_outcome done) { machine.disconnect(false, std::move(done)); });
+        ask([&](replica::on_outcome done) {
+            machine.peer(only_peer).disconnect(false, std::move(done));
+        });
         break;
     case 2:
     case 3:
@@ -31,10 +33,14 @@ void history::command_step() {
         }
         break;
     case 5:
-        ask([&](replica::on_outcome done) { machine.pause_sync(volume, std::move(done)); });
+        ask([&](replica::on_outcome done) {
+            machine.peer(only_peer).pause_sync(volume, std::move(done));
+        });
         break;
     case 6:
-        ask([&](replica::on_outcome done) { machine.resume_sync(volume, std::move(done)); });
+        ask([&](replica::on_outcome done) {
+            machine.peer(only_peer).resume_sync(volume, std::move(done));
+        });
         break;
     case 7:
         ask([&](replica::on_outcome done) { machine.suspend_io(std::move(done)); });
@@ -48,7 +54,7 @@ void history::command_step() {
     case 9: {
         const std::uint64_t first = 8 * choices_.below(256);
         ask([&](replica::on_outcome done) {
-            machine.verify(volume, first, first + 1024, std::move(done));
+            machine.peer(only_peer).verify(volume, first, first + 1024, std::move(done));
         });
         break;
     }
@@ -126,17 +132,23 @@ void history::type_one(unsigned side) {
         break;
     case 4:
         ask([&](replica::on_outcome done) {
-            machine.verify(volume, 0, 8 * choices_.below(256), std::move(done));
+            machine.peer(only_peer).verify(volume, 0, 8 * choices_.below(256), std::move(done));
         });
         break;
     case 5:
-        ask([&](replica::on_outcome done) { machine.pause_sync(volume, std::move(done)); });
+        ask([&](replica::on_outcome done) {
+            machine.peer(only_peer).pause_sync(volume, std::move(done));
+        });
         break;
     case 6:
-        ask([&](replica::on_outcome done) { machine.resume_sync(volume, std::move(done)); });
+        ask([&](replica::on_outcome done) {
+            machine.peer(only_peer).resume_sync(volume, std::move(done));
+        });
         break;
     case 7:
-        ask([&](replica::on_outcome done) { machine.disconnect(false, std::move(done)); });
+        ask([&](replica::on_outcome done) {
+            machine.peer(only_peer).disconnect(false, std::move(done));
+        });
         break;
     default:
         connect(0);
@@ -162,7 +174,7 @@ void history::invalidate_remote(unsigned side, volume_number volume) {
     if (seen_.has_all(side) && at(side).state(volume).disk == state::disk::up_to_date) {
         seen_.now_stale(1 - side);
         ask([&](replica::on_outcome done) {
-            at(side).machine().invalidate_remote(volume, std::move(done));
+            at(side).peer().invalidate_remote(volume, std::move(done));
         });
     }
 }

@@ -176,7 +176,7 @@ void history::kill_in_resync() {
     if (choices_.percent(60)) {
         ask([&](replica::on_outcome done) {
             if (up(side)) {
-                at(side).machine().disconnect(true, std::move(done));
+                at(side).peer().disconnect(true, std::move(done));
             }
         });
         for (unsigned count = 0; count < 20; ++count) {
@@ -245,7 +245,7 @@ void history::write_alone_and_kill() {
     }
     if (up(1 - side)) {
         ask([&](replica::on_outcome done) {
-            at(1 - side).machine().disconnect(true, std::move(done));
+            at(1 - side).peer().disconnect(true, std::move(done));
         });
     }
     pause(20 * millisecond);

@@ -86,9 +86,7 @@ void history::settle_split_brain() {
         seen_.all_is_doubtful(); // what has ended before the demotion, too
     }
     for (unsigned side = 0; side < 2; ++side) {
-        ask([&](replica::on_outcome done) {
-            at(side).machine().disconnect(true, std::move(done));
-        });
+        ask([&](replica::on_outcome done) { at(side).peer().disconnect(true, std::move(done)); });
     }
     connect(victim, true);
     connect(1 - victim);
@@ -98,7 +96,9 @@ void history::help(unsigned side) {
     auto& machine = at(side).machine();
     ask([&](replica::on_outcome done) { machine.resume_io(std::move(done)); });
     for (volume_number number = 0; number < settings_.node.volumes && going_on(); ++number) {
-        ask([&](replica::on_outcome done) { machine.resume_sync(number, std::move(done)); });
+        ask([&](replica::on_outcome done) {
+            machine.peer(only_peer).resume_sync(number, std::move(done));
+        });
         const auto now = at(side).state(number);
         const bool spoiled = now.disk == state::disk::inconsistent &&
                              now.connection == connection::connected &&
@@ -191,7 +191,7 @@ void history::make_peace() {
             net.dialect = {};
             for (auto& each : world_.nodes) {
                 ask([&](replica::on_outcome done) {
-                    each->machine().disconnect(true, std::move(done));
+                    each->peer().disconnect(true, std::move(done));
                 });
             }
         }
@@ -238,7 +238,7 @@ void history::grow_at_last() {
 void history::resync_what_stayed_marked() {
     const auto is_marked = [this](unsigned side) {
         return std::ranges::any_of(at(side).status().volumes, [](const auto& each) {
-            return each.at_peer.out_of_sync_kib != 0;
+            return each.at[only_peer].out_of_sync_kib != 0;
         });
     };
     if (!seen_.is_primary(0) || !seen_.is_primary(1) || !(is_marked(0) || is_marked(1))) {

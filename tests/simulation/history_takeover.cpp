@@ -59,7 +59,7 @@ bool history::take_over(unsigned side) {
     seen_.now_fenced(1 - side);
     // Without asking the other one.
     world_.run(
-        [&](replica::on_outcome done) { at(side).machine().disconnect(true, std::move(done)); });
+        [&](replica::on_outcome done) { at(side).peer().disconnect(true, std::move(done)); });
     pause(choices_.percent(50) ? 0 : second);
     return world_.primary(side);
 }

@@ -27,7 +27,7 @@ void damage(story& it, unsigned side, std::uint64_t first_block, unsigned count)
 
 replica::outcome verify(story& it, unsigned side, std::uint64_t first, std::uint64_t stop) {
     return it.run([&](replica::on_outcome done) {
-        it.nodes[side]->machine().verify(0, first, stop, std::move(done));
+        it.nodes[side]->peer().verify(0, first, stop, std::move(done));
     });
 }
 
@@ -103,7 +103,7 @@ void checksums_find_the_one_block_that_differs(void**) {
         it.up_and_synced();
         it.some_writes_succeed(0, 10);
         damage(it, 1, 300, 3);
-        const std::uint64_t sent = it.nodes[0]->status().volumes[0].at_peer.sent_kib;
+        const std::uint64_t sent = it.nodes[0]->status().volumes[0].at[only_peer].sent_kib;
         const auto done = it.run([&](replica::on_outcome then) {
             it.nodes[1]->machine().invalidate(0, std::move(then));
         });
@@ -112,7 +112,7 @@ void checksums_find_the_one_block_that_differs(void**) {
                          "the resync begins");
         it.converge();
         it.data_areas_are_equal();
-        const std::uint64_t copied = it.nodes[0]->status().volumes[0].at_peer.sent_kib - sent;
+        const std::uint64_t copied = it.nodes[0]->status().volumes[0].at[only_peer].sent_kib - sent;
         it.expect(copied == 12, "three blocks were copied, though all were compared");
     }
 }
@@ -279,7 +279,7 @@ void a_secret_on_one_node_only_is_said_on_both(void**) {
         it.expect(lines == before, "and no more");
         it.expect(it.state_of(1).connection == connection::standalone, "who has it gives up");
         it.expect(it.state_of(0).connection == connection::wf_connection, "the other waits");
-        it.expect(it.nodes[0]->machine().change_net_options(with_secret).ok, "set there, too");
+        it.expect(it.nodes[0]->peer().change_net_options(with_secret).ok, "set there, too");
         it.connect_both();
         it.expect_within([&] { return it.both(connection::connected); }, "connected");
     }
@@ -301,7 +301,7 @@ void a_wrong_secret_makes_no_connection_and_both_say_so(void**) {
         it.expect(it.attach(0) && it.attach(1), "attached");
         it.connect_both();
         const auto alone = [&](unsigned side) {
-            return it.nodes[side]->status().peer.connection == connection::standalone;
+            return it.nodes[side]->status().peers[only_peer].connection == connection::standalone;
         };
         it.expect_within([&] { return alone(0) || alone(1); }, "who finds out stands alone");
         it.run_for(10 * simulation::second);
@@ -313,7 +313,7 @@ void a_wrong_secret_makes_no_connection_and_both_say_so(void**) {
                                                "during the authentication") != std::string::npos;
             });
             it.expect(told, "the log says why there is no connection");
-            it.expect(it.nodes[side]->status().peer.connection < connection::connected,
+            it.expect(it.nodes[side]->status().peers[only_peer].connection < connection::connected,
                       "not connected");
         }
         it.nodes[1]->settings().net.shared_secret = "one";

@@ -81,7 +81,8 @@ void a_read_error_of_the_primary(void**) {
         assert_int_equal(it.reads_failed, 0);
         it.expect_disk(it.a);
         if (policy == on_io_error::pass_on) {
-            assert_int_equal(it.volume(it.a).at_peer.out_of_sync_kib, 4); // just the bad block
+            assert_int_equal(it.volume(it.a).at[only_peer].out_of_sync_kib,
+                             4); // just the bad block
         }
         it.expect_recovery(it.a);
     }
@@ -95,7 +96,7 @@ void a_write_error_of_the_secondary(void**) {
         it.wait_quiet();
         assert_int_equal(it.writes_failed, 0);
         it.expect_disk(it.b);
-        it.expect(it.volume(it.a).at_peer.out_of_sync_kib >= 4, "the block is marked");
+        it.expect(it.volume(it.a).at[only_peer].out_of_sync_kib >= 4, "the block is marked");
         it.expect_recovery(it.b);
     }
 }
@@ -176,7 +177,7 @@ void a_disk_that_comes_back_gets_just_what_it_missed(void**) {
         it.break_writes(side, false);
         std::uint64_t most = 0;
         it.nodes[1 - side]->on_changed = [&] {
-            most = std::max(most, it.volume(1 - side).at_peer.progress.total_bits);
+            most = std::max(most, it.volume(1 - side).at[only_peer].progress.total_bits);
         };
         it.expect(it.attach(side), "attached again");
         it.converge();
@@ -205,7 +206,7 @@ void nothing_is_written_between_the_failure_and_its_handlers_end(void**) {
                         "waiting for the local-io-error handler");
     it.wait_quiet(); // the handler is ended by its time limit
     it.wait([&] { return it.disk_of(it.a) == disk::diskless; }, "dropped");
-    it.expect(it.volume(it.b).at_peer.out_of_sync_kib >= 4, "the peer has noted it");
+    it.expect(it.volume(it.b).at[only_peer].out_of_sync_kib >= 4, "the peer has noted it");
     it.break_writes(it.a, false);
     it.expect(it.attach(it.a), "attached again");
     it.converge();
@@ -248,8 +249,11 @@ void a_primary_that_is_target_syncs_the_block_that_it_could_not_write(void**) {
     }
     it.wait_quiet();
     it.expect(it.attach(it.a), "attached again");
-    it.wait([&] { return it.volume(it.a).state.connection == state::connection::sync_target; },
-            "sync target");
+    it.wait(
+        [&] {
+            return it.volume(it.a).at[only_peer].state.connection == state::connection::sync_target;
+        },
+        "sync target");
     it.net.faults.delay_max = 20 * simulation::millisecond;
     it.break_writes(it.a);
     it.write(it.a, 0, 8000, 64);
@@ -277,7 +281,8 @@ void a_block_that_was_half_written_is_not_in_sync_by_an_old_checksum(void**) {
         it.read(it.a, 0, 8192, 512); // keeps the source busy, and only that
         it.run_for(second / 100);
         rounds_as_target +=
-            it.volume(it.b).state.connection == state::connection::sync_target ? 1 : 0;
+            it.volume(it.b).at[only_peer].state.connection == state::connection::sync_target ? 1
+                                                                                             : 0;
     }
     it.break_writes(it.b);
     it.write(it.a, 0, 0, 512);
@@ -352,8 +357,11 @@ void what_only_a_spoiled_disk_has_is_not_done(void**) {
     it.net.faults.cut_from[it.a] = true; // the peer gets nothing of it
     it.write(it.a, 0, 0, 8);
     it.net.break_connection();
-    it.wait([&] { return it.volume(it.a).state.connection < state::connection::connected; },
-            "alone");
+    it.wait(
+        [&] {
+            return it.volume(it.a).at[only_peer].state.connection < state::connection::connected;
+        },
+        "alone");
     it.nodes[it.a]->metadata_disk(0).faults.dead = true;
     it.wait([&] { return it.disk_of(it.a) == state::disk::failed; }, "and then given up");
     it.expect(!it.quiet(), "while the write is under way");

@@ -330,7 +330,7 @@ void a_disk_that_is_lost_during_a_promotion_does_not_hide_it(void**) {
         it.run_for(after);
         it.nodes[it.a]->machine().detach(0, true, [](const replica::outcome&) {});
         it.run_for(simulation::second);
-        assert_int_equal(it.volume(it.b).state.peer_role, it.volume(it.a).state.role);
+        assert_int_equal(it.volume(it.b).at[only_peer].state.peer_role, it.volume(it.a).state.role);
     }
 }
 
@@ -370,8 +370,11 @@ void a_refused_peer_leaves_the_device_as_large_as_it_is(void**) {
     it.nodes[it.a]->start();
     it.expect(it.attach(it.a), "A is back with other data");
     it.connect_both();
-    it.wait([&] { return it.volume(it.b).state.connection == state::connection::standalone; },
-            "refused");
+    it.wait(
+        [&] {
+            return it.volume(it.b).at[only_peer].state.connection == state::connection::standalone;
+        },
+        "refused");
     assert_int_equal(it.nodes[it.b]->device_size(0), size);
 }
 
@@ -403,7 +406,7 @@ void a_verify_does_not_make_a_disk_good(void**) {
         it.wait_quiet();
         it.break_writes(it.a, false);
         const auto ended = it.run([&](replica::on_outcome done) {
-            it.nodes[side]->machine().verify(0, 0, 1024, std::move(done));
+            it.nodes[side]->peer().verify(0, 0, 1024, std::move(done));
         });
         it.expect(!ended.ok, "refused");
         it.run_for(second);
@@ -420,12 +423,15 @@ void a_block_is_read_from_the_peer_until_our_disk_has_it_as_well(void**) {
     it.lose_disk();
     it.write(it.a, 0, 0, 8);
     it.wait_quiet();
-    it.run([&](replica::on_outcome done) {
-        it.nodes[it.b]->machine().pause_sync(0, std::move(done));
-    });
+    it.run(
+        [&](replica::on_outcome done) { it.nodes[it.b]->peer().pause_sync(0, std::move(done)); });
     it.expect(it.attach(it.a), "A has its disk again");
-    it.wait([&] { return it.volume(it.a).state.connection == state::connection::paused_sync_t; },
-            "its resync has not begun");
+    it.wait(
+        [&] {
+            return it.volume(it.a).at[only_peer].state.connection ==
+                   state::connection::paused_sync_t;
+        },
+        "its resync has not begun");
     it.run_for(second);
     it.nodes[it.a]->data_disk(0).faults.hung = true;
     it.write(it.a, 0, 0, 8);
@@ -435,9 +441,8 @@ void a_block_is_read_from_the_peer_until_our_disk_has_it_as_well(void**) {
     assert_int_equal(it.nodes[it.a]->requests_open(), 1); // the write
     it.nodes[it.a]->data_disk(0).unhang();
     it.wait_quiet();
-    it.run([&](replica::on_outcome done) {
-        it.nodes[it.b]->machine().resume_sync(0, std::move(done));
-    });
+    it.run(
+        [&](replica::on_outcome done) { it.nodes[it.b]->peer().resume_sync(0, std::move(done)); });
     it.converge();
 }
 

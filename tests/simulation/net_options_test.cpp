@@ -110,7 +110,7 @@ void a_silent_peer_is_found_at_once_when_somebody_asks(void**) {
     it.up_and_synced();
     const auto ask = [&it] {
         std::optional<bool> good;
-        it.nodes[0]->machine().check_peer([&](const replica::outcome& end) { good = end.ok; });
+        it.nodes[0]->peer().check_peer([&](const replica::outcome& end) { good = end.ok; });
         it.run_until([&] { return good.has_value(); }, second);
         return good;
     };
@@ -157,7 +157,7 @@ std::uint32_t most_in_flight(std::uint32_t max_buffers) {
     it.wait(
         [&] {
             std::uint64_t sectors = 0;
-            sectors = it.nodes[0]->status().volumes[0].at_peer.unacked;
+            sectors = it.nodes[0]->status().volumes[0].at[only_peer].unacked;
             most = std::max<std::uint32_t>(most, static_cast<std::uint32_t>(sectors));
             return it.is_in_sync();
         },
@@ -242,9 +242,9 @@ void allow_two_primaries_lets_both_be_primary(void**) {
             assert_int_equal(ended.code, static_cast<int>(state::verdict::two_primaries));
             continue;
         }
-        auto without = it.nodes[0]->status().peer.net;
+        auto without = it.nodes[0]->status().peers[only_peer].net;
         without.allow_two_primaries = false;
-        const auto refused = it.nodes[0]->machine().change_net_options(without);
+        const auto refused = it.nodes[0]->peer().change_net_options(without);
         assert_int_equal(refused.code, 164);
     }
 }
@@ -337,16 +337,16 @@ std::uint64_t kib_sent_by_a_second_sync(const char* algorithm, bool after_crash_
         it.connect_both();
         it.wait([&] { return it.is_in_sync(); }, "in sync again");
         // The crashed Primary is the target of this one.
-        return it.status(1).at_peer.sent_kib;
+        return it.status(1).at[only_peer].sent_kib;
     }
-    const auto before = it.status(0).at_peer.sent_kib;
+    const auto before = it.status(0).at[only_peer].sent_kib;
     it.check(it.run([&](replica::on_outcome done) {
                    it.nodes[1]->machine().invalidate(0, std::move(done));
                }).ok,
              "invalidate");
     it.wait([&] { return it.connection(1) == connection::sync_target; }, "it syncs");
     it.wait([&] { return it.is_in_sync(); }, "in sync again");
-    return it.status(0).at_peer.sent_kib - before;
+    return it.status(0).at[only_peer].sent_kib - before;
 }
 
 void csums_alg_sends_only_blocks_that_differ(void**) {
@@ -375,7 +375,7 @@ void verify_alg_is_what_online_verify_needs(void**) {
         changed[7] = std::byte{1};
         it.nodes[1]->data_disk(0).write_now(512 * 80, changed);
         const auto ended = it.run([&](replica::on_outcome done) {
-            it.nodes[0]->machine().verify(0, 0, ~std::uint64_t{0}, std::move(done));
+            it.nodes[0]->peer().verify(0, 0, ~std::uint64_t{0}, std::move(done));
         });
         if (algorithm[0] == 0) {
             assert_false(ended.ok);
@@ -384,7 +384,7 @@ void verify_alg_is_what_online_verify_needs(void**) {
         }
         assert_true(ended.ok);
         it.wait([&] { return it.connection(0) == connection::connected; }, "the verify ends");
-        assert_int_equal(it.status(0).at_peer.out_of_sync_kib, 4);
+        assert_int_equal(it.status(0).at[only_peer].out_of_sync_kib, 4);
     }
 }
 
@@ -443,7 +443,7 @@ void pull_ahead_at_congestion_fill_and_a_resync_when_the_peer_has_caught_up(void
     it.wait([&] { return it.quiet(); }, "the application is not held up");
     assert_int_equal(it.writes_failed, 0);
     assert_true(it.disk_of(1) == disk::outdated);
-    assert_true(it.status(0).at_peer.out_of_sync_kib > 0);
+    assert_true(it.status(0).at[only_peer].out_of_sync_kib > 0);
     assert_true(tap.packets(0, wire::command::out_of_sync) > 0);
     it.run_for(10 * second);
     assert_true(it.connection(0) == connection::ahead);

@@ -155,7 +155,7 @@ void network::pump(connection& link, unsigned side, std::size_t which) {
         room = std::min<std::size_t>(room, random_.between(1, 5000));
     }
     std::array<replica::output_segment, 16> segments;
-    const std::size_t count = nodes_[side]->machine().gather(static_cast<channel>(which), segments);
+    const std::size_t count = nodes_[side]->peer().gather(static_cast<channel>(which), segments);
     std::vector<std::byte> bytes = blank();
     for (std::size_t index = 0; index < count && bytes.size() < room; ++index) {
         const std::size_t part = std::min(segments[index].size, room - bytes.size());
@@ -271,7 +271,7 @@ void network::deliver(connection& link, unsigned to, std::size_t which) {
     }
     const channel name = static_cast<channel>(which);
     const const_byte_span offered(in.arrived.data() + in.taken, part);
-    const byte_span target = nodes_[to]->machine().receive_target(name);
+    const byte_span target = nodes_[to]->peer().receive_target(name);
     std::size_t taken = 0;
     if (!target.empty() && random_.percent(50)) {
         taken = std::min(part, target.size());

@@ -175,7 +175,7 @@ replica::outcome node::connect(bool discard_my_data) {
     replica::connect_arguments arguments;
     arguments.net = settings_.net;
     arguments.discard_my_data = discard_my_data;
-    return resource_->connect(arguments);
+    return peer().connect(arguments);
 }
 
 replica::buffer_ref node::client_buffer(std::uint32_t size) {

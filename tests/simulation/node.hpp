@@ -20,6 +20,7 @@
 
 namespace lockstep::simulation {
 
+using replica::only_peer;
 using replica::volume_number;
 
 struct node_settings {
@@ -67,7 +68,7 @@ private:
     bool outer_;
 };
 
-class node final : public replica::ports, private disk_user {
+class node final : public replica::ports, private replica::link_ports, private disk_user {
 public:
     node(event_queue& events, random_source& random, network& net, unsigned side,
          const node_settings& settings);
@@ -90,11 +91,10 @@ public:
     void lose_cache();
 
     replica::resource& machine() { return *resource_; }
+    replica::peer_handle peer() const { return resource_->peer(only_peer); }
     replica::resource_status status() const { return resource_->status(); }
     // What of it changes most often; cheap enough to be asked after each event.
-    state::volume_state state(volume_number volume = 0) const {
-        return resource_->state_of(volume);
-    }
+    state::volume_state state(volume_number volume = 0) const { return peer().state_of(volume); }
 
     // Commands with the administrator's habits: apply-al before attach.
     bool add_volume(volume_number volume) { return resource_->add_volume(volume, volume).ok; }
@@ -149,23 +149,23 @@ public:
     // Events of the network.
     void link_established(bool resolve_conflicts) {
         const replica_scope scope(true);
-        resource_->link_established(resolve_conflicts);
+        peer().link_established(resolve_conflicts);
     }
     void link_lost(channel which, int error) {
         const replica_scope scope(true);
-        resource_->link_lost(which, error);
+        peer().link_lost(which, error);
     }
     std::size_t receive(channel which, const_byte_span bytes) {
         const replica_scope scope(true);
-        return resource_->receive(which, bytes);
+        return peer().receive(which, bytes);
     }
     void received_in_place(channel which, std::size_t count) {
         const replica_scope scope(true);
-        resource_->received_in_place(which, count);
+        peer().received_in_place(which, count);
     }
     void sent(channel which, std::size_t bytes) {
         const replica_scope scope(true);
-        resource_->sent(which, bytes);
+        peer().sent(which, bytes);
     }
 
     // The machine does nothing for a while: a stopped process, a paused guest. Its disks and its
@@ -190,6 +190,7 @@ public:
     void submit(replica::disk_request& request) override;
     void release_disk(volume_number) override {}
     std::optional<replica::disk_properties> measure_disk(volume_number volume) override;
+    replica::link_ports& link_to(replica::peer_id) override { return *this; }
     void open_link(const options::net_options&) override {
         const replica_scope scope(false);
         net_.open(side_);

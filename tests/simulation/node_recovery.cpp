@@ -52,13 +52,13 @@ bool node::replace_engine(const std::function<void()>& killed) {
         killed();
     }
     start_engine();
-    replica::recovery_facts facts{before.peer.link, before.peer.parted, {}};
+    replica::recovery_facts facts{before.peers[only_peer].link, before.peers[only_peer].parted, {}};
     for (const replica::volume_status& each : before.volumes) {
-        facts.states[each.volume] = each.state;
+        facts.states[each.volume] = each.state_towards(only_peer);
         attach_at_once(each.volume);
     }
-    LOCKSTEP_CHECK(resource_->recover_primary(facts).ok);
-    if (before.peer.has_net) {
+    LOCKSTEP_CHECK(resource_->recover_primary({{facts}}).ok);
+    if (before.peers[only_peer].has_net) {
         connect();
     }
     on_changed = std::move(watcher);

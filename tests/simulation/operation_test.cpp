@@ -227,9 +227,9 @@ void the_option_is_given_and_taken_back_at_run_time(void**) {
     it.up_and_synced();
     const auto set = [&](bool allowed) {
         for (auto& each : it.nodes) {
-            auto net = each->status().peer.net;
+            auto net = each->status().peers[only_peer].net;
             net.allow_two_primaries = allowed;
-            it.expect(each->machine().change_net_options(net).ok, "net-options");
+            it.expect(each->peer().change_net_options(net).ok, "net-options");
         }
         it.run_for(second);
     };
@@ -308,8 +308,8 @@ void a_new_pair_is_declared_equal_without_a_sync(void**) {
     });
     it.expect(done.ok, "new-current-uuid --clear-bitmap");
     it.expect_within([&] { return it.is_in_sync(); }, "both UpToDate", second);
-    it.expect(it.nodes[0]->status().volumes[0].at_peer.sent_kib == 0 &&
-                  it.nodes[1]->status().volumes[0].at_peer.sent_kib == 0,
+    it.expect(it.nodes[0]->status().volumes[0].at[only_peer].sent_kib == 0 &&
+                  it.nodes[1]->status().volumes[0].at[only_peer].sent_kib == 0,
               "nothing was copied");
     it.expect(it.primary(1), "promoted without force");
     it.some_writes_succeed(1, 10);

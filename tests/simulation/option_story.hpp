@@ -113,7 +113,9 @@ struct story : world {
     replica::volume_status status(unsigned side, volume_number volume = 0) const {
         return nodes[side]->status().volumes[volume];
     }
-    state::connection connection(unsigned side) const { return status(side).state.connection; }
+    state::connection connection(unsigned side) const {
+        return status(side).at[only_peer].state.connection;
+    }
     state::disk disk_of(unsigned side) const { return status(side).state.disk; }
 
     void check(bool condition, const char* what) const {

@@ -105,10 +105,13 @@ void a_source_that_nobody_agreed_to_takes_nothing_along(void**) {
     observed pair;
     overwrite_the_survivor(pair);
     pair.come_back(story::a);
-    pair.wait([&] { return pair.volume(story::a).state.connection == connection::wf_bitmap_s; },
-              "the crashed Primary has decided to be the source");
+    pair.wait(
+        [&] {
+            return pair.volume(story::a).at[only_peer].state.connection == connection::wf_bitmap_s;
+        },
+        "the crashed Primary has decided to be the source");
     pair.net.faults.cut = true;
-    pair.expect(pair.volume(story::b).state.connection < connection::connected,
+    pair.expect(pair.volume(story::b).at[only_peer].state.connection < connection::connected,
                 "the survivor has not heard of it");
     pair.run_for(second);
     assert_true(pair.seen.has_all(story::b));
@@ -121,8 +124,11 @@ void only_a_source_that_crashed_has_left_marks(void**) {
     pair.write_blocks(story::a, 200);
     pair.come_back(story::b);
     assert_false(pair.seen.left_marks(story::b));
-    pair.wait([&] { return pair.volume(story::a).state.connection == connection::sync_source; },
-              "A is the source of a resync");
+    pair.wait(
+        [&] {
+            return pair.volume(story::a).at[only_peer].state.connection == connection::sync_source;
+        },
+        "A is the source of a resync");
     assert_false(pair.seen.left_marks(story::a));
     pair.lose_power(story::a);
     pair.nodes[story::a]->start();
@@ -271,8 +277,11 @@ void who_was_left_by_a_suspended_primary_may_lack_something(void**) {
     pair.run([&](replica::on_outcome done) {
         pair.nodes[story::a]->machine().suspend_io(std::move(done));
     });
-    pair.wait([&] { return pair.volume(story::a).state.connection < connection::connected; },
-              "A has lost the link");
+    pair.wait(
+        [&] {
+            return pair.volume(story::a).at[only_peer].state.connection < connection::connected;
+        },
+        "A has lost the link");
     pair.expect(pair.secondary(story::a), "A is demoted");
     assert_string_not_equal(pair.missing_on(story::b, 0).c_str(), "");
     assert_false(pair.seen.has_all(story::b));

@@ -114,7 +114,7 @@ void after_a_moment_the_peer_owes_nothing(void**) {
         it.write_one_after_the_other(5);
         it.run_for(20 * millisecond);
         it.disconnect(0);
-        assert_int_equal(it.nodes[0]->status().volumes[0].at_peer.out_of_sync_kib, 0);
+        assert_int_equal(it.nodes[0]->status().volumes[0].at[only_peer].out_of_sync_kib, 0);
         it.connect_both();
         expect_good(it);
     }

@@ -46,14 +46,14 @@ public:
     }
 
     const state::volume_state& state_of(unsigned side, volume_number number = 0) {
-        seen_[side] = nodes[side]->status().volumes[number].state;
+        seen_[side] = nodes[side]->status().volumes[number].state_towards(only_peer);
         return seen_[side];
     }
     bool both(state::connection wanted) {
         return state_of(0).connection == wanted && state_of(1).connection == wanted;
     }
     std::uint64_t out_of_sync_kib(unsigned side, volume_number number = 0) {
-        return nodes[side]->status().volumes[number].at_peer.out_of_sync_kib;
+        return nodes[side]->status().volumes[number].at[only_peer].out_of_sync_kib;
     }
     std::uint64_t size_of(unsigned side, volume_number number = 0) {
         return nodes[side]->status().volumes[number].size_sectors;

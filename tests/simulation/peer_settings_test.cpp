@@ -74,11 +74,12 @@ void what_differs_is_in_the_log_with_both_values_and_the_way_out(void**) {
 void a_policy_that_is_changed_on_a_live_connection_is_turned_round_on_the_peer(void**) {
     story it;
     it.up_and_synced();
-    auto net = it.nodes[0]->status().peer.net;
+    auto net = it.nodes[0]->status().peers[only_peer].net;
     net.after_sb_0pri = after_split_brain::discard_local;
-    assert_true(it.nodes[0]->machine().change_net_options(net).ok);
+    assert_true(it.nodes[0]->peer().change_net_options(net).ok);
     it.run_for(second);
-    assert_true(it.nodes[1]->status().peer.net.after_sb_0pri == after_split_brain::discard_remote);
+    assert_true(it.nodes[1]->status().peers[only_peer].net.after_sb_0pri ==
+                after_split_brain::discard_remote);
     // And the two meet again.
     it.net.break_connection();
     it.run_for(second);
@@ -88,12 +89,13 @@ void a_policy_that_is_changed_on_a_live_connection_is_turned_round_on_the_peer(v
 void a_policy_that_does_not_exist_is_not_taken_over(void**) {
     story it;
     it.up_and_synced();
-    auto net = it.nodes[0]->status().peer.net;
+    auto net = it.nodes[0]->status().peers[only_peer].net;
     net.after_sb_1pri = after_split_brain::discard_younger_primary; // after-sb-0pri has it
-    assert_true(it.nodes[0]->machine().change_net_options(net).ok);
+    assert_true(it.nodes[0]->peer().change_net_options(net).ok);
     it.run_for(second);
-    assert_string_equal(options::get(it.nodes[1]->status().peer.net, "after-sb-1pri").c_str(),
-                        "disconnect");
+    assert_string_equal(
+        options::get(it.nodes[1]->status().peers[only_peer].net, "after-sb-1pri").c_str(),
+        "disconnect");
     assert_int_equal(it.connection(1), connection::standalone);
     it.check(it.logged(1, "number 1, which is no policy of after-sb-1pri"), "it is told");
 }

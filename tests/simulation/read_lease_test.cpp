@@ -35,7 +35,7 @@ struct leased_pair : fenced_pair {
     }
     void b_drops_the_link() {
         run([this](replica::on_outcome done) {
-            nodes[b]->machine().disconnect(true, std::move(done));
+            nodes[b]->peer().disconnect(true, std::move(done));
         });
     }
     // A knows nothing of it: its reads are answered, or wait, as if all were well.
@@ -233,15 +233,15 @@ void a_peer_with_newer_data_gives_none(void**) {
 void there_is_none_with_a_peer_that_is_not_ours(void**) {
     auto settings = fencing_settings(stonith);
     leased_pair it(settings);
-    assert_int_equal(it.nodes[it.a]->status().peer.read_lease_ms, 500);
-    assert_int_equal(*it.nodes[it.b]->status().peer.its_read_lease_ms, 500);
+    assert_int_equal(it.nodes[it.a]->status().peers[only_peer].read_lease_ms, 500);
+    assert_int_equal(*it.nodes[it.b]->status().peers[only_peer].peer_read_lease_ms, 500);
     it.net.dialect.marked = false;
     it.net.break_connection();
     it.wait([&] { return !it.net.connected(); }, "broken");
     it.converge();
     for (const auto& each : it.nodes) {
-        assert_int_equal(each->status().peer.read_lease_ms, 0);
-        assert_int_equal(*each->status().peer.its_read_lease_ms, 0);
+        assert_int_equal(each->status().peers[only_peer].read_lease_ms, 0);
+        assert_int_equal(*each->status().peers[only_peer].peer_read_lease_ms, 0);
     }
     it.net.faults.cut = true;
     it.run_for(2 * lease);
@@ -253,8 +253,9 @@ void it_can_be_turned_off_and_is_off_without_fencing(void**) {
     settings.read_lease_ms = 0;
     for (const auto& each : {settings, fencing_settings(options::fencing::dont_care)}) {
         leased_pair it(each);
-        assert_int_equal(it.nodes[it.a]->status().peer.read_lease_ms, 0);
-        assert_int_equal(*it.nodes[it.b]->status().peer.its_read_lease_ms, each.read_lease_ms);
+        assert_int_equal(it.nodes[it.a]->status().peers[only_peer].read_lease_ms, 0);
+        assert_int_equal(*it.nodes[it.b]->status().peers[only_peer].peer_read_lease_ms,
+                         each.read_lease_ms);
         it.net.faults.cut = true;
         it.run_for(2 * lease);
         it.expect(it.read_ends(lease), "without a lease");
@@ -264,7 +265,7 @@ void it_can_be_turned_off_and_is_off_without_fencing(void**) {
 void the_peers_word_is_kept_when_the_link_is_gone(void**) {
     leased_pair it;
     it.b_drops_the_link();
-    assert_int_equal(*it.nodes[it.b]->status().peer.its_read_lease_ms, 500);
+    assert_int_equal(*it.nodes[it.b]->status().peers[only_peer].peer_read_lease_ms, 500);
 }
 
 // It was without a disk when it noticed that its peer is gone, and so had nothing to freeze. When
@@ -292,7 +293,8 @@ void a_disk_that_comes_back_to_a_replaced_primary_is_not_read(void**) {
     it.run([&](replica::on_outcome done) {
         it.nodes[it.a]->machine().detach(0, true, std::move(done));
     });
-    it.wait([&] { return it.volume(it.a).state.connection < connection::connected; }, "alone");
+    it.wait([&] { return it.volume(it.a).at[only_peer].state.connection < connection::connected; },
+            "alone");
     it.b_takes_over();
     it.expect(it.attach(it.a), "A has its disk again");
     it.read(it.a, 0, 0, 8);

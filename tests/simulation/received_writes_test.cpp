@@ -324,8 +324,8 @@ void a_write_of_an_earlier_connection_settles_nothing(void**) {
     const auto pause = [&](bool paused) {
         it.run([&](replica::on_outcome done) {
             auto& machine = it.nodes[it.a]->machine();
-            paused ? machine.pause_sync(0, std::move(done))
-                   : machine.resume_sync(0, std::move(done));
+            paused ? machine.peer(only_peer).pause_sync(0, std::move(done))
+                   : machine.peer(only_peer).resume_sync(0, std::move(done));
         });
     };
     it.net.faults.cut = true;
@@ -333,8 +333,12 @@ void a_write_of_an_earlier_connection_settles_nothing(void**) {
     it.wait_quiet();
     pause(true);
     it.net.faults.cut = false;
-    it.wait([&] { return it.volume(it.a).state.connection == state::connection::paused_sync_s; },
-            "a resync is due");
+    it.wait(
+        [&] {
+            return it.volume(it.a).at[only_peer].state.connection ==
+                   state::connection::paused_sync_s;
+        },
+        "a resync is due");
     auto& disk_of_b = it.nodes[it.b]->data_disk(0);
     disk_of_b.faults.hung = true;
     it.write(it.a, 0, 0, 8);
@@ -345,8 +349,11 @@ void a_write_of_an_earlier_connection_settles_nothing(void**) {
     it.wait_quiet();
     pause(false);
     it.net.faults.cut = false;
-    it.wait([&] { return it.volume(it.b).state.connection == state::connection::sync_target; },
-            "the next resync runs");
+    it.wait(
+        [&] {
+            return it.volume(it.b).at[only_peer].state.connection == state::connection::sync_target;
+        },
+        "the next resync runs");
     disk_of_b.unhang();
     it.wait([&] { return it.disk_of(it.b) == disk::up_to_date; }, "B has all, it says");
     it.disk_has_what_was_acknowledged(it.b, 8);
@@ -360,19 +367,21 @@ void a_resync_ends_with_a_write_that_our_own_disk_has_last(void**) {
     it.net.faults.cut = true;
     it.write(it.a, 0, 0, 8);
     it.wait_quiet();
-    it.run([&](replica::on_outcome done) {
-        it.nodes[it.a]->machine().pause_sync(0, std::move(done));
-    });
+    it.run(
+        [&](replica::on_outcome done) { it.nodes[it.a]->peer().pause_sync(0, std::move(done)); });
     it.net.faults.cut = false;
-    it.wait([&] { return it.volume(it.b).state.connection == state::connection::paused_sync_t; },
-            "a resync is due");
+    it.wait(
+        [&] {
+            return it.volume(it.b).at[only_peer].state.connection ==
+                   state::connection::paused_sync_t;
+        },
+        "a resync is due");
     auto& disk_of_a = it.nodes[it.a]->data_disk(0);
     disk_of_a.faults.hung = true;
     it.write(it.a, 0, 0, 8);
     it.run_for(second);
-    it.run([&](replica::on_outcome done) {
-        it.nodes[it.a]->machine().resume_sync(0, std::move(done));
-    });
+    it.run(
+        [&](replica::on_outcome done) { it.nodes[it.a]->peer().resume_sync(0, std::move(done)); });
     it.wait([&] { return it.disk_of(it.b) == disk::up_to_date; }, "B has all");
     it.run_for(second);
     disk_of_a.unhang();
@@ -415,9 +424,12 @@ void a_late_answer_of_a_target_that_leaves_clears_no_mark(void**) {
     pair.connect_both();
     pair.wait([&] { return pair.nodes[story::b]->data_disk(0).counters.writes > before; },
               "B writes what it lacks");
-    pair.nodes[story::b]->machine().disconnect(false, [](const replica::outcome&) {});
+    pair.nodes[story::b]->peer().disconnect(false, [](const replica::outcome&) {});
     pair.wait(
-        [&] { return pair.volume(story::a).state.connection == state::connection::tear_down; },
+        [&] {
+            return pair.volume(story::a).at[only_peer].state.connection ==
+                   state::connection::tear_down;
+        },
         "A has agreed to part");
     pair.net.faults.cut_from[story::a] = true;
     write_all();
@@ -425,7 +437,8 @@ void a_late_answer_of_a_target_that_leaves_clears_no_mark(void**) {
     pair.net.faults.cut_from[story::a] = false;
     pair.wait(
         [&] {
-            return pair.nodes[story::b]->status().peer.connection == state::connection::standalone;
+            return pair.nodes[story::b]->status().peers[only_peer].connection ==
+                   state::connection::standalone;
         },
         "B has left");
     pair.connect_both();

@@ -143,7 +143,7 @@ void recorded_peer::want_send(unsigned, channel which) {
 
 void recorded_peer::pump(channel which) {
     std::array<replica::output_segment, 16> segments;
-    const std::size_t count = of_side(0)->machine().gather(which, segments);
+    const std::size_t count = of_side(0)->peer().gather(which, segments);
     std::vector<std::byte> bytes;
     for (std::size_t index = 0; index < count; ++index) {
         bytes.insert(bytes.end(), segments[index].bytes,

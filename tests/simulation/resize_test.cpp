@@ -109,13 +109,13 @@ void only_the_new_part_is_synced(void**) {
     growing it;
     it.up_and_synced();
     const std::uint64_t before = it.size_of(0);
-    const std::uint64_t sent = it.nodes[0]->status().volumes[0].at_peer.sent_kib;
+    const std::uint64_t sent = it.nodes[0]->status().volumes[0].at[only_peer].sent_kib;
     it.grow_devices(far_sectors);
     it.expect(it.resize(0).ok, "resize");
     const std::uint64_t size = it.nodes[0]->data_sectors(0);
     it.expect_within([&] { return it.both_have(size); }, "grown");
     it.expect(it.wait_in_sync(), "synced");
-    const std::uint64_t now = it.nodes[0]->status().volumes[0].at_peer.sent_kib;
+    const std::uint64_t now = it.nodes[0]->status().volumes[0].at[only_peer].sent_kib;
     const std::uint64_t added = (size - before) / 2;
     it.expect(now - sent >= added && now - sent <= added + 64, "what was added travels, no more");
 }
@@ -142,7 +142,7 @@ void assume_clean_leaves_the_new_part_as_it_is(void**) {
     growing it;
     it.up_and_synced();
     it.grow_devices(far_sectors);
-    const std::uint64_t sent = it.nodes[0]->status().volumes[0].at_peer.sent_kib;
+    const std::uint64_t sent = it.nodes[0]->status().volumes[0].at[only_peer].sent_kib;
     replica::resize_arguments arguments;
     arguments.assume_clean = true;
     it.expect(it.resize(0, arguments).ok, "resize --assume-clean");
@@ -150,7 +150,8 @@ void assume_clean_leaves_the_new_part_as_it_is(void**) {
     it.run_for(second);
     it.expect(it.is_in_sync() && it.out_of_sync_kib(0) == 0 && it.out_of_sync_kib(1) == 0,
               "nothing is out of sync");
-    it.expect(it.nodes[0]->status().volumes[0].at_peer.sent_kib == sent, "nothing was copied");
+    it.expect(it.nodes[0]->status().volumes[0].at[only_peer].sent_kib == sent,
+              "nothing was copied");
 }
 
 void alone_it_grows_only_on_the_words_of_the_administrator(void**) {
@@ -412,7 +413,7 @@ void a_verify_does_not_come_between_a_resize_and_its_sync(void**) {
             it.grow_devices(far_sectors);
             it.begin_resize(0);
             it.run_for(later * simulation::millisecond / 4);
-            it.nodes[asks]->machine().verify(0, 0, far_sectors, [](const replica::outcome&) {});
+            it.nodes[asks]->peer().verify(0, 0, far_sectors, [](const replica::outcome&) {});
             it.run_for(10 * second);
             it.expect(it.wait_in_sync(), "neither sync nor verify runs any more");
             if (it.size_of(0) != it.nodes[0]->data_sectors(0)) {

@@ -26,7 +26,7 @@ void depend(story& it, simulation::volume_number volume, std::int32_t minor) {
 }
 
 bool paused_after(const story& it, unsigned side, simulation::volume_number volume) {
-    return it.status(side, volume).state.sync_paused_after;
+    return it.status(side, volume).at[only_peer].state.sync_paused_after;
 }
 
 void begin_first_sync(story& it) {
@@ -47,7 +47,8 @@ void without_resync_after_all_volumes_sync_at_once(void**) {
     story it(slow_volumes(3));
     begin_first_sync(it);
     for (simulation::volume_number number = 0; number < 3; ++number) {
-        it.check(it.status(1, number).state.connection == connection::sync_target, "it syncs");
+        it.check(it.status(1, number).at[only_peer].state.connection == connection::sync_target,
+                 "it syncs");
     }
 }
 
@@ -57,20 +58,24 @@ void a_chain_of_volumes_syncs_one_after_the_other(void**) {
     depend(it, 1, 0);
     depend(it, 2, 1);
     begin_first_sync(it);
-    it.check(it.status(0, 1).state.connection == connection::paused_sync_s, "the second waits");
-    it.check(it.status(1, 1).state.connection == connection::paused_sync_t, "on both nodes");
-    it.check(it.status(1, 2).state.connection == connection::paused_sync_t, "the third waits");
+    it.check(it.status(0, 1).at[only_peer].state.connection == connection::paused_sync_s,
+             "the second waits");
+    it.check(it.status(1, 1).at[only_peer].state.connection == connection::paused_sync_t,
+             "on both nodes");
+    it.check(it.status(1, 2).at[only_peer].state.connection == connection::paused_sync_t,
+             "the third waits");
     it.check(paused_after(it, 0, 1) && paused_after(it, 0, 2), "with the flag of resync-after");
     it.check(it.status(1, 1).waiting_for == "the resync of minor 0 goes first (resync-after)",
              "and says for what");
     const auto refused = it.run(
-        [&](replica::on_outcome done) { it.nodes[0]->machine().resume_sync(1, std::move(done)); });
+        [&](replica::on_outcome done) { it.nodes[0]->peer().resume_sync(1, std::move(done)); });
     assert_int_equal(refused.code, 156);
     it.wait([&] { return it.status(1, 0).state.disk == state::disk::up_to_date; },
             "the first is done");
-    it.wait([&] { return it.status(1, 1).state.connection == connection::sync_target; },
-            "then the second syncs");
-    it.check(it.status(1, 2).state.connection == connection::paused_sync_t,
+    it.wait(
+        [&] { return it.status(1, 1).at[only_peer].state.connection == connection::sync_target; },
+        "then the second syncs");
+    it.check(it.status(1, 2).at[only_peer].state.connection == connection::paused_sync_t,
              "and the third still waits");
     it.converge();
     it.check(!paused_after(it, 0, 1) && !paused_after(it, 0, 2), "no flag is left");

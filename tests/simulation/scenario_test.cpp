@@ -55,7 +55,8 @@ struct pair : world {
     void up_and_synced() {
         up();
         expect(*this, run_until([this] {
-            return nodes[0]->status().volumes[0].state.connection == state::connection::connected;
+            return nodes[0]->status().volumes[0].at[only_peer].state.connection ==
+                   state::connection::connected;
         }),
                "connected");
         expect(*this, primary(0, true), "primary --force");
@@ -88,8 +89,10 @@ void new_pair_connects_and_is_inconsistent(void**) {
     pair it;
     it.up();
     expect(it, it.run_until([&] {
-        return it.nodes[0]->status().volumes[0].state.connection == state::connection::connected &&
-               it.nodes[1]->status().volumes[0].state.connection == state::connection::connected;
+        return it.nodes[0]->status().volumes[0].at[only_peer].state.connection ==
+                   state::connection::connected &&
+               it.nodes[1]->status().volumes[0].at[only_peer].state.connection ==
+                   state::connection::connected;
     }),
            "connected");
     assert_false(it.is_in_sync());
@@ -158,7 +161,8 @@ void survivor_of_a_crashed_primary_has_every_acknowledged_write(void**) {
     it.run_for(1'000'000);
     it.nodes[0]->crash(true);
     expect(it, it.run_until([&] {
-        return it.nodes[1]->status().peer.connection == state::connection::wf_connection;
+        return it.nodes[1]->status().peers[only_peer].connection ==
+               state::connection::wf_connection;
     }),
            "the loss is noticed");
     expect(it, it.primary(1), "the survivor is promoted");

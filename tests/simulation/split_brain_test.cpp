@@ -43,14 +43,15 @@ struct parted_pair : simulation::world {
         assert_true(primary(0, true));
         assert_true(wait_in_sync());
         disconnect(0);
-        assert_true(run_until(
-            [this] { return nodes[1]->status().peer.connection == connection::wf_connection; }));
+        assert_true(run_until([this] {
+            return nodes[1]->status().peers[only_peer].connection == connection::wf_connection;
+        }));
         assert_true(primary(1));
     }
 
     bool both(connection wanted) const {
         return std::all_of(nodes.begin(), nodes.end(), [wanted](const auto& each) {
-            return each->status().volumes[0].state.connection == wanted;
+            return each->status().volumes[0].at[only_peer].state.connection == wanted;
         });
     }
 
@@ -84,7 +85,7 @@ struct parted_pair : simulation::world {
     void meet(bool a_discards = false, bool b_discards = false) {
         const std::array<bool, 2> discards = {a_discards, b_discards};
         for (unsigned side = 0; side < 2; ++side) {
-            if (nodes[side]->status().peer.connection == connection::standalone) {
+            if (nodes[side]->status().peers[only_peer].connection == connection::standalone) {
                 nodes[side]->connect(discards[side]);
             }
         }
@@ -99,7 +100,7 @@ struct parted_pair : simulation::world {
             assert_true(content(at, 0) == (side == 0 ? pattern(0) : std::byte{0}));
             assert_true(content(at, 2) == pattern(side));
             assert_true(content(at, 7) == (side == 1 ? pattern(1) : std::byte{0}));
-            assert_int_equal(nodes[at]->status().volumes[0].at_peer.out_of_sync_kib, 0);
+            assert_int_equal(nodes[at]->status().volumes[0].at[only_peer].out_of_sync_kib, 0);
             assert_int_equal(nodes[at]->helpers_called["initial-split-brain"], 1);
             assert_int_equal(nodes[at]->helpers_called["split-brain"], 0);
         }
@@ -109,8 +110,8 @@ struct parted_pair : simulation::world {
     // Neither has lost anything, and neither tries again by itself.
     void expect_refused() {
         assert_true(run_until([this] {
-            return nodes[0]->status().peer.connection == connection::standalone ||
-                   nodes[1]->status().peer.connection == connection::standalone;
+            return nodes[0]->status().peers[only_peer].connection == connection::standalone ||
+                   nodes[1]->status().peers[only_peer].connection == connection::standalone;
         }));
         run_for(30 * second);
         assert_false(is_in_sync());
@@ -135,7 +136,7 @@ void split_brain_without_policy_parts_both_and_calls_the_handlers(void**) {
     // The slower one may only see the connection end; it waits for the other then.
     unsigned decided = 0;
     for (auto& each : it.nodes) {
-        const connection now = each->status().peer.connection;
+        const connection now = each->status().peers[only_peer].connection;
         assert_true(now == connection::standalone || now == connection::wf_connection);
         const unsigned calls = now == connection::standalone ? 1 : 0;
         assert_int_equal(each->helpers_called["initial-split-brain"], calls);

@@ -48,7 +48,7 @@ struct split : story {
     }
     void meet() {
         for (auto& each : nodes) {
-            if (each->status().peer.connection == connection::standalone) {
+            if (each->status().peers[only_peer].connection == connection::standalone) {
                 each->connect();
             }
         }

@@ -56,7 +56,9 @@ struct story : world {
         return nodes[side]->status().volumes[number];
     }
     state::disk disk_of(unsigned side) const { return volume(side).state.disk; }
-    state::disk peer_disk_of(unsigned side) const { return volume(side).state.peer_disk; }
+    state::disk peer_disk_of(unsigned side) const {
+        return volume(side).at[only_peer].state.peer_disk;
+    }
     bool frozen(unsigned side = a) const { return nodes[side]->status().suspended_fencing; }
 
     unsigned called(unsigned side, const std::string& handler) {

@@ -45,7 +45,7 @@ struct parted_primaries : story {
     }
 
     bool parted(unsigned side) const {
-        return volume(side).state.connection < connection::connected;
+        return volume(side).at[only_peer].state.connection < connection::connected;
     }
     role role_of(unsigned side) const { return nodes[side]->status().role; }
     void meet() { net.faults.cut = false; }
@@ -80,7 +80,7 @@ struct parted_primaries : story {
         wait(
             [this] {
                 return std::ranges::any_of(nodes, [](const auto& each) {
-                    return each->status().peer.connection == connection::standalone;
+                    return each->status().peers[only_peer].connection == connection::standalone;
                 });
             },
             "given up");
@@ -113,7 +113,7 @@ void two_primaries_part_without_a_policy(void**) {
     assert_int_equal(it.role_of(it.b), role::primary);
     // By hand: the victim is demoted first.
     it.run([&](replica::on_outcome done) {
-        it.nodes[it.a]->machine().disconnect(false, std::move(done));
+        it.nodes[it.a]->peer().disconnect(false, std::move(done));
     });
     assert_false(it.nodes[it.a]->connect(true).ok); // --discard-my-data as Primary
     it.expect(it.secondary(it.a), "demoted");
@@ -178,12 +178,14 @@ void without_allow_two_primaries_a_second_one_is_refused(void**) {
     story it(story::small_pair());
     it.expect(!it.primary(it.b), "refused while connected");
     it.net.faults.cut = true;
-    it.wait([&] { return it.volume(it.b).state.connection < connection::connected; }, "alone");
+    it.wait([&] { return it.volume(it.b).at[only_peer].state.connection < connection::connected; },
+            "alone");
     it.expect(it.primary(it.b), "promoted alone");
     it.net.faults.cut = false;
     it.run_for(60 * second);
     for (const unsigned side : {it.a, it.b}) {
-        it.expect(it.volume(side).state.connection < connection::connected, "they stay apart");
+        it.expect(it.volume(side).at[only_peer].state.connection < connection::connected,
+                  "they stay apart");
         assert_int_equal(it.nodes[side]->status().role, role::primary);
     }
 }
@@ -259,12 +261,13 @@ void a_primary_that_is_a_sync_target_is_fenced_as_well(void**) {
     it.handler_exits(it.b, "fence-disk", 4);
     it.handler_hangs(it.b, "fence-peer");
     it.nodes[it.a]->machine().invalidate(0, [](const replica::outcome&) {});
-    it.wait([&] { return it.volume(it.b).state.connection == connection::sync_source; },
-            "a resync");
+    it.wait(
+        [&] { return it.volume(it.b).at[only_peer].state.connection == connection::sync_source; },
+        "a resync");
     it.nodes[it.a]->data_disk(0).faults.hung = true;
     it.wait([&] { return !it.frozen(it.b); }, "B goes on without A's disk");
     it.run([&](replica::on_outcome done) {
-        it.nodes[it.b]->machine().disconnect(true, std::move(done));
+        it.nodes[it.b]->peer().disconnect(true, std::move(done));
     });
     it.write(it.b, 0, 0, 8);
     it.run_for(5 * second);
@@ -306,8 +309,11 @@ void a_disk_that_comes_back_to_one_of_two_primaries_is_resynced(void**) {
         it.run_for(second);
         it.expect(it.attach(it.a), "A has its disk again");
         it.net.faults.cut = false;
-        it.wait([&] { return it.volume(it.a).state.connection == connection::standalone; },
-                "A can't be a sync target while it is Primary");
+        it.wait(
+            [&] {
+                return it.volume(it.a).at[only_peer].state.connection == connection::standalone;
+            },
+            "A can't be a sync target while it is Primary");
         it.run_for(second);
         it.expect(it.frozen(it.a), "and goes no further");
         it.expect(it.secondary(it.a), "demoted");

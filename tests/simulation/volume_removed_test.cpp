@@ -90,11 +90,11 @@ struct shrinking_pair : pair_story {
     }
     // Not more than was written meanwhile.
     void comes_back(unsigned side) {
-        const auto received = nodes[side]->status().volumes[0].at_peer.received_kib;
+        const auto received = nodes[side]->status().volumes[0].at[only_peer].received_kib;
         add(side);
         converge();
-        expect(nodes[side]->status().volumes[1].at_peer.received_kib < 3072, "by its bits");
-        expect(nodes[side]->status().volumes[0].at_peer.received_kib == received,
+        expect(nodes[side]->status().volumes[1].at[only_peer].received_kib < 3072, "by its bits");
+        expect(nodes[side]->status().volumes[0].at[only_peer].received_kib == received,
                "and nothing else");
         data_areas_are_equal(1);
     }
@@ -267,7 +267,8 @@ void the_last_volume_is_removed(void**) {
                 }).ok,
               "removed");
     it.some_writes_succeed(a, 20);
-    it.expect(!at_a().suspended_fencing && at_a().peer.connection == connection::wf_report_params,
+    it.expect(!at_a().suspended_fencing &&
+                  at_a().peers[only_peer].connection == connection::wf_report_params,
               "connected, and not frozen");
     it.net.faults.cut = true;
     it.expect_within([&] { return it.nodes[a]->helpers_called["fence-peer"] == 1; }, "asked");

@@ -277,14 +277,13 @@ bool world::secondary(unsigned side) {
 }
 
 void world::disconnect(unsigned side) {
-    run([&](replica::on_outcome done) {
-        nodes[side]->machine().disconnect(false, std::move(done));
-    });
+    run([&](replica::on_outcome done) { nodes[side]->peer().disconnect(false, std::move(done)); });
 }
 
 void world::connect_both() {
     for (auto& each : nodes) {
-        if (each->alive() && each->status().peer.connection == state::connection::standalone) {
+        if (each->alive() &&
+            each->status().peers[only_peer].connection == state::connection::standalone) {
             each->connect();
         }
     }
@@ -337,10 +336,10 @@ void world::check_converged() {
     for (volume_number number = 0; number < settings_.volumes && failure_.empty(); ++number) {
         for (const auto& each : nodes) {
             const auto status = each->status().volumes[number];
-            if (status.at_peer.out_of_sync_kib != 0) {
+            if (status.at[only_peer].out_of_sync_kib != 0) {
                 fail_with(fmt::format("node {}: {} KiB out of sync though all is UpToDate",
                                       each->side() == 0 ? 'A' : 'B',
-                                      status.at_peer.out_of_sync_kib));
+                                      status.at[only_peer].out_of_sync_kib));
                 return;
             }
         }
@@ -382,15 +381,16 @@ std::string world::describe(unsigned side) const {
         return "down";
     }
     const auto status = on.status();
-    std::string text = fmt::format("{} {}{}", state::name(status.peer.connection),
+    std::string text = fmt::format("{} {}{}", state::name(status.peers[only_peer].connection),
                                    state::name(status.role), status.suspended ? " suspended" : "");
     for (const auto& each : status.volumes) {
-        text += fmt::format(" [{}: {} {}/{} oos {} KiB lo {} pe {} ua {} ap {} ep {}{}{}]",
-                            each.volume, state::name(each.state.connection),
-                            state::name(each.state.disk), state::name(each.state.peer_disk),
-                            each.at_peer.out_of_sync_kib, each.lower_pending, each.at_peer.pending,
-                            each.at_peer.unacked, each.upper_pending, each.epochs,
-                            each.waiting_for.empty() ? "" : " waits: ", each.waiting_for);
+        text += fmt::format(
+            " [{}: {} {}/{} oos {} KiB lo {} pe {} ua {} ap {} ep {}{}{}]", each.volume,
+            state::name(each.at[only_peer].state.connection), state::name(each.state.disk),
+            state::name(each.at[only_peer].state.peer_disk), each.at[only_peer].out_of_sync_kib,
+            each.lower_pending, each.at[only_peer].pending, each.at[only_peer].unacked,
+            each.upper_pending, each.epochs,
+            each.waiting_for.empty() ? "" : " waits: ", each.waiting_for);
     }
     return text;
 }

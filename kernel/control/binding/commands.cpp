@@ -120,9 +120,9 @@ void resource_target::commands::run(const request& what, on_reply done) {
     case command::restart_engine:
         return done(to_reply(around_.restart().error()));
     case command::check_peer:
-        return resource_.check_peer(answering(done));
+        return resource_.peer(replica::only_peer).check_peer(answering(done));
     case command::outdate_peer:
-        resource_.outdate_peer();
+        resource_.peer(replica::only_peer).outdate_peer();
         return answering(done)({});
     case command::resource_options:
         return resource_options(what, done);
@@ -159,7 +159,7 @@ void resource_target::commands::run_on_volume(const request& what, replica::volu
     switch (what.what) {
     case command::primary:
         if (what.peer_outdated) {
-            resource_.outdate_peer();
+            resource_.peer(replica::only_peer).outdate_peer();
         }
         return resource_.primary(what.force, std::move(end));
     case command::secondary:
@@ -168,11 +168,11 @@ void resource_target::commands::run_on_volume(const request& what, replica::volu
     case command::invalidate:
         return resource_.invalidate(volume, std::move(end));
     case command::invalidate_remote:
-        return resource_.invalidate_remote(volume, std::move(end));
+        return resource_.peer(replica::only_peer).invalidate_remote(volume, std::move(end));
     case command::pause_sync:
-        return resource_.pause_sync(volume, std::move(end));
+        return resource_.peer(replica::only_peer).pause_sync(volume, std::move(end));
     case command::resume_sync:
-        return resource_.resume_sync(volume, std::move(end));
+        return resource_.peer(replica::only_peer).resume_sync(volume, std::move(end));
     case command::suspend_io:
         return resource_.suspend_io(std::move(end));
     case command::resume_io:
@@ -180,7 +180,8 @@ void resource_target::commands::run_on_volume(const request& what, replica::volu
     case command::outdate:
         return resource_.outdate(volume, std::move(end));
     case command::verify:
-        return resource_.verify(volume, what.start_sector, what.stop_sector, std::move(end));
+        return resource_.peer(replica::only_peer)
+            .verify(volume, what.start_sector, what.stop_sector, std::move(end));
     case command::new_current_uuid:
         return resource_.new_current_uuid(volume, what.clear_bitmap, std::move(end));
     default:
@@ -247,7 +248,7 @@ void resource_target::commands::del_minor(const replica::volume_status& volume,
 
 void resource_target::commands::del_resource(const on_reply& done) {
     const replica::resource_status status = resource_.status();
-    if (status.peer.connection != state::connection::standalone) {
+    if (status.peers[replica::only_peer].connection != state::connection::standalone) {
         return done(refusal(code_net_configured, "Device has a net-config (use disconnect first)",
                             "drbdsetup disconnect, or drbdsetup down to do it all."));
     }
@@ -340,7 +341,7 @@ void resource_target::commands::resize(const request& what, replica::volume_numb
 void resource_target::commands::connect(const request& what, const on_reply& done) {
     const replica::resource_status status = resource_.status();
     // In the kernel's order: it looks for the addresses first, also in this resource.
-    if (status.peer.has_net &&
+    if (status.peers[replica::only_peer].has_net &&
         (what.local_address == local_address_ || what.peer_address == peer_address_)) {
         const bool local = what.local_address == local_address_;
         return done(refusal(local ? code_local_address : code_peer_address,
@@ -349,7 +350,7 @@ void resource_target::commands::connect(const request& what, const on_reply& don
                             "This resource is connected with it already: drbdsetup net-options "
                             "changes its options, drbdsetup disconnect ends it."));
     }
-    if (status.peer.connection != state::connection::standalone) {
+    if (status.peers[replica::only_peer].connection != state::connection::standalone) {
         return done(refusal(code_net_configured, "Device has a net-config (use disconnect first)",
                             "To change options of the connection: drbdsetup net-options; to "
                             "change its addresses: drbdsetup disconnect, then connect again."));
@@ -370,7 +371,7 @@ void resource_target::commands::connect(const request& what, const on_reply& don
     arguments.net = *options;
     arguments.discard_my_data = what.discard_my_data;
     arguments.tentative = what.tentative;
-    const replica::outcome end = resource_.connect(arguments);
+    const replica::outcome end = resource_.peer(replica::only_peer).connect(arguments);
     if (!end.ok) {
         around_.clear_addresses();
     }
@@ -382,7 +383,7 @@ void resource_target::commands::connect(const request& what, const on_reply& don
 }
 
 void resource_target::commands::disconnect(bool force, const on_reply& done) {
-    resource_.disconnect(force, [this, done](const replica::outcome& end) {
+    resource_.peer(replica::only_peer).disconnect(force, [this, done](const replica::outcome& end) {
         if (end.ok) {
             around_.clear_addresses();
         }
@@ -407,8 +408,9 @@ void resource_target::commands::disk_options(const request& what,
 void resource_target::commands::net_options(const request& what, const on_reply& done) {
     const replica::resource_status status = resource_.status();
     const result<options::net_options> options =
-        changed_options(options::section::net, status.peer.net, what.set_defaults, what.settings);
-    if (options && !status.peer.has_net) {
+        changed_options(options::section::net, status.peers[replica::only_peer].net,
+                        what.set_defaults, what.settings);
+    if (options && !status.peers[replica::only_peer].has_net) {
         if (what.set_defaults) {
             net_to_come_.clear();
         }
@@ -418,7 +420,7 @@ void resource_target::commands::net_options(const request& what, const on_reply&
     if (!options) {
         return done(to_reply(options.error()));
     }
-    done(to_reply(resource_.change_net_options(*options)));
+    done(to_reply(resource_.peer(replica::only_peer).change_net_options(*options)));
 }
 
 void resource_target::commands::resource_options(const request& what, const on_reply& done) {

@@ -14,10 +14,10 @@ void resource_target::commands::down(const on_reply& done) {
 }
 
 void resource_target::commands::down_link(const on_reply& done) {
-    if (resource_.status().peer.connection == state::connection::standalone) {
+    if (resource_.status().peers[replica::only_peer].connection == state::connection::standalone) {
         return down_disks(0, done);
     }
-    resource_.disconnect(false, [this, done](const replica::outcome& end) {
+    resource_.peer(replica::only_peer).disconnect(false, [this, done](const replica::outcome& end) {
         // Between the look and the command the connection may have ended by itself.
         const bool already = end.code == static_cast<int>(state::verdict::already_standalone);
         if (!end.ok && !already) {
@@ -73,7 +73,7 @@ void resource_target::commands::down_minors(const on_reply& done) {
 
 void resource_target::commands::force_down(const on_reply& done) {
     const auto ignored = [](const replica::outcome&) {};
-    resource_.disconnect(true, ignored);
+    resource_.peer(replica::only_peer).disconnect(true, ignored);
     around_.clear_addresses();
     for (const replica::volume_status& volume : resource_.status().volumes) {
         resource_.detach(volume.volume, true, ignored);

@@ -19,32 +19,33 @@ progress_snapshot to_snapshot(const replica::progress_status& from) {
 }
 
 void copy_counters(const replica::volume_status& from, volume_snapshot& into) {
-    into.sent_kib = from.at_peer.sent_kib;
-    into.received_kib = from.at_peer.received_kib;
+    const replica::peer_volume_status& there = from.at[replica::only_peer];
+    into.sent_kib = there.sent_kib;
+    into.received_kib = there.received_kib;
     into.written_kib = from.written_kib;
     into.read_kib = from.read_kib;
     into.al_writes = from.al_writes;
     into.bm_writes = from.bm_writes;
     into.lower_pending = from.lower_pending;
-    into.pending = from.at_peer.pending;
-    into.unacked = from.at_peer.unacked;
+    into.pending = there.pending;
+    into.unacked = there.unacked;
     into.log_pending = from.log_pending;
     into.upper_pending = from.upper_pending;
-    into.application_in_flight_sectors = from.at_peer.application_in_flight_sectors;
-    into.resync_in_flight_sectors = from.at_peer.resync_in_flight_sectors;
+    into.application_in_flight_sectors = there.application_in_flight_sectors;
+    into.resync_in_flight_sectors = there.resync_in_flight_sectors;
     into.epochs = from.epochs;
     into.was_degraded = from.was_degraded;
     into.write_ordering = from.write_ordering;
-    into.out_of_sync_kib = from.at_peer.out_of_sync_kib;
+    into.out_of_sync_kib = there.out_of_sync_kib;
     into.al_suspended = from.al_suspended;
-    into.congested = from.at_peer.congested;
+    into.congested = there.congested;
 }
 
 volume_snapshot to_snapshot(const replica::volume_status& from) {
     volume_snapshot made;
     made.volume = from.volume;
     made.minor = from.minor;
-    made.state = from.state;
+    made.state = from.state_towards(replica::only_peer);
     made.attached = from.attached;
     made.disk = from.disk_options;
     made.size_sectors = from.size_sectors;
@@ -54,7 +55,7 @@ volume_snapshot to_snapshot(const replica::volume_status& from) {
     made.history_uuid[1] = from.history_uuid[1];
     made.metadata_flags = from.metadata_flags;
     copy_counters(from, made);
-    made.progress = to_snapshot(from.at_peer.progress);
+    made.progress = to_snapshot(from.at[replica::only_peer].progress);
     made.waiting_for = from.waiting_for;
     return made;
 }
@@ -71,30 +72,31 @@ std::string word_of(replica::parting how) {
 snapshot to_snapshot(const replica::resource_status& status,
                      const std::map<std::uint32_t, volume_place>& places,
                      const std::string& local_address, const std::string& peer_address) {
+    const replica::peer_status& peer = status.peers[replica::only_peer];
     snapshot made;
     made.resource = status.name;
     made.role = status.role;
-    made.peer_role = status.peer.role;
-    made.connection = status.peer.connection;
+    made.peer_role = peer.role;
+    made.connection = peer.connection;
     made.suspended_user = status.suspended_user;
     made.suspended_no_data = status.suspended_no_data;
     made.suspended_fencing = status.suspended_fencing;
-    made.has_net = status.peer.has_net;
-    made.link = status.peer.link;
-    if (status.peer.connection == state::connection::standalone) {
-        made.gave_up = word_of(status.peer.parted);
+    made.has_net = peer.has_net;
+    made.link = peer.link;
+    if (peer.connection == state::connection::standalone) {
+        made.gave_up = word_of(peer.parted);
     }
-    if (status.peer.has_net) {
+    if (peer.has_net) {
         made.local_address = local_address;
         made.peer_address = peer_address;
     }
-    made.net = status.peer.net;
+    made.net = peer.net;
     made.options = status.resource;
-    made.wire_version = status.peer.protocol_version;
-    made.peer_is_lockstep = status.peer.is_lockstep;
-    made.read_lease_ms = status.peer.read_lease_ms;
-    made.peer_was_met = status.peer.its_read_lease_ms.has_value();
-    made.peer_read_lease_ms = status.peer.its_read_lease_ms.value_or(0);
+    made.wire_version = peer.protocol_version;
+    made.peer_is_lockstep = peer.is_lockstep;
+    made.read_lease_ms = peer.read_lease_ms;
+    made.peer_was_met = peer.peer_read_lease_ms.has_value();
+    made.peer_read_lease_ms = peer.peer_read_lease_ms.value_or(0);
     for (const replica::volume_status& volume : status.volumes) {
         volume_snapshot shown = to_snapshot(volume);
         const auto place = places.find(volume.volume);

@@ -87,7 +87,7 @@ void read_path::from_disk(app_request& read) {
 void read_path::from_peer(app_request& read) {
     volume& target = *read.target;
     read.started = true;
-    read.at_peer.net = net_part::sent;
+    read.at[only_peer].net = net_part::sent;
     all_.writes.assign_block_id(read);
     ++target.at_peer.counters.net_pending;
     ++target.at_peer.counters.pending_reads;
@@ -151,7 +151,7 @@ bool read_path::leave_memory_to_disk(app_request& read) {
 void read_path::reply_received(volume& target, const wire::data_header& head, std::uint32_t size,
                                const buffer_ref& data) {
     app_request* read = all_.writes.find(head.block_id);
-    if (read == nullptr || read->target != &target || read->at_peer.net != net_part::sent ||
+    if (read == nullptr || read->target != &target || read->at[only_peer].net != net_part::sent ||
         read->op != io_request::operation::read || read->sector != head.sector ||
         read->size != size) {
         all_.states.drop_link(state::connection::protocol_error,
@@ -161,13 +161,13 @@ void read_path::reply_received(volume& target, const wire::data_header& head, st
     std::memcpy(read->memory, data.data(), size);
     --target.at_peer.counters.net_pending;
     --target.at_peer.counters.pending_reads;
-    read->at_peer.net = net_part::acknowledged;
+    read->at[only_peer].net = net_part::acknowledged;
     finish(*read, 0);
 }
 
 void read_path::refused(volume& target, const wire::block_ack& ack) {
     app_request* read = all_.writes.find(ack.block_id);
-    if (read == nullptr || read->target != &target || read->at_peer.net != net_part::sent ||
+    if (read == nullptr || read->target != &target || read->at[only_peer].net != net_part::sent ||
         read->op != io_request::operation::read) {
         all_.states.drop_link(state::connection::protocol_error,
                               "NEG_DREPLY for a read that is not under way");
@@ -175,7 +175,7 @@ void read_path::refused(volume& target, const wire::block_ack& ack) {
     }
     --target.at_peer.counters.net_pending;
     --target.at_peer.counters.pending_reads;
-    read->at_peer.net = net_part::failed;
+    read->at[only_peer].net = net_part::failed;
     if (read->local != local_part::failed && good_here(target, *read)) {
         from_disk(*read);
     } else {
@@ -192,8 +192,8 @@ void read_path::link_lost() {
 void read_path::peer_lost(volume& target) {
     for (app_request* each = target.application_requests.front(); each != nullptr;) {
         app_request* following = target.application_requests.after(*each);
-        if (each->op == io_request::operation::read && each->at_peer.net == net_part::sent) {
-            each->at_peer.net = net_part::none;
+        if (each->op == io_request::operation::read && each->at[only_peer].net == net_part::sent) {
+            each->at[only_peer].net = net_part::none;
             each->block_id = 0;
             each->started = false; // it begins anew
             --target.at_peer.counters.net_pending;

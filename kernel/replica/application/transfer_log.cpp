@@ -61,7 +61,7 @@ void transfer_log::add(app_request& write) {
     }
     ++open->writes;
     write.of = open;
-    write.at_peer.net_done = false;
+    write.at[only_peer].net_done = false;
     open->requests.push_back(write);
 }
 
@@ -232,10 +232,10 @@ void transfer_log::barrier_acknowledged(const wire::barrier_ack& ack) {
 void transfer_log::retire(epoch& which) {
     while (app_request* write = which.requests.pop_front()) {
         write->of = nullptr;
-        all_.writes.covered_by_barrier(*write);
+        all_.peer.sent.covered_by_barrier(*write);
     }
     while (app_request* flush = which.flushes.pop_front()) {
-        all_.writes.flush_reached_peer(*flush, true);
+        all_.peer.sent.flush_reached_peer(*flush, true);
     }
     end_waits(which);
     epochs_.remove(which);
@@ -247,10 +247,10 @@ void transfer_log::give_up_peer() {
     while (epoch* oldest = epochs_.pop_front()) {
         while (app_request* write = oldest->requests.pop_front()) {
             write->of = nullptr;
-            all_.writes.peer_lost(*write);
+            all_.peer.sent.peer_lost(*write);
         }
         while (app_request* flush = oldest->flushes.pop_front()) {
-            all_.writes.flush_reached_peer(*flush, false);
+            all_.peer.sent.flush_reached_peer(*flush, false);
         }
         pool_.give_back(*oldest);
     }
@@ -264,7 +264,7 @@ void transfer_log::give_up_peer_of(volume& target) {
         for (app_request* write = each->requests.front(); write != nullptr;) {
             app_request* following = each->requests.after(*write);
             if (write->target == &target) {
-                all_.writes.peer_will_not_answer(*write);
+                all_.peer.sent.peer_will_not_answer(*write);
             }
             write = following;
         }
@@ -285,10 +285,10 @@ void transfer_log::leave_to_resync(volume& target) {
     for (epoch* each = epochs_.front(); each != nullptr; each = epochs_.after(*each)) {
         take_out(each->requests, [this](app_request& write) {
             write.of = nullptr;
-            all_.writes.peer_lost(write);
+            all_.peer.sent.peer_lost(write);
         });
         take_out(each->flushes,
-                 [this](app_request& flush) { all_.writes.flush_reached_peer(flush, false); });
+                 [this](app_request& flush) { all_.peer.sent.flush_reached_peer(flush, false); });
     }
     write_conflicts::give_up_postponed(target);
 }
@@ -297,7 +297,7 @@ void transfer_log::mark_what_peer_lacks() {
     for (epoch* each = epochs_.front(); each != nullptr; each = epochs_.after(*each)) {
         for (app_request* write = each->requests.front(); write != nullptr;
              write = each->requests.after(*write)) {
-            all_.writes.mark_if_peer_lacks(*write);
+            all_.peer.sent.mark_if_peer_lacks(*write);
         }
     }
 }
@@ -322,24 +322,24 @@ void transfer_log::send_again() {
                 some_lost = true;
                 write->target->writes_lost = true;
             }
-            if (write_path::peer_has(*write)) {
+            if (all_.peer.sent.peer_has(*write)) {
                 write->target->at_peer.may_cache = true;
                 received.push_back(*write);
             } else {
-                all_.writes.send_again(*write);
+                all_.peer.sent.send_again(*write);
             }
         }
         while (app_request* flush = oldest->flushes.pop_front()) {
             if (flush->target->at_peer.lacks_it()) {
-                all_.writes.flush_reached_peer(*flush, false);
+                all_.peer.sent.flush_reached_peer(*flush, false);
                 continue;
             }
             if (some_lost) {
                 flush->target->writes_lost = false; // this one tells
-                all_.writes.flush_reached_peer(*flush, false);
+                all_.peer.sent.flush_reached_peer(*flush, false);
             } else if (flush->target->at_peer.state.peer_disk < state::disk::inconsistent) {
                 // Nothing flushes the disk that it had, which counts until somebody says otherwise.
-                all_.writes.flush_reached_peer(*flush, false);
+                all_.peer.sent.flush_reached_peer(*flush, false);
             } else {
                 flushes.push_back(*flush);
             }
@@ -348,12 +348,12 @@ void transfer_log::send_again() {
     }
     send_empty_writes(received);
     while (app_request* write = received.pop_front()) {
-        all_.writes.covered_by_barrier(*write); // nothing would tell when it is flushed
+        all_.peer.sent.covered_by_barrier(*write); // nothing would tell when it is flushed
     }
     all_.writes.gate_moved();
     while (app_request* flush = flushes.pop_front()) {
         if (!wait_for_all(*flush)) {
-            all_.writes.flush_reached_peer(*flush, true);
+            all_.peer.sent.flush_reached_peer(*flush, true);
         }
     }
 }
@@ -381,7 +381,7 @@ void transfer_log::send_empty_writes(writes& received) {
             if (write->target == each.get()) {
                 received.remove(*write);
                 write->of = &open;
-                write->at_peer.sent_at = all_.now();
+                write->at[only_peer].sent_at = all_.now();
                 open.requests.push_back(*write);
             }
             write = following;
@@ -390,7 +390,7 @@ void transfer_log::send_empty_writes(writes& received) {
         head.sequence = ++each->at_peer.sequence;
         all_.peer.link.send_data(number, wire::command::data, head,
                                  digest_of(all_.peer.handshake.integrity_algorithm(), {}), nullptr,
-                                 0, {}, nullptr, nullptr);
+                                 0, {});
         close_current();
     }
 }
@@ -404,9 +404,9 @@ instant transfer_log::oldest_sent() const {
     for (epoch* each = epochs_.front(); each != nullptr; each = epochs_.after(*each)) {
         for (app_request* write = each->requests.front(); write != nullptr;
              write = each->requests.after(*write)) {
-            if (write->at_peer.net == net_part::sent ||
-                write->at_peer.net == net_part::acknowledged) {
-                return write->at_peer.sent_at;
+            if (write->at[only_peer].net == net_part::sent ||
+                write->at[only_peer].net == net_part::acknowledged) {
+                return write->at[only_peer].sent_at;
             }
         }
     }

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <cerrno>
 
-#include "kernel/replica/digests.hpp"
 #include "kernel/replica/machinery.hpp"
 
 namespace lockstep::replica {
@@ -11,43 +10,12 @@ namespace lockstep::replica {
 using state::disk;
 using state::role;
 using wire::command;
-namespace data_flag = wire::data_flag;
 
 namespace {
 
 // Ids carry the index of the request in the pool and a number that never repeats, so that a
 // foreign or late answer is recognised.
 constexpr unsigned id_index_bits = 16;
-
-// Flags of DATA, TRIM and ZEROES.
-std::uint32_t data_flags(const app_request& write, const wire::protocol& rules) {
-    std::uint32_t flags = 0;
-    if (rules.has_flush_flags()) {
-        flags |= write.fua ? data_flag::fua | data_flag::sync : 0;
-        if (write.op == io_request::operation::discard) {
-            flags |= data_flag::discard;
-        }
-        if (write.op == io_request::operation::write_zeroes) {
-            flags |= data_flag::zeroes | (write.may_unmap ? data_flag::discard : 0);
-        }
-    }
-    if (write.at_peer.may_set_in_sync) {
-        flags |= data_flag::may_set_in_sync;
-    }
-    if (rules.has_ack_flags()) {
-        switch (write.at_peer.ack) {
-        case wanted_ack::none:
-            break;
-        case wanted_ack::receive:
-            flags |= data_flag::send_receive_ack;
-            break;
-        case wanted_ack::write:
-            flags |= data_flag::send_write_ack;
-            break;
-        }
-    }
-    return flags;
-}
 
 } // namespace
 
@@ -61,7 +29,7 @@ void app_request::reset() {
     fua = false;
     may_unmap = true;
     local = local_part::none;
-    at_peer = {};
+    at = {};
     disk_was_lost = false;
     postponed = false;
     on_disk_only = false;
@@ -219,10 +187,6 @@ void write_path::start(app_request& request) {
 
 // --- flush ---
 
-bool write_path::needs_peer_flush(const volume& target) const {
-    return all_.peer.net.protocol == options::protocol::c || !target.counts_here();
-}
-
 void write_path::start_flush(app_request& flush) {
     volume& target = *flush.target;
     if (target.failing_handler) {
@@ -246,17 +210,17 @@ void write_path::start_flush(app_request& flush) {
     // that counts, whatever the protocol.
     const bool has_disk = target.has_disk();
     // Alone it promises something once our generation says that we went on alone.
-    flush.at_peer.lacks_it = !all_.peer.link.up || !sends_data(target.at_peer.state);
-    const bool ask_peer =
-        sends_data(target.at_peer.state) && all_.peer.link.up && needs_peer_flush(target);
+    flush.at[only_peer].lacks_it = !all_.peer.link.up || !sends_data(target.at_peer.state);
+    const bool ask_peer = sends_data(target.at_peer.state) && all_.peer.link.up &&
+                          all_.peer.sent.needs_peer_flush(target);
     // Either can end at once; the count keeps the request alive until both were begun.
     flush.local = has_disk ? local_part::pending : local_part::none;
-    flush.at_peer.net = net_part::none;
+    flush.at[only_peer].net = net_part::none;
     if (ask_peer && !has_disk) {
         all_.epochs.send_empty_writes();
     }
     if (ask_peer && all_.epochs.wait_for_all(flush)) {
-        flush.at_peer.net = net_part::sent;
+        flush.at[only_peer].net = net_part::sent;
         all_.epochs.hurry();
     } else {
         all_.epochs.close_current();
@@ -268,26 +232,7 @@ void write_path::start_flush(app_request& flush) {
     }
 }
 
-void write_path::flush_reached_peer(app_request& flush, bool reached) {
-    flush.at_peer.net = reached ? net_part::acknowledged : net_part::failed;
-    if (!reached) {
-        flush.at_peer.lacks_it = true;
-        flush.disk_was_lost = !flush.target->has_disk();
-    }
-    check_complete(flush);
-}
-
 // --- writes: to the peer and to our disk ---
-
-void write_path::mark_out_of_sync(app_request& write) {
-    volume& target = *write.target;
-    write.at_peer.lacks_it = true;
-    write.at_peer.settles_block = false;
-    write.disk_was_lost = !target.has_disk();
-    if (target.disk != nullptr && target.state.disk > disk::failed) {
-        target.disk->bits.set(write.sector, write.sectors());
-    }
-}
 
 // Back to the beginning, until the state has moved.
 void write_path::hold(app_request& write) {
@@ -332,8 +277,8 @@ void write_path::go(app_request& write) {
     if (all_.peer.link.up && sends_data(target.at_peer.state)) {
         all_.peer.congestion.check(target.at_peer);
     }
-    const bool reaches_peer = peer_gets_writes(target);
-    const bool remote = reaches_peer && fits_link(write);
+    const bool reaches_peer = all_.peer.sent.peer_gets_writes(target);
+    const bool remote = reaches_peer && all_.peer.sent.fits_link(write);
     // What only a disk that is not UpToDate has would be lost in the next resync.
     const bool kept = (local && target.state.disk == disk::up_to_date) ||
                       (remote && target.at_peer.state.peer_disk == disk::up_to_date);
@@ -354,7 +299,7 @@ void write_path::go(app_request& write) {
         return;
     }
     if (reaches_peer && !remote) {
-        connect_again();
+        all_.peer.sent.connect_again();
     }
     write.started = true;
     write.on_disk_only = false;
@@ -363,9 +308,9 @@ void write_path::go(app_request& write) {
         write.local = local_part::pending;
     }
     if (remote) {
-        send(write);
+        all_.peer.sent.send(write);
     } else {
-        mark_out_of_sync(write);
+        all_.peer.sent.mark_out_of_sync(write);
         if (all_.peer.link.up && sends_out_of_sync(target.at_peer.state)) {
             all_.peer.link.send(channel::data, target.number, command::out_of_sync,
                                 wire::block_range{write.sector, write.size, 0});
@@ -385,131 +330,6 @@ app_request* write_path::find(std::uint64_t block_id) const {
     app_request* request =
         all_.application_pool.at(block_id & ((std::uint64_t{1} << id_index_bits) - 1));
     return request != nullptr && request->block_id == block_id && block_id != 0 ? request : nullptr;
-}
-
-bool write_path::peer_gets_writes(const volume& target) const {
-    return all_.peer.link.up && sends_data(target.at_peer.state);
-}
-
-// Not if it was cut for another peer, which took more at a time.
-bool write_path::fits_link(const app_request& write) const {
-    const auto& rules = all_.peer.link.rules;
-    const bool as_data =
-        write.op == io_request::operation::write ||
-        (write.op == io_request::operation::write_zeroes && !rules.has_write_zeroes());
-    return !as_data || write.size <= rules.data_bytes();
-}
-
-// What is marked and was not sent is seen by the next handshake.
-void write_path::connect_again() {
-    all_.defer([this, serial = all_.peer.link.serial] {
-        if (all_.peer.link.up && all_.peer.link.serial == serial) {
-            all_.states.drop_link(state::connection::network_failure,
-                                  "a write is larger than the peer's protocol version allows");
-        }
-    });
-}
-
-wanted_ack write_path::wanted_ack_of(bool when_written) const {
-    if (when_written || all_.peer.net.protocol == options::protocol::c) {
-        return wanted_ack::write;
-    }
-    return all_.peer.net.protocol == options::protocol::b ? wanted_ack::receive : wanted_ack::none;
-}
-
-void write_path::send(app_request& write) {
-    volume& target = *write.target;
-    all_.epochs.add(write);
-    all_.epochs.send_due_barriers(*write.of);
-    if (!all_.peer.link.up) {
-        return; // the barrier could not be queued, and the connection was dropped
-    }
-    assign_block_id(write);
-    congestion::entered(write);
-    write.at_peer.net = net_part::queued;
-    write.at_peer.sent_at = all_.now();
-    const bool resyncing = target.at_peer.state.connection >= state::connection::sync_source &&
-                           target.at_peer.state.connection <= state::connection::paused_sync_t;
-    write.at_peer.may_set_in_sync = resyncing;
-    // Without a good disk here it is the peer's that counts, whatever the protocol.
-    const bool leaning = !target.counts_here();
-    write.at_peer.ack =
-        wanted_ack_of(resyncing || (leaning && all_.peer.link.rules.has_ack_flags()));
-    ++target.at_peer.counters.net_pending;
-    target.at_peer.counters.sent_sectors += write.sectors();
-    write.at_peer.awaits_barrier =
-        write.fua && !all_.peer.link.rules.has_flush_flags() && needs_peer_flush(target);
-    send_packet(write);
-    if (write.at_peer.awaits_barrier) {
-        all_.epochs.hurry();
-    }
-}
-
-void write_path::send_packet(app_request& write) {
-    volume& target = *write.target;
-    if (write.op == io_request::operation::write) {
-        wire::data_header head;
-        head.sector = write.sector;
-        head.block_id = write.block_id;
-        head.sequence = ++target.at_peer.sequence;
-        head.flags = data_flags(write, all_.peer.link.rules);
-        const auto digest =
-            digest_of(all_.peer.handshake.integrity_algorithm(), {write.memory, write.size});
-        all_.peer.link.send_data(
-            target.number, command::data, head, digest, write.memory, write.size, write.buffer,
-            [](void* who, bool sent) {
-                auto& request = *static_cast<app_request*>(who);
-                if (sent) {
-                    request.target->owner->writes.handed_over(request);
-                }
-            },
-            &write);
-        return;
-    }
-    if (write.op == io_request::operation::discard || all_.peer.link.rules.has_write_zeroes()) {
-        send_discard(write);
-    } else {
-        send_zeroes_as_data(write);
-    }
-}
-
-void write_path::send_discard(app_request& write) {
-    wire::discard out;
-    out.sector = write.sector;
-    out.block_id = write.block_id;
-    out.sequence = ++write.target->at_peer.sequence;
-    out.flags = data_flags(write, all_.peer.link.rules);
-    out.size_bytes = write.size;
-    all_.peer.link.send(
-        channel::data, write.target->number,
-        write.op == io_request::operation::discard ? command::trim : command::zeroes, out);
-    handed_over(write);
-}
-
-void write_path::send_zeroes_as_data(app_request& write) {
-    alignas(4096) static const std::array<std::byte, max_io_bytes> zeroes{};
-    wire::data_header head;
-    head.sector = write.sector;
-    head.block_id = write.block_id;
-    head.sequence = ++write.target->at_peer.sequence;
-    head.flags =
-        data_flags(write, all_.peer.link.rules) & ~(data_flag::zeroes | data_flag::discard);
-    const auto digest =
-        digest_of(all_.peer.handshake.integrity_algorithm(), {zeroes.data(), write.size});
-    all_.peer.link.send_data(write.target->number, command::data, head, digest, zeroes.data(),
-                             write.size, {}, nullptr, nullptr);
-    handed_over(write);
-}
-
-void write_path::handed_over(app_request& write) {
-    if (write.at_peer.net != net_part::queued) {
-        return;
-    }
-    write.at_peer.net = net_part::sent;
-    if (write.at_peer.ack == wanted_ack::none) {
-        --write.target->at_peer.counters.net_pending;
-        check_complete(write);
-    }
 }
 
 void write_path::submit_local(app_request& request) {

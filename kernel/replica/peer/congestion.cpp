@@ -56,14 +56,14 @@ void congestion::check(peer_volume& target) {
 }
 
 void congestion::entered(app_request& write) {
-    write.at_peer.counted_in_flight = true;
-    write.target->at_peer.application_in_flight_sectors += write.sectors();
+    write.at[peer_.id].counted_in_flight = true;
+    peer_.of(*write.target).application_in_flight_sectors += write.sectors();
 }
 
 void congestion::left(app_request& write) {
-    if (write.at_peer.counted_in_flight) {
-        write.at_peer.counted_in_flight = false;
-        write.target->at_peer.application_in_flight_sectors -= write.sectors();
+    if (write.at[peer_.id].counted_in_flight) {
+        write.at[peer_.id].counted_in_flight = false;
+        peer_.of(*write.target).application_in_flight_sectors -= write.sectors();
     }
 }
 

@@ -23,9 +23,9 @@ public:
     // Before a write is sent; the state may be another one afterwards.
     void check(peer_volume& target);
     // The write is on its way to the peer.
-    static void entered(app_request& write);
+    void entered(app_request& write);
     // The peer has it, or will never get it.
-    static void left(app_request& write);
+    void left(app_request& write);
     // Ahead: whether the resync can begin.
     void tick(peer_volume& target);
 

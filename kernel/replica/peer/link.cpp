@@ -61,12 +61,12 @@ void link::push(channel which, outgoing_packet& packet) {
     if (was_empty) {
         send_blocked_since[static_cast<std::size_t>(which)] = all_.now();
     }
-    all_.world.want_send(which);
+    peer_.sockets.want_send(which);
 }
 
 void link::finish_data(outgoing_packet& packet, std::size_t head, const wire::digest& digest,
                        const std::byte* data, std::uint32_t size, const buffer_ref& hold,
-                       void (*gone)(void*, bool), void* who) {
+                       app_request* write) {
     if (digest.size > 0) {
         std::memcpy(packet.head.data() + head, digest.bytes.data(), digest.size);
     }
@@ -74,8 +74,7 @@ void link::finish_data(outgoing_packet& packet, std::size_t head, const wire::di
     packet.data = data;
     packet.data_size = size;
     packet.hold = hold;
-    packet.gone = gone;
-    packet.who = who;
+    packet.write = write;
     push(channel::data, packet);
 }
 
@@ -144,7 +143,7 @@ void link::sent(channel which, std::size_t bytes) {
     if (!up || bytes == 0) {
         return;
     }
-    output(which).sent(bytes);
+    output(which).sent(bytes, peer_.sent);
     send_blocked_since[index] = output(which).empty() ? never : all_.now();
     if (which == channel::data) {
         peer_.keepalive.data_sent();
@@ -251,7 +250,7 @@ void link::resume_receiving() {
                                         (size == 0 || all_.memory.peer.available(size));
         if (possible) {
             stalled = false;
-            all_.world.want_receive(which);
+            peer_.sockets.want_receive(which);
         }
     }
 }

@@ -44,14 +44,14 @@ public:
     template <class X>
     void send_data(volume_number volume, wire::command code, const X& value,
                    const wire::digest& digest, const std::byte* data, std::uint32_t size,
-                   const buffer_ref& hold, void (*gone)(void*, bool), void* who) {
+                   const buffer_ref& hold, app_request* write = nullptr) {
         outgoing_packet* packet = begin(channel::data);
         if (packet == nullptr) {
             return;
         }
         const std::size_t head =
             wire::encode_packet(packet->head, rules, volume, code, value, size + digest.size);
-        finish_data(*packet, head, digest, data, size, hold, gone, who);
+        finish_data(*packet, head, digest, data, size, hold, write);
     }
     void send_empty(channel which, volume_number volume, wire::command code);
     // A packet whose payload is all in `payload` (bitmaps), copied.
@@ -94,7 +94,7 @@ private:
     void push(channel which, outgoing_packet& packet);
     void finish_data(outgoing_packet& packet, std::size_t head, const wire::digest& digest,
                      const std::byte* data, std::uint32_t size, const buffer_ref& hold,
-                     void (*gone)(void*, bool), void* who);
+                     app_request* write);
     void consume(channel which, const_byte_span& bytes);
     bool held(channel which) const;
 

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "kernel/replica/peer/sent_writes.hpp"
+
 namespace lockstep::replica {
 
 void outgoing_packet::reset() {
@@ -9,8 +11,7 @@ void outgoing_packet::reset() {
     data = nullptr;
     data_size = 0;
     hold.reset();
-    gone = nullptr;
-    who = nullptr;
+    write = nullptr;
 }
 
 void packet_queue::push(outgoing_packet& packet) {
@@ -37,7 +38,7 @@ std::size_t packet_queue::gather(std::span<output_segment> segments) const {
     return used;
 }
 
-std::size_t packet_queue::sent(std::size_t bytes) {
+std::size_t packet_queue::sent(std::size_t bytes, sent_writes& writes) {
     LOCKSTEP_CHECK(bytes <= bytes_);
     bytes_ -= bytes;
     offset_ += bytes;
@@ -48,12 +49,11 @@ std::size_t packet_queue::sent(std::size_t bytes) {
         }
         offset_ -= packet->size();
         queue_.remove(*packet);
-        const auto gone = packet->gone;
-        void* who = packet->who;
+        app_request* const write = packet->write;
         pool_.give_back(*packet);
         ++completed;
-        if (gone != nullptr) {
-            gone(who, true);
+        if (write != nullptr) {
+            writes.handed_over(*write);
         }
     }
     return completed;
@@ -63,12 +63,7 @@ void packet_queue::clear() {
     bytes_ = 0;
     offset_ = 0;
     while (outgoing_packet* packet = queue_.pop_front()) {
-        const auto gone = packet->gone;
-        void* who = packet->who;
         pool_.give_back(*packet);
-        if (gone != nullptr) {
-            gone(who, false);
-        }
     }
 }
 

@@ -14,6 +14,9 @@
 
 namespace lockstep::replica {
 
+class sent_writes;
+struct app_request;
+
 struct in_output {};
 
 struct outgoing_packet : list_hook<in_output> {
@@ -26,9 +29,8 @@ struct outgoing_packet : list_hook<in_output> {
     const std::byte* data = nullptr;
     std::uint32_t data_size = 0;
     buffer_ref hold; // keeps `data` alive
-    // Called when the socket has taken the last byte, or (sent false) when the link is gone.
-    void (*gone)(void* who, bool sent) = nullptr;
-    void* who = nullptr;
+    // It is handed over when the socket has taken the last byte.
+    app_request* write = nullptr;
 
     std::size_t size() const { return head_size + std::size_t{data_size}; }
     void reset();
@@ -47,8 +49,7 @@ public:
 
     std::size_t gather(std::span<output_segment> segments) const;
     // Returns how many packets were completed.
-    std::size_t sent(std::size_t bytes);
-    // Drops everything; `gone` hooks are called with sent = false.
+    std::size_t sent(std::size_t bytes, sent_writes& writes);
     void clear();
 
 private:

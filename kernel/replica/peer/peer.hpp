@@ -7,6 +7,7 @@
 
 #include <cstdint>
 
+#include "kernel/base/check.hpp"
 #include "kernel/options/options.hpp"
 #include "kernel/replica/peer/bitmap_exchange.hpp"
 #include "kernel/replica/peer/congestion.hpp"
@@ -22,8 +23,10 @@
 #include "kernel/replica/peer/read_lease.hpp"
 #include "kernel/replica/peer/receiver.hpp"
 #include "kernel/replica/peer/resync.hpp"
+#include "kernel/replica/peer/sent_writes.hpp"
 #include "kernel/replica/peer/write_conflicts.hpp"
 #include "kernel/replica/status.hpp"
+#include "kernel/replica/volume.hpp"
 
 namespace lockstep::replica {
 
@@ -31,15 +34,13 @@ class machinery;
 
 class peer {
 public:
-    peer(machinery& resource, std::uint32_t read_lease_ms)
-        : all(resource), link(*this), receiver(*this), keepalive(*this),
-          lease(*this, read_lease_ms), requests(*this), epochs(*this), writes(*this), reads(*this),
-          conflicts(*this), handshake(*this), exchange(*this), resync(*this), verify(*this),
-          congestion(*this) {}
+    peer(machinery& resource, peer_id which, std::uint32_t read_lease_ms);
     peer(const peer&) = delete;
     peer& operator=(const peer&) = delete;
 
     machinery& all;
+    const peer_id id;
+    link_ports& sockets;
     options::net_options net;
     bool has_net = false;                 // from `connect` on, until it stands alone
     parting parted = parting::by_command; // the last time
@@ -55,6 +56,7 @@ public:
     replica::receiver receiver;
     replica::keepalive keepalive;
     read_lease lease;
+    sent_writes sent;
     peer_requests requests;
     peer_epochs epochs;
     peer_writes writes;
@@ -66,6 +68,11 @@ public:
     online_verify verify;
     replica::congestion congestion;
 
+    // The volume as this peer has it.
+    peer_volume& of(volume& own) const {
+        LOCKSTEP_CHECK(&own.at_peer.peer == this);
+        return own.at_peer;
+    }
     // The volume of this number as this peer has it; null if we have none.
     peer_volume* find(volume_number number) const;
     template <class Use>

@@ -89,7 +89,7 @@ void peer_reads::done(peer_request& read, int error) {
             const auto digest =
                 digest_of(peer_.handshake.integrity_algorithm(), {read.buffer.data(), read.size});
             peer_.link.send_data(target.number, command::data_reply, head, digest,
-                                 read.buffer.data(), read.size, read.buffer, nullptr, nullptr);
+                                 read.buffer.data(), read.size, read.buffer);
         }
     }
     peer_.requests.release(read);

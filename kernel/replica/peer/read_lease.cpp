@@ -89,10 +89,10 @@ bool read_lease::holds(const volume& target) const {
     return false;
 }
 
-void read_lease::peer_met(bool is_lockstep, std::uint64_t its_length_ms) {
+void read_lease::peer_met(bool is_lockstep, std::uint64_t length_ms) {
     peer_is_lockstep_ = is_lockstep;
     peer_length_ms_ =
-        static_cast<std::uint32_t>(std::min<std::uint64_t>(its_length_ms, read_lease_ms_max));
+        static_cast<std::uint32_t>(std::min<std::uint64_t>(length_ms, read_lease_ms_max));
 }
 
 void read_lease::peer_asked() {

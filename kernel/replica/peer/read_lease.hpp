@@ -58,7 +58,7 @@ public:
 
     // --- the peer's ---
     // A connection is made. The length is what the peer said, 0 if it is not Lockstep.
-    void peer_met(bool is_lockstep, std::uint64_t its_length_ms);
+    void peer_met(bool is_lockstep, std::uint64_t length_ms);
     // Its PING is about to be answered.
     void peer_asked();
     // For so long it may still complete reads. 0 while connected: then it has a say in everything.

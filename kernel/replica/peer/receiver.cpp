@@ -361,14 +361,14 @@ void receiver::acknowledgement(const wire::header& head, peer_volume& target,
     case command::write_ack:
     case command::superseded:
     case command::retry_write:
-        all_.writes.acknowledged(target.own, head.code, ack);
+        peer_.sent.acknowledged(target.own, head.code, ack);
         return;
     case command::rs_write_ack:
     case command::neg_ack:
         if (ack.block_id == wire::block_id_resync) {
             peer_.resync.write_acknowledged(target, ack, head.code == command::rs_write_ack);
         } else {
-            all_.writes.acknowledged(target.own, head.code, ack);
+            peer_.sent.acknowledged(target.own, head.code, ack);
         }
         return;
     case command::neg_dreply:

@@ -325,7 +325,7 @@ void resync_runner::finish_if_settled(peer_volume& target) {
         return;
     }
     app_request* write = target.own.application_requests.front();
-    while (write != nullptr && !write->at_peer.settles_block) {
+    while (write != nullptr && !write->at[peer_.id].settles_block) {
         write = target.own.application_requests.after(*write);
     }
     if (write == nullptr) {

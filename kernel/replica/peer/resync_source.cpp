@@ -175,7 +175,7 @@ void resync_runner::answer_request(peer_request& request, int error) {
         target.counters.sent_sectors += request.sectors();
         const auto digest = digest_of(peer_.handshake.integrity_algorithm(), data);
         peer_.link.send_data(target.number, command::rs_data_reply, head, digest, data.data(),
-                             request.size, request.buffer, nullptr, nullptr);
+                             request.size, request.buffer);
     }
     // The reply is in the queue: writes in this block may follow it.
     peer_.requests.release(request);

@@ -48,7 +48,8 @@ write_conflicts::turn write_conflicts::judge(peer_request& write) {
                 return; // writes_over(): it looks again before it begins
             }
             wait |= mine.local == local_part::pending;
-            if (mine.at_peer.net == net_part::queued || mine.at_peer.net == net_part::sent) {
+            if (mine.at[peer_.id].net == net_part::queued ||
+                mine.at[peer_.id].net == net_part::sent) {
                 concurrent = true;
                 inside |=
                     node.sector() <= write.sector && node.end() >= write.sector + write.sectors();
@@ -84,9 +85,9 @@ void write_conflicts::retry(app_request& write) {
     if (write.of != nullptr) {
         peer_.all.epochs.lost_conflict(write);
     }
-    write.at_peer.net = net_part::none;
-    write.at_peer.net_done = true;
-    congestion::left(write);
+    write.at[peer_.id].net = net_part::none;
+    write.at[peer_.id].net_done = true;
+    peer_.congestion.left(write);
     write.postponed = write.local == local_part::pending;
     if (!write.postponed) {
         begin_behind(write);

@@ -209,7 +209,7 @@ void cluster_history::settle_split_brain() {
     const node_id kept = *good.begin();
     const node_id other = 3 - kept;
     const auto ignored = [](const replica::outcome&) {};
-    engine(other).machine().disconnect(true, ignored);
+    engine(other).peer().disconnect(true, ignored);
     if (engine(kept).state().disk == state::disk::diskless) {
         engine(kept).machine().secondary(ignored); // it worked with the other one's
     }

@@ -110,7 +110,7 @@ void node_programs::tell_engine(command what, replica::on_outcome ended) {
     switch (what) {
     case command::drop_link:
     case command::disconnect:
-        machine.disconnect(what == command::drop_link, std::move(ended));
+        machine.peer(only_peer).disconnect(what == command::drop_link, std::move(ended));
         break;
     case command::connect:
         ended(engine().connect());
@@ -119,14 +119,14 @@ void node_programs::tell_engine(command what, replica::on_outcome ended) {
         machine.outdate(0, std::move(ended));
         break;
     case command::outdate_peer:
-        machine.outdate_peer();
+        machine.peer(only_peer).outdate_peer();
         ended({});
         break;
     case command::check_peer:
-        machine.check_peer(std::move(ended));
+        machine.peer(only_peer).check_peer(std::move(ended));
         break;
     case command::promote_alone:
-        machine.outdate_peer();
+        machine.peer(only_peer).outdate_peer();
         [[fallthrough]];
     case command::promote:
         machine.primary(false, std::move(ended));

@@ -1,0 +1,48 @@
+#include "kernel/host/replica_link.hpp"
+
+namespace lockstep::host {
+
+using replica::channel;
+
+void replica_link::disconnect() {
+    peer_.reset();
+    wire_.close();
+}
+
+void replica_link::link_established(bool resolve_conflicts) {
+    if (peer_) {
+        peer_->link_established(resolve_conflicts);
+    }
+}
+
+void replica_link::link_lost(channel which, int error) {
+    if (peer_) {
+        peer_->link_lost(which, error);
+    }
+}
+
+std::size_t replica_link::receive(channel which, const_byte_span bytes) {
+    return peer_ ? peer_->receive(which, bytes) : bytes.size();
+}
+
+byte_span replica_link::receive_target(channel which) {
+    return peer_ ? peer_->receive_target(which) : byte_span();
+}
+
+void replica_link::received_in_place(channel which, std::size_t count) {
+    if (peer_) {
+        peer_->received_in_place(which, count);
+    }
+}
+
+std::size_t replica_link::gather(channel which, std::span<replica::output_segment> segments) {
+    return peer_ ? peer_->gather(which, segments) : 0;
+}
+
+void replica_link::sent(channel which, std::size_t bytes) {
+    if (peer_) {
+        peer_->sent(which, bytes);
+    }
+}
+
+} // namespace lockstep::host

@@ -1,0 +1,42 @@
+// Joins one peer of the replica with the sockets to it.
+#pragma once
+
+#include <optional>
+#include <utility>
+
+#include "kernel/host/link_stream.hpp"
+#include "kernel/host/peer_link.hpp"
+#include "kernel/replica/peer_handle.hpp"
+
+namespace lockstep::host {
+
+class replica_link final : public replica::link_ports, private link_user {
+public:
+    replica_link(event_loop& loop, peer_link::on_log log) : wire_(loop, *this, std::move(log)) {}
+
+    // From now on its events are delivered.
+    void connect_to(replica::peer_handle peer) { peer_.emplace(peer); }
+    // No more of them: the link is closed.
+    void disconnect();
+    peer_link& wire() { return wire_; }
+
+    void open_link(const options::net_options& net) override { wire_.open(net); }
+    void close_link() override { wire_.close(); }
+    void want_send(replica::channel which) override { wire_.want_send(which); }
+    void want_receive(replica::channel which) override { wire_.want_receive(which); }
+
+private:
+    void link_established(bool resolve_conflicts) override;
+    void link_lost(replica::channel which, int error) override;
+    std::size_t receive(replica::channel which, const_byte_span bytes) override;
+    byte_span receive_target(replica::channel which) override;
+    void received_in_place(replica::channel which, std::size_t count) override;
+    std::size_t gather(replica::channel which,
+                       std::span<replica::output_segment> segments) override;
+    void sent(replica::channel which, std::size_t bytes) override;
+
+    std::optional<replica::peer_handle> peer_;
+    peer_link wire_;
+};
+
+} // namespace lockstep::host

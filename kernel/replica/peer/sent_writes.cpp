@@ -1,0 +1,173 @@
+#include "kernel/replica/peer/sent_writes.hpp"
+
+#include <array>
+
+#include "kernel/replica/digests.hpp"
+#include "kernel/replica/machinery.hpp"
+
+namespace lockstep::replica {
+
+using wire::command;
+namespace data_flag = wire::data_flag;
+
+namespace {
+
+// Flags of DATA, TRIM and ZEROES.
+std::uint32_t data_flags(const app_request& write, const peer& to) {
+    const wire::protocol& rules = to.link.rules;
+    std::uint32_t flags = 0;
+    if (rules.has_flush_flags()) {
+        flags |= write.fua ? data_flag::fua | data_flag::sync : 0;
+        if (write.op == io_request::operation::discard) {
+            flags |= data_flag::discard;
+        }
+        if (write.op == io_request::operation::write_zeroes) {
+            flags |= data_flag::zeroes | (write.may_unmap ? data_flag::discard : 0);
+        }
+    }
+    if (write.at[to.id].may_set_in_sync) {
+        flags |= data_flag::may_set_in_sync;
+    }
+    if (rules.has_ack_flags()) {
+        switch (write.at[to.id].ack) {
+        case wanted_ack::none:
+            break;
+        case wanted_ack::receive:
+            flags |= data_flag::send_receive_ack;
+            break;
+        case wanted_ack::write:
+            flags |= data_flag::send_write_ack;
+            break;
+        }
+    }
+    return flags;
+}
+
+} // namespace
+
+sent_writes::sent_writes(peer& to) : peer_(to), all_(to.all) {}
+
+bool sent_writes::needs_peer_flush(const volume& target) const {
+    return peer_.net.protocol == options::protocol::c || !target.counts_here();
+}
+
+bool sent_writes::peer_gets_writes(volume& target) const {
+    return peer_.link.up && sends_data(peer_.of(target).state);
+}
+
+// Not if it was cut for another peer, which took more at a time.
+bool sent_writes::fits_link(const app_request& write) const {
+    const auto& rules = peer_.link.rules;
+    const bool as_data =
+        write.op == io_request::operation::write ||
+        (write.op == io_request::operation::write_zeroes && !rules.has_write_zeroes());
+    return !as_data || write.size <= rules.data_bytes();
+}
+
+// What is marked and was not sent is seen by the next handshake.
+void sent_writes::connect_again() {
+    all_.defer([this, serial = peer_.link.serial] {
+        if (peer_.link.up && peer_.link.serial == serial) {
+            all_.states.drop_link(state::connection::network_failure,
+                                  "a write is larger than the peer's protocol version allows");
+        }
+    });
+}
+
+wanted_ack sent_writes::wanted_ack_of(bool when_written) const {
+    if (when_written || peer_.net.protocol == options::protocol::c) {
+        return wanted_ack::write;
+    }
+    return peer_.net.protocol == options::protocol::b ? wanted_ack::receive : wanted_ack::none;
+}
+
+void sent_writes::send(app_request& write) {
+    peer_half& half = write.at[peer_.id];
+    peer_volume& there = peer_.of(*write.target);
+    volume& target = *write.target;
+    all_.epochs.add(write);
+    all_.epochs.send_due_barriers(*write.of);
+    if (!peer_.link.up) {
+        return; // the barrier could not be queued, and the connection was dropped
+    }
+    all_.writes.assign_block_id(write);
+    peer_.congestion.entered(write);
+    half.net = net_part::queued;
+    half.sent_at = all_.now();
+    const bool resyncing = there.state.connection >= state::connection::sync_source &&
+                           there.state.connection <= state::connection::paused_sync_t;
+    half.may_set_in_sync = resyncing;
+    // Without a good disk here it is the peer's that counts, whatever the protocol.
+    const bool leaning = !target.counts_here();
+    half.ack = wanted_ack_of(resyncing || (leaning && peer_.link.rules.has_ack_flags()));
+    ++there.counters.net_pending;
+    there.counters.sent_sectors += write.sectors();
+    half.awaits_barrier =
+        write.fua && !peer_.link.rules.has_flush_flags() && needs_peer_flush(target);
+    send_packet(write);
+    if (half.awaits_barrier) {
+        all_.epochs.hurry();
+    }
+}
+
+void sent_writes::send_packet(app_request& write) {
+    volume& target = *write.target;
+    if (write.op == io_request::operation::write) {
+        wire::data_header head;
+        head.sector = write.sector;
+        head.block_id = write.block_id;
+        head.sequence = ++peer_.of(*write.target).sequence;
+        head.flags = data_flags(write, peer_);
+        const auto digest =
+            digest_of(peer_.handshake.integrity_algorithm(), {write.memory, write.size});
+        peer_.link.send_data(target.number, command::data, head, digest, write.memory, write.size,
+                             write.buffer, &write);
+        return;
+    }
+    if (write.op == io_request::operation::discard || peer_.link.rules.has_write_zeroes()) {
+        send_discard(write);
+    } else {
+        send_zeroes_as_data(write);
+    }
+}
+
+void sent_writes::send_discard(app_request& write) {
+    wire::discard out;
+    out.sector = write.sector;
+    out.block_id = write.block_id;
+    out.sequence = ++peer_.of(*write.target).sequence;
+    out.flags = data_flags(write, peer_);
+    out.size_bytes = write.size;
+    peer_.link.send(channel::data, write.target->number,
+                    write.op == io_request::operation::discard ? command::trim : command::zeroes,
+                    out);
+    handed_over(write);
+}
+
+void sent_writes::send_zeroes_as_data(app_request& write) {
+    alignas(4096) static const std::array<std::byte, max_io_bytes> zeroes{};
+    wire::data_header head;
+    head.sector = write.sector;
+    head.block_id = write.block_id;
+    head.sequence = ++peer_.of(*write.target).sequence;
+    head.flags = data_flags(write, peer_) & ~(data_flag::zeroes | data_flag::discard);
+    const auto digest =
+        digest_of(peer_.handshake.integrity_algorithm(), {zeroes.data(), write.size});
+    peer_.link.send_data(write.target->number, command::data, head, digest, zeroes.data(),
+                         write.size, {});
+    handed_over(write);
+}
+
+void sent_writes::handed_over(app_request& write) {
+    peer_half& half = write.at[peer_.id];
+    if (half.net != net_part::queued) {
+        return;
+    }
+    half.net = net_part::sent;
+    if (half.ack == wanted_ack::none) {
+        --peer_.of(*write.target).counters.net_pending;
+        all_.writes.check_complete(write);
+    }
+}
+
+} // namespace lockstep::replica

@@ -1,0 +1,55 @@
+// The application's writes at one peer: their packets, its answers, and what it lacks of them. This
+// is what moves a request's `peer_half`; the write path decides when a request begins and ends.
+#pragma once
+
+#include "kernel/replica/request.hpp"
+#include "kernel/wire/payloads.hpp"
+
+namespace lockstep::replica {
+
+class machinery;
+class peer;
+
+class sent_writes {
+public:
+    explicit sent_writes(peer& to);
+
+    bool peer_gets_writes(volume& target) const;
+    bool needs_peer_flush(const volume& target) const;
+    bool fits_link(const app_request& write) const;
+    void connect_again();
+    void send(app_request& write);
+    // The last byte of a write's DATA is in the socket.
+    void handed_over(app_request& write);
+    // The peer does not get it, or not for certain.
+    void mark_out_of_sync(app_request& write);
+    void clear_if_settled(app_request& write);
+    bool safe_by_barrier_only(const app_request& write) const;
+
+    // --- answers ---
+    // RECV_ACK, WRITE_ACK, RS_WRITE_ACK, NEG_ACK, SUPERSEDED or RETRY_WRITE for a write of ours.
+    void acknowledged(volume& target, wire::command code, const wire::block_ack& ack);
+    void covered_by_barrier(app_request& write);
+    void peer_lost(app_request& write);
+    void send_again(app_request& write);
+    // Back after a moment it has what it had acknowledged (cannot_thaw() sees to that), and has not
+    // lost its disk. It may not have flushed it.
+    bool peer_has(const app_request& write) const;
+    // Of a volume that the peer has removed. Still in its epoch: a late answer says nothing new.
+    void peer_will_not_answer(app_request& write);
+    // Before the peer hears of our bitmap: both disks are to become the same there.
+    void mark_if_peer_lacks(app_request& write);
+    void flush_reached_peer(app_request& flush, bool reached);
+
+private:
+    wanted_ack wanted_ack_of(bool when_written) const;
+    void send_packet(app_request& write);
+    void send_discard(app_request& write);
+    void send_zeroes_as_data(app_request& write);
+    void tell_what_was_refused(const app_request& write);
+
+    peer& peer_;
+    machinery& all_;
+};
+
+} // namespace lockstep::replica

@@ -1,0 +1,255 @@
+// What becomes of a write that was sent: the peer answers, is lost, or comes back.
+#include <utility>
+
+#include "kernel/replica/machinery.hpp"
+#include "kernel/replica/peer/sent_writes.hpp"
+
+namespace lockstep::replica {
+
+using state::disk;
+using wire::command;
+
+namespace {
+
+// Counted as pending (pe).
+bool waits_for_ack(const peer_half& half) {
+    return half.net == net_part::queued ||
+           (half.net == net_part::sent && half.ack != wanted_ack::none);
+}
+
+} // namespace
+
+void sent_writes::mark_out_of_sync(app_request& write) {
+    peer_half& half = write.at[peer_.id];
+    volume& target = *write.target;
+    half.lacks_it = true;
+    half.settles_block = false;
+    write.disk_was_lost = !target.has_disk();
+    if (target.disk != nullptr && target.state.disk > disk::failed) {
+        target.disk->bits.set(write.sector, write.sectors());
+    }
+}
+
+void sent_writes::flush_reached_peer(app_request& flush, bool reached) {
+    peer_half& half = flush.at[peer_.id];
+    half.net = reached ? net_part::acknowledged : net_part::failed;
+    if (!reached) {
+        half.lacks_it = true;
+        flush.disk_was_lost = !flush.target->has_disk();
+    }
+    all_.writes.check_complete(flush);
+}
+
+// The peer calls the block in sync. It is when our disk has it as well: until then reads go by the
+// bit, and if our disk has failed it the block is still to be synced.
+void sent_writes::clear_if_settled(app_request& write) {
+    if (write.local == local_part::done && write.target->disk != nullptr &&
+        std::exchange(write.at[peer_.id].settles_block, false)) {
+        write.target->disk->bits.clear(write.sector, write.sectors());
+        peer_.resync.finish_if_settled(peer_.of(*write.target));
+    }
+}
+
+// The peer's disk may be back since, and a resync have begun: its bitmap does not have the block.
+void sent_writes::tell_what_was_refused(const app_request& write) {
+    const state::connection now = peer_.of(*write.target).state.connection;
+    const bool is_source = now == state::connection::wf_bitmap_s ||
+                           now == state::connection::sync_source ||
+                           now == state::connection::paused_sync_s;
+    if (!is_source || !peer_.handshake.peer_is_lockstep()) {
+        return;
+    }
+    all_.defer([this, serial = peer_.link.serial, number = write.target->number,
+                range = wire::block_range{write.sector, write.size, 0}] {
+        if (peer_.link.up && peer_.link.serial == serial) {
+            peer_.link.send(channel::data, number, command::out_of_sync, range);
+        }
+    });
+}
+
+void sent_writes::acknowledged(volume& target, command code, const wire::block_ack& ack) {
+    app_request* write = all_.writes.find(ack.block_id);
+    if (write == nullptr || write->target != &target || write->sector != ack.sector ||
+        !write->is_write() || write->of == nullptr) {
+        all_.states.drop_link(state::connection::protocol_error,
+                              std::string(wire::name(code)) + " for a write that is not under way");
+        return;
+    }
+    peer_half& half = write->at[peer_.id];
+    if (code == command::neg_ack && half.net == net_part::acknowledged) {
+        // Received (RECV_ACK), but it could not be written after all.
+        half.net = net_part::failed;
+        mark_out_of_sync(*write);
+        tell_what_was_refused(*write);
+        all_.writes.check_complete(*write);
+        return;
+    }
+    if (!half.under_way()) {
+        return; // a second answer says nothing new
+    }
+    if (half.ack != wanted_ack::none) {
+        --peer_.of(target).counters.net_pending;
+    }
+    switch (code) {
+    case command::neg_ack:
+        half.net = net_part::failed;
+        mark_out_of_sync(*write);
+        tell_what_was_refused(*write);
+        all_.fencing.write_refused(target);
+        break;
+    case command::rs_write_ack:
+        half.net = net_part::acknowledged;
+        half.settles_block = true;
+        clear_if_settled(*write);
+        break;
+    case command::retry_write:
+        // The other Primary's overlapping write goes first; ours is sent again behind it.
+        peer_.conflicts.retry(*write);
+        return;
+    case command::superseded:
+        if (!peer_.link.rules.has_ack_flags() || !peer_.handshake.peer_is_lockstep()) {
+            // Versions that know no RETRY_WRITE say this also of a write that overlaps in part. The
+            // in-kernel DRBD says it while its own write is with its disk, though we may have had
+            // that one before ours.
+            peer_.conflicts.retry(*write);
+            return;
+        }
+        half.net = net_part::acknowledged;
+        write->of->conflicted = true;
+        break;
+    default:
+        half.net = net_part::acknowledged;
+        break;
+    }
+    if (write->local == local_part::none && half.net == net_part::acknowledged) {
+        target.presented_before = 0; // the peer has stored what it made
+    }
+    all_.writes.check_complete(*write);
+}
+
+void sent_writes::covered_by_barrier(app_request& write) {
+    peer_half& half = write.at[peer_.id];
+    half.net_done = true;
+    peer_.congestion.left(write);
+    if (half.under_way()) {
+        if (half.ack != wanted_ack::none) {
+            --peer_.of(*write.target).counters.net_pending;
+        }
+        half.net = net_part::acknowledged;
+    }
+    if (write.completed) {
+        all_.writes.retire(write);
+    } else {
+        all_.writes.check_complete(write);
+    }
+}
+
+// Our disk does not count, and the peer was not asked (or, being of an old version, can't be) to
+// acknowledge what is on its disk: it has the write for certain when it has flushed. (In the
+// in-kernel DRBD such a write is lost under the protocols A and B if the link breaks.)
+bool sent_writes::safe_by_barrier_only(const app_request& write) const {
+    const peer_half& half = write.at[peer_.id];
+    const bool safe_here = write.local == local_part::done && write.target->counts_here();
+    return write.is_write() && !half.net_done && half.ack != wanted_ack::write &&
+           half.net != net_part::failed && !safe_here;
+}
+
+void sent_writes::peer_lost(app_request& write) {
+    peer_half& half = write.at[peer_.id];
+    // Or, with FUA, only in its cache.
+    const bool only_received =
+        !write.completed && (safe_by_barrier_only(write) || half.awaits_barrier);
+    half.net_done = true;
+    peer_.congestion.left(write);
+    if (half.under_way()) {
+        if (half.ack != wanted_ack::none || half.net == net_part::queued) {
+            --peer_.of(*write.target).counters.net_pending;
+        }
+        half.net = net_part::failed;
+    } else if (only_received) {
+        half.net = net_part::failed; // it may be lost with the peer
+    }
+    write.target->writes_lost |= write_path::may_be_lost(write);
+    mark_out_of_sync(write);
+    if (write.completed) {
+        all_.writes.retire(write);
+    } else {
+        all_.writes.check_complete(write);
+    }
+}
+
+void sent_writes::peer_will_not_answer(app_request& write) {
+    peer_half& half = write.at[peer_.id];
+    if (!half.under_way()) {
+        return;
+    }
+    if (waits_for_ack(half)) {
+        --peer_.of(*write.target).counters.net_pending;
+    }
+    half.net = net_part::failed;
+    mark_out_of_sync(write);
+    all_.writes.check_complete(write);
+}
+
+void sent_writes::mark_if_peer_lacks(app_request& write) {
+    peer_half& half = write.at[peer_.id];
+    // Under protocol A the link may have lost what was completed, and under protocol B the disk of
+    // the peer what had arrived.
+    const bool never_arrived =
+        write.completed && (half.net != net_part::acknowledged || half.ack == wanted_ack::receive);
+    if (!write.kept && (never_arrived || write_path::may_be_lost(write))) {
+        mark_out_of_sync(write);
+    }
+}
+
+bool sent_writes::peer_has(const app_request& write) const {
+    const peer_volume& there = peer_.of(*write.target);
+    const volume& target = *write.target;
+    return !there.lacks_it() && write.at[peer_.id].net == net_part::acknowledged &&
+           target.has_disk(disk::up_to_date) && there.state.peer_disk > disk::outdated;
+}
+
+void sent_writes::send_again(app_request& write) {
+    peer_half& half = write.at[peer_.id];
+    peer_volume& there = peer_.of(*write.target);
+    volume& target = *write.target;
+    if (there.lacks_it()) {
+        peer_lost(write);
+        return;
+    }
+    half.net_done = true;
+    peer_.congestion.left(write);
+    if (waits_for_ack(half)) {
+        --there.counters.net_pending;
+    }
+    if (target.has_disk() &&
+        (write.local == local_part::none || write.local == local_part::failed)) {
+        // A disk was attached since, which lacks the write.
+        if (!write.completed) {
+            all_.writes.begin_again(write);
+            return;
+        }
+        target.disk->bits.set(write.sector, write.sectors());
+    }
+    if (there.state.peer_disk <= disk::outdated) {
+        mark_out_of_sync(write);
+    }
+    const bool here = !write.completed || write.kept;
+    if (here && peer_gets_writes(target)) {
+        if (fits_link(write)) {
+            send(write);
+            return;
+        }
+        mark_out_of_sync(write); // the others were, before the handshake
+        connect_again();
+    }
+    if (write.completed) {
+        all_.writes.retire(write);
+        return;
+    }
+    half.net = net_part::failed;
+    mark_out_of_sync(write);
+    all_.writes.check_complete(write);
+}
+
+} // namespace lockstep::replica

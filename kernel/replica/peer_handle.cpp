@@ -1,0 +1,210 @@
+#include "kernel/replica/peer_handle.hpp"
+
+#include <cstdlib>
+#include <system_error>
+#include <utility>
+
+#include "kernel/replica/command_target.hpp"
+#include "kernel/replica/machinery.hpp"
+#include "kernel/replica/option_checks.hpp"
+#include "kernel/replica/promotion.hpp"
+
+namespace lockstep::replica {
+
+using state::connection;
+using state::disk;
+using state::role;
+using state::verdict;
+
+// --- events of the link ---
+
+void peer_handle::link_established(bool resolve_conflicts) {
+    if (peer_.common.connection == connection::wf_connection) {
+        peer_.handshake.link_established(resolve_conflicts);
+    }
+    peer_.all.settle();
+}
+
+void peer_handle::link_lost(channel, int error) {
+    machinery& all = peer_.all;
+    if (peer_.common.connection == connection::disconnecting) {
+        all.states.disconnect_at_once({}, parting::by_command);
+    } else if (peer_.common.connection == connection::tear_down) {
+        all.states.peer_left();
+    } else {
+        const std::string what = error == 0 ? "the peer closed the connection"
+                                            : std::generic_category().message(std::abs(error));
+        all.states.drop_link(error == 0 ? connection::broken_pipe : connection::network_failure,
+                             what + std::string(peer_.handshake.where_it_ended()));
+    }
+    all.settle();
+}
+
+std::size_t peer_handle::receive(channel which, const_byte_span bytes) {
+    const std::size_t taken = peer_.link.receive(which, bytes);
+    peer_.all.settle();
+    return taken;
+}
+
+byte_span peer_handle::receive_target(channel which) {
+    return peer_.link.receive_target(which);
+}
+
+void peer_handle::received_in_place(channel which, std::size_t count) {
+    peer_.link.received_in_place(which, count);
+    peer_.all.settle();
+}
+
+std::size_t peer_handle::gather(channel which, std::span<output_segment> segments) {
+    return peer_.link.gather(which, segments);
+}
+
+void peer_handle::sent(channel which, std::size_t bytes) {
+    peer_.link.sent(which, bytes);
+    peer_.all.settle();
+}
+
+// --- commands ---
+
+outcome peer_handle::connect(const connect_arguments& arguments) {
+    machinery& all = peer_.all;
+    if (peer_.common.connection != connection::standalone) {
+        return refused(125, "Device has a net-config (use disconnect first)",
+                       "disconnect first, or use net-options to change settings");
+    }
+    if (auto refused = check_net_options(all, arguments.net); !refused.ok) {
+        return refused;
+    }
+    if (arguments.discard_my_data && all.common.role == role::primary) {
+        return refused(123, "--discard-my-data not allowed when primary", "demote first");
+    }
+    peer_.handshake.set_discard_my_data(arguments.discard_my_data);
+    peer_.handshake.set_tentative(arguments.tentative);
+    outcome begun = begin_connecting(all, arguments.net);
+    if (begun.ok) {
+        all.settle();
+    }
+    return begun;
+}
+
+void peer_handle::disconnect(bool force, on_outcome done) {
+    machinery& all = peer_.all;
+    if (force) {
+        all.states.disconnect_at_once("disconnect --force", parting::by_command);
+        all.settle();
+        done({});
+        return;
+    }
+    disconnect_politely(all, std::move(done));
+    all.settle();
+}
+
+void peer_handle::check_peer(on_outcome done) {
+    peer_.keepalive.ping([done = std::move(done)](bool answered) {
+        constexpr int code = static_cast<int>(verdict::need_connection);
+        done(answered ? outcome{}
+                      : refused(code, "The peer does not answer", "there is no connection now"));
+    });
+}
+
+void peer_handle::outdate_peer() {
+    peer_.all.fencing.peer_is_excluded();
+    peer_.all.settle();
+}
+
+void peer_handle::invalidate_remote(volume_number number, on_outcome done) {
+    machinery& all = peer_.all;
+    with_known_disk(all, number, done, [&all, &meant = peer_, done](volume& target) {
+        const peer_volume& there = meant.of(target);
+        if (target.disk == nullptr) {
+            done(no_disk());
+            return;
+        }
+        if (there.connected() && there.state.peer_disk < disk::inconsistent) {
+            done(outcome_of(verdict::no_remote_disk));
+            return;
+        }
+        if (!there.connected() && all.common.role == role::primary) {
+            target.disk->bits.set_all();
+            target.disk->bits.mark_all_dirty();
+            target.disk->store_bitmap([](bool) {});
+            done({});
+            return;
+        }
+        all.commands.change_volume(target, state::state_change{}.with(connection::starting_sync_s),
+                                   done);
+    });
+}
+
+void peer_handle::pause_sync(volume_number number, on_outcome done) {
+    with_volume(peer_.all, number, done, [&](volume& target) {
+        if (peer_.of(target).state.sync_paused_user) {
+            done(refused(134, "Sync-pause flag is already set", "resume-sync clears it"));
+            return;
+        }
+        done(outcome_of(peer_.all.states.change(
+            target, state::state_change{}.with_paused_user(true), state::change_kind::soft)));
+    });
+}
+
+void peer_handle::resume_sync(volume_number number, on_outcome done) {
+    with_volume(peer_.all, number, done, [&](volume& target) {
+        if (!peer_.of(target).state.sync_paused_user) {
+            const int code = peer_.of(target).state.sync_paused_after  ? 156
+                             : peer_.of(target).state.sync_paused_peer ? 157
+                                                                       : 135;
+            done(refused(code,
+                         code == 157   ? "Sync-pause flag is set by the peer"
+                         : code == 156 ? "Sync-pause flag is set by resync-after"
+                                       : "Sync-pause flag is already cleared",
+                         code == 157   ? "resume it on the peer"
+                         : code == 156 ? "it goes on when the other resource is in sync"
+                                       : "nothing is paused"));
+            return;
+        }
+        done(outcome_of(peer_.all.states.change(
+            target, state::state_change{}.with_paused_user(false), state::change_kind::soft)));
+    });
+}
+
+void peer_handle::verify(volume_number number, std::uint64_t start_sector,
+                         std::uint64_t stop_sector, on_outcome done) {
+    with_volume(peer_.all, number, done, [&](volume& target) {
+        peer_.verify.start(peer_.of(target), start_sector, stop_sector, std::move(done));
+    });
+}
+
+outcome peer_handle::change_net_options(const options::net_options& options) {
+    machinery& all = peer_.all;
+    if (!peer_.has_net) {
+        return refused(162, "Device does not have a net-config", "connect first");
+    }
+    if (auto refused = check_net_options(all, options); !refused.ok) {
+        return refused;
+    }
+    if (auto refused = check_net_change(all, options); !refused.ok) {
+        return refused;
+    }
+    peer_.net = options;
+    if (peer_.link.up && !peer_.handshake.before_parameters()) {
+        if (peer_.link.rules.has_ack_flags()) {
+            peer_.handshake.send_protocol(wire::command::protocol_update);
+        }
+        for (auto& [number, each] : all.volumes) {
+            if (peer_.of(*each).connected()) {
+                peer_.handshake.send_sync_settings(peer_.of(*each));
+            }
+        }
+    }
+    all.world.changed();
+    all.settle();
+    return {};
+}
+
+state::volume_state peer_handle::state_of(volume_number number) const {
+    const peer_volume* found = peer_.find(number);
+    return found != nullptr ? found->whole_state()
+                            : state::volume_state{peer_.all.common, peer_.common};
+}
+
+} // namespace lockstep::replica

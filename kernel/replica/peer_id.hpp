@@ -1,0 +1,30 @@
+// Which of the other nodes of a resource is meant.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+
+namespace lockstep::replica {
+
+// Counts the peers of a resource from 0.
+enum class peer_id : std::uint8_t {};
+
+constexpr std::size_t peers_max = 1;
+// Said by whatever counts on a resource being a pair, as the rules and the tools of DRBD 8.4 do.
+constexpr peer_id only_peer{0};
+
+// One value for each peer, without an allocation.
+template <class Value>
+struct per_peer {
+    std::array<Value, peers_max> values{};
+
+    Value& operator[](peer_id id) { return values[static_cast<std::size_t>(id)]; }
+    const Value& operator[](peer_id id) const { return values[static_cast<std::size_t>(id)]; }
+    auto begin() { return values.begin(); }
+    auto end() { return values.end(); }
+    auto begin() const { return values.begin(); }
+    auto end() const { return values.end(); }
+};
+
+} // namespace lockstep::replica
