@@ -41,6 +41,9 @@ struct job {
     bool outlives_engine = false;
     bool answered = false;
     std::optional<milliseconds> deadline;
+    // An answer with descriptors waits for the job's end. Else the engine could close a device, and
+    // find it busy still.
+    std::optional<received_message> handed_over;
 };
 
 struct memory {
@@ -173,10 +176,15 @@ private:
         keeper_message& message = received.message;
         if (message.what == keeper_message::kind::answer) {
             job* const of = find(message.id);
-            if (of != nullptr && !of->answered) {
-                of->answered = true;
-                of->deadline.reset();
-                answer(message, received.fds);
+            if (of == nullptr || of->answered) {
+                return;
+            }
+            of->answered = true;
+            of->deadline.reset();
+            if (received.fds.empty()) {
+                answer(message);
+            } else {
+                of->handed_over = std::move(received);
             }
         } else if (message.what == keeper_message::kind::remember && message.texts.size() >= 2) {
             forget(message.texts[0]);
@@ -220,7 +228,9 @@ private:
                 continue;
             }
             read_jobs();
-            if (!ended->answered) {
+            if (ended->handed_over) {
+                answer(ended->handed_over->message, ended->handed_over->fds);
+            } else if (!ended->answered) {
                 const std::string how =
                     WIFSIGNALED(status) ? "was killed by signal " + std::to_string(WTERMSIG(status))
                                         : "ended without an answer";
@@ -382,6 +392,7 @@ private:
         // While a job holds the engine's socket, neither side would see the other's end.
         ::close(settings_.engine_socket);
         succession_.let_go_of_all();
+        jobs_.clear(); // with what others have handed over
         from_jobs_.reset();
         const std::uint64_t id = message.id;
         const keeper_job job = perform(what, std::move(message), std::move(fds), to_keeper_.get());
@@ -438,6 +449,7 @@ private:
         ::close(std::exchange(settings_.engine_socket, socket->release()));
         // Handlers of the dead one go on, but its successor numbers its calls from 1 again.
         for (job& one : jobs_) {
+            one.handed_over.reset();
             one.id = 0;
             one.answered = true;
             one.deadline.reset();

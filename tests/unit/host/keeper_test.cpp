@@ -1,6 +1,7 @@
 #include "kernel/host/keeper.hpp"
 
 #include <fcntl.h>
+#include <sys/mman.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
@@ -32,6 +33,13 @@ void echo(keeper_job& job) {
     }
 }
 
+// Its end takes a while: the kernel frees the memory before it closes the descriptors.
+void echo_slowly(keeper_job& job) {
+    (void)::mmap(nullptr, 128U << 20U, PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_POPULATE, -1,
+                 0);
+    echo(job);
+}
+
 void refuse(keeper_job& job) {
     job.refuse(EBUSY, "it is in use");
 }
@@ -59,6 +67,7 @@ void remove_file(keeper_job& job) {
 
 constexpr keeper_operation test_operations[] = {
     {"echo", echo},
+    {"echo-slowly", echo_slowly},
     {"refuse", refuse},
     {"crash", crash},
     {"hang", hang},
@@ -446,6 +455,26 @@ void a_file_is_a_disk_only_when_files_are_allowed(void**) {
     assert_non_null(std::strstr(second.sentence.c_str(), on.path("disk").c_str()));
 }
 
+void no_job_keeps_what_it_has_handed_over(void**) {
+    stage on;
+    on.start();
+    for (int round = 0; round < 5; ++round) {
+        int ends[2];
+        assert_int_equal(::pipe2(ends, O_NONBLOCK), 0);
+        const owned_fd reading(ends[0]);
+        keeper_call what;
+        what.operation = "echo-slowly";
+        what.fds = {ends[1]};
+        assert_int_equal(on.call(what).fds.size(), 1);
+        ::close(ends[1]);
+        what = {};
+        what.operation = "quick-echo";
+        on.call(what); // the keeper itself is done with the first answer
+        char none = 0;
+        assert_int_equal(::read(reading.get(), &none, 1), 0);
+    }
+}
+
 } // namespace
 
 int main() {
@@ -472,6 +501,7 @@ int main() {
         cmocka_unit_test(exit_127_of_a_helper_is_its_own),
         cmocka_unit_test(a_hanging_helper_is_killed_with_its_children),
         cmocka_unit_test(a_file_is_a_disk_only_when_files_are_allowed),
+        cmocka_unit_test(no_job_keeps_what_it_has_handed_over),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }
