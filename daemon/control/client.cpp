@@ -46,6 +46,11 @@ qb_ipcc_connection_t* connect_within(std::size_t bytes_max, std::chrono::millise
     }
     if (::poll(&accepted, 1, static_cast<int>(limit.count())) != 1) {
         ::shutdown(accepted.fd, SHUT_RDWR); // libqb frees a half-made one only when it fails
+        if (qb_ipcc_connect_continue(to) == 0) {
+            qb_ipcc_disconnect(to);
+        }
+        errno = ETIMEDOUT;
+        return nullptr;
     }
     return qb_ipcc_connect_continue(to) == 0 ? to : nullptr;
 }
@@ -56,7 +61,10 @@ result<answer> ask(const request& what, std::optional<std::chrono::milliseconds>
                    const std::function<void()>& late) {
     const bool is_short =
         what.what == verb::fence_peer || what.what == verb::look || what.what == verb::current;
-    return control_client::connect(is_short ? short_text_bytes_max : text_bytes_max, std::nullopt)
+    // Who does not wait for the answer wants to be heard all the same.
+    constexpr std::chrono::milliseconds heard_within{5000};
+    const auto patience = limit ? std::optional(std::max(*limit, heard_within)) : std::nullopt;
+    return control_client::connect(is_short ? short_text_bytes_max : text_bytes_max, patience)
         .and_then([&](control_client&& client) {
             return client.send(what).and_then([&] { return client.await(limit, late); });
         });

@@ -138,6 +138,7 @@ def a_trio_by_a_script_does_what_its_status_promises():
               'lockstep_cluster_node_here{node="alpha"} 0', "lockstep_cluster_majority 1")
         beta.shell("kill -STOP $(cat /run/daemon)")
         ended(beta.try_run("lockstep-exporter", "--once"), 0, "lockstep_daemon_answers 0", "drbd_resource_role{")
+        ended(beta.try_run("lockstep", "--wait", "1", "status"), 1, "can't be reached", "timed out")
         beta.shell("lockstep-exporter >/dev/null 2>&1 &")
         for what, answers in (("true", 0), ("pkill -CONT -x lockstepd", 1), ("pkill -STOP -x lockstepd", 0),
                               ("pkill -CONT -x lockstepd", 1),
