@@ -68,8 +68,8 @@ function(lockstep_test name)
   endforeach()
   target_include_directories(${name} PRIVATE ${CMAKE_SOURCE_DIR}/tests)
   target_link_libraries(${name} PRIVATE cmocka ${TEST_LIBRARIES})
-  if(LOCKSTEP_SANITIZE AND NOT TEST_LONG)
-    # Optimising instrumented tests takes longer than running them as they are.
+  if(NOT TEST_LONG)
+    # Optimising tests takes longer than running them as they are.
     target_compile_options(${name} PRIVATE -O0)
   endif()
   add_test(NAME ${name} COMMAND ${name})

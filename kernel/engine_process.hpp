@@ -64,7 +64,6 @@ private:
     result<> start_front_ends();
     void start_server(owned_fd listening, bool is_successor);
     void watch_signals();
-    void signalled(int number);
     void told_to_stop(bool force);
     void apply_cpu_mask();
     void note(host::log_severity severity, const std::string& text);

@@ -202,10 +202,6 @@ void reader::read_text(const std::string& name, const std::string& path, std::st
     state_->doc.set_aside();
 }
 
-position reader::place_of_address(const socket_address& address) const {
-    return state_->everywhere.find("IP", address.host + ":" + address.port).value_or(position{});
-}
-
 std::unique_ptr<document> parse_show(const std::string& name, std::string_view text,
                                      diagnostics& found) {
     auto doc = std::make_unique<document>();

@@ -37,9 +37,6 @@ public:
     // A file that is not read where a later one includes it (`--config-to-exclude`).
     void exclude(const std::string& name);
 
-    // Where an address was given, for messages.
-    position place_of_address(const socket_address& address) const;
-
 private:
     std::unique_ptr<parse_state> state_;
 };

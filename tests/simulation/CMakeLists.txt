@@ -10,45 +10,18 @@ target_compile_options(simulation_world PRIVATE $<$<CONFIG:RelWithDebInfo>:-O3>)
 # The C library copies a few sectors in a third of the time that the compiler's own instruction takes.
 set_source_files_properties(disk.cpp PROPERTIES COMPILE_OPTIONS "-fno-builtin-memcpy;-fno-builtin-memset")
 
+foreach(subject IN ITEMS
+        attach block_size completion concurrent_writes disk_options disk_return drbd_9_peer fencing
+        fencing_disk fencing_promotion fencing_resync full_sync_start generation handlers
+        handshake_commands integrity leaning_primary net_options operation oracle pace peer_settings
+        read_lease received_writes recovery resize resize_faults resource_options resync_order
+        split_brain split_options two_primaries volume_added volume_removed)
+  lockstep_test(simulation_${subject} SOURCES ${subject}_test.cpp DEPENDS kernel/replica
+                LIBRARIES simulation_world LABELS simulation)
+endforeach()
 lockstep_test(simulation SOURCES scenario_test.cpp DEPENDS kernel/replica
               LIBRARIES simulation_world LABELS simulation)
 
-# What finds fault with the engine has to be right itself.
-lockstep_test(simulation_oracle SOURCES oracle_test.cpp DEPENDS kernel/replica
-              LIBRARIES simulation_world LABELS simulation)
-
-lockstep_test(simulation_split_brain SOURCES split_brain_test.cpp DEPENDS kernel/replica
-              LIBRARIES simulation_world LABELS simulation)
-
-# What each option does: the same course with another value.
-lockstep_test(simulation_disk_options SOURCES disk_options_test.cpp DEPENDS kernel/replica
-              LIBRARIES simulation_world LABELS simulation)
-lockstep_test(simulation_net_options SOURCES net_options_test.cpp DEPENDS kernel/replica
-              LIBRARIES simulation_world LABELS simulation)
-lockstep_test(simulation_resource_options SOURCES resource_options_test.cpp DEPENDS kernel/replica
-              LIBRARIES simulation_world LABELS simulation)
-lockstep_test(simulation_peer_settings SOURCES peer_settings_test.cpp DEPENDS kernel/replica
-              LIBRARIES simulation_world LABELS simulation)
-lockstep_test(simulation_split_options SOURCES split_options_test.cpp DEPENDS kernel/replica
-              LIBRARIES simulation_world LABELS simulation)
-lockstep_test(simulation_resync_order SOURCES resync_order_test.cpp DEPENDS kernel/replica
-              LIBRARIES simulation_world LABELS simulation)
-
-lockstep_test(simulation_resize SOURCES resize_test.cpp DEPENDS kernel/replica
-              LIBRARIES simulation_world LABELS simulation)
-
-lockstep_test(simulation_block_size SOURCES block_size_test.cpp DEPENDS kernel/replica
-              LIBRARIES simulation_world LABELS simulation)
-
-lockstep_test(simulation_completion SOURCES completion_test.cpp DEPENDS kernel/replica
-              LIBRARIES simulation_world LABELS simulation)
-lockstep_test(simulation_integrity SOURCES integrity_test.cpp DEPENDS kernel/replica
-              LIBRARIES simulation_world LABELS simulation)
-lockstep_test(simulation_operation SOURCES operation_test.cpp DEPENDS kernel/replica
-              LIBRARIES simulation_world LABELS simulation)
-
-lockstep_test(simulation_drbd_9_peer SOURCES drbd_9_peer_test.cpp DEPENDS kernel/replica
-              LIBRARIES simulation_world LABELS simulation)
 include(${CMAKE_SOURCE_DIR}/tests/support/fixtures.cmake)
 lockstep_unpack_fixtures(wire9 captures.tar.xz)
 lockstep_test(simulation_drbd_9_recordings
@@ -56,66 +29,11 @@ lockstep_test(simulation_drbd_9_recordings
                       ../support/tcp_capture.cpp
               DEPENDS kernel/replica LIBRARIES simulation_world fmt::fmt LABELS simulation)
 lockstep_use_fixtures(simulation_drbd_9_recordings)
-lockstep_test(simulation_pace SOURCES pace_test.cpp DEPENDS kernel/replica
-              LIBRARIES simulation_world LABELS simulation)
-
 lockstep_test(simulation_allocation
               SOURCES allocation_test.cpp ../support/allocation_count.cpp DEPENDS kernel/replica
               LIBRARIES simulation_world LABELS simulation)
 
-lockstep_test(simulation_fencing SOURCES fencing_test.cpp DEPENDS kernel/replica
-              LIBRARIES simulation_world LABELS simulation)
-lockstep_test(simulation_fencing_promotion SOURCES fencing_promotion_test.cpp DEPENDS kernel/replica
-              LIBRARIES simulation_world LABELS simulation)
-lockstep_test(simulation_fencing_disk SOURCES fencing_disk_test.cpp DEPENDS kernel/replica
-              LIBRARIES simulation_world LABELS simulation)
-
-lockstep_test(simulation_disk_return SOURCES disk_return_test.cpp DEPENDS kernel/replica
-              LIBRARIES simulation_world LABELS simulation)
-
-lockstep_test(simulation_generation SOURCES generation_test.cpp DEPENDS kernel/replica
-              LIBRARIES simulation_world LABELS simulation)
-
-lockstep_test(simulation_fencing_resync SOURCES fencing_resync_test.cpp DEPENDS kernel/replica
-              LIBRARIES simulation_world LABELS simulation)
-
-lockstep_test(simulation_read_lease SOURCES read_lease_test.cpp DEPENDS kernel/replica
-              LIBRARIES simulation_world LABELS simulation)
-
 lockstep_test(simulation_io_errors SOURCES io_error_test.cpp DEPENDS kernel/replica
-              LIBRARIES simulation_world LABELS simulation)
-
-lockstep_test(simulation_attach SOURCES attach_test.cpp DEPENDS kernel/replica
-              LIBRARIES simulation_world LABELS simulation)
-
-lockstep_test(simulation_volume_added SOURCES volume_added_test.cpp DEPENDS kernel/replica
-              LIBRARIES simulation_world LABELS simulation)
-
-lockstep_test(simulation_volume_removed SOURCES volume_removed_test.cpp DEPENDS kernel/replica
-              LIBRARIES simulation_world LABELS simulation)
-
-lockstep_test(simulation_handshake_commands SOURCES handshake_commands_test.cpp
-              DEPENDS kernel/replica LIBRARIES simulation_world LABELS simulation)
-
-lockstep_test(simulation_leaning_primary SOURCES leaning_primary_test.cpp DEPENDS kernel/replica
-              LIBRARIES simulation_world LABELS simulation)
-
-lockstep_test(simulation_received_writes SOURCES received_writes_test.cpp DEPENDS kernel/replica
-              LIBRARIES simulation_world LABELS simulation)
-
-lockstep_test(simulation_handlers SOURCES handlers_test.cpp DEPENDS kernel/replica
-              LIBRARIES simulation_world LABELS simulation)
-
-lockstep_test(simulation_two_primaries SOURCES two_primaries_test.cpp DEPENDS kernel/replica
-              LIBRARIES simulation_world LABELS simulation)
-
-lockstep_test(simulation_concurrent_writes SOURCES concurrent_writes_test.cpp DEPENDS kernel/replica
-              LIBRARIES simulation_world LABELS simulation)
-
-lockstep_test(simulation_full_sync_start SOURCES full_sync_start_test.cpp DEPENDS kernel/replica
-              LIBRARIES simulation_world LABELS simulation)
-
-lockstep_test(simulation_recovery SOURCES recovery_test.cpp DEPENDS kernel/replica
               LIBRARIES simulation_world LABELS simulation)
 
 add_subdirectory(cluster)

@@ -8,6 +8,7 @@ namespace {
 
 using namespace lockstep;
 using options::on_io_error;
+using replica::only_peer;
 using simulation::instant;
 using simulation::millisecond;
 using simulation::second;

@@ -4,6 +4,7 @@
 namespace {
 
 using namespace lockstep;
+using replica::only_peer;
 using operation = replica::io_request::operation;
 using options::protocol;
 using simulation::millisecond;

@@ -5,6 +5,7 @@
 namespace {
 
 using namespace lockstep;
+using replica::only_peer;
 using simulation::millisecond;
 using simulation::second;
 using simulation::small_pair;

@@ -8,6 +8,7 @@
 namespace {
 
 using namespace lockstep;
+using replica::only_peer;
 using simulation::read_superblock;
 using simulation::second;
 using simulation::small_pair;

@@ -104,7 +104,7 @@ struct replay : world {
 void a_forced_promotion_is_agreed_to(void**) {
     replay it(connections_of("peer-lockstep-forced-primary-refused")[0], karl);
     it.go_on();
-    it.check(it.peers[only_peer].is_over() && it.replies() == std::vector{1}, "agreed");
+    it.check(it.peer.is_over() && it.replies() == std::vector{1}, "agreed");
     it.check(it.now().peer_role == role::primary && it.now().peer_disk == disk::up_to_date,
              "the peer is Primary with a good disk");
 }
@@ -118,10 +118,10 @@ void the_first_sync_outlives_what_nobody_asked_for(void**) {
     said.insert(said.end(), from(next, command::rs_data_reply), from(next, command::data));
     replay it(said, karl);
     it.go_on();
-    it.check(it.peers[only_peer].waits_for() == command::state_chg_req, "only we are missing");
+    it.check(it.peer.waits_for() == command::state_chg_req, "only we are missing");
     it.check(it.primary(0, true), "primary --force");
     it.go_on();
-    it.check(it.peers[only_peer].connections == 1, "one connection is enough");
+    it.check(it.peer.connections == 1, "one connection is enough");
     it.check(it.now().connection == connection::connected && it.now().peer_disk == disk::up_to_date,
              "in sync");
 }
@@ -141,13 +141,12 @@ void what_drbd_9_does_is_followed_as_by_drbd_8_4(void**) {
     it.nodes[0]->data_disk(0).read_now(place->sector * sector_bytes, found);
     it.check(std::ranges::equal(found, block.data()), "the block is here");
 
-    it.check(it.peers[only_peer].waits_for() == command::state_chg_req && it.primary(0),
-             "promoted");
+    it.check(it.peer.waits_for() == command::state_chg_req && it.primary(0), "promoted");
     it.go_on();
     it.check(it.replies() == std::vector{1, 1}, "agreed to both requests");
-    it.peers[only_peer].hang_up();
+    it.peer.hang_up();
     it.go_on();
-    it.check(it.peers[only_peer].connections > 1, "we wait for it again");
+    it.check(it.peer.connections > 1, "we wait for it again");
     it.check(it.now().role == role::primary && it.now().disk == disk::up_to_date, "and go on");
 }
 
@@ -171,8 +170,8 @@ void a_disk_that_drbd_9_says_nothing_of_does_not_wait_for_ever(void**) {
     it.go_on();
     it.check(it.attach(0), "attached");
     it.go_on();
-    it.check(it.peers[only_peer].is_over(), "over");
-    it.check(it.peers[only_peer].connections > 1, "it has connected anew");
+    it.check(it.peer.is_over(), "over");
+    it.check(it.peer.connections > 1, "it has connected anew");
 }
 
 } // namespace

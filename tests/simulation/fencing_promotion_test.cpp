@@ -6,6 +6,7 @@
 namespace {
 
 using namespace lockstep;
+using replica::only_peer;
 using simulation::fenced_pair;
 using simulation::second;
 using simulation::stonith;

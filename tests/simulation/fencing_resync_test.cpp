@@ -7,6 +7,7 @@
 namespace {
 
 using namespace lockstep;
+using replica::only_peer;
 using simulation::fenced_pair;
 using simulation::fencing_settings;
 using simulation::second;

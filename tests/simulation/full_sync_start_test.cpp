@@ -9,6 +9,7 @@
 namespace {
 
 using namespace lockstep;
+using replica::only_peer;
 using simulation::world;
 using state::connection;
 

@@ -6,6 +6,7 @@
 namespace {
 
 using namespace lockstep;
+using replica::only_peer;
 using simulation::second;
 using simulation::story;
 using state::connection;

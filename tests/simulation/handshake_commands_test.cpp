@@ -10,6 +10,7 @@
 namespace {
 
 using namespace lockstep;
+using replica::only_peer;
 using simulation::create_metadata_in_sync;
 using simulation::fenced_pair;
 using simulation::millisecond;

@@ -8,6 +8,7 @@
 namespace {
 
 using namespace lockstep;
+using replica::only_peer;
 using simulation::second;
 using story = simulation::pair_story;
 using state::connection;

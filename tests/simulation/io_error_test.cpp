@@ -8,6 +8,7 @@ namespace {
 
 using namespace lockstep;
 using options::on_io_error;
+using replica::only_peer;
 using simulation::second;
 using simulation::story;
 using state::disk;

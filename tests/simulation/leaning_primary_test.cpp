@@ -6,6 +6,7 @@ namespace {
 
 using namespace lockstep;
 using options::protocol;
+using replica::only_peer;
 using simulation::instant;
 using simulation::millisecond;
 using simulation::second;

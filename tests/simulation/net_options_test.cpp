@@ -7,6 +7,7 @@
 namespace {
 
 using namespace lockstep;
+using replica::only_peer;
 using simulation::millisecond;
 using simulation::packet_tap;
 using simulation::second;

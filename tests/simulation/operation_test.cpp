@@ -6,6 +6,7 @@
 namespace {
 
 using namespace lockstep;
+using replica::only_peer;
 using operation = replica::io_request::operation;
 using simulation::second;
 using story = simulation::pair_story;

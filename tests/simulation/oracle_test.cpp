@@ -9,6 +9,7 @@
 namespace {
 
 using namespace lockstep;
+using replica::only_peer;
 using simulation::millisecond;
 using simulation::second;
 using simulation::story;

@@ -10,6 +10,7 @@ namespace {
 
 using namespace lockstep;
 using options::after_split_brain;
+using replica::only_peer;
 using simulation::second;
 using simulation::small_pair;
 using simulation::story;

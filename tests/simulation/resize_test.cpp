@@ -1,49 +1,16 @@
-// Disks that grow under a running pair: the metadata follows the end of the device, the new part is
-// synced, and a crash at any of the writes in between loses nothing.
-#include "pair_story.hpp"
+// Disks that grow under a running pair: the metadata follows the end of the device, and the new
+// part is synced.
+#include "growing_pair.hpp"
 
 namespace {
 
 using namespace lockstep;
+using replica::only_peer;
+using simulation::far_sectors;
+using simulation::growing;
+using simulation::near_sectors;
+using simulation::old_sectors;
 using simulation::second;
-using story = simulation::pair_story;
-
-constexpr std::uint64_t old_sectors = 16384; // 8 MiB
-// Metadata of 40 KiB: apart from the old place, and overlapping it.
-constexpr std::uint64_t far_sectors = 24576;
-constexpr std::uint64_t near_sectors = old_sectors + 8;
-
-struct growing : story {
-    using story::story;
-
-    void grow_devices(std::uint64_t sectors) {
-        nodes[0]->grow_device(0, sectors);
-        nodes[1]->grow_device(0, sectors);
-    }
-    replica::outcome resize(unsigned side, replica::resize_arguments arguments = {}) {
-        return run([&](replica::on_outcome done) {
-            nodes[side]->machine().resize(0, nodes[side]->properties_now(0), arguments,
-                                          std::move(done));
-        });
-    }
-    void begin_resize(unsigned side) {
-        nodes[side]->machine().resize(0, nodes[side]->properties_now(0), {},
-                                      [](const replica::outcome&) {});
-    }
-    bool both_have(std::uint64_t size) { return size_of(0) == size && size_of(1) == size; }
-    void grown_to(std::uint64_t device_sectors) {
-        const std::uint64_t size = nodes[0]->data_sectors(0);
-        expect_within([&] { return both_have(size); }, "both devices have the new size");
-        expect(wait_in_sync(), "the new part is in sync");
-        for (unsigned side = 0; side < 2; ++side) {
-            nodes[side]->metadata_disk(0).write_back();
-            const auto super = simulation::read_superblock(nodes[side]->metadata_at(0));
-            expect(super.la_size_sectors == size, "the superblock at the new end has the size");
-        }
-        some_writes_succeed(0, 10, device_sectors - 2048, 1024);
-        converge();
-    }
-};
 
 void a_grown_disk_is_used_after_resize(void**) {
     for (const std::uint64_t sectors : {far_sectors, near_sectors}) {
@@ -345,63 +312,6 @@ void a_resize_waits_for_the_end_of_the_handshake(void**) {
     }
 }
 
-// --- crashes ---
-
-struct crash_plan {
-    std::uint64_t sectors;
-    bool first_dies;
-    bool second_dies;
-};
-
-// The pair grows, and the machines of the plan lose power when `writes` writes of theirs have
-// ended. False if the resize was over before that.
-bool crash_in_resize(const crash_plan& plan, unsigned writes) {
-    growing it(simulation::small_pair(), 1000 + writes);
-    it.up_and_synced();
-    it.some_writes_succeed(0, 20);
-    it.flush(0, 0);
-    it.all_requests_end();
-    it.grow_devices(plan.sectors);
-    const unsigned watched = plan.first_dies ? 0 : 1;
-    const std::uint64_t before = it.nodes[watched]->data_disk(0).writes_ended();
-    it.begin_resize(0);
-    const std::uint64_t size = it.nodes[0]->data_sectors(0);
-    const bool reached = it.run_until(
-        [&] { return it.nodes[watched]->data_disk(0).writes_ended() >= before + writes; },
-        5 * second);
-    const bool over = it.both_have(size) && it.is_in_sync();
-    if (!reached || over) {
-        return false;
-    }
-    for (unsigned side = 0; side < 2; ++side) {
-        if (side == 0 ? plan.first_dies : plan.second_dies) {
-            it.nodes[side]->crash(true);
-        }
-    }
-    for (unsigned side = 0; side < 2; ++side) {
-        if (!it.nodes[side]->alive()) {
-            it.nodes[side]->start();
-            it.expect(it.attach(side), "attached after the crash");
-        }
-    }
-    it.connect_both();
-    it.expect(it.wait_in_sync(), "in sync after the crash");
-    it.check_converged();
-    it.expect(it.primary(0), "promoted");
-    it.expect(it.resize(0).ok, "resize again");
-    it.grown_to(plan.sectors);
-    return true;
-}
-
-void survives_every_crash(const crash_plan& plan) {
-    unsigned writes = 0;
-    while (crash_in_resize(plan, writes)) {
-        ++writes;
-    }
-    print_message("%u points of crash\n", writes);
-    assert_true(writes > 8);
-}
-
 // Begun before the sync of the new part it would keep that from ever beginning.
 void a_verify_does_not_come_between_a_resize_and_its_sync(void**) {
     for (const unsigned asks : {0U, 1U}) {
@@ -497,110 +407,6 @@ void a_detach_does_not_come_between_a_resize_and_its_sync(void**) {
     }
 }
 
-void a_primary_that_crashes_at_any_write_of_a_resize_attaches_again(void**) {
-    survives_every_crash({far_sectors, true, false});
-    survives_every_crash({near_sectors, true, false});
-}
-
-void a_secondary_that_crashes_at_any_write_of_a_resize_attaches_again(void**) {
-    survives_every_crash({far_sectors, false, true});
-    survives_every_crash({near_sectors, false, true});
-}
-
-void both_nodes_that_crash_at_any_write_of_a_resize_attach_again(void**) {
-    survives_every_crash({far_sectors, true, true});
-    survives_every_crash({near_sectors, true, true});
-}
-
-// The pair grows, and of node A's writes the one behind `writes` others fails. False if the resize
-// was over before that.
-bool fail_in_resize(std::uint64_t sectors, unsigned writes) {
-    growing it(simulation::small_pair(), 1000 + writes);
-    it.up_and_synced();
-    it.some_writes_succeed(0, 20);
-    it.grow_devices(sectors);
-    auto& data = it.nodes[0]->data_disk(0);
-    const std::uint64_t before = data.writes_ended();
-    it.begin_resize(0);
-    const bool reached =
-        it.run_until([&] { return data.writes_ended() >= before + writes; }, 5 * second);
-    if (!reached) {
-        return false;
-    }
-    data.faults.write_error_permille = 1000;
-    const bool failed = it.run_until([&] { return data.errors() > 0; }, 5 * second);
-    data.faults.write_error_permille = 0;
-    if (!failed || it.state_of(1).disk != state::disk::up_to_date) {
-        return false; // the new part is being synced: node A has the only good disk
-    }
-    it.expect_within([&] { return it.state_of(0).disk == state::disk::diskless; }, "detached");
-    it.some_writes_succeed(0, 10);
-    it.expect(it.attach(0), "attached again");
-    it.expect(it.wait_in_sync(), "in sync again");
-    it.expect(it.resize(0).ok, "resize again");
-    it.grown_to(sectors);
-    it.data_areas_are_equal();
-    return true;
-}
-
-void any_write_of_a_resize_may_fail(void**) {
-    for (const std::uint64_t sectors : {far_sectors, near_sectors}) {
-        unsigned writes = 0;
-        while (fail_in_resize(sectors, writes)) {
-            ++writes;
-        }
-        assert_true(writes > 8);
-    }
-}
-
-void a_disk_that_fails_during_a_resize_is_detached(void**) {
-    for (const std::uint64_t sectors : {far_sectors, near_sectors}) {
-        growing it;
-        it.up_and_synced();
-        it.grow_devices(sectors);
-        it.nodes[0]->data_disk(0).faults.write_error_permille = 1000;
-        const auto failed = it.resize(0);
-        it.expect(!failed.ok, "the resize says that it failed");
-        it.expect_within([&] { return it.state_of(0).disk == state::disk::diskless; }, "detached");
-        it.some_writes_succeed(0, 10);
-        it.nodes[0]->data_disk(0).faults.write_error_permille = 0;
-        it.expect(it.attach(0), "attached again");
-        it.converge();
-    }
-}
-
-// From some write of the move on nothing is written for certain. What the peer lacks is known by
-// the activity log alone.
-void lose_disk_in_resize(std::uint64_t sectors, unsigned writes, unsigned seed) {
-    growing it(simulation::small_pair(), seed);
-    it.up_and_synced();
-    it.disconnect(0);
-    it.some_writes_succeed(0, 10);
-    auto& data = it.nodes[0]->data_disk(0);
-    it.nodes[0]->grow_device(0, sectors);
-    const std::uint64_t before = data.writes_ended();
-    replica::resize_arguments arguments;
-    arguments.assume_peer_has_space = true;
-    it.nodes[0]->machine().resize(0, it.nodes[0]->properties_now(0), arguments,
-                                  [](const replica::outcome&) {});
-    it.run_until([&] { return data.writes_ended() >= before + writes; }, 5 * second);
-    data.faults.dead = true;
-    it.expect_within([&] { return it.state_of(0).disk == state::disk::diskless; }, "detached");
-    data.faults.dead = false;
-    it.expect(it.attach(0), "attached again");
-    it.nodes[1]->grow_device(0, sectors);
-    it.connect_both();
-    it.converge();
-}
-
-void a_disk_that_dies_in_a_resize_and_comes_back_knows_what_the_peer_lacks(void**) {
-    for (const std::uint64_t sectors : {far_sectors, near_sectors}) {
-        for (unsigned seed = 1; seed < 60; ++seed) {
-            lose_disk_in_resize(sectors, seed % 10, seed);
-        }
-    }
-}
-
 // Its bits are on their way to the disk when the peer's new size is taken up.
 void an_invalidate_may_come_at_any_moment_of_a_change_of_size(void**) {
     unsigned marked = 0;
@@ -650,12 +456,6 @@ int main() {
         cmocka_unit_test(a_resize_waits_for_the_end_of_the_handshake),
         cmocka_unit_test(a_change_of_roles_does_not_come_between_a_resize_and_its_sync),
         cmocka_unit_test(a_detach_does_not_come_between_a_resize_and_its_sync),
-        cmocka_unit_test(a_primary_that_crashes_at_any_write_of_a_resize_attaches_again),
-        cmocka_unit_test(a_secondary_that_crashes_at_any_write_of_a_resize_attaches_again),
-        cmocka_unit_test(both_nodes_that_crash_at_any_write_of_a_resize_attach_again),
-        cmocka_unit_test(a_disk_that_fails_during_a_resize_is_detached),
-        cmocka_unit_test(a_disk_that_dies_in_a_resize_and_comes_back_knows_what_the_peer_lacks),
-        cmocka_unit_test(any_write_of_a_resize_may_fail),
         cmocka_unit_test(an_invalidate_may_come_at_any_moment_of_a_change_of_size),
     };
     return cmocka_run_group_tests_name("simulation_resize", tests, nullptr, nullptr);

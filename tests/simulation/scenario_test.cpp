@@ -10,6 +10,7 @@
 namespace {
 
 using namespace lockstep;
+using replica::only_peer;
 using simulation::world;
 
 simulation::node_settings small_pair() {

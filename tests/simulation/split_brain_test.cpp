@@ -14,6 +14,7 @@ namespace {
 
 using namespace lockstep;
 using options::after_split_brain;
+using replica::only_peer;
 using simulation::second;
 using state::connection;
 

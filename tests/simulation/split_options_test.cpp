@@ -7,6 +7,7 @@
 namespace {
 
 using namespace lockstep;
+using replica::only_peer;
 using asb = options::after_split_brain;
 using simulation::second;
 using simulation::small_pair;

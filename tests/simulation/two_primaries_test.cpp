@@ -8,6 +8,7 @@
 namespace {
 
 using namespace lockstep;
+using replica::only_peer;
 using asb = options::after_split_brain;
 using options::rr_conflict;
 using simulation::second;

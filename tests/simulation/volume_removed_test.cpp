@@ -8,6 +8,7 @@
 namespace {
 
 using namespace lockstep;
+using replica::only_peer;
 using simulation::create_metadata_in_sync;
 using simulation::millisecond;
 using simulation::pair_story;

@@ -1,0 +1,89 @@
+// When a peer counts as lost, to the nanosecond.
+#include "lone_mechanism.hpp"
+#include "unit/cmocka.hpp"
+
+using namespace lockstep;
+using namespace lockstep::replica;
+
+namespace {
+
+struct {
+    unsigned pings = 0;
+    instant oldest_sent = never;
+    std::optional<state::connection> dropped;
+} neighbours;
+
+} // namespace
+
+void replica::link::send_empty(channel, volume_number, wire::command) {
+    ++neighbours.pings;
+}
+instant transfer_log::oldest_sent() const {
+    return neighbours.oldest_sent;
+}
+void state_changes::drop_link(state::connection why, std::string_view) {
+    neighbours.dropped = why;
+}
+
+namespace {
+
+struct watching : lone_mechanism {
+    explicit watching(std::uint32_t ping_int_s) {
+        neighbours = {};
+        all.peer.net.ping_int_s = ping_int_s;
+        all.peer.net.ping_timeout_ds = 5;
+        all.peer.net.timeout_ds = 60;
+        all.peer.net.ko_count = 3;
+        all.peer.keepalive.start();
+    }
+};
+
+void a_silent_peer_is_lost_after_ping_int_and_ping_timeout(void**) {
+    watching it(10);
+    it.pass(milliseconds(10'500) - 1);
+    assert_int_equal(neighbours.pings, 1);
+    assert_false(neighbours.dropped.has_value());
+    it.pass(1);
+    assert_true(neighbours.dropped == state::connection::network_failure);
+}
+
+void who_sends_data_in_place_of_an_answer_is_asked_again(void**) {
+    watching it(10);
+    it.pass(milliseconds(10'200));
+    it.all.peer.link.last_received[0] = it.world.time;
+    it.pass(milliseconds(400));
+    assert_int_equal(neighbours.pings, 2);
+    assert_false(neighbours.dropped.has_value());
+}
+
+void an_unanswered_write_is_waited_for_ko_count_times(void**) {
+    watching it(100);
+    neighbours.oldest_sent = it.world.time;
+    it.pass(seconds(18) - 1);
+    assert_false(neighbours.dropped.has_value());
+    it.pass(1);
+    assert_true(neighbours.dropped == state::connection::timeout);
+}
+
+void the_answer_to_an_earlier_ping_does_not_count(void**) {
+    watching it(10);
+    bool answered = false;
+    it.all.peer.keepalive.ask();
+    it.all.peer.keepalive.ping([&](bool good) { answered = good; });
+    it.all.peer.keepalive.ping_answered();
+    assert_false(answered);
+    it.all.peer.keepalive.ping_answered();
+    assert_true(answered);
+}
+
+} // namespace
+
+int main() {
+    const CMUnitTest tests[] = {
+        cmocka_unit_test(a_silent_peer_is_lost_after_ping_int_and_ping_timeout),
+        cmocka_unit_test(who_sends_data_in_place_of_an_answer_is_asked_again),
+        cmocka_unit_test(an_unanswered_write_is_waited_for_ko_count_times),
+        cmocka_unit_test(the_answer_to_an_earlier_ping_does_not_count),
+    };
+    return cmocka_run_group_tests_name("replica_keepalive", tests, nullptr, nullptr);
+}
