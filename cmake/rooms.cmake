@@ -24,6 +24,9 @@ function(lockstep_room_options target)
   if(LOCKSTEP_UNITY)
     # A local name may well be that of something in another source.
     target_compile_options(${target} PRIVATE -Wno-shadow)
+    # Its sources are included by their whole paths. With those in __FILE__ no other clone would find
+    # them in the compiler's cache.
+    target_compile_options(${target} PRIVATE -fmacro-prefix-map=${CMAKE_SOURCE_DIR}/=)
     set_target_properties(${target} PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 12)
   endif()
 endfunction()
