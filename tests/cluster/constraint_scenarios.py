@@ -9,7 +9,7 @@ import subprocess
 import sys
 
 from daemon_nodes import DEVICE, ENVIRONMENT, LOG
-from nodes import main, resource_text, run, run_scenarios, until
+from nodes import after, main, resource_text, run, run_scenarios, until
 from pacemaker_nodes import PacemakerCluster
 from pair import expect
 
@@ -141,6 +141,7 @@ def what_a_killed_handler_left_goes_with_the_daemon(it):
     it.until_permitted(None)
 
 
+@after(what_a_killed_handler_left_goes_with_the_daemon)
 def what_yesterdays_configuration_brings_back_goes(it):
     it.gamma.run("cibadmin", "--create", "--scope", "constraints", "--xml-text",
                  f'<rsc_location id="{ID}" rsc="ms_r0"><rule id="old" role="Master" '
@@ -149,6 +150,7 @@ def what_yesterdays_configuration_brings_back_goes(it):
     it.until_permitted(None)
 
 
+@after(what_a_killed_handler_left_goes_with_the_daemon)
 def rhcs_fence_has_the_peer_turned_off_by_the_daemon(it):
     """As cman's fenced did it; here the daemon knows Pacemaker's device."""
     it.cluster.switch.done.clear()
@@ -164,6 +166,7 @@ def rhcs_fence_has_the_peer_turned_off_by_the_daemon(it):
     it.until_permitted(None)
 
 
+@after(what_a_killed_handler_left_goes_with_the_daemon)
 def with_a_record_the_constraint_follows_it(it):
     it.alpha.run("lockstep", "init")
     for name in ("beta", "gamma"):

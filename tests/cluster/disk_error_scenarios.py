@@ -12,7 +12,7 @@ import sys
 from account import Account, Writer, contents
 from corosync_nodes import CorosyncCluster
 from daemon_nodes import DEVICE, ENVIRONMENT, HANDLERS, Daemons
-from nodes import main, run_scenarios, until
+from nodes import after, main, run_scenarios, until
 from pair import expect
 
 DISK = 24 << 20
@@ -100,7 +100,7 @@ class FailingDisks(Daemons):
         return f"resource r0: {handler}" in node.try_run("cat", "/tmp/told").stdout
 
 
-def after(policy):
+def state_after(policy):
     return "Inconsistent" if policy == "pass_on" else "Diskless"
 
 
@@ -130,7 +130,7 @@ def the_primarys_disk_fails(it):
             expect(it.checksum(it.alpha) == before, "other data was read")
         else:
             it.touch(it.alpha, 700)
-        it.until_disks(it.alpha, f"{after(policy)}/UpToDate")
+        it.until_disks(it.alpha, f"{state_after(policy)}/UpToDate")
         it.until_record(it.gamma, primary=1, in_sync=[2])
         expect_told(it, it.alpha, policy)
         it.repair(it.alpha)
@@ -143,7 +143,7 @@ def the_secondarys_disk_fails(it):
         it.use(policy)
         it.fail(it.beta, "write")
         it.write(it.alpha, 1)
-        it.until_disks(it.alpha, f"UpToDate/{after(policy)}")
+        it.until_disks(it.alpha, f"UpToDate/{state_after(policy)}")
         it.until_record(it.gamma, primary=1, in_sync=[1])
         expect_told(it, it.beta, policy)
         it.repair(it.beta)
@@ -252,6 +252,7 @@ def a_disk_and_then_the_node_fail_under_a_writer(it):
     it.until_record(it.gamma, primary=2, in_sync=[1, 2])
 
 
+@after(a_disk_and_then_the_node_fail_under_a_writer)
 def a_node_that_fences_itself_is_replaced(it):
     """local-io-error { then fence-self; }: the node ends before its disk is given up."""
     it.beta.write("/etc/lockstep.conf", "handlers { local-io-error { then fence-self; } }\n")

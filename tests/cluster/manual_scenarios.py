@@ -11,7 +11,7 @@ import re
 import sys
 
 from corosync_nodes import CorosyncCluster
-from nodes import Cluster, first_of, main, run_scenarios, until
+from nodes import Cluster, after, first_of, main, run_scenarios, until
 from pair import expect
 
 TREE = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
@@ -86,6 +86,7 @@ def a_service_is_moved_by_hand(reader):
     expect(reader.beta.run("cat", "/mnt/file") == "precious\n", "the file is on the other node")
 
 
+@after(a_service_is_moved_by_hand)
 def a_pair_is_upgraded(reader):
     secondary = [reader.alpha]
     before = reader.alpha.run("pidof", "lockstep-engine")
@@ -106,6 +107,7 @@ def write_apart(reader):
     until(lambda: "StandAlone" in [node.state()[0] for node in reader.both], "they refuse each other")
 
 
+@after(a_service_is_moved_by_hand)
 def a_split_brain_is_solved(reader):
     """Whichever node refuses, and whichever is to lose its writes."""
     reader.beta.shell("umount /mnt; drbdadm secondary r0")
@@ -151,8 +153,8 @@ def its_nodes_are_upgraded(reader):
     for node in (reader.beta, reader.alpha):
         before = node.run("pidof", "lockstep-engine", "lockstepd").split()
         reader.types(blocks("doc/upgrades.md", "The package, under lockstepd", "sh")[0], [node])
-        after = node.run("pidof", "lockstep-engine", "lockstepd").split()
-        expect(not set(before) & set(after), f"{node.name}: old programs run")
+        since = node.run("pidof", "lockstep-engine", "lockstepd").split()
+        expect(not set(before) & set(since), f"{node.name}: old programs run")
         reader.in_sync()
         served_by(reader, reader.alpha if node is reader.beta else reader.beta)
 

@@ -460,7 +460,7 @@ def data_checksum(path, size):
 def after(*others):
     """For a scenario that begins where others end: if it runs alone, these come first."""
     def mark(scenario):
-        scenario.begins_after = others
+        scenario.begins_after = (*getattr(scenario, "begins_after", ()), *others)
         return scenario
     return mark
 

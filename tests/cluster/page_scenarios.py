@@ -59,6 +59,7 @@ def an_engine_that_stands_still_is_named_and_a_new_one_is_found(pair, page):
 
 
 def a_node_that_is_silent_is_not_called_safe(pair, page):
+    page.shows("safe: 1")
     pair.alpha.shell("kill $(cat /run/exporter)")
     page.shows("The node does not answer")
     expect("safe: 1" not in page.text(), page.text())

@@ -150,7 +150,8 @@ def fio_verifies_direct_io_on_the_device(make):
     server = make().up()
     tool("fio", "--name=verify", "--ioengine=libaio", f"--filename={server.node()}", "--direct=1",
          "--rw=randrw", "--bsrange=512-1m", "--blockalign=512", "--iodepth=64", "--size=48M",
-         "--verify=crc32c", "--do_verify=1", "--fsync=32", "--allow_mounted_write=1")
+         "--verify=crc32c", "--do_verify=1",
+         "--verify_state_save=0", "--fsync=32", "--allow_mounted_write=1")
 
 
 def a_flush_reaches_the_engine(make):

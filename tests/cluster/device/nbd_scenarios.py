@@ -81,7 +81,8 @@ def fio_verifies_what_it_wrote_at_depth_32(make):
     server = make("--no-nodes").up()
     tool("fio", "--name=verify", "--ioengine=nbd", f"--uri={server.uri()}", "--rw=randwrite",
          "--bsrange=512-128k", "--bs_unaligned=0", "--blockalign=512", "--iodepth=32",
-         "--size=64M", "--io_size=64M", "--verify=crc32c", "--do_verify=1", "--fsync=64")
+         "--size=64M", "--io_size=64M", "--verify=crc32c", "--do_verify=1",
+         "--verify_state_save=0", "--fsync=64")
 
 
 def tcp_serves_the_same_exports(make):
