@@ -154,4 +154,7 @@ function(lockstep_fuzz name)
   target_compile_options(${name} PRIVATE -fsanitize=fuzzer-no-link)
   target_link_options(${name} PRIVATE -fsanitize=fuzzer)
   set_property(GLOBAL APPEND PROPERTY LOCKSTEP_FUZZERS ${name})
+  # The clock only says how far it gets with this seed. `./check long` draws new ones.
+  add_test(NAME ${name} COMMAND ${name} -seed=1 -max_total_time=4 -rss_limit_mb=1024 -verbosity=0)
+  set_tests_properties(${name} PROPERTIES LABELS "fuzz;same" TIMEOUT 120)
 endfunction()
