@@ -115,11 +115,11 @@ private:
                 fmt::format("{}: <{}> is left out: {}", place_of(of, file_), name, lost->instead));
             return;
         }
-        const auto* const found = std::ranges::find_if(
+        const auto* const element = std::ranges::find_if(
             known, [&](const known_element& each) { return contains(each.names, name); });
         // Of parts for which there is no agent the lines for crmsh tell.
-        if (found != known.end()) {
-            look_at_attributes(of, *found);
+        if (element != known.end()) {
+            look_at_attributes(of, *element);
         } else if (!is_in_service) {
             found_.lost.push_back(fmt::format("{}: <{}> is left out: nothing of today has the like",
                                               place_of(of, file_), name));
@@ -131,15 +131,15 @@ private:
         }
     }
 
-    void look_at_attributes(const xmlNode* of, const known_element& known) {
+    void look_at_attributes(const xmlNode* of, const known_element& element) {
         for (const xmlAttr* each = of->properties; each != nullptr; each = each->next) {
             const std::string name = reinterpret_cast<const char*>(each->name);
             const std::string value = attribute(of, name.c_str()).value_or("");
-            if (contains(known.converted, name) || contains(of_every_part, name)) {
+            if (contains(element.converted, name) || contains(of_every_part, name)) {
                 continue;
             }
             // What is switched off is not missed.
-            if (contains(known.pointless, name) || contains("0 off no none", value)) {
+            if (contains(element.pointless, name) || contains("0 off no none", value)) {
                 note_pointless(fmt::format("{} {}", name_of(of), name));
             } else {
                 found_.lost.push_back(fmt::format("{}: {}=\"{}\" of <{}> is left out",
