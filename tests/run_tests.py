@@ -39,6 +39,7 @@ PROPERTIES = ("COST", "ENVIRONMENT", "LABELS", "PROCESSORS", "REQUIRED_FILES", "
               "RUN_SERIAL", "WORKING_DIRECTORY")
 LIMIT_S = 1500 # as ctest has it for a test that names none
 JOBS_EACH = 2 # tests beside each other on each processor, with which the limits were chosen
+IDLE_SLOWNESS = 20.0 # of who gets only the time that others leave: none for minutes, whatever is measured
 PROBE_S = 0.2 # what measure_slowness() times, on the two processors for which the limits were chosen
 SKIPPED = re.compile(r"^1\.\.0 # SKIP", re.M)
 
@@ -55,6 +56,8 @@ def measure_slowness() -> float:
 
 @functools.cache
 def slowness(jobs: int = 1) -> float:
+    if os.sched_getscheduler(0) == os.SCHED_IDLE:
+        return IDLE_SLOWNESS
     crowd = max(1.0, jobs / (JOBS_EACH * (os.cpu_count() or 1)))
     return float(os.environ.get("LOCKSTEP_SLOWNESS") or round(crowd * measure_slowness(), 1))
 

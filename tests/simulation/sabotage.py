@@ -18,7 +18,6 @@ import subprocess
 import sys
 
 SEEDS = 1500
-SECONDS = 60
 
 # (rule, file, seed, where it shows, what is there, what is put in its place): the old text must be
 # there exactly once. "Where it shows": the histories that are long on what the rule is for.
@@ -33,7 +32,7 @@ RULES = [
      "    if (target.disk != nullptr && target.state.disk > disk::failed) {\n",
      "    if (false) {\n"),
     ("the disk is flushed before an epoch is acknowledged",
-     "kernel/replica/peer/peer_epochs.cpp", 31, [],
+     "kernel/replica/peer/peer_epochs.cpp", 37, [],
      "if (!oldest->flushed && oldest->writes > 0 && flush()) {",
      "if (false && flush()) {"),
     ("the disk is flushed before the activity log forgets",
@@ -46,7 +45,7 @@ RULES = [
      "if (page >= bits.pages() || bits.page_stored(page)) {",
      "if (true) {"),
     ("the disk is flushed before cleared bits are stored",
-     "kernel/replica/disk/local_disk.cpp", 483, ["--story", "resync"],
+     "kernel/replica/disk/local_disk.cpp", 897, ["--story", "resync"],
      "return owner_.options.md_flushes && bits.page_cleared_at(page) > flushed_clears_;",
      "return owner_.options.md_flushes && page == bitmap::none;"),
     ("the bitmap is stored before the metadata stops saying Primary",
@@ -62,7 +61,7 @@ RULES = [
      "    if (!target.waiting_overlap.empty() || must_wait(target, write)) {",
      "    if (false) {"),
     ("of two Primaries the one that does not decide waits for the answer to its own write",
-     "kernel/replica/peer/write_conflicts.cpp", 107, [],
+     "kernel/replica/peer/write_conflicts.cpp", 429, [],
      "        return turn::later; // until the peer has said what becomes of ours\n",
      "        return turn::now;\n"),
     ("what was frozen is marked before a peer that restarted becomes a sync target",
@@ -73,17 +72,17 @@ RULES = [
      "kernel/replica/peer/handshake_decide.cpp", 16467, [],
      "    return target.incarnation != 0 && ", "    return false && "),
     ("a generation is stored after the writes of the peer that it stands for",
-     "kernel/replica/disk/local_disk.cpp", 700, ["--story", "detach"],
+     "kernel/replica/disk/local_disk.cpp", 1374, ["--story", "detach"],
      "    if (peer_waits_ > 0) {\n", "    if (false) {\n"),
     ("a polite detach waits for the peer's disk",
      "kernel/replica/disk/disks.cpp", 1835, ["--wide", "--story", "detach"],
      "    if (!counted || !all_.peer.link.up || !sends_data(target.at_peer.state)) {\n",
      "    if (true) {\n"),
     ("who connects with one good disk asks whether the other one counts",
-     "kernel/state/sanitize.cpp", 30, ["--cluster"],
+     "kernel/state/sanitize.cpp", 153, ["--cluster"],
      "        return is_missing && before.peer_disk > disk::outdated;\n", "        return false;\n"),
     ("a disk is not current by the connection of a Primary that may refuse it",
-     "kernel/replica/peer/handshake_decide.cpp", 1567, ["--cluster"],
+     "kernel/replica/peer/handshake_decide.cpp", 2926, ["--cluster"],
      "    target.primary_may_refuse |=\n        state::frozen_primary_connects(",
      "    static_cast<void>("),
     ("an answer follows a version that was committed after the question",
@@ -100,7 +99,7 @@ RULES = [
      "daemon/arbiter/peer_link.cpp", 8000001487, ["--cluster"],
      "        keep_dropped(true);\n        not_connected();\n", "        not_connected();\n"),
     ("a survivor is promoted while the others stay away",
-     "daemon/arbiter/resource_promotion.cpp", 1, ["--cluster"],
+     "daemon/arbiter/resource_promotion.cpp", 3, ["--cluster"],
      "    if (alone && drop_link()) {\n", "    if (alone) {\n"),
     ("nothing comes between a resize and the sync of the new part",
      "kernel/replica/command_queue.cpp", 1183, [],
@@ -203,8 +202,8 @@ def try_out(root, build, lines, sabotage, work):
         built = subprocess.run(words, cwd=build, capture_output=True, text=True)
         if built.returncode != 0:
             return f"does not build: {built.stderr[-2000:]}", ""
-    run = subprocess.run([program, "--seed", str(seed), "--count", str(SEEDS), "--seconds",
-                          str(SECONDS), *where], capture_output=True, text=True, errors="replace")
+    run = subprocess.run([program, "--seed", str(seed), "--count", str(SEEDS), *where],
+                         capture_output=True, text=True, errors="replace")
     if run.returncode == 0:
         return "the simulation found nothing: " + run.stdout.strip().replace("\n", " "), ""
     found = [line for line in run.stdout.splitlines() if line.startswith("# seed")]

@@ -11,7 +11,7 @@
 #include <utility>
 
 #include <malloc.h>
-#include <unistd.h>
+#include <sys/time.h>
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
@@ -32,14 +32,14 @@ struct totals {
 
 std::uint64_t running_seed = 0;
 
-// Of the wall's clock: a history takes some milliseconds, the longest ones seconds.
-constexpr unsigned seconds_max = 300;
+// Of the processor's time: a history takes some milliseconds, the longest ones seconds.
+constexpr itimerval time_max = {.it_interval = {}, .it_value = {.tv_sec = 300, .tv_usec = 0}};
 
 // A check in the replica that fails ends the program, and so does a history that does not end;
 // which seed it was is said all the same.
 void say_seed(int signal) {
     fmt::print("# seed {}: {}\nnot ok 1 - simulation\n", running_seed,
-               signal == SIGALRM ? "it does not end" : "a check failed");
+               signal == SIGPROF ? "it does not end" : "a check failed");
     std::fflush(stdout);
     std::signal(signal, SIG_DFL);
     std::raise(signal);
@@ -105,7 +105,7 @@ int main(int argc, char** argv) try {
 
     std::setvbuf(stdout, nullptr, _IOLBF, 4096);
     std::signal(SIGABRT, say_seed);
-    std::signal(SIGALRM, say_seed);
+    std::signal(SIGPROF, say_seed);
     fmt::print("# from seed {} on\n", options.seed);
     const auto start = std::chrono::steady_clock::now();
     totals all;
@@ -114,7 +114,7 @@ int main(int argc, char** argv) try {
             break;
         }
         running_seed = options.seed;
-        alarm(seconds_max);
+        setitimer(ITIMER_PROF, &time_max, nullptr);
         const auto result = cluster ? run_cluster(options) : run_random(options);
         ++all.runs;
         all.requests += result.requests;

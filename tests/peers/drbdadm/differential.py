@@ -64,7 +64,7 @@ class Side:
                "DRBD_DRIVER_VERSION_OVERRIDE": "9.0.0"}
         done = subprocess.run([self.path, *self.backends, "-c", config, *words], env=env,
                               text=True, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                              stderr=subprocess.PIPE, timeout=20, check=False, errors="replace")
+                              stderr=subprocess.PIPE, check=False, errors="replace")
         return done.returncode, done.stdout, done.stderr
 
 

@@ -58,8 +58,7 @@ def write(path, text):
 
 
 def on_machine(*words):
-    return subprocess.run(["chroot", MACHINE, *words], capture_output=True, text=True, check=False,
-                          timeout=60)
+    return subprocess.run(["chroot", MACHINE, *words], capture_output=True, text=True, check=False)
 
 
 def named(function, text):

@@ -163,7 +163,7 @@ def typed(pair, program, disk, text, *words):
                           text=True) as process:
         os.close(terminal)
         os.write(controller, text.encode())
-        out, err = process.communicate(timeout=60)
+        out, err = process.communicate()
     os.close(controller)
     process.stdout, process.stderr = out, err
     return Answer(process, pair.disks[disk].device, MINORS[disk], pair.programs[program])

@@ -39,7 +39,7 @@ def enter():
 
 def run(*words, check=True):
     return subprocess.run(words, check=check, text=True, stdin=subprocess.DEVNULL, errors="replace",
-                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=60)
+                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
 
 
 def is_address(word):

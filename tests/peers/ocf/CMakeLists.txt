@@ -1,8 +1,15 @@
 # Files that people have, where somebody has put some beside the tree.
 if(NOT LOCKSTEP_SANITIZE)
+  get_filename_component(samples ${CMAKE_SOURCE_DIR}/../shared/samples/crm ABSOLUTE)
   add_test(NAME peers_pacemaker_files
            COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/pacemaker_files.py
                    $<TARGET_FILE:lockstep-ocf-drbd> $<TARGET_FILE:lockstep-setup>
-                   ${CMAKE_SOURCE_DIR}/../shared/samples/crm)
+                   ${samples})
   set_tests_properties(peers_pacemaker_files PROPERTIES LABELS peers TIMEOUT 600)
+  if(EXISTS ${samples})
+    set(tests ${CMAKE_SOURCE_DIR}/tests)
+    lockstep_same_each_time(TESTS peers_pacemaker_files
+                            READS ${samples} ${CMAKE_SOURCE_DIR}/conf ${tests}/peers ${tests}/support
+                                  ${tests}/unit/doctor ${tests}/unit/drbdlinks)
+  endif()
 endif()
