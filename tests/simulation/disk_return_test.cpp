@@ -488,6 +488,36 @@ void a_detach_that_is_answered_during_the_next_attach_ends(void**) {
     }
 }
 
+// The disk is compared when the two are connected, and is the source: the peer's answer to a write
+// that was sent in between would be for data that the resync overwrites.
+void a_failed_write_waits_for_a_disk_that_is_attached_while_the_peer_connects(void**) {
+    for (instant after = 0; after < 8 * millisecond; after += millisecond / 4) {
+        auto settings = with_external_metadata();
+        settings.disk.fencing = options::fencing::dont_care;
+        settings.disk.on_io_error = options::on_io_error::call_local_io_error;
+        settings.resource.on_no_data_accessible = options::on_no_data::suspend_io;
+        fenced_pair it(settings);
+        it.write(it.a, 0, 0, 8);
+        it.wait_quiet();
+        it.net.faults.cut = true;
+        it.break_writes(it.a);
+        it.write(it.a, 0, 0, 8, true);
+        it.lose_link();
+        it.nodes[it.a]->data_disk(0).faults = {};
+        it.nodes[it.a]->metadata_disk(0).faults.hung = true;
+        it.nodes[it.a]->attach(0, [](const replica::outcome&) {});
+        it.net.faults.cut = false;
+        it.net.faults.delay_max = 4 * millisecond;
+        it.wait([&] { return it.nodes[it.a]->state().connection >= connection::wf_report_params; },
+                "they begin to connect");
+        it.run_for(after);
+        it.nodes[it.a]->metadata_disk(0).unhang();
+        it.wait_quiet();
+        assert_int_equal(it.writes_failed, 0);
+        it.converge();
+    }
+}
+
 } // namespace
 
 int main() {
@@ -512,6 +542,7 @@ int main() {
         cmocka_unit_test(a_newer_disk_counts_though_the_peer_had_an_old_one),
         cmocka_unit_test(a_newer_disk_is_attached_beside_a_frozen_primary),
         cmocka_unit_test(a_detach_that_is_answered_during_the_next_attach_ends),
+        cmocka_unit_test(a_failed_write_waits_for_a_disk_that_is_attached_while_the_peer_connects),
     };
     return cmocka_run_group_tests_name("disk_return", tests, nullptr, nullptr);
 }

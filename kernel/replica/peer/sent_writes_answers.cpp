@@ -222,13 +222,14 @@ void sent_writes::send_again(app_request& write) {
     if (waits_for_ack(half)) {
         --there.counters.net_pending;
     }
-    if (target.has_disk() &&
-        (write.local == local_part::none || write.local == local_part::failed)) {
-        // A disk was attached since, which lacks the write.
-        if (!write.completed) {
-            all_.writes.begin_again(write);
-            return;
-        }
+    // A disk that was attached since lacks the write. One that is still Negotiating may turn out to
+    // be the source of a resync, which would overwrite it at the peer.
+    const bool not_written = write.local == local_part::none || write.local == local_part::failed;
+    if (not_written && !write.completed && target.has_disk(disk::negotiating)) {
+        all_.writes.begin_again(write);
+        return;
+    }
+    if (not_written && target.has_disk()) {
         target.disk->bits.set(write.sector, write.sectors());
     }
     if (there.state.peer_disk <= disk::outdated) {
