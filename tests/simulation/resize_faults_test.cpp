@@ -168,6 +168,49 @@ void a_disk_that_dies_in_a_resize_and_comes_back_knows_what_the_peer_lacks(void*
     }
 }
 
+// With pass_on only the peer has that write.
+void a_disk_that_fails_a_write_before_the_new_part_is_synced_is_no_source(void**) {
+    auto settings = simulation::small_pair();
+    settings.disk.on_io_error = options::on_io_error::pass_on;
+    settings.external_metadata = true;
+    growing it(settings);
+    it.up_and_synced();
+    simulation::node& primary = *it.nodes[0];
+    primary.helper_answers["before-resync-source"].delay = simulation::second;
+    primary.helpers_called.clear();
+    it.grow_devices(far_sectors);
+    it.begin_resize(0);
+    it.expect_within([&] { return primary.helpers_called.contains("before-resync-source"); },
+                     "the handler runs");
+    primary.data_disk(0).faults.write_error_permille = 1000;
+    it.write(0, 0, 0, 8, true);
+    it.all_requests_end();
+    primary.data_disk(0).faults = {};
+    assert_int_equal(it.writes_failed, 0);
+    it.converge();
+}
+
+void the_size_of_a_peer_without_data_keeps_no_disk_from_being_attached(void**) {
+    growing it;
+    it.up_and_synced();
+    it.some_writes_succeed(0, 10);
+    it.expect(it.secondary(0), "demoted");
+    it.run([&](replica::on_outcome done) {
+        it.nodes[0]->machine().detach(0, false, std::move(done));
+    });
+    for (auto& each : it.nodes) {
+        each->crash(true);
+        each->start();
+    }
+    it.nodes[1]->grow_device(0, far_sectors);
+    simulation::create_metadata(it.nodes[1]->metadata_at(0));
+    it.expect(it.attach(1), "a larger disk that is new");
+    it.connect_both();
+    it.expect_within([&] { return it.both(state::connection::connected); }, "connected");
+    it.expect(it.attach(0), "the only disk with data is attached");
+    it.converge();
+}
+
 } // namespace
 
 int main() {
@@ -178,6 +221,8 @@ int main() {
         cmocka_unit_test(any_write_of_a_resize_may_fail),
         cmocka_unit_test(a_disk_that_fails_during_a_resize_is_detached),
         cmocka_unit_test(a_disk_that_dies_in_a_resize_and_comes_back_knows_what_the_peer_lacks),
+        cmocka_unit_test(a_disk_that_fails_a_write_before_the_new_part_is_synced_is_no_source),
+        cmocka_unit_test(the_size_of_a_peer_without_data_keeps_no_disk_from_being_attached),
     };
     return cmocka_run_group_tests_name("simulation_resize_faults", tests, nullptr, nullptr);
 }

@@ -184,6 +184,15 @@ bool disk_management::fits_generation(volume& target) {
     return false;
 }
 
+// Without a disk a node takes the size of its peer. That of a disk which has never had data binds
+// nobody.
+static std::uint64_t size_to_keep(const volume& target) {
+    const peer_volume& there = target.at_peer;
+    const bool peer_is_blank = there.state.peer_disk == disk::inconsistent && there.uuids &&
+                               there.uuids->current == state::uuid_just_created;
+    return peer_is_blank && target.state.role != state::role::primary ? 0 : target.size_sectors;
+}
+
 bool disk_management::prepare(volume& target) {
     local_disk& own = *target.disk;
     attach_job& job = *target.attaching;
@@ -210,7 +219,7 @@ bool disk_management::prepare(volume& target) {
     facts.last_agreed = own.super.la_size_sectors;
     facts.user = target.options.size_sectors;
     const auto flags = state::unpack_flags(own.super.flags);
-    const auto size_error = state::check_attach_size(facts, target.size_sectors, flags.consistent);
+    const auto size_error = state::check_attach_size(facts, size_to_keep(target), flags.consistent);
     if (size_error != state::size_error::none) {
         fail_attach(target, {std::string(state::text(size_error)),
                              {},

@@ -113,6 +113,13 @@ void resync_runner::begin_source(const run_id& run, int code) {
             fmt::format("before-resync-source handler returned {}", code));
         return;
     }
+    if (found->own.state.disk == disk::inconsistent) {
+        // As source it would be UpToDate, and overwrite what only the peer has.
+        all_.states.drop_link(
+            connection::network_failure,
+            "our disk has had an error before its resync began: both compare their disks anew");
+        return;
+    }
     const auto verdict = all_.states.change(
         *found, state::state_change{}.with(connection::sync_source).with_peer(disk::inconsistent),
         state::change_kind::soft);
