@@ -32,6 +32,13 @@ bool resizes(const volume& target) {
     return target.resizing || target.at_peer.size_asked;
 }
 
+// A verify or a full sync, of a disk whose comparison may begin a resync of its own.
+bool disturbs_attach(const volume* target, const state::state_change& wanted) {
+    return target != nullptr && target->state.disk == state::disk::negotiating &&
+           names_connection(wanted) &&
+           state::apply(target->at_peer.whole_state(), wanted).connection > connection::connected;
+}
+
 // A volume leaves the connection: it is taken out of the resource.
 bool is_removal(const state::state_change& wanted) {
     return wanted == state::state_change{}.with(connection::wf_report_params);
@@ -124,7 +131,7 @@ void command_queue::begin(job& current) {
         finish(own);
         return;
     }
-    if (disturbs_resize(target, current.wanted)) {
+    if (disturbs_resize(target, current.wanted) || disturbs_attach(target, current.wanted)) {
         try_later(current);
         return;
     }
@@ -250,6 +257,11 @@ void command_queue::reply_received(std::int32_t code) {
         all_.log(log_level::notice,
                  fmt::format("refused by the peer: {} ({})", state::text(result), code));
         finish(verdict::refused_by_peer);
+        return;
+    }
+    if (disturbs_attach(all_.find(current.number), current.wanted)) {
+        // It was asked for the disk before this one. The peer ends it when it hears of that loss.
+        finish(verdict::no_local_disk);
         return;
     }
     const verdict own = apply(current);

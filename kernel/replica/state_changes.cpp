@@ -304,7 +304,9 @@ void state_changes::at_change(volume& target, const state::volume_state& before,
         target.log_suspended = false;
         target.was_degraded = false;
     }
-    if (after.disk != disk::inconsistent || after.connection > connection::connected) {
+    // What another Primary writes is neither sent to such a disk nor marked here.
+    if (after.disk != disk::inconsistent || after.connection > connection::connected ||
+        after.peer_role == role::primary) {
         target.errors_noted = false;
     }
     if (state::settles_crash(before, after)) {

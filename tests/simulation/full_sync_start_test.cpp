@@ -220,6 +220,41 @@ void a_volume_in_sync_has_no_part_in_a_forced_promotion(void**) {
     pair.converge();
 }
 
+// The two come by different connections. B had blocks marked when the nodes last compared.
+void the_state_of_the_target_may_overtake_its_answer(void**) {
+    simulation::story it(small_pair());
+    it.net.faults.delay_max = 4 * simulation::millisecond;
+    const auto ignored = [](const replica::outcome&) {};
+    it.disconnect(it.b);
+    it.run([&](replica::on_outcome done) {
+        it.nodes[it.b]->machine().invalidate(0, std::move(done));
+    });
+    it.connect_both();
+    it.converge();
+    for (int round = 0; round < 20; ++round) {
+        it.nodes[it.b]->peer().invalidate_remote(0, ignored);
+        it.nodes[it.b]->peer().pause_sync(0, ignored); // A answers that with its state
+        it.run_for(simulation::second);
+        it.nodes[it.b]->peer().resume_sync(0, ignored);
+        it.converge();
+    }
+}
+
+void the_answer_to_invalidate_is_not_for_a_disk_that_was_attached_since(void**) {
+    simulation::story it(small_pair());
+    std::optional<bool> invalidated;
+    it.nodes[it.b]->stand_still(simulation::second / 5);
+    it.nodes[it.a]->machine().invalidate(
+        0, [&](const replica::outcome& end) { invalidated = end.ok; });
+    it.run([&](replica::on_outcome done) {
+        it.nodes[it.a]->machine().detach(0, true, std::move(done));
+    });
+    simulation::create_metadata(it.nodes[it.a]->metadata_at(0));
+    it.expect(it.attach(it.a), "another disk");
+    it.converge();
+    assert_true(invalidated == false);
+}
+
 } // namespace
 
 int main() {
@@ -232,6 +267,8 @@ int main() {
         cmocka_unit_test(an_answer_may_be_overtaken_by_the_peers_state),
         cmocka_unit_test(a_sync_of_another_cause_does_not_wait_for_an_answer),
         cmocka_unit_test(a_volume_in_sync_has_no_part_in_a_forced_promotion),
+        cmocka_unit_test(the_state_of_the_target_may_overtake_its_answer),
+        cmocka_unit_test(the_answer_to_invalidate_is_not_for_a_disk_that_was_attached_since),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

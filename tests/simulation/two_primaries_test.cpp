@@ -233,6 +233,7 @@ void a_primary_whose_disk_has_errors_reads_what_the_other_one_has_written(void**
     auto settings = parted_primaries::settings_with({});
     settings.disk.on_io_error = options::on_io_error::pass_on;
     settings.external_metadata = true;
+    settings.external_metadata = true;
     story it(settings);
     it.expect(it.primary(it.b), "two Primaries");
     it.write(it.a, 0, 0, 8);
@@ -324,6 +325,25 @@ void a_disk_that_comes_back_to_one_of_two_primaries_is_resynced(void**) {
     }
 }
 
+// With pass_on it is sent nothing from its error on, so its marks do not say what it lacks.
+void a_primary_with_a_bad_block_reads_nothing_old_when_the_other_is_lost(void**) {
+    auto settings = parted_primaries::settings_with({});
+    settings.disk.on_io_error = options::on_io_error::pass_on;
+    settings.external_metadata = true;
+    story it(settings);
+    it.expect(it.primary(it.b), "two Primaries");
+    it.break_writes(it.b);
+    it.write(it.b, 0, 0, 8);
+    it.wait([&] { return it.peer_disk_of(it.a) == state::disk::inconsistent; }, "A knows of it");
+    it.write(it.a, 0, 64, 8, true);
+    it.wait_quiet();
+    it.net.faults.cut = true;
+    it.wait([&] { return it.nodes[it.b]->state().connection < connection::connected; }, "apart");
+    it.read(it.b, 0, 64, 8);
+    it.wait_quiet();
+    assert_int_equal(it.reads_failed, 1);
+}
+
 } // namespace
 
 int main() {
@@ -338,6 +358,7 @@ int main() {
         cmocka_unit_test(a_primary_whose_disk_has_errors_reads_what_the_other_one_has_written),
         cmocka_unit_test(a_primary_that_is_a_sync_target_is_fenced_as_well),
         cmocka_unit_test(a_disk_that_comes_back_to_one_of_two_primaries_is_resynced),
+        cmocka_unit_test(a_primary_with_a_bad_block_reads_nothing_old_when_the_other_is_lost),
     };
     return cmocka_run_group_tests_name("two primaries", tests, nullptr, nullptr);
 }

@@ -149,10 +149,10 @@ void handshake::state_received(peer_volume& target, const wire::state_word& word
     facts.reported = state::unpack(word.bits);
     // A full sync needs no bitmaps; where they are exchanged the peer has compared something.
     const connection there = facts.reported.connection;
-    const bool is_full_source = there == connection::starting_sync_s ||
-                                there == connection::sync_source ||
-                                there == connection::paused_sync_s;
-    if (is_full_source && all_.commands.asks_for_sync(target.own)) {
+    const bool in_full_sync =
+        there == connection::starting_sync_s || there == connection::starting_sync_t ||
+        there == connection::sync_source || there == connection::paused_sync_s;
+    if (in_full_sync && all_.commands.asks_for_sync(target.own)) {
         // The peer has agreed to our wish, and its answer comes by the other channel: this is no
         // sync that we have to compare anything for.
         all_.commands.when_answered(
