@@ -39,6 +39,13 @@ bool disturbs_attach(const volume* target, const state::state_change& wanted) {
            state::apply(target->at_peer.whole_state(), wanted).connection > connection::connected;
 }
 
+// A Primary would refuse that itself if it had heard already what has become of our disk.
+bool peer_gives_up_last_disk(const state::volume_state& now, const state::state_change& wanted) {
+    return now.peer_role == state::role::primary && now.disk < state::disk::up_to_date &&
+           now.peer_disk == state::disk::up_to_date &&
+           state::apply(now, wanted).peer_disk == state::disk::failed;
+}
+
 // A volume leaves the connection: it is taken out of the resource.
 bool is_removal(const state::state_change& wanted) {
     return wanted == state::state_change{}.with(connection::wf_report_params);
@@ -342,6 +349,10 @@ void command_queue::request_received(volume& target, const wire::state_request& 
     }
     if (disturbs_resize(&target, *wanted)) {
         answer(target.number, false, verdict::concurrent_change);
+        return;
+    }
+    if (peer_gives_up_last_disk(target.at_peer.whole_state(), *wanted)) {
+        answer(target.number, false, verdict::no_up_to_date_disk);
         return;
     }
     if (peer_removes(target, *wanted)) {

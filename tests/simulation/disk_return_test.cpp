@@ -518,6 +518,24 @@ void a_failed_write_waits_for_a_disk_that_is_attached_while_the_peer_connects(vo
     }
 }
 
+// The Primary has not heard yet that the other disk is gone.
+void the_peer_does_not_agree_to_the_detach_of_the_last_good_disk(void**) {
+    fenced_pair it(options::fencing::dont_care);
+    it.net.faults.cut_from[it.b] = true;
+    it.run([&](replica::on_outcome done) {
+        it.nodes[it.b]->machine().detach(0, true, std::move(done));
+    });
+    it.expect(it.attach(it.b), "B has its disk again, and waits to compare it");
+    std::optional<bool> detached;
+    it.nodes[it.a]->machine().detach(0, false,
+                                     [&](const replica::outcome& end) { detached = end.ok; });
+    it.run_for(50 * millisecond);
+    assert_int_equal(it.peer_disk_of(it.b), disk::up_to_date);
+    it.net.faults.cut_from[it.b] = false;
+    it.converge();
+    assert_true(detached == false);
+}
+
 } // namespace
 
 int main() {
@@ -543,6 +561,7 @@ int main() {
         cmocka_unit_test(a_newer_disk_is_attached_beside_a_frozen_primary),
         cmocka_unit_test(a_detach_that_is_answered_during_the_next_attach_ends),
         cmocka_unit_test(a_failed_write_waits_for_a_disk_that_is_attached_while_the_peer_connects),
+        cmocka_unit_test(the_peer_does_not_agree_to_the_detach_of_the_last_good_disk),
     };
     return cmocka_run_group_tests_name("disk_return", tests, nullptr, nullptr);
 }
