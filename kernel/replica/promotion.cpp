@@ -41,6 +41,9 @@ private:
     // What the former Primary has sent, and told its users to be safe, may still be on its way to
     // the disk, or wait for it: what our users do comes behind that.
     void attempt() {
+        if (all_.peer.common.connection == connection::tear_down) {
+            all_.states.peer_left(); // a write that it has sent would come after ours
+        }
         auto self = shared_from_this();
         auto left = std::make_shared<std::size_t>(all_.volumes.size());
         if (*left == 0) {

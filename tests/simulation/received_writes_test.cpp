@@ -507,6 +507,27 @@ void what_a_lost_disk_had_only_received_is_an_error(void**) {
     }
 }
 
+// B has agreed to part, and A's last write is held up on its way.
+void who_is_promoted_takes_no_more_writes_from_a_peer_that_is_leaving(void**) {
+    simulation::story it(simulation::story::small_pair());
+    it.net.faults.cut_from[it.b] = true;
+    it.nodes[it.a]->peer().disconnect(false, [](const replica::outcome&) {});
+    it.wait([&] { return it.nodes[it.b]->state().connection == state::connection::tear_down; },
+            "B has agreed");
+    it.net.faults.cut_from[it.a] = true;
+    it.write(it.a, 0, 0, 8);
+    it.run_for(50 * simulation::millisecond);
+    it.nodes[it.a]->crash(false);
+    it.expect(it.primary(it.b), "B goes on");
+    it.write(it.b, 0, 0, 8, true);
+    it.wait_quiet();
+    it.net.faults.cut_from = {};
+    it.run_for(simulation::second);
+    it.read(it.b, 0, 0, 8);
+    it.wait_quiet();
+    assert_int_equal(it.reads_failed, 0);
+}
+
 } // namespace
 
 int main() {
@@ -526,6 +547,7 @@ int main() {
         cmocka_unit_test(a_late_answer_of_a_target_that_leaves_clears_no_mark),
         cmocka_unit_test(what_a_disk_lost_while_its_primary_was_frozen_is_resynced),
         cmocka_unit_test(what_a_lost_disk_had_only_received_is_an_error),
+        cmocka_unit_test(who_is_promoted_takes_no_more_writes_from_a_peer_that_is_leaving),
     };
     return cmocka_run_group_tests_name("received_writes", tests, nullptr, nullptr);
 }

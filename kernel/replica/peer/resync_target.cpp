@@ -241,13 +241,16 @@ void resync_runner::write_done(peer_request& write, int error) {
 }
 
 void resync_runner::in_sync_received(peer_volume& target, const wire::block_ack& ack) {
-    if (target.run.in_flight == 0 || !is_sync_target(target.state.connection)) {
+    if (!is_sync_target(target.state.connection)) {
         return;
     }
     const peer_request* const asked =
         peer_requests::find_asked(target, ack.sector, peer_request::kind::resync_request);
+    if (asked == nullptr) {
+        return; // it was asked in an earlier resync
+    }
     // What the peer has compared is not what is there now: the block is asked for again.
-    const bool spoiled = asked != nullptr && asked->failed;
+    const bool spoiled = asked->failed;
     give_back_asked(target, ack.sector);
     if (target.own.disk != nullptr && !spoiled) {
         target.own.disk->bits.clear(ack.sector, ack.size_bytes / 512);
@@ -259,7 +262,9 @@ void resync_runner::in_sync_received(peer_volume& target, const wire::block_ack&
 
 void resync_runner::refused(peer_volume& target, const wire::block_ack& ack, bool cancelled) {
     if (peer_.verify.refused(target, ack, cancelled) ||
-        target.state.connection == connection::verify_s || target.run.in_flight == 0) {
+        target.state.connection == connection::verify_s ||
+        peer_requests::find_asked(target, ack.sector, peer_request::kind::resync_request) ==
+            nullptr) {
         return;
     }
     give_back_asked(target, ack.sector);
