@@ -14,7 +14,9 @@ CONFIG = "/etc/drbdlinks.conf"
 EXTRA = "/etc/drbdlinks.d"
 COPIES = "/var/lib/drbdlinks/configs-to-clean"
 MARK = "DRBDLINKS_TEST_NAMESPACE"
-at_first = set()  # numbers of the mounts that are not ours
+# The mounts that are not ours, by number and path: one goes when its place is removed outside of this namespace,
+# and the next that is made gets its number.
+at_first = set()
 
 
 def enter():
@@ -26,7 +28,7 @@ def enter():
         os.environ[MARK] = "1"
         os.execvp("unshare", ["unshare", "--mount", "--propagation", "private", sys.executable,
                               "-B", *sys.argv])
-    at_first.update(mounts())
+    at_first.update(mounts().items())
     for directory in ("/etc", "/run", "/var/lib", PLACE):
         mount_empty(directory)
     mount_shared()
@@ -56,7 +58,7 @@ def mounts():
 def clear():
     """An empty place; what was mounted below it since `enter`, but for SHARED, goes."""
     for number, path in reversed(mounts().items()):
-        if path.startswith(PLACE + "/") and path != SHARED and number not in at_first:
+        if path.startswith(PLACE + "/") and path != SHARED and (number, path) not in at_first:
             umount(path)
     if not os.path.ismount(SHARED):
         mount_shared()
@@ -111,7 +113,7 @@ def run(program, *words, **environment):
     env = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL": "C.UTF-8", **environment}
     return subprocess.run([*first, *words], env=env, cwd=PLACE, stdin=subprocess.DEVNULL,
                           capture_output=True, text=True, errors="replace", check=False,
-                          timeout=60)
+                          timeout=60 * float(os.environ.get("LOCKSTEP_SLOWNESS") or 1))
 
 
 class Tap:
