@@ -40,6 +40,29 @@ std::vector<control::option_setting> settings_of(const Options& from) {
     return all;
 }
 
+// All but the options of its volumes, which need these.
+std::vector<control::request> requests_for_nodes(const control::numbered_node& before) {
+    control::request made;
+    made.what = control::command::set_node_id;
+    made.node_id = before.node_id;
+    made.settings = before.settings;
+    std::vector<control::request> all = {made};
+    if (!before.peer) {
+        return all;
+    }
+    made.what = control::command::new_peer;
+    made.peer_node_id = before.peer->node_id;
+    made.settings = before.peer->settings;
+    all.push_back(made);
+    if (!before.peer->local_address.empty()) {
+        made.what = control::command::new_path;
+        made.local_address = before.peer->local_address;
+        made.peer_address = before.peer->peer_address;
+        all.push_back(made);
+    }
+    return all;
+}
+
 } // namespace
 
 std::string recovery_note(const control::snapshot& now) {
@@ -76,9 +99,10 @@ result<> prepare_disks(const control::snapshot& before, const std::string& drbdm
         const std::string minor = std::to_string(each.minor);
         // drbdmeta would ask this very engine whether the minor is attached.
         const auto apply_log = [&] {
-            return host::run_program({drbdmeta, minor, "v08", each.meta_device,
-                                      is_internal ? "internal" : "flex-external", "apply-al"},
-                                     {"LOCKSTEP_DETACHED_MINOR=" + minor});
+            return host::run_program(
+                {drbdmeta, minor, "v08", each.meta_device,
+                 is_internal ? "internal" : "flex-external", "apply-al"},
+                {"LOCKSTEP_DETACHED_MINOR=" + minor, "LOCKSTEP_VERSION_AS_FOUND=yes"});
         };
         auto prepared = wait_until_free(each.backing_device)
                             .and_then([&] { return wait_until_free(each.meta_device); })
@@ -92,12 +116,21 @@ result<> prepare_disks(const control::snapshot& before, const std::string& drbdm
 
 std::vector<control::request> requests_for_volumes(const control::snapshot& before) {
     std::vector<control::request> all;
+    if (before.numbered) {
+        all = requests_for_nodes(*before.numbered);
+    }
+    const control::numbered_peer* peer = before.named_peer();
     for (const control::volume_snapshot& each : before.volumes) {
         control::request made;
         made.what = control::command::new_minor;
         made.minor = each.minor;
         made.volume = each.volume;
         all.push_back(made);
+        if (peer != nullptr && peer->volume_settings.contains(each.volume)) {
+            made.what = control::command::peer_device_options;
+            made.settings = peer->volume_settings.at(each.volume);
+            all.push_back(made);
+        }
         made.what = control::command::attach;
         made.backing_device = each.backing_device;
         made.meta_device = each.meta_device;
@@ -110,6 +143,10 @@ std::vector<control::request> requests_for_volumes(const control::snapshot& befo
 
 control::request request_for_peer(const control::snapshot& before) {
     control::request made;
+    if (before.numbered) {
+        made.what = control::command::connect_peer;
+        return made;
+    }
     made.what = control::command::connect;
     made.local_address = before.local_address;
     made.peer_address = before.peer_address;

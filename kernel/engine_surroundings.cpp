@@ -228,6 +228,11 @@ host::helper_facts process::facts_for_helper() {
         facts.peer_up_to_date &=
             each.at[replica::only_peer].state.peer_disk == state::disk::up_to_date;
     }
+    if (const control::snapshot seen = replica_target_->look(); seen.numbered) {
+        const control::numbered_peer* peer = seen.named_peer();
+        facts.node_ids = {seen.numbered->node_id,
+                          peer != nullptr ? std::optional(peer->node_id) : std::nullopt};
+    }
     return facts;
 }
 

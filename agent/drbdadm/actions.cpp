@@ -25,7 +25,7 @@ run_request plain_request(const config::resource& owner, command_words words, pa
     out.words = std::move(words);
     out.patience = how_long;
     out.resource = owner.name;
-    out.environment = {"DRBD_RESOURCE=" + owner.name};
+    out.environment = {"DRBD_RESOURCE=" + owner.name, "LOCKSTEP_VERSION_AS_FOUND=yes"};
     return out;
 }
 

@@ -7,6 +7,7 @@ lockstep_room(agent/drbdmeta
           console.cpp device_user.cpp dump_lexer.cpp dump_parser.cpp dump_writer.cpp
           existing_data.cpp generation_text.cpp last_disks.cpp last_known.cpp md_device.cpp
           metadata.cpp minor.cpp state_file.cpp
+          version_probe.cpp
   DEPENDS kernel/base kernel/format
   PRIVATE fmt::fmt PkgConfig::BLKID)
 

@@ -3,12 +3,14 @@
 #include <algorithm>
 #include <array>
 #include <cstdio>
+#include <cstdlib>
 #include <cstring>
 #include <string_view>
 
 #include <fmt/format.h>
 
 #include "agent/drbdmeta/minor.hpp"
+#include "agent/drbdmeta/version_probe.hpp"
 #include "kernel/base/check.hpp"
 
 namespace lockstep::drbdmeta {
@@ -38,6 +40,22 @@ constexpr std::array handlers = {
     handler{"create-md", create_md},
     handler{"forget-peer", forget_peer},
 };
+
+// drbdadm says v08 whatever the disk has. Verbs that make metadata mean what they say.
+invocation with_version_as_found(const invocation& call, std::optional<unsigned> minor) {
+    const std::string_view verb = call.command->name;
+    if (std::getenv("LOCKSTEP_VERSION_AS_FOUND") == nullptr || call.version != md_version::v08 ||
+        verb == "create-md" || verb == "restore-md" || verb == "verify-dump") {
+        return call;
+    }
+    const std::optional<std::uint32_t> peer = peer_if_v09(call, minor);
+    invocation meant = call;
+    if (peer) {
+        meant.version = md_version::v09;
+        meant.node_id = peer;
+    }
+    return meant;
+}
 
 // Holds the minor's lock while the command runs.
 outcome run_command(const invocation& call) {
@@ -69,7 +87,8 @@ outcome run_command(const invocation& call) {
                                 "adjust brings what runs to what the\nconfiguration says.\n",
                                 call.drbd_device));
     }
-    auto code = found->function({call, out, minor});
+    const invocation meant = with_version_as_found(call, minor);
+    auto code = found->function({meant, out, minor});
     if (*attached) {
         out.remark(fmt::format("# Output might be stale, since minor {} is attached\n", *minor));
     }

@@ -3,7 +3,7 @@ lockstep_room(agent/drbdsetup
           console.cpp engine_client.cpp engine_launch.cpp engines.cpp event_text.cpp
           events_command.cpp json_text.cpp legacy_grammar.cpp life_commands.cpp messages.cpp
           proc_text.cpp program.cpp query_commands.cpp session.cpp sh_status_text.cpp show_text.cpp
-          state_lines.cpp engine_watch.cpp
+          state_lines.cpp engine_watch.cpp commands_of_9.cpp grammar_of_9.cpp settings_of_9.cpp
           status_text.cpp usage.cpp wait_command.cpp wrapped_text.cpp
   DEPENDS kernel/base kernel/options kernel/state kernel/format kernel/control/protocol
           agent/drbdmeta agent/health

@@ -44,13 +44,9 @@ public:
                                                            : ":";
             }
         }
-        if (row.section) {
-            for (const options::option_row& option : options::rows(row.section->section)) {
-                if (takes(row, option)) {
-                    add(option.name, option.kind == options::kind::boolean ? optional_argument
-                                                                           : required_argument);
-                }
-            }
+        for (const options::option_row& option : settings_of(row)) {
+            add(option.name,
+                option.kind == options::kind::boolean ? optional_argument : required_argument);
         }
         if (row.set_defaults) {
             add("set-defaults", no_argument);
@@ -131,7 +127,8 @@ result<> take_option(const command_row& row, const std::string& name, const char
     if (const own_option* option = find_option(row, name)) {
         return take_own(row, *option, text, value != nullptr, into);
     }
-    const options::option_row* option = options::find(row.section->section, name);
+    const auto known = settings_of(row);
+    const auto option = std::ranges::find(known, name, &options::option_row::name);
     const result<std::string> normal = options::normalise(*option, text);
     if (!normal) {
         return fail(fmt::format("Option --{}: invalid argument '{}'", name, text),
@@ -255,12 +252,16 @@ std::string invocation::value(std::string_view option, std::string_view fallback
 }
 
 result<invocation> parse_arguments(const std::vector<std::string>& words) {
-    invocation made;
-    made.row = words.empty() ? nullptr : find_command(words.front());
-    if (made.row == nullptr) {
+    const command_row* row = words.empty() ? nullptr : find_command(words.front());
+    if (row == nullptr) {
         return fail("invalid command", {}, general_usage(program));
     }
-    const command_row& row = *made.row;
+    return parse_arguments(*row, words);
+}
+
+result<invocation> parse_arguments(const command_row& row, const std::vector<std::string>& words) {
+    invocation made;
+    made.row = &row;
     result<std::vector<std::string>> rest = take_options(row, words, made);
     if (!rest) {
         return tl::unexpected<error>(rest.error());

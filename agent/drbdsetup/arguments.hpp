@@ -26,6 +26,10 @@ struct invocation {
     std::uint32_t minor = 0;   // object_kind == on_minor
     std::string local_address; // normalised
     std::string peer_address;
+    // Of DRBD 9's grammar, as far as the command has them.
+    std::optional<std::uint32_t> node_id;
+    std::optional<std::uint32_t> peer_node_id;
+    std::optional<std::uint32_t> volume;
     std::vector<std::string> arguments; // as many as the row has
     std::vector<given_option> options;
     std::vector<control::option_setting> settings; // normalised
@@ -41,5 +45,6 @@ struct invocation {
 // `words`: the command and what follows it. Errors name what is expected, and carry the usage of
 // the command as their remedy.
 result<invocation> parse_arguments(const std::vector<std::string>& words);
+result<invocation> parse_arguments(const command_row& row, const std::vector<std::string>& words);
 
 } // namespace lockstep::drbdsetup

@@ -107,6 +107,9 @@ result<control::request> request_of(const invocation& asked) {
     control::request made;
     made.what = *asked.row->request;
     made.minor = asked.minor;
+    made.node_id = asked.node_id;
+    made.peer_node_id = asked.peer_node_id;
+    made.volume = asked.volume.value_or(0);
     made.settings = asked.settings;
     made.set_defaults = asked.set_defaults;
     made.force = asked.has("force");

@@ -77,6 +77,7 @@ constexpr std::array down_options{boolean("force", {}, true)};
 // Of DRBD 9.
 constexpr std::array secondary_options{boolean("force", {}, true)};
 constexpr std::array detach_options{boolean("force"), boolean("diskless", {}, true)};
+constexpr std::array minor_options{boolean("diskless", {}, true)};
 constexpr std::array connect_options{boolean("tentative", "dry-run"), boolean("discard-my-data"),
                                      address("alternate-address", one_pair),
                                      address("alternate-peer-address", one_pair)};
@@ -103,6 +104,13 @@ constexpr section_use all_of(options::section section) {
 }
 constexpr section_use changeable(options::section section) {
     return {section, true};
+}
+
+constexpr section_use all_of(options::object object) {
+    return {{}, false, object};
+}
+constexpr section_use changeable(options::object object) {
+    return {{}, true, object};
 }
 
 class row_maker {
@@ -235,6 +243,7 @@ constexpr std::array<command_row, 38> table = {{
         .section(all_of(resource)),
     row_maker("new-minor", on_nothing, "Makes a volume and its device.")
         .arguments(minor_arguments)
+        .options(minor_options)
         .asks(command::new_minor),
     row_maker("del-minor", on_minor, "Removes a volume and its device.").asks(command::del_minor),
     row_maker("del-resource", on_resource, "Ends the engine of an empty resource.")
@@ -264,6 +273,77 @@ constexpr std::array<command_row, table.size() + our_table.size()> joined() {
 
 constexpr auto all_commands = joined();
 
+constexpr std::array a_node{text("node_id")};
+constexpr std::array a_minor{text("minor")};
+constexpr std::array a_peer{text("peer_node_id")};
+constexpr std::array a_peer_device{text("peer_node_id"), text("volume")};
+constexpr std::array a_path{text("peer_node_id"), text("local-addr"), text("remote-addr")};
+
+// A command of 8.4 with the resource first, and then these.
+constexpr command_row by_resource(text of_8_4, std::span<const text> arguments, text name = {}) {
+    command_row row = *std::ranges::find(table, of_8_4, &command_row::name);
+    row.name = name.empty() ? of_8_4 : name;
+    row.contexts = on_resource;
+    row.arguments = arguments;
+    row.takes_several = false;
+    return row;
+}
+
+constexpr auto table_of_9 = std::to_array<command_row>({
+    row_maker("new-resource", on_resource,
+              "Starts the engine of a resource whose nodes have numbers.")
+        .arguments(a_node)
+        .section(all_of(options::object::resource))
+        .asks(command::set_node_id),
+    row_maker("resource-options", on_resource, "Changes options of a resource.")
+        .section(changeable(options::object::resource))
+        .asks(command::resource_options),
+    row_maker("new-peer", on_resource, "Makes the peer known.")
+        .arguments(a_peer)
+        .section(all_of(options::object::connection))
+        .asks(command::new_peer),
+    row_maker("del-peer", on_resource, "Disconnects, and takes the peer away.")
+        .arguments(a_peer)
+        .options(force_options)
+        .asks(command::del_peer),
+    row_maker("new-path", on_resource, "Gives the peer its addresses.")
+        .arguments(a_path)
+        .asks(command::new_path),
+    row_maker("del-path", on_resource, "Takes the addresses away.")
+        .arguments(a_path)
+        .asks(command::del_path),
+    row_maker("connect", on_resource, "Connects to the peer.")
+        .arguments(a_peer)
+        .options(std::span(connect_options).first(2))
+        .asks(command::connect_peer),
+    row_maker("net-options", on_resource, "Changes options of a connection.")
+        .arguments(a_peer)
+        .section(changeable(options::object::connection))
+        .asks(command::net_options),
+    row_maker("peer-device-options", on_resource, "Changes how a volume is resynced.")
+        .arguments(a_peer_device)
+        .section(changeable(options::object::peer_device))
+        .asks(command::peer_device_options),
+    by_resource("primary", {}),
+    by_resource("secondary", {}),
+    by_resource("role", {}),
+    by_resource("outdate", a_minor), // as drbdadm 9.22 calls it
+    by_resource("disconnect", a_peer),
+    by_resource("cstate", a_peer),
+    by_resource("verify", a_peer_device),
+    by_resource("invalidate-remote", a_peer_device),
+    by_resource("pause-sync", a_peer_device),
+    by_resource("resume-sync", a_peer_device),
+    by_resource("get-gi", a_peer_device),
+    by_resource("show-gi", a_peer_device),
+    by_resource("wait-connect", {}, "wait-connect-resource"),
+    by_resource("wait-connect", a_peer, "wait-connect-connection"),
+    by_resource("wait-connect", a_peer_device, "wait-connect-volume"),
+    by_resource("wait-sync", {}, "wait-sync-resource"),
+    by_resource("wait-sync", a_peer, "wait-sync-connection"),
+    by_resource("wait-sync", a_peer_device, "wait-sync-volume"),
+});
+
 } // namespace
 
 std::span<const command_row> commands() {
@@ -276,6 +356,15 @@ const command_row* find_command(std::string_view name) {
     return found == all_commands.end() ? nullptr : &*found;
 }
 
+std::span<const command_row> commands_of_9() {
+    return table_of_9;
+}
+
+const command_row* find_command_of_9(std::string_view name) {
+    const auto found = std::ranges::find(table_of_9, name, &command_row::name);
+    return found == table_of_9.end() ? nullptr : &*found;
+}
+
 const own_option* find_option(const command_row& row, std::string_view name) {
     for (const own_option& option : row.options) {
         if (option.name == name || (!option.alias.empty() && option.alias == name)) {
@@ -285,9 +374,16 @@ const own_option* find_option(const command_row& row, std::string_view name) {
     return nullptr;
 }
 
-bool takes(const command_row& row, const options::option_row& option) {
-    return row.section && row.section->section == option.section &&
-           (option.at_run_time || !row.section->only_at_run_time);
+std::vector<options::option_row> settings_of(const command_row& row) {
+    if (!row.section) {
+        return {};
+    }
+    const section_use& use = *row.section;
+    const auto all = use.object ? options::rows(*use.object) : options::rows(use.section);
+    std::vector<options::option_row> taken(all.begin(), all.end());
+    std::erase_if(taken,
+                  [&use](const auto& each) { return use.only_at_run_time && !each.at_run_time; });
+    return taken;
 }
 
 std::string first_argument(const command_row& row) {

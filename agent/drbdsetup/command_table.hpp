@@ -7,9 +7,10 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "kernel/control/protocol/request.hpp"
-#include "kernel/options/table.hpp"
+#include "kernel/options/version_9.hpp"
 
 namespace lockstep::drbdsetup {
 
@@ -51,6 +52,7 @@ struct own_option {
 struct section_use {
     options::section section = options::section::disk;
     bool only_at_run_time = false;
+    std::optional<options::object> object = {}; // of DRBD 9, in the section's place
 };
 
 struct command_row {
@@ -70,9 +72,12 @@ struct command_row {
 
 std::span<const command_row> commands();
 const command_row* find_command(std::string_view name);
+// Those that DRBD 9 has besides, or with other arguments.
+std::span<const command_row> commands_of_9();
+const command_row* find_command_of_9(std::string_view name);
 const own_option* find_option(const command_row& row, std::string_view name);
 // The rows of the option table that the command takes.
-bool takes(const command_row& row, const options::option_row& option);
+std::vector<options::option_row> settings_of(const command_row& row);
 
 // "{minor}", "{resource|minor|all}": what the first argument can be; empty if there is none.
 std::string first_argument(const command_row& row);

@@ -17,9 +17,12 @@ std::string key_of(const control::event& what) {
     std::string key = fmt::format("{} name:{}", control::name(what.object), what.resource);
     using object = control::event_object;
     const bool of_peer = what.object == object::connection || what.object == object::peer_device ||
-                         what.object == object::helper;
-    key += of_peer ? " peer-node-id:0" : "";
-    key += what.has_connection ? " conn-name:peer" : "";
+                         what.object == object::helper || what.object == object::path;
+    key += of_peer ? fmt::format(" peer-node-id:{}", what.peer_node_id.value_or(0)) : "";
+    key += what.has_connection ? " conn-name:" + (what.peer_node_id ? what.peer_name : "peer") : "";
+    key += what.object == object::path
+               ? fmt::format(" local:{} peer:{}", what.local_address, what.peer_address)
+               : "";
     key += what.volume ? fmt::format(" volume:{}", *what.volume) : "";
     key += what.minor ? fmt::format(" minor:{}", *what.minor) : "";
     return key;
@@ -59,6 +62,11 @@ std::string event_text::fields(const control::event& what, const control::event*
                            : field.statistic ? style_.statistics && (changed || !field.quiet)
                                              : changed;
         if (!shown) {
+            continue;
+        }
+        if (what.peer_node_id && field.key == "status") { // DRBD 9 tells it as wait(2) does
+            text += fmt::format(" status:{}",
+                                (std::strtoul(field.value.c_str(), nullptr, 10) & 0xffU) << 8U);
             continue;
         }
         text += style_.diff && old != nullptr && changed

@@ -2,9 +2,12 @@
 
 #include <algorithm>
 #include <cmath>
+#include <functional>
 
 #include <nlohmann/json.hpp>
 
+#include "agent/drbdsetup/address.hpp"
+#include "agent/drbdsetup/settings_of_9.hpp"
 #include "kernel/control/protocol/state_words.hpp"
 #include "kernel/options/table.hpp"
 
@@ -97,30 +100,31 @@ json address_json(const std::string& normal) {
 
 json connection_json(const control::snapshot& from) {
     bool congested = false;
-    std::uint64_t application_in_flight = 0; // sectors, as in DRBD 9
-    std::uint64_t resync_in_flight = 0;
+    const control::in_flight sectors = control::in_flight_of(from);
+    const control::numbered_peer* named = from.named_peer();
     json peer_devices = json::array();
     for (const control::volume_snapshot& volume : from.volumes) {
         congested = congested || volume.congested;
-        application_in_flight += volume.application_in_flight_sectors;
-        resync_in_flight += volume.resync_in_flight_sectors;
         peer_devices.push_back(peer_device_json(volume));
+        peer_devices.back()["peer-client"] = control::peer_is_client(from, volume);
     }
     const bool established = from.connection >= state::connection::wf_report_params;
-    json path = {{"this_host", address_json(from.local_address)},
-                 {"remote_host", address_json(from.peer_address)},
-                 {"established", established}};
-    json all = {{"peer-node-id", 0},
-                {"name", "peer"},
+    const std::string& local = named != nullptr ? named->local_address : from.local_address;
+    json path = {
+        {"this_host", address_json(local)},
+        {"remote_host", address_json(named != nullptr ? named->peer_address : from.peer_address)},
+        {"established", established}};
+    json all = {{"peer-node-id", named != nullptr ? named->node_id : 0},
+                {"name", named != nullptr ? named->name : "peer"},
                 {"connection-state", control::connection_word(from.connection)},
                 {"congested", congested},
                 {"peer-role", state::name(from.peer_role)},
                 {"tls", false},
-                {"ap-in-flight", application_in_flight},
-                {"rs-in-flight", resync_in_flight},
+                {"ap-in-flight", sectors.application},
+                {"rs-in-flight", sectors.resync},
                 {"read-lease", from.read_lease_ms},
                 {"peer-read-lease", from.peer_read_lease_ms},
-                {"paths", json::array({path})},
+                {"paths", local.empty() ? json::array() : json::array({path})},
                 {"peer_devices", peer_devices}};
     if (!from.link_waits_for.empty()) {
         all["waiting-for"] = from.link_waits_for;
@@ -137,18 +141,19 @@ json resource_json(const control::snapshot& from) {
         }
     }
     const char ordering = from.volumes.empty() ? 'f' : from.volumes.front().write_ordering;
-    return {{"name", from.resource},
-            {"node-id", -1},
-            {"role", state::name(from.role)},
-            {"suspended", from.suspended()},
-            {"suspended-user", from.suspended_user},
-            {"suspended-no-data", from.suspended_no_data},
-            {"suspended-fencing", from.suspended_fencing},
-            {"suspended-quorum", false},
-            {"force-io-failures", false},
-            {"write-ordering", control::write_ordering_word(ordering)},
-            {"devices", devices},
-            {"connections", from.has_net ? json::array({connection_json(from)}) : json::array()}};
+    return {
+        {"name", from.resource},
+        {"node-id", from.numbered ? static_cast<int>(from.numbered->node_id) : -1},
+        {"role", state::name(from.role)},
+        {"suspended", from.suspended()},
+        {"suspended-user", from.suspended_user},
+        {"suspended-no-data", from.suspended_no_data},
+        {"suspended-fencing", from.suspended_fencing},
+        {"suspended-quorum", false},
+        {"force-io-failures", false},
+        {"write-ordering", control::write_ordering_word(ordering)},
+        {"devices", devices},
+        {"connections", from.has_peer() ? json::array({connection_json(from)}) : json::array()}};
 }
 
 template <class Options>
@@ -224,8 +229,61 @@ json shown_resource(const control::snapshot& from) {
     return object;
 }
 
+// In DRBD 9 all but booleans are texts, and nothing empty is there.
+void put_options(json& into, const char* key, const shown_settings& entries) {
+    into.erase(key);
+    for (const options::setting& entry : entries) {
+        into[key][std::string(entry.row->name)] = entry.row->kind == options::kind::boolean
+                                                      ? json(entry.text == "yes")
+                                                      : json(entry.text);
+    }
+}
+
+json shown_connection(const control::snapshot& from, const control::numbered_peer& peer,
+                      bool with_defaults) {
+    json object = json::object();
+    if (!peer.local_address.empty()) {
+        object["path"] = {{"_this_host", shown_address(peer.local_address)},
+                          {"_remote_host", shown_address(peer.peer_address)}};
+    }
+    if (!from.has_net) {
+        object["_is_standalone"] = true;
+    }
+    put_options(object, "net",
+                settings_of_9(options::object::connection, peer.settings, with_defaults));
+    for (const control::volume_snapshot& volume : from.volumes) {
+        if (const auto entries = settings_of_9(peer, volume.volume, with_defaults);
+            !entries.empty()) {
+            put_options(object["volumes"].emplace_back(json{{"volume_nr", volume.volume}}), "disk",
+                        entries);
+        }
+    }
+    object["_peer_node_id"] = peer.node_id;
+    return object;
+}
+
+json shown_numbered(const control::snapshot& from, bool with_defaults) {
+    const control::numbered_node& node = *from.numbered;
+    json object = {{"resource", from.resource}};
+    put_options(object, "options",
+                settings_of_9(options::object::resource, node.settings, with_defaults));
+    object["_this_host"]["node-id"] = node.node_id;
+    for (const control::volume_snapshot& volume : from.volumes) {
+        json& added = object["_this_host"]["volumes"].emplace_back(shown_volume(volume));
+        if (volume.client) {
+            added["disk"] = "none";
+        } else if (!volume.backing_device.empty()) {
+            put_options(added, "disk", settings_of_9(volume.disk, with_defaults));
+        }
+    }
+    if (node.peer) {
+        object["connections"].push_back(shown_connection(from, *node.peer, with_defaults));
+    }
+    return object;
+}
+
 std::string array_of(const std::vector<control::snapshot>& resources,
-                     json (*convert)(const control::snapshot&)) {
+                     const std::function<json(const control::snapshot&)>& convert) {
     json array = json::array();
     for (const control::snapshot& each : resources) {
         array.push_back(convert(each));
@@ -239,8 +297,10 @@ std::string status_json(const std::vector<control::snapshot>& resources) {
     return array_of(resources, &resource_json);
 }
 
-std::string show_json(const std::vector<control::snapshot>& resources) {
-    return array_of(resources, &shown_resource);
+std::string show_json(const std::vector<control::snapshot>& resources, bool with_defaults) {
+    return array_of(resources, [with_defaults](const control::snapshot& each) {
+        return each.numbered ? shown_numbered(each, with_defaults) : shown_resource(each);
+    });
 }
 
 } // namespace lockstep::drbdsetup

@@ -308,7 +308,8 @@ result<commands_84> translation::commands() const {
 } // namespace
 
 bool is_legacy(const std::vector<std::string>& words) {
-    if (words.size() < 2 || find_command(words[0]) != nullptr) {
+    if (words.size() < 2 || find_command(words[0]) != nullptr ||
+        find_command_of_9(words[0]) != nullptr) {
         return false;
     }
     return find_command(words[1]) != nullptr || configuring(words[1]);

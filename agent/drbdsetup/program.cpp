@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "agent/drbdsetup/change_commands.hpp"
+#include "agent/drbdsetup/grammar_of_9.hpp"
 #include "agent/drbdsetup/legacy_grammar.hpp"
 #include "agent/drbdsetup/messages.hpp"
 #include "agent/drbdsetup/query_commands.hpp"
@@ -53,6 +54,7 @@ int help(const std::vector<std::string>& words, const std::string& program, cons
         return exit_usage;
     }
     const command_row* row = find_command(words[1]);
+    row = row != nullptr ? row : find_command_of_9(words[1]);
     if (row == nullptr) {
         terminal.print(general_usage(program) + "\nunknown command\n");
         return exit_usage;
@@ -63,7 +65,8 @@ int help(const std::vector<std::string>& words, const std::string& program, cons
 
 int run_command(const std::vector<std::string>& words, const std::string& program,
                 const control::runtime_directory& where, console& terminal) {
-    const result<invocation> asked = parse_arguments(words);
+    const bool of_9 = is_grammar_of_9(words, engines(where));
+    const result<invocation> asked = of_9 ? parse_grammar_of_9(words) : parse_arguments(words);
     if (!asked) {
         terminal.complain(fmt::format("{}{}{}\n{}", asked.error().what,
                                       asked.error().where.empty() ? "" : ": ", asked.error().where,
@@ -73,6 +76,9 @@ int run_command(const std::vector<std::string>& words, const std::string& progra
     const session now{*asked, engines(where), terminal, program};
     if (where.forbidden()) {
         return now.refuse({"", where.root(), "", code_permission});
+    }
+    if (of_9) {
+        return run_command_of_9(now);
     }
     const auto found = std::find_if(handlers.begin(), handlers.end(), [&](const handler& each) {
         return each.name == asked->row->name;

@@ -69,6 +69,8 @@ result<volume_view> view_of_minor(const session& now) {
     return volume_view{std::move(*state), copy};
 }
 
+} // namespace
+
 format::superblock superblock_of(const control::volume_snapshot& from) {
     format::superblock made;
     made.uuids.current = from.current_uuid;
@@ -77,8 +79,6 @@ format::superblock superblock_of(const control::volume_snapshot& from) {
     made.flags = from.metadata_flags;
     return made;
 }
-
-} // namespace
 
 int run_word(const session& now) {
     const std::string_view command = now.asked.row->name;
@@ -162,7 +162,7 @@ int run_show(const session& now) {
     }
     now.terminal.print(
         now.asked.has("json")
-            ? show_json(found.resources)
+            ? show_json(found.resources, now.asked.has("show-defaults"))
             : show_text(found.resources, now.asked.has("show-defaults"), only_minor));
     return found.exit_code;
 }

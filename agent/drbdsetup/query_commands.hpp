@@ -5,6 +5,7 @@
 #include <string>
 
 #include "agent/drbdsetup/session.hpp"
+#include "kernel/format/superblock.hpp"
 
 namespace lockstep::drbdsetup {
 
@@ -15,6 +16,8 @@ int run_show(const session& now);
 int run_status(const session& now);
 int run_proc(const session& now);
 int run_check_resize(const session& now);
+// Its generations and flags, for the texts of drbdmeta.
+format::superblock superblock_of(const control::volume_snapshot& from);
 // After an attach: the file that check-resize writes.
 void remember_attached(std::uint32_t minor, const std::string& backing_device,
                        const std::string& meta_index);

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "agent/drbdsetup/address.hpp"
+#include "agent/drbdsetup/settings_of_9.hpp"
 #include "kernel/options/table.hpp"
 
 namespace lockstep::drbdsetup {
@@ -39,6 +40,14 @@ public:
         close();
     }
 
+    // DRBD 9 leaves out an empty one.
+    void section_if_any(std::string_view head, const shown_settings& entries) {
+        if (!entries.empty()) {
+            section(head, entries);
+        }
+    }
+
+    bool with_defaults() const { return with_defaults_; }
     const std::string& text() const { return text_; }
 
 private:
@@ -56,12 +65,18 @@ std::string meta_disk(const control::volume_snapshot& from) {
                                          : fmt::format("{} [ {} ]", device, from.meta_index);
 }
 
-void show_volume(shown& out, const control::volume_snapshot& from) {
+void open_volume(shown& out, const control::volume_snapshot& from) {
     out.open(fmt::format("volume {}", from.volume));
     out.line(fmt::format("device\t\t\tminor {};", from.minor));
     if (!from.backing_device.empty()) {
         out.line(fmt::format("disk\t\t\t{};", options::quoted(from.backing_device)));
         out.line(fmt::format("meta-disk\t\t\t{};", meta_disk(from)));
+    }
+}
+
+void show_volume(shown& out, const control::volume_snapshot& from) {
+    open_volume(out, from);
+    if (!from.backing_device.empty()) {
         out.section("disk", options::settings(from.disk));
     }
     out.close();
@@ -90,18 +105,69 @@ void show_resource(shown& out, const control::snapshot& from,
     out.close();
 }
 
+void show_connection(shown& out, const control::snapshot& from,
+                     const control::numbered_peer& peer) {
+    out.open("connection");
+    out.line(fmt::format("_peer_node_id {};", peer.node_id));
+    if (!peer.local_address.empty()) {
+        out.open("path");
+        out.line(fmt::format("_this_host {};", shown_address(peer.local_address)));
+        out.line(fmt::format("_remote_host {};", shown_address(peer.peer_address)));
+        out.close();
+    }
+    if (!from.has_net) {
+        out.line("_is_standalone;");
+    }
+    out.section_if_any(
+        "net", settings_of_9(options::object::connection, peer.settings, out.with_defaults()));
+    for (const control::volume_snapshot& volume : from.volumes) {
+        if (const auto entries = settings_of_9(peer, volume.volume, out.with_defaults());
+            !entries.empty()) {
+            out.open(fmt::format("volume {}", volume.volume));
+            out.section("disk", entries);
+            out.close();
+        }
+    }
+    out.close();
+}
+
+void show_numbered(shown& out, const control::snapshot& from, const control::numbered_node& node) {
+    out.open(fmt::format("resource {}", options::quoted(from.resource)));
+    out.section_if_any(
+        "options", settings_of_9(options::object::resource, node.settings, out.with_defaults()));
+    out.open("_this_host");
+    out.line(fmt::format("node-id\t\t\t{};", node.node_id));
+    for (const control::volume_snapshot& volume : from.volumes) {
+        open_volume(out, volume);
+        if (volume.client) {
+            out.line("disk\t\t\tnone;");
+        } else if (!volume.backing_device.empty()) {
+            out.section_if_any("disk", settings_of_9(volume.disk, out.with_defaults()));
+        }
+        out.close();
+    }
+    out.close();
+    if (node.peer) {
+        show_connection(out, from, *node.peer);
+    }
+    out.close();
+    out.separate();
+}
+
 } // namespace
 
 std::string show_text(const std::vector<control::snapshot>& resources, bool with_defaults,
                       std::optional<std::uint32_t> only_minor) {
     shown out(with_defaults);
-    bool first = true;
     for (const control::snapshot& each : resources) {
-        if (!first) {
+        if (out.text().ends_with("}\n")) {
             out.separate();
         }
-        first = false;
-        show_resource(out, each, only_minor);
+        if (each.numbered) {
+            show_numbered(out, each, *each.numbered);
+        } else {
+            show_resource(out, each, only_minor);
+        }
     }
     return out.text();
 }

@@ -90,7 +90,7 @@ public:
         for (const control::volume_snapshot& volume : from_.volumes) {
             device(volume);
         }
-        if (from_.has_net) {
+        if (from_.has_peer()) {
             connection();
         }
         if (style_.in_words) {
@@ -108,6 +108,7 @@ private:
     void peer_device(const control::volume_snapshot& volume);
     void tell_reason(const std::string& waiting_for);
     void in_words();
+    bool all_of_9() const { return style_.verbose && from_.numbered; }
 
     void coloured(int indent, std::string_view key, std::string_view word, shade which,
                   bool local) {
@@ -134,9 +135,15 @@ private:
 
 void painter::resource() {
     out_.add(0, from_.resource);
+    if (all_of_9()) {
+        field(4, "node-id", from_.numbered->node_id);
+    }
     coloured(4, "role", state::name(from_.role), shade_of(from_.role), true);
     if (style_.verbose || from_.suspended()) {
         field(4, "suspended", control::suspended_words(from_));
+    }
+    if (all_of_9()) {
+        field(4, "force-io-failures", "no");
     }
     if (style_.statistics && style_.verbose) {
         out_.end_line();
@@ -158,8 +165,12 @@ void painter::device(const control::volume_snapshot& volume) {
     const state::disk disk = volume.state.disk;
     coloured(indent, "disk", state::name(disk), volume.client ? shade::normal : shade_of(disk),
              true);
-    if (volume.client) {
-        field(indent, "client", "yes");
+    if (volume.client || (from_.numbered && disk == state::disk::diskless)) {
+        field(indent, "client", volume.client ? "yes" : "no");
+    }
+    if (all_of_9()) {
+        field(6, "backing_dev", control::backing_device_word(volume));
+        field(6, "quorum", "yes");
     }
     // Worth a word: a Primary that nobody uses.
     const bool idle = from_.role == state::role::primary && volume.open_is_known && !volume.open;
@@ -207,7 +218,11 @@ void painter::tell_reason(const std::string& waiting_for) {
 
 void painter::connection() {
     const bool connected = from_.connection >= state::connection::wf_report_params;
-    out_.add(2, "peer");
+    const control::numbered_peer* named = from_.named_peer();
+    out_.add(2, named != nullptr ? named->name : "peer");
+    if (named != nullptr && style_.verbose) {
+        field(6, "node-id", named->node_id);
+    }
     if (style_.verbose || !connected) {
         coloured(6, "connection", control::connection_word(from_.connection),
                  shade_of_connection(from_.connection), true);
@@ -221,6 +236,11 @@ void painter::connection() {
     }
     if (style_.verbose || congested) {
         field(6, "congested", congested ? "yes" : "no");
+    }
+    if (all_of_9()) {
+        const control::in_flight sectors = control::in_flight_of(from_);
+        field(6, "ap-in-flight", sectors.application);
+        field(6, "rs-in-flight", sectors.resync);
     }
     if (style_.verbose && from_.peer_was_met) {
         field(6, "read-lease", from_.read_lease_ms);
@@ -242,7 +262,9 @@ void painter::peer_device(const control::volume_snapshot& volume) {
         out_.add(indent, fmt::format("volume:{}", volume.volume));
         indent = 8;
     }
-    if (style_.verbose || replication > state::connection::wf_report_params) {
+    const state::connection usual =
+        from_.numbered ? state::connection::connected : state::connection::wf_report_params;
+    if (style_.verbose || replication > usual) {
         coloured(indent, "replication", control::replication_word(replication),
                  shade_of_replication(replication), concerns_local_data(replication));
         indent = 8;
@@ -252,6 +274,9 @@ void painter::peer_device(const control::volume_snapshot& volume) {
         replication > state::connection::wf_report_params) {
         coloured(indent, "peer-disk", state::name(disk), shade_of(disk), false);
         indent = 8;
+        if (from_.numbered && disk == state::disk::diskless) {
+            field(indent, "peer-client", control::peer_is_client(from_, volume) ? "yes" : "no");
+        }
         if (volume.progress.running && volume.progress.total_bits != 0) {
             field(indent, "done", control::percent_done(volume.progress));
         }

@@ -104,8 +104,14 @@ std::string general_usage(std::string_view program) {
     for (const command_row& row : commands()) {
         list.add(4, fmt::format("{:<18}  ", row.name));
     }
-    return text + list.text() +
-           "\n\nTo get more details about a command issue 'drbdsetup help cmd'.\n\n";
+    wrapped_text of_9(columns);
+    for (const command_row& row : commands_of_9()) {
+        if (find_command(row.name) == nullptr) {
+            of_9.add(4, fmt::format("{:<23} ", row.name));
+        }
+    }
+    return text + list.text() + "\n\nWhere nodes have numbers, as in DRBD 9, also:\n" +
+           of_9.text() + "\n\nTo get more details about a command issue 'drbdsetup help cmd'.\n\n";
 }
 
 std::string command_usage(const command_row& row, std::string_view program, bool with_ours) {
@@ -129,12 +135,8 @@ std::string command_usage(const command_row& row, std::string_view program, bool
             line.add(4, " " + usage_of(option));
         }
     }
-    if (row.section) {
-        for (const options::option_row& option : options::rows(row.section->section)) {
-            if (takes(row, option)) {
-                line.add(4, " " + usage_of(option));
-            }
-        }
+    for (const options::option_row& option : settings_of(row)) {
+        line.add(4, " " + usage_of(option));
     }
     return "USAGE:\n" + line.text() + "\n";
 }
@@ -155,8 +157,8 @@ std::string command_xml(const command_row& row, bool with_ours) {
             text += xml_of(option);
         }
     }
-    if (row.section) {
-        text += options::xml_help(row.section->section, row.section->only_at_run_time);
+    for (const options::option_row& option : settings_of(row)) {
+        text += options::xml_help(option);
     }
     return text + "</command>\n";
 }

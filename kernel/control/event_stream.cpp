@@ -39,6 +39,9 @@ event resource_event(const snapshot& from) {
     field_list fields;
     fields.info("role", state::name(from.role));
     fields.info("suspended", suspended_words(from));
+    if (from.numbered) {
+        fields.info("force-io-failures", "no");
+    }
     fields.info("may_promote", yes_no(chance.possible));
     fields.info("promotion_score", fmt::format("{}", chance.score));
     const char ordering = from.volumes.empty() ? 'f' : from.volumes.front().write_ordering;
@@ -56,6 +59,11 @@ event connection_event(const snapshot& from) {
     fields.info("connection", connection_word(from.connection));
     fields.info("role", state::name(from.peer_role));
     fields.quiet("congested", yes_no(congested));
+    if (from.numbered) {
+        const in_flight sectors = in_flight_of(from);
+        fields.statistic("ap-in-flight", fmt::format("{}", sectors.application));
+        fields.statistic("rs-in-flight", fmt::format("{}", sectors.resync));
+    }
     if (from.peer_was_met) {
         fields.info("peer-read-lease", fmt::format("{}", from.peer_read_lease_ms));
     }
@@ -67,7 +75,7 @@ event connection_event(const snapshot& from) {
     }
     event made;
     made.object = event_object::connection;
-    made.has_connection = from.has_net;
+    name_peer(made, from);
     made.fields = fields.take();
     return made;
 }
@@ -100,7 +108,7 @@ event peer_device_event(const snapshot& whole, const volume_snapshot& from) {
     field_list fields;
     fields.info("replication", replication_word(from.state.connection));
     fields.info("peer-disk", state::name(from.state.peer_disk));
-    fields.info("peer-client", "no");
+    fields.info("peer-client", yes_no(peer_is_client(whole, from)));
     fields.info("resync-suspended", resync_suspended_words(from));
     // In the very first moment it is not known yet how much there is to do.
     const bool running = from.progress.running && from.progress.total_bits != 0;
@@ -120,9 +128,20 @@ event peer_device_event(const snapshot& whole, const volume_snapshot& from) {
     }
     event made;
     made.object = event_object::peer_device;
-    made.has_connection = whole.has_net;
+    name_peer(made, whole);
     made.volume = from.volume;
     made.fields = fields.take();
+    return made;
+}
+
+event path_event(const snapshot& whole, const numbered_peer& from) {
+    event made;
+    made.object = event_object::path;
+    name_peer(made, whole);
+    made.local_address = from.local_address;
+    made.peer_address = from.peer_address;
+    made.fields = {{"established",
+                    std::string(yes_no(whole.connection >= state::connection::wf_report_params))}};
     return made;
 }
 
@@ -171,6 +190,14 @@ void order_of_destruction(std::vector<event>& events) {
 
 } // namespace
 
+void name_peer(event& in, const snapshot& from) {
+    in.has_connection = from.has_peer();
+    if (const numbered_peer* peer = from.named_peer()) {
+        in.peer_node_id = peer->node_id;
+        in.peer_name = peer->name;
+    }
+}
+
 std::vector<event> describe(const snapshot& from, std::int64_t time_us) {
     std::vector<event> events;
     events.push_back(resource_event(from));
@@ -180,6 +207,13 @@ std::vector<event> describe(const snapshot& from, std::int64_t time_us) {
     }
     for (const volume_snapshot& volume : from.volumes) {
         events.push_back(peer_device_event(from, volume));
+    }
+    if (const numbered_peer* peer = from.named_peer();
+        peer != nullptr && !peer->local_address.empty()) {
+        events.push_back(path_event(from, *peer));
+    }
+    if (from.numbered) {
+        std::erase_if(events, is_nameless);
     }
     for (event& each : events) {
         each.kind = event_kind::exists;

@@ -28,4 +28,7 @@ private:
     std::map<std::string, event> known_; // by kind and number of the object
 };
 
+// Says in an event which peer it is about.
+void name_peer(event& in, const snapshot& from);
+
 } // namespace lockstep::control

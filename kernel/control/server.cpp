@@ -259,7 +259,7 @@ void server::publish_helper(event what) {
     }
     what.object = event_object::helper;
     what.resource = greeting_.resource;
-    what.has_connection = engine_.look().has_net;
+    name_peer(what, engine_.look());
     what.time_us = sockets_.wall_clock_us();
     publish(what);
 }

@@ -206,13 +206,15 @@ result<geometry> check_layout(const superblock_v09& value, placement where,
 }
 
 result<geometry> check_attach(const superblock& value, placement where,
-                              std::uint64_t md_device_bytes, std::uint64_t data_device_bytes) {
+                              std::uint64_t md_device_bytes, std::uint64_t data_device_bytes,
+                              std::uint32_t bitmaps) {
     if (value.magic == magic_v84_unclean ||
         (value.magic == magic_v08 && !value.has(md_flag::al_clean))) {
         return fail("found unclean metadata: the activity log was not applied", "superblock",
                     "run apply-al first (drbdadm attach and up do)", attach_error::md_unclean);
     }
-    auto layout = check_layout(value, where, md_device_bytes, data_device_bytes);
+    auto layout = check_magic(value).and_then(
+        [&] { return check_areas(value, where, bitmaps, md_device_bytes, data_device_bytes); });
     if (!layout) {
         return layout;
     }

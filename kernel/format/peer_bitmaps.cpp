@@ -1,5 +1,7 @@
 #include "kernel/format/peer_bitmaps.hpp"
 
+#include <algorithm>
+
 #include "kernel/base/check.hpp"
 
 namespace lockstep::format {
@@ -14,6 +16,12 @@ void check_sizes(std::size_t one, std::size_t area, std::uint32_t peers, std::ui
 // Where a word of one bitmap stands among those of all.
 std::size_t place(std::size_t at, std::uint32_t peers, std::uint32_t index) {
     return at * peers + index * peer_word_bytes;
+}
+
+// Of a bitmap with so many bits, all of them set.
+std::uint32_t full_word(std::size_t at, std::uint64_t bits) {
+    const std::uint64_t left = bits - std::min<std::uint64_t>(bits, at * 8);
+    return left >= 32 ? ~0U : (1U << left) - 1;
 }
 
 } // namespace
@@ -41,6 +49,35 @@ void put_peer_bitmap(const_byte_span from, std::uint32_t peers, std::uint32_t in
     for (std::size_t at = 0; at < from.size(); at += peer_word_bytes) {
         std::memcpy(area.data() + place(at, peers, index), from.data() + at, peer_word_bytes);
     }
+}
+
+void spread_peer_bitmap(byte_span piece, std::uint32_t peers, std::uint32_t index,
+                        std::uint64_t bits) {
+    LOCKSTEP_CHECK(index < peers && piece.size() % (peers * peer_word_bytes) == 0);
+    for (std::size_t at = piece.size() / peers; at > 0 && peers > 1;) {
+        at -= peer_word_bytes;
+        const auto own = load_little<std::uint32_t>(piece.data() + at);
+        for (std::uint32_t each = 0; each < peers; ++each) {
+            store_little(piece.data() + place(at, peers, each),
+                         each == index ? own : full_word(at, bits));
+        }
+    }
+}
+
+bool gather_peer_bitmap(byte_span piece, std::uint32_t peers, std::uint32_t index,
+                        std::uint64_t bits) {
+    LOCKSTEP_CHECK(index < peers && piece.size() % (peers * peer_word_bytes) == 0);
+    std::uint32_t clear_in_others = 0;
+    for (std::size_t at = 0; at < piece.size() / peers && peers > 1; at += peer_word_bytes) {
+        const auto word_of = [&](std::uint32_t each) {
+            return load_little<std::uint32_t>(piece.data() + place(at, peers, each));
+        };
+        for (std::uint32_t each = 0; each < peers; ++each) {
+            clear_in_others |= each == index ? 0 : full_word(at, bits) & ~word_of(each);
+        }
+        store_little(piece.data() + at, word_of(index));
+    }
+    return clear_in_others == 0;
 }
 
 } // namespace lockstep::format

@@ -36,4 +36,14 @@ void add_peer_bitmap(const_byte_span area, std::uint32_t peers, std::uint32_t in
 void put_peer_bitmap(const_byte_span from, std::uint32_t peers, std::uint32_t index,
                      byte_span area);
 
+// For a disk with one peer. Nobody counts what other nodes lack, so they lack all: their bitmaps
+// are full. Both work in place, on a piece of whole rows whose first `bits` stand for data.
+//
+// From the peer's bitmap at the beginning of the piece to all of them.
+void spread_peer_bitmap(byte_span piece, std::uint32_t peers, std::uint32_t index,
+                        std::uint64_t bits);
+// And back. Returns whether the others were full.
+bool gather_peer_bitmap(byte_span piece, std::uint32_t peers, std::uint32_t index,
+                        std::uint64_t bits);
+
 } // namespace lockstep::format

@@ -97,9 +97,10 @@ superblock new_superblock(const geometry& layout);
 // bits of another size or a layout that makes no sense (119), the metadata device (112) or the
 // data device (111) too small for what the superblock promises. data_device_bytes is not used for
 // internal metadata; 0 = not known, then not checked. On success the layout the superblock
-// describes. Pure: reads nothing.
+// describes, with so many bitmaps as pair_superblock has found. Pure: reads nothing.
 result<geometry> check_attach(const superblock& value, placement where,
-                              std::uint64_t md_device_bytes, std::uint64_t data_device_bytes);
+                              std::uint64_t md_device_bytes, std::uint64_t data_device_bytes,
+                              std::uint32_t bitmaps = 1);
 
 // The same without the questions of cleanliness: for tools, and for replaying the log before
 // attach.

@@ -4,6 +4,8 @@
 
 namespace lockstep::format {
 
+constexpr std::size_t device_block_at = block_bytes - sizeof(superblock::device_block);
+
 void encode(const superblock_v09& value, byte_span block) {
     LOCKSTEP_CHECK(block.size() == block_bytes);
     byte_writer out(block);
@@ -36,7 +38,8 @@ void encode(const superblock_v09& value, byte_span block) {
         out.put(uuid);
     }
     LOCKSTEP_CHECK(out.written() == superblock_v09_used_bytes);
-    out.put_zeros(block_bytes - superblock_v09_used_bytes);
+    out.put_zeros(device_block_at - superblock_v09_used_bytes);
+    out.put(value.device_block);
     LOCKSTEP_CHECK(decode_superblock_v09(block) == value);
 }
 
@@ -73,6 +76,9 @@ superblock_v09 decode_superblock_v09(const_byte_span block) {
         uuid = in.take<std::uint64_t>();
     }
     LOCKSTEP_CHECK(in.ok() && in.remaining() == 0);
+    if (block.size() >= block_bytes) {
+        value.device_block = load_big<std::uint64_t>(block.data() + device_block_at);
+    }
     return value;
 }
 

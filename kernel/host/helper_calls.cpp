@@ -4,6 +4,8 @@
 #include <charconv>
 #include <utility>
 
+#include <fmt/format.h>
+
 namespace lockstep::host {
 
 using replica::log_level;
@@ -34,6 +36,12 @@ std::vector<std::string> helper_environment(const helper_settings& settings,
         out.push_back(std::string("LOCKSTEP_UP_TO_DATE=") + (facts.own_up_to_date ? "me " : "") +
                       (facts.peer_up_to_date ? "peer" : ""));
     }
+    if (facts.node_ids && facts.node_ids->peer) {
+        add("DRBD_PEER_NODE_ID", std::to_string(*facts.node_ids->peer));
+        const std::uint32_t good = (facts.own_up_to_date ? 1U << facts.node_ids->own : 0) |
+                                   (facts.peer_up_to_date ? 1U << *facts.node_ids->peer : 0);
+        add("UP_TO_DATE_NODES", call.for_volume ? "" : fmt::format("{:#010x}", good));
+    }
     for (const helper_facts::volume& one : facts.volumes) {
         if (call.for_volume && one.number != call.volume) {
             continue;
@@ -51,7 +59,8 @@ std::vector<std::string> helper_environment(const helper_settings& settings,
 void helper_calls::run(const replica::helper_call& call, const helper_facts& facts,
                        on_ended ended) {
     std::string target = settings_.resource;
-    if (call.for_volume) {
+    // drbdadm 9 takes only a resource, and the volume from its environment.
+    if (call.for_volume && !facts.node_ids) {
         for (const helper_facts::volume& one : facts.volumes) {
             if (one.number == call.volume) {
                 target = "minor-" + std::to_string(one.minor);

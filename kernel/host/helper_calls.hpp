@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -35,6 +36,12 @@ struct helper_facts {
     // Of all volumes.
     bool own_up_to_date = false;
     bool peer_up_to_date = false;
+    // Where the resource was made with a node id.
+    struct numbers {
+        std::uint32_t own = 0;
+        std::optional<std::uint32_t> peer;
+    };
+    std::optional<numbers> node_ids;
 };
 
 // Exit code of a handler that had to be killed: none of those that mean something (3 to 7), and

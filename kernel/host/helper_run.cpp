@@ -11,6 +11,8 @@
 #include <array>
 #include <cerrno>
 #include <cstring>
+#include <fstream>
+#include <sstream>
 #include <string>
 #include <vector>
 
@@ -111,12 +113,27 @@ void follow(int output, int process, line_logger& lines) {
     }
 }
 
+// The drbdadm of drbd-utils has no verb for the question about a disk, and its refusal would leave
+// I/O frozen. Any other program is asked, also a script that may lead to ours.
+bool is_of_drbd_utils(const std::string& program) {
+    std::ostringstream content;
+    content << std::ifstream(program, std::ios::binary).rdbuf();
+    const std::string_view bytes = content.view();
+    return bytes.starts_with("\177ELF") && bytes.find("DRBDADM_BUILDTAG") != bytes.npos &&
+           bytes.find("fence-disk") == bytes.npos;
+}
+
 } // namespace
 
 void run_helper_operation(keeper_job& job) {
     two_ends output;
     if (job.argument_count() < 3 || !output.open()) {
         job.refuse(EINVAL, "cannot run the helper " + job.argument(1));
+        return;
+    }
+    if (job.argument(1) == "fence-disk" && is_of_drbd_utils(job.argument(0))) {
+        job.add_value("3"); // the disk is known to be gone: go on, as DRBD does
+        job.add_value("");
         return;
     }
     pid_t pid = -1;

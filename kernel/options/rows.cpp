@@ -1,6 +1,8 @@
+#include <algorithm>
 #include <array>
 
 #include "kernel/options/table.hpp"
+#include "kernel/options/version_9.hpp"
 
 namespace lockstep::options {
 
@@ -240,7 +242,120 @@ constexpr std::array resource_rows{
              "What a request gets when no replica has the data."),
 };
 
+// --- DRBD 9 ---
+
+constexpr option_row only_default(option_row row, std::string_view preset,
+                                  std::string_view reason) {
+    row.default_text = preset;
+    row.effect = refused_unless_default;
+    row.reason = reason;
+    return row;
+}
+
+constexpr std::string_view no_quorum = "an engine counts no votes; lockstepd does, or use fencing";
+constexpr std::string_view no_auto_promote =
+    "opening a device promotes nobody; drbdadm primary does";
+constexpr std::string_view as_8_4 = "a pair speaks the protocol of 8.4, which has no such thing";
+
+constexpr std::array resource_rows_of_9{
+    only_default(boolean_row(R, "auto-promote", {}, "Become Primary when a device is opened."),
+                 "no", no_auto_promote),
+    meaningless(number_row(R, "peer-ack-window", "4096s", 2048, 204800, 's', "bytes",
+                           "Data between two peer acks."),
+                as_8_4),
+    meaningless(number_row(R, "peer-ack-delay", "100", 1, 10000, '1', "milliseconds",
+                           "Time between two peer acks."),
+                as_8_4),
+    meaningless(number_row(R, "twopc-timeout", "300", 50, 600, '1', tenths,
+                           "How long a two-phase commit may take."),
+                as_8_4),
+    meaningless(number_row(R, "twopc-retry-timeout", "1", 1, 50, '1', tenths,
+                           "Pause before it is tried again."),
+                as_8_4),
+    meaningless(number_row(R, "auto-promote-timeout", "20", 0, 600, '1', tenths,
+                           "How long opening waits for that."),
+                no_auto_promote),
+    meaningless(
+        number_row(R, "max-io-depth", "8000", 4, 4294967295, '1', "", "Most requests under way."),
+        "the memory of the engine limits them"),
+    only_default(text_row(R, "quorum", longest_text, "Nodes that a Primary needs."), "off",
+                 no_quorum),
+    meaningless(word_row(R, "on-no-quorum", "suspend-io", on_no_data_words,
+                         "What a request gets without them."),
+                no_quorum),
+    only_default(
+        text_row(R, "quorum-minimum-redundancy", longest_text, "Good disks that a Primary needs."),
+        "off", no_quorum),
+    only_default(text_row(R, "on-suspended-primary-outdated", longest_text,
+                          "What a frozen Primary does that meets newer data."),
+                 "disconnect", "it stays frozen until drbdadm secondary --force"),
+};
+
+constexpr std::array connection_rows_of_9{
+    fixed(only_default(text_row(N, "transport", longest_text, "What carries the packets."), "tcp",
+                       "only TCP is offered")),
+    only_default(boolean_row(N, "allow-remote-read", {}, "The peer may answer reads."), "yes",
+                 "it answers what the own disk can't"),
+    text_row(N, "_name", 255, "What the peer is called."),
+};
+
+constexpr option_row bitmap_row = meaningless(
+    boolean_row(D, "bitmap", "yes", "Count what the peer lacks."), "that is always counted");
+
+object object_of(const option_row& row) {
+    if (row.section == R) {
+        return object::resource;
+    }
+    if (row.section == N || row.name == "fencing") {
+        return object::connection;
+    }
+    const bool is_about_resync =
+        row.name.starts_with("c-") || row.name == "resync-rate" || row.name == "bitmap";
+    return is_about_resync ? object::peer_device : object::disk;
+}
+
+std::array<std::vector<option_row>, 4> rows_by_object() {
+    const std::array<std::span<const option_row>, 6> all = {{resource_rows,
+                                                             resource_rows_of_9,
+                                                             net_rows,
+                                                             disk_rows,
+                                                             connection_rows_of_9,
+                                                             {&bitmap_row, 1}}};
+    std::array<std::vector<option_row>, 4> sorted;
+    for (const auto& some : all) {
+        for (option_row row : some) {
+            row.min = row.name == "c-max-rate" ? 0 : row.min;
+            row.max = row.name == "resync-rate" ? 8388608 : row.max;
+            if (row.name != "max-bio-bvecs" && row.name != "unplug-watermark") {
+                sorted.at(static_cast<std::size_t>(object_of(row))).push_back(row);
+            }
+        }
+    }
+    return sorted;
+}
+
 } // namespace
+
+std::span<const option_row> rows(object of) {
+    static const auto sorted = rows_by_object();
+    return sorted.at(static_cast<std::size_t>(of));
+}
+
+const option_row* find(object of, std::string_view name) {
+    const auto all = rows(of);
+    const auto found = std::ranges::find(all, name, &option_row::name);
+    return found == all.end() ? nullptr : &*found;
+}
+
+std::string for_engine(const option_row& row, const std::string& text) {
+    const option_row* there = find(row.section, row.name);
+    if (there == nullptr || row.kind != number) {
+        return text;
+    }
+    const std::int64_t value = number_of(row, text);
+    const bool is_unlimited = row.name == "c-max-rate" && value == 0;
+    return std::to_string(is_unlimited ? there->max : std::clamp(value, there->min, there->max));
+}
 
 std::span<const option_row> rows(section where) {
     switch (where) {

@@ -4,9 +4,7 @@
 
 namespace lockstep::options {
 
-namespace {
-
-std::string element(const option_row& row) {
+std::string xml_help(const option_row& row) {
     switch (row.kind) {
     case kind::number: {
         std::string out =
@@ -37,13 +35,11 @@ std::string element(const option_row& row) {
     return fmt::format("\t<option name=\"{}\" type=\"string\">\n\t</option>\n", row.name);
 }
 
-} // namespace
-
 std::string xml_help(section where, bool only_at_run_time) {
     std::string out;
     for (const option_row& row : rows(where)) {
         if (row.at_run_time || !only_at_run_time) {
-            out += element(row);
+            out += xml_help(row);
         }
     }
     return out;

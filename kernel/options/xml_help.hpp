@@ -10,5 +10,6 @@ namespace lockstep::options {
 // All options of the section, or only those that can be changed at run time (disk-options,
 // net-options, resource-options). Each line ends with a line feed.
 std::string xml_help(section where, bool only_at_run_time);
+std::string xml_help(const option_row& row); // of one
 
 } // namespace lockstep::options

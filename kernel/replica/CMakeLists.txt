@@ -10,6 +10,7 @@ lockstep_room(kernel/replica
           application/write_completion.cpp application/write_path.cpp
           application/write_waiting.cpp
           disk/activity_log.cpp disk/attach.cpp disk/bitmap.cpp disk/disks.cpp disk/local_disk.cpp
+          disk/local_disk_log.cpp
           disk/metadata_move.cpp
           peer/bitmap_exchange.cpp peer/congestion.cpp peer/handshake.cpp
           peer/handshake_decide.cpp peer/keepalive.cpp peer/link.cpp peer/online_verify.cpp

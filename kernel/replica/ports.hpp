@@ -73,6 +73,9 @@ struct disk_properties {
     // Index word: internal, flexible external, or the number of a 128 MiB slot.
     enum class placement : std::uint8_t { internal, flexible, indexed } where = placement::internal;
     std::uint32_t index = 0;
+    // Whose disk it has to be, where the configuration gives numbers: metadata of v09 keep them.
+    std::optional<std::uint32_t> node_id;
+    std::optional<std::uint32_t> peer_node_id;
 };
 
 // The two TCP connections of a pair.

@@ -35,6 +35,9 @@ add_test(NAME administration
          COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/administration_scenarios.py
                  ${CMAKE_BINARY_DIR}/stage)
 set_tests_properties(administration PROPERTIES LABELS cluster TIMEOUT 300)
+add_test(NAME tools_9
+         COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/tools_9_scenarios.py ${CMAKE_BINARY_DIR}/stage)
+set_tests_properties(tools_9 PROPERTIES LABELS cluster TIMEOUT 300)
 add_test(NAME starters
          COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/starters_scenarios.py
                  ${CMAKE_BINARY_DIR}/stage)

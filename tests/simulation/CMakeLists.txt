@@ -81,6 +81,11 @@ add_test(NAME simulation_recovering_cluster COMMAND simulate --cluster --recover
 set_tests_properties(simulation_recovering simulation_recovering_cluster
                      PROPERTIES LABELS simulation TIMEOUT 300)
 
+# Metadata of DRBD 9, whose superblock has several sectors, and whose bitmap lies between others.
+add_test(NAME simulation_v09 COMMAND simulate --v09 --seed 1 --count 300)
+add_test(NAME simulation_v09_wide COMMAND simulate --v09 --wide --seed 1 --count 15)
+set_tests_properties(simulation_v09 simulation_v09_wide PROPERTIES LABELS simulation TIMEOUT 300)
+
 # Each rule undone in a copy of the code, and found out. It takes the longest, and so begins first.
 add_test(NAME simulation_sabotage
          COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/sabotage.py ${CMAKE_BINARY_DIR})

@@ -124,6 +124,12 @@ history_settings draw_settings(random_source& random, const run_options& given) 
     drawn.commands = given.commands && !drawn.wide && !drawn.devices_grow && !drawn.grows &&
                      drawn.dialect.version_max >= 90;
     drawn.recovering = given.recovering;
+    if (given.v09) {
+        drawn.node.v09_bitmaps = std::array{1U, 2U, 3U, 7U, 15U}[apart.below(5)];
+        if (apart.percent(70)) {
+            drawn.node.node_id = static_cast<std::uint32_t>(apart.below(format::peers_max));
+        }
+    }
     if (given.story == "takeover") {
         drawn.node.disk.fencing = options::fencing::resource_and_stonith;
         drawn.node.net.protocol = options::protocol::c;
@@ -147,6 +153,8 @@ std::string history_settings::text() const {
     said += grows ? " grows" : "";
     said += devices_grow ? " devices-grow" : "";
     said += commands ? " commands" : "";
+    said += node.v09_bitmaps != 0 ? fmt::format(" v09 max-peers {}", node.v09_bitmaps) : "";
+    said += node.node_id ? fmt::format(" node-id {}", *node.node_id) : "";
     return said;
 }
 

@@ -1,10 +1,12 @@
 #include "metadata_tools.hpp"
 
+#include <algorithm>
 #include <vector>
 
 #include "kernel/format/activity_log.hpp"
 #include "kernel/format/al_replay.hpp"
 #include "kernel/format/bitmap.hpp"
+#include "kernel/format/pair_superblock.hpp"
 
 namespace lockstep::simulation {
 namespace {
@@ -12,7 +14,8 @@ namespace {
 format::geometry layout_of(const metadata_place& at) {
     const bool internal = at.where.kind == format::placement_kind::internal;
     const std::uint64_t sectors = internal ? at.data_sectors : at.device->sectors();
-    const auto made = format::lay_out(at.where, sectors * 512, at.data_sectors * 512);
+    const auto made = format::lay_out(at.where, sectors * 512, at.data_sectors * 512, {},
+                                      std::max(at.v09_bitmaps, 1U));
     LOCKSTEP_CHECK(made.has_value());
     return *made;
 }
@@ -30,48 +33,69 @@ void mark(const metadata_place& at, const format::superblock& value,
           const std::vector<std::uint32_t>& extents) {
     const auto layout = layout_of(at);
     const std::uint64_t bits = format::bitmap_bits(value.la_size_sectors);
-    std::array<std::byte, format::block_bytes> block{};
+    std::vector<std::byte> area(format::bitmap_bytes_on_disk(value.la_size_sectors, layout.peers));
+    at.device->read_now(layout.bitmap_offset, area);
     for (const std::uint32_t extent : extents) {
         const std::uint64_t first = extent * format::bits_per_al_extent;
-        const std::uint64_t page = first / format::bits_per_bitmap_block;
-        const std::uint64_t place = layout.bitmap_offset + page * format::block_bytes;
-        at.device->read_now(place, block);
-        const std::uint64_t window = page * format::bits_per_bitmap_block;
-        format::set_bits(block, window, first, format::bits_per_al_extent);
-        format::clear_tail(block, window, bits);
-        at.device->write_now(place, block);
+        const std::uint64_t end = std::min(first + format::bits_per_al_extent, bits);
+        for (std::uint64_t bit = first; bit < end; bit += 32) {
+            for (std::uint64_t peer = 0; peer < layout.peers; ++peer) {
+                format::set_bits(area, 0, bit * layout.peers + peer * 32,
+                                 std::min<std::uint64_t>(32, end - bit));
+            }
+        }
     }
+    at.device->write_now(layout.bitmap_offset, area);
+}
+
+format::pair_superblock read_stored(const metadata_place& at) {
+    std::array<std::byte, format::block_bytes> block{};
+    at.device->read_now(layout_of(at).superblock_offset, block);
+    const auto found = format::pair_superblock::decode(block);
+    LOCKSTEP_CHECK(found.has_value());
+    return *found;
+}
+
+void write_as(const format::pair_superblock& form, const metadata_place& at,
+              const format::superblock& value) {
+    std::array<std::byte, format::block_bytes> block{};
+    form.encode(value, false, block);
+    at.device->write_now(layout_of(at).superblock_offset,
+                         byte_span(block).first(form.is_v09() ? block.size() : 512));
 }
 
 } // namespace
 
 void write_superblock(const metadata_place& at, const format::superblock& value) {
-    std::array<std::byte, format::block_bytes> block{};
-    format::encode(value, block);
-    at.device->write_now(layout_of(at).superblock_offset, byte_span(block).first(512));
+    write_as(read_stored(at), at, value);
 }
 
 format::superblock read_superblock(const metadata_place& at) {
-    std::array<std::byte, format::block_bytes> block{};
-    at.device->read_now(layout_of(at).superblock_offset, block);
-    return format::decode_superblock(block);
+    return read_stored(at).found();
 }
 
 void create_metadata(const metadata_place& at) {
+    const auto layout = layout_of(at);
     write_empty_log(at);
-    write_superblock(at, format::new_superblock(layout_of(at)));
+    if (at.v09_bitmaps == 0) {
+        write_as({}, at, format::new_superblock(layout));
+        return;
+    }
+    std::array<std::byte, format::block_bytes> block{};
+    format::encode(format::new_superblock_v09(layout), block);
+    at.device->write_now(layout.superblock_offset, block);
 }
 
 void create_metadata_in_sync(const metadata_place& at, std::uint64_t current_uuid,
                              std::uint64_t size_sectors) {
     const auto layout = layout_of(at);
-    write_empty_log(at);
+    create_metadata(at);
     auto value = format::new_superblock(layout);
     value.la_size_sectors = size_sectors != 0 ? size_sectors : layout.data_sectors_max;
     value.uuids.current = current_uuid;
     value.flags |= format::md_flag::consistent | format::md_flag::was_up_to_date;
     std::array<std::byte, format::block_bytes> zeroes{};
-    const std::uint64_t bytes = format::bitmap_bytes_on_disk(value.la_size_sectors);
+    const std::uint64_t bytes = format::bitmap_bytes_on_disk(value.la_size_sectors, layout.peers);
     for (std::uint64_t done = 0; done < bytes; done += zeroes.size()) {
         at.device->write_now(layout.bitmap_offset + done, zeroes);
     }
@@ -107,18 +131,20 @@ bool has_metadata(const metadata_place& at) {
 
 void follow_growth(const metadata_place& at, std::uint64_t sectors) {
     apply_activity_log(at);
-    auto value = read_superblock(at);
+    const auto stored = read_stored(at);
+    auto value = stored.found();
     LOCKSTEP_CHECK(value.magic == format::magic_v08);
-    std::vector<std::byte> bits(format::bitmap_bytes_on_disk(value.la_size_sectors));
+    std::vector<std::byte> bits(
+        format::bitmap_bytes_on_disk(value.la_size_sectors, layout_of(at).peers));
     at.device->read_now(layout_of(at).bitmap_offset, bits);
-    const metadata_place end{at.device, at.where, sectors};
+    const metadata_place end{at.device, at.where, sectors, at.v09_bitmaps};
     const auto layout = layout_of(end);
     write_empty_log(end);
     at.device->write_now(layout.bitmap_offset, bits);
     value.md_size_sectors = layout.md_size_sectors;
     value.al_offset_sectors = layout.al_offset_sectors;
     value.bm_offset_sectors = layout.bm_offset_sectors;
-    write_superblock(end, value);
+    write_as(stored, end, value);
 }
 
 } // namespace lockstep::simulation

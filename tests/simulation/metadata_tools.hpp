@@ -10,6 +10,7 @@ struct metadata_place {
     disk* device = nullptr; // that the metadata lies on
     format::placement where;
     std::uint64_t data_sectors = 0; // of the data device, as it is or was
+    std::uint32_t v09_bitmaps = 0;  // 0: v08
 };
 
 // create-md.

@@ -1,5 +1,6 @@
 #include "node.hpp"
 
+#include <algorithm>
 #include <cstdlib>
 
 namespace lockstep::simulation {
@@ -119,7 +120,7 @@ format::placement node::where_metadata_is() const {
 
 metadata_place node::metadata_at(volume_number volume) {
     const metadata_place end{&metadata_disk(volume), where_metadata_is(),
-                             data_disk(volume).sectors()};
+                             data_disk(volume).sectors(), settings_.v09_bitmaps};
     metadata_place found = end;
     const auto& before = grown_from_[volume];
     for (auto known = before.rbegin(); known != before.rend() && !has_metadata(found); ++known) {
@@ -129,8 +130,9 @@ metadata_place node::metadata_at(volume_number volume) {
 }
 
 std::uint64_t node::data_sectors(volume_number volume) {
-    const auto layout = format::lay_out(where_metadata_is(), metadata_disk(volume).sectors() * 512,
-                                        data_disk(volume).sectors() * 512);
+    const auto layout =
+        format::lay_out(where_metadata_is(), metadata_disk(volume).sectors() * 512,
+                        data_disk(volume).sectors() * 512, {}, std::max(settings_.v09_bitmaps, 1U));
     LOCKSTEP_CHECK(layout.has_value());
     return layout->data_sectors_max;
 }
@@ -168,6 +170,10 @@ replica::disk_properties node::properties_now(volume_number volume) {
     properties.internal_metadata = !settings_.external_metadata;
     properties.where = settings_.external_metadata ? replica::disk_properties::placement::flexible
                                                    : replica::disk_properties::placement::internal;
+    if (settings_.node_id) {
+        properties.node_id = *settings_.node_id + side_;
+        properties.peer_node_id = *settings_.node_id + 1 - side_;
+    }
     return properties;
 }
 

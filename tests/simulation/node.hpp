@@ -28,7 +28,9 @@ struct node_settings {
     options::disk_options disk;
     options::resource_options resource;
     bool external_metadata = false;
-    std::uint64_t device_sectors = 0; // of the data device, with internal metadata
+    std::uint32_t v09_bitmaps = 0; // the metadata have room for so many peers; 0: they are of v08
+    std::optional<std::uint32_t> node_id; // of A; B has the next one
+    std::uint64_t device_sectors = 0;     // of the data device, with internal metadata
     volume_number volumes = 1;
     volume_number volumes_later = 0; // of them; add_volume() makes them
     std::uint32_t block_bytes = 512; // of the disks

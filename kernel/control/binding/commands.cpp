@@ -95,7 +95,7 @@ resource_target::commands::volume_of(const request& what) const {
     return found == status.volumes.end() ? std::nullopt : std::optional(*found);
 }
 
-void resource_target::commands::run(const request& what, on_reply done) {
+void resource_target::commands::execute(const request& what, on_reply done) {
     if (const auto where = section_of(what.what)) {
         done = [notes = without_effect(*where, what.settings), done = std::move(done)](reply end) {
             if (end.ok) {
@@ -220,6 +220,9 @@ void resource_target::commands::new_minor(const request& what, const on_reply& d
                                   [added, done](const result<>&) { done(to_reply(added)); });
             return;
         }
+        if (what.by_intention) {
+            diskless_by_intention_.insert(volume);
+        }
         observed_();
         done(reply{});
     });
@@ -299,13 +302,17 @@ void resource_target::commands::opened(const request& what, replica::volume_numb
     diskless_by_intention_.erase(volume);
     // Known from here on, so that events and show of an attaching disk name it.
     places_[volume] = {what.backing_device, what.meta_device, what.meta_index};
-    resource_.attach(volume, *disk, options, [this, volume, done](const replica::outcome& end) {
-        if (!end.ok) {
-            places_.erase(volume);
-            around_.close_disk(volume);
-        }
-        done(to_reply(end));
-    });
+    replica::disk_properties properties = *disk;
+    properties.node_id = what.node_id;
+    properties.peer_node_id = what.peer_node_id;
+    resource_.attach(volume, properties, options,
+                     [this, volume, done](const replica::outcome& end) {
+                         if (!end.ok) {
+                             places_.erase(volume);
+                             around_.close_disk(volume);
+                         }
+                         done(to_reply(end));
+                     });
 }
 
 void resource_target::commands::detach(const request& what, replica::volume_number volume,

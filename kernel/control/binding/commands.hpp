@@ -16,13 +16,13 @@ reply to_reply(const replica::outcome& end);
 reply to_reply(const error& problem);
 reply refusal(int code, std::string text, std::string remedy);
 
-class resource_target::commands {
+class resource_target::commands final : public target {
 public:
     commands(replica::resource& resource, surroundings& around, std::function<void()> observed)
         : resource_(resource), around_(around), observed_(std::move(observed)) {}
 
-    snapshot look() const;
-    void run(const request& what, on_reply done);
+    snapshot look() const override;
+    void execute(const request& what, on_reply done) override;
     void disk_released(replica::volume_number volume);
 
 private:

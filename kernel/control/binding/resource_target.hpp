@@ -40,6 +40,7 @@ public:
 private:
     class commands;
     std::unique_ptr<commands> commands_;
+    std::unique_ptr<target> numbered_; // before them
 };
 
 } // namespace lockstep::control

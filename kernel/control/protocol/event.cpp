@@ -10,8 +10,8 @@ namespace {
 
 constexpr std::array<std::string_view, 6> kind_names = {"exists",  "create", "change",
                                                         "destroy", "call",   "response"};
-constexpr std::array<std::string_view, 6> object_names = {"-",      "resource",    "connection",
-                                                          "device", "peer-device", "helper"};
+constexpr std::array<std::string_view, 7> object_names = {
+    "-", "resource", "connection", "device", "peer-device", "helper", "path"};
 
 template <class Value, class Names>
 std::optional<Value> value_named(const Names& names, std::string_view text) {
@@ -79,6 +79,14 @@ std::string encode(const event& value) {
     if (value.minor) {
         object["minor"] = *value.minor;
     }
+    if (value.peer_node_id) {
+        object["peer-node-id"] = *value.peer_node_id;
+        object["peer-name"] = value.peer_name;
+    }
+    if (value.object == event_object::path) {
+        object["local-address"] = value.local_address;
+        object["peer-address"] = value.peer_address;
+    }
     json fields = json::array();
     for (const event_field& field : value.fields) {
         fields.push_back(field_json(field));
@@ -105,6 +113,14 @@ result<event> event_from_json(const json& object) {
     }
     if (fields.has("minor")) {
         taken.minor = fields.small<std::uint32_t>("minor", 0);
+    }
+    taken.peer_node_id = take_node_id(fields, "peer-node-id");
+    if (taken.peer_node_id) {
+        taken.peer_name = fields.text("peer-name", "", max_path_bytes);
+    }
+    if (taken.object == event_object::path) {
+        taken.local_address = fields.text("local-address", "", max_address_bytes);
+        taken.peer_address = fields.text("peer-address", "", max_address_bytes);
     }
     take_fields(fields, taken);
     const result<> good = fields.finish(true);

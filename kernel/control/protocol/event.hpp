@@ -6,6 +6,7 @@
 //   device       backing_dev disk client quorum open                   | size read written ...
 //   peer-device  replication peer-disk peer-client resync-suspended    | received sent ...
 //                done
+//   path         established (only where nodes have numbers)
 //   helper       helper status
 // Those right of the bar are statistics: they go with an event but do not cause one.
 #pragma once
@@ -22,7 +23,15 @@ namespace lockstep::control {
 
 enum class event_kind : std::uint8_t { exists, create, change, destroy, call, response };
 // `none` only in the "exists -" that ends the initial state.
-enum class event_object : std::uint8_t { none, resource, connection, device, peer_device, helper };
+enum class event_object : std::uint8_t {
+    none,
+    resource,
+    connection,
+    device,
+    peer_device,
+    helper,
+    path
+};
 
 std::string_view name(event_kind kind);
 std::string_view name(event_object object); // "peer-device"; "-" for none
@@ -46,6 +55,11 @@ struct event {
     std::optional<std::uint32_t> minor;  // device; helper of a volume
     std::int64_t time_us = 0;            // wall clock, microseconds since 1970; equal within a step
     std::vector<event_field> fields;     // all fields of the object; empty for destroy
+    // Where nodes have numbers: of all that is about the peer, and of its path.
+    std::optional<std::uint32_t> peer_node_id;
+    std::string peer_name;
+    std::string local_address;
+    std::string peer_address;
 
     bool operator==(const event&) const = default;
 };

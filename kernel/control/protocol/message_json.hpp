@@ -11,4 +11,8 @@ result<event> event_from_json(const json& object);
 json to_json(const snapshot& value);
 result<snapshot> snapshot_from_json(const json& object);
 
+json settings_json(const std::vector<option_setting>& settings);
+void take_settings(json_fields& fields, std::vector<option_setting>& into); // of "settings"
+std::optional<std::uint32_t> take_node_id(json_fields& fields, const char* key);
+
 } // namespace lockstep::control

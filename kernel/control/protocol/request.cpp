@@ -8,7 +8,7 @@
 
 #include <fmt/format.h>
 
-#include "kernel/control/protocol/json_fields.hpp"
+#include "kernel/control/protocol/message_json.hpp"
 
 namespace lockstep::control {
 
@@ -29,6 +29,8 @@ enum field : std::uint32_t {
     verify_fields = 1U << 10,
     detach_field = 1U << 11,
     peer_outdated_field = 1U << 12,
+    node_field = 1U << 13,
+    peer_field = 1U << 14,
 };
 
 struct command_row {
@@ -37,14 +39,15 @@ struct command_row {
     std::uint32_t fields;
 };
 
-constexpr std::array<command_row, 28> rows = {{
+constexpr std::array<command_row, 35> rows = {{
     {command::status, "status", none},
     {command::events, "events", none},
-    {command::new_minor, "new-minor", minor_field | volume_field},
+    {command::new_minor, "new-minor", minor_field | volume_field | detach_field},
     {command::del_minor, "del-minor", minor_field},
     {command::del_resource, "del-resource", none},
     {command::down, "down", force_field},
-    {command::attach, "attach", minor_field | disk_fields | settings_field},
+    {command::attach, "attach",
+     minor_field | disk_fields | settings_field | node_field | peer_field},
     {command::detach, "detach", minor_field | force_field | detach_field},
     {command::disk_options, "disk-options", minor_field | settings_field | defaults_field},
     {command::resize, "resize", minor_field | resize_fields},
@@ -66,6 +69,14 @@ constexpr std::array<command_row, 28> rows = {{
     {command::check_peer, "check-peer", none},
     {command::outdate_peer, "outdate-peer", none},
     {command::restart_engine, "restart-engine", none},
+    {command::set_node_id, "set-node-id", node_field | settings_field},
+    {command::new_peer, "new-peer", peer_field | settings_field},
+    {command::del_peer, "del-peer", peer_field | force_field},
+    {command::new_path, "new-path", peer_field | address_fields},
+    {command::del_path, "del-path", peer_field | address_fields},
+    {command::connect_peer, "connect-peer", peer_field | connect_flags},
+    {command::peer_device_options, "peer-device-options",
+     peer_field | volume_field | settings_field | defaults_field},
 }};
 
 const command_row& row_of(command what) {
@@ -76,28 +87,6 @@ void put_flag(json& into, const char* key, bool value) {
     if (value) {
         into[key] = true;
     }
-}
-
-json settings_json(const std::vector<option_setting>& settings) {
-    json list = json::array();
-    for (const option_setting& entry : settings) {
-        list.push_back(json::array({entry.name, entry.value}));
-    }
-    return list;
-}
-
-void take_settings(json_fields& fields, std::vector<option_setting>& into) {
-    fields.array("settings", max_settings, [&](const json& pair) {
-        const bool good = pair.is_array() && pair.size() == 2 && pair[0].is_string() &&
-                          pair[1].is_string() &&
-                          pair[0].get_ref<const std::string&>().size() <= 64 &&
-                          pair[1].get_ref<const std::string&>().size() <= max_path_bytes;
-        if (!good) {
-            fields.wrong("settings", "an array of pairs of option and value");
-            return;
-        }
-        into.push_back({pair[0].get<std::string>(), pair[1].get<std::string>()});
-    });
 }
 
 void take_disk(json_fields& fields, request& into) {
@@ -131,6 +120,9 @@ void take_addresses(json_fields& fields, request& into) {
 }
 
 void take_fields(json_fields& fields, std::uint32_t which, request& into) {
+    into.node_id = (which & node_field) != 0 ? take_node_id(fields, "node-id") : std::nullopt;
+    into.peer_node_id =
+        (which & peer_field) != 0 ? take_node_id(fields, "peer-node-id") : std::nullopt;
     if ((which & minor_field) != 0) {
         if (!fields.has("minor")) {
             fields.wrong("minor", fmt::format("given: a number from 0 to {}", max_minor));
@@ -198,6 +190,12 @@ void put_fields(json& into, std::uint32_t which, const request& value) {
     if ((which & settings_field) != 0 && !value.settings.empty()) {
         into["settings"] = settings_json(value.settings);
     }
+    if ((which & node_field) != 0 && value.node_id) {
+        into["node-id"] = *value.node_id;
+    }
+    if ((which & peer_field) != 0 && value.peer_node_id) {
+        into["peer-node-id"] = *value.peer_node_id;
+    }
     put_flag(into, "set-defaults", (which & defaults_field) != 0 && value.set_defaults);
     put_flag(into, "force", (which & force_field) != 0 && value.force);
     put_flag(into, "by-intention", (which & detach_field) != 0 && value.by_intention);
@@ -217,6 +215,35 @@ void put_fields(json& into, std::uint32_t which, const request& value) {
 }
 
 } // namespace
+
+json settings_json(const std::vector<option_setting>& settings) {
+    json list = json::array();
+    for (const option_setting& entry : settings) {
+        list.push_back(json::array({entry.name, entry.value}));
+    }
+    return list;
+}
+
+void take_settings(json_fields& fields, std::vector<option_setting>& into) {
+    fields.array("settings", max_settings, [&](const json& pair) {
+        const bool good = pair.is_array() && pair.size() == 2 && pair[0].is_string() &&
+                          pair[1].is_string() &&
+                          pair[0].get_ref<const std::string&>().size() <= 64 &&
+                          pair[1].get_ref<const std::string&>().size() <= max_path_bytes;
+        if (!good) {
+            fields.wrong("settings", "an array of pairs of option and value");
+            return;
+        }
+        into.push_back({pair[0].get<std::string>(), pair[1].get<std::string>()});
+    });
+}
+
+std::optional<std::uint32_t> take_node_id(json_fields& fields, const char* key) {
+    if (!fields.has(key)) {
+        return std::nullopt;
+    }
+    return static_cast<std::uint32_t>(fields.number(key, 0, max_node_id));
+}
 
 std::string_view name(command what) {
     return row_of(what).name;

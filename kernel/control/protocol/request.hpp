@@ -46,6 +46,14 @@ enum class command : std::uint8_t {
     check_peer,     // not in drbd-utils
     outdate_peer,   // the same
     restart_engine, // the same; answered only if it is refused
+    // Of DRBD 9, where nodes have numbers: all but the first need that one before them.
+    set_node_id,
+    new_peer,
+    del_peer,
+    new_path,
+    del_path,
+    connect_peer,
+    peer_device_options,
 };
 
 // The 8.4 spelling: "new-current-uuid".
@@ -67,6 +75,7 @@ constexpr std::size_t max_address_bytes = 256;
 constexpr std::size_t max_settings = 128;
 constexpr std::uint32_t max_minor = (1U << 20) - 1;
 constexpr std::uint32_t max_volume = 65534;
+constexpr std::uint32_t max_node_id = 31;
 constexpr std::uint64_t whole_device = ~std::uint64_t{0};
 // verify: behind what an interrupted one has compared.
 constexpr std::uint64_t where_it_stopped = ~std::uint64_t{0};
@@ -87,7 +96,7 @@ struct request {
     bool set_defaults = false; // ...-options: start from the defaults, not from what is set
 
     bool force = false;                            // primary, detach, disconnect, down
-    bool by_intention = false;                     // detach: the volume is to stay without a disk
+    bool by_intention = false;                     // detach, new_minor: to stay without a disk
     bool peer_outdated = false;                    // primary: on record, no handler is asked
     bool discard_my_data = false;                  // connect
     bool tentative = false;                        // connect
@@ -97,6 +106,9 @@ struct request {
     std::uint64_t size_sectors = 0;                // resize; 0: as large as the disks allow
     std::uint64_t start_sector = where_it_stopped; // verify
     std::uint64_t stop_sector = whole_device;      // verify; the first sector not to be verified
+
+    std::optional<std::uint32_t> node_id;      // set_node_id, attach
+    std::optional<std::uint32_t> peer_node_id; // attach; the other commands of DRBD 9
 
     bool operator==(const request&) const = default;
 };

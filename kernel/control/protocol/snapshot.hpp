@@ -3,9 +3,12 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
+#include "kernel/control/protocol/request.hpp"
 #include "kernel/options/options.hpp"
 #include "kernel/state/types.hpp"
 
@@ -83,8 +86,30 @@ struct log_line {
     bool operator==(const log_line&) const = default;
 };
 
+// As DRBD 9's commands have described it; it lasts while there is no connection, and no disk.
+struct numbered_peer {
+    std::uint32_t node_id = 0;
+    std::string name;
+    std::string local_address; // of its path; empty: it has none
+    std::string peer_address;
+    std::vector<option_setting> settings; // those that were given, normalised
+    std::map<std::uint32_t, std::vector<option_setting>> volume_settings;
+
+    bool operator==(const numbered_peer&) const = default;
+};
+
+struct numbered_node {
+    std::uint32_t node_id = 0;
+    std::vector<option_setting> settings; // of the resource
+    std::optional<numbered_peer> peer;
+
+    bool operator==(const numbered_node&) const = default;
+};
+
 struct snapshot {
     std::string resource;
+    // It was made with a node id: it takes DRBD 9's commands, and is shown as 9 shows one.
+    std::optional<numbered_node> numbered;
     state::role role = state::role::secondary;
     state::role peer_role = state::role::unknown;
     state::connection connection = state::connection::standalone;
@@ -109,6 +134,10 @@ struct snapshot {
     std::vector<volume_snapshot> volumes; // by volume number
     std::vector<log_line> log;            // its last errors, warnings and notices, the oldest first
 
+    const numbered_peer* named_peer() const {
+        return numbered && numbered->peer ? &*numbered->peer : nullptr;
+    }
+    bool has_peer() const { return has_net || named_peer() != nullptr; }
     bool suspended() const { return suspended_user || suspended_no_data || suspended_fencing; }
     bool operator==(const snapshot&) const = default;
 };

@@ -70,6 +70,10 @@ constexpr auto resource_table = std::make_tuple(
     named{"peer-read-lease-ms", &snapshot::peer_read_lease_ms},
     named{"link-waiting-for", &snapshot::link_waits_for});
 
+constexpr auto peer_table = std::make_tuple(named{"name", &numbered_peer::name},
+                                            named{"local-address", &numbered_peer::local_address},
+                                            named{"peer-address", &numbered_peer::peer_address});
+
 constexpr auto log_table =
     std::make_tuple(named{"time", &log_line::time_us}, named{"text", &log_line::text});
 
@@ -172,14 +176,15 @@ void take_history(json_fields& from, volume_snapshot& into) {
     });
 }
 
-void take_log(json_fields& from, std::vector<log_line>& into) {
-    from.array("log", max_log_lines, [&](const json& element) {
+void take_objects(json_fields& from, const char* key, std::size_t max,
+                  const std::function<void(json_fields&)>& take) {
+    from.array(key, max, [&](const json& element) {
         if (!element.is_object()) {
-            from.wrong("log", "an array of objects");
+            from.wrong(key, "an array of objects");
             return;
         }
-        json_fields fields(element, "line of the log");
-        take_all(fields, into.emplace_back(), log_table);
+        json_fields fields(element, key);
+        take(fields);
         if (const result<> good = fields.finish(true); !good) {
             from.adopt(good.error());
         }
@@ -206,10 +211,41 @@ result<volume_snapshot> volume_from_json(const json& object) {
     return taken;
 }
 
+void put_numbered(json& into, const numbered_node& value) {
+    into["node-id"] = value.node_id;
+    into["settings"] = settings_json(value.settings);
+    if (!value.peer) {
+        return;
+    }
+    json& peer = into["peers"].emplace_back();
+    put_all(peer, *value.peer, peer_table);
+    peer["node-id"] = value.peer->node_id;
+    peer["settings"] = settings_json(value.peer->settings);
+    for (const auto& [volume, settings] : value.peer->volume_settings) {
+        peer["volumes"].push_back({{"volume", volume}, {"settings", settings_json(settings)}});
+    }
+}
+
+void take_numbered(json_fields& from, numbered_node& into) {
+    take_settings(from, into.settings);
+    take_objects(from, "peers", 1, [&](json_fields& fields) {
+        numbered_peer& peer = into.peer.emplace();
+        take_all(fields, peer, peer_table);
+        peer.node_id = take_node_id(fields, "node-id").value_or(0);
+        take_settings(fields, peer.settings);
+        take_objects(fields, "volumes", max_volume + 1, [&](json_fields& volume) {
+            take_settings(volume, peer.volume_settings[volume.small<std::uint32_t>("volume", 0)]);
+        });
+    });
+}
+
 } // namespace
 
 json to_json(const snapshot& value) {
     json object;
+    if (value.numbered) {
+        put_numbered(object, *value.numbered);
+    }
     put_all(object, value, resource_table);
     state::volume_state common;
     common.role = value.role;
@@ -242,7 +278,12 @@ result<snapshot> snapshot_from_json(const json& object) {
     taken.connection = common.connection;
     take_options(fields, "net", taken.net);
     take_options(fields, "options", taken.options);
-    take_log(fields, taken.log);
+    take_objects(fields, "log", max_log_lines,
+                 [&](json_fields& line) { take_all(line, taken.log.emplace_back(), log_table); });
+    if (const auto node_id = take_node_id(fields, "node-id")) {
+        taken.numbered.emplace().node_id = *node_id;
+        take_numbered(fields, *taken.numbered);
+    }
     fields.array("volumes", 65536, [&](const json& element) {
         result<volume_snapshot> volume = volume_from_json(element);
         if (volume) {

@@ -3,6 +3,8 @@
 #include <array>
 #include <utility>
 
+#include <algorithm>
+
 #include <fmt/format.h>
 
 namespace lockstep::control {
@@ -83,6 +85,22 @@ std::string percent_done(const progress_snapshot& from) {
     }
     const double done = static_cast<double>(from.total_bits - from.left_bits);
     return fmt::format("{:.2f}", 100.0 * done / static_cast<double>(from.total_bits));
+}
+
+in_flight in_flight_of(const snapshot& from) {
+    in_flight sum;
+    for (const volume_snapshot& volume : from.volumes) {
+        sum.application += volume.application_in_flight_sectors;
+        sum.resync += volume.resync_in_flight_sectors;
+    }
+    return sum;
+}
+
+bool peer_is_client(const snapshot& whole, const volume_snapshot& volume) {
+    const numbered_peer* peer = whole.named_peer();
+    return peer != nullptr && peer->volume_settings.contains(volume.volume) &&
+           std::ranges::count(peer->volume_settings.at(volume.volume),
+                              option_setting{"bitmap", "no"}) != 0;
 }
 
 } // namespace lockstep::control

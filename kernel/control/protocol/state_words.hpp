@@ -23,4 +23,14 @@ std::string_view backing_device_word(const volume_snapshot& from); // "/dev/sdb1
 // How much of a resync or verify is done, with two decimals: "12.34".
 std::string percent_done(const progress_snapshot& from);
 
+// Sectors on their way to the peer, of all volumes.
+struct in_flight {
+    std::uint64_t application = 0;
+    std::uint64_t resync = 0;
+};
+in_flight in_flight_of(const snapshot& from);
+
+// The configuration gives it no disk: DRBD 9 says so by `bitmap no`.
+bool peer_is_client(const snapshot& whole, const volume_snapshot& volume);
+
 } // namespace lockstep::control

@@ -5,7 +5,8 @@
 
 #include <fmt/format.h>
 
-#include "kernel/format/superblock.hpp"
+#include "kernel/format/bitmap.hpp"
+#include "kernel/format/pair_superblock.hpp"
 #include "kernel/replica/disk/attach_job.hpp"
 #include "kernel/replica/machinery.hpp"
 #include "kernel/replica/promotion.hpp"
@@ -196,10 +197,17 @@ static std::uint64_t size_to_keep(const volume& target) {
 bool disk_management::prepare(volume& target) {
     local_disk& own = *target.disk;
     attach_job& job = *target.attaching;
-    own.loaded(format::decode_superblock({job.buffer.get(), format::block_bytes}));
+    const auto found =
+        format::pair_superblock::decode({job.buffer.get(), format::block_bytes},
+                                        {own.properties.node_id, own.properties.peer_node_id});
+    if (!found) {
+        fail_attach(target, found.error());
+        return false;
+    }
+    own.loaded(*found);
     const auto layout = format::check_attach(own.super, placement_of(own.properties),
                                              own.properties.metadata_sectors * 512,
-                                             own.properties.data_sectors * 512);
+                                             own.properties.data_sectors * 512, found->bitmaps());
     if (!layout) {
         fail_attach(target, layout.error());
         return false;
@@ -236,15 +244,17 @@ bool disk_management::prepare(volume& target) {
     const auto ring = own.super.striping();
     own.log = std::make_unique<activity_log>(
         activity_log::slots_for(target.options.al_extents, ring), ring);
-    job.judged =
-        state::state_on_attach(flags, target.at_peer.whole_state(), target.options.fencing);
+    const options::fencing policy =
+        found->remembers_fencing() ? options::fencing::resource_only : target.options.fencing;
+    job.judged = state::state_on_attach(flags, target.at_peer.whole_state(), policy);
     return true;
 }
 
 void disk_management::read_bitmap(volume& target) {
     local_disk& own = *target.disk;
     attach_job& job = *target.attaching;
-    const std::uint64_t total = own.bits.pages() * bitmap::page_size;
+    const std::uint64_t total =
+        format::bitmap_bytes_on_disk(own.bits.device_sectors(), own.layout.peers);
     if (job.bitmap_read >= total || job.judged.set_all_bits) {
         bitmap_loaded(target);
         return;
@@ -252,8 +262,9 @@ void disk_management::read_bitmap(volume& target) {
     job.request.op = disk_request::operation::read;
     job.request.device = backing::metadata;
     job.request.offset = own.layout.bitmap_offset + job.bitmap_read;
-    job.request.size = static_cast<std::uint32_t>(
-        std::min<std::uint64_t>(attach_job::chunk_bytes, total - job.bitmap_read));
+    const std::uint64_t whole_pages =
+        attach_job::chunk_bytes - attach_job::chunk_bytes % own.stored_page_bytes();
+    job.request.size = static_cast<std::uint32_t>(std::min(whole_pages, total - job.bitmap_read));
     job.request.finished = [](disk_request& request, int error) {
         auto& found = *static_cast<volume*>(request.owner);
         found.owner->disks.bitmap_chunk_read(found, error);
@@ -271,9 +282,8 @@ void disk_management::bitmap_chunk_read(volume& target, int error) {
         fail_attach(target, why.value());
         return;
     }
-    for (std::uint64_t at = 0; at < job.request.size; at += bitmap::page_size) {
-        own.bits.load_page((job.bitmap_read + at) / bitmap::page_size,
-                           {job.buffer.get() + at, bitmap::page_size});
+    for (std::uint64_t at = 0; at < job.request.size; at += own.stored_page_bytes()) {
+        own.load_page((job.bitmap_read + at) / own.stored_page_bytes(), job.buffer.get() + at);
     }
     job.bitmap_read += job.request.size;
     read_bitmap(target);

@@ -7,6 +7,8 @@
 #include <new>
 #include <utility>
 
+#include "kernel/format/bitmap.hpp"
+#include "kernel/format/peer_bitmaps.hpp"
 #include "kernel/replica/machinery.hpp"
 
 namespace lockstep::replica {
@@ -18,14 +20,18 @@ void local_disk::released::operator()(std::byte* memory) const noexcept {
 local_disk::local_disk(machinery& all, volume& owner, const disk_properties& given)
     : properties(given), all_(all), owner_(owner),
       deadline_(all.clock, [this] { check_deadline(); }) {
-    constexpr std::size_t blocks = 3 + page_slots;
+    allocate_buffers();
+}
+
+void local_disk::allocate_buffers() {
+    const std::size_t blocks = 2 + (1 + page_slots) * on_disk_.bitmaps();
     void* memory = std::aligned_alloc(format::block_bytes, blocks * format::block_bytes);
     LOCKSTEP_CHECK(memory != nullptr);
     memory_.reset(static_cast<std::byte*>(memory));
     super_buffer_ = memory_.get();
     log_buffer_ = super_buffer_ + format::block_bytes;
     log_page_buffer_ = log_buffer_ + format::block_bytes;
-    page_buffers_ = log_page_buffer_ + format::block_bytes;
+    page_buffers_ = log_page_buffer_ + stored_page_bytes();
 }
 
 local_disk::~local_disk() = default;
@@ -176,6 +182,20 @@ void local_disk::metadata_failed(const char* what, int error) {
 
 // --- superblock ---
 
+void local_disk::loaded(const format::pair_superblock& found) {
+    on_disk_ = found;
+    super = found.found();
+    stored_flags_ = super.flags;
+    if (found.bitmaps() > 1) {
+        allocate_buffers();
+    }
+}
+
+void local_disk::encode_superblock(const format::superblock& value) {
+    on_disk_.encode(value, owner_.options.fencing != options::fencing::dont_care,
+                    {super_buffer_, format::block_bytes});
+}
+
 void local_disk::mark_superblock() {
     super_dirty_ = true;
     if (!super_writing_ && !abandoned_ && !super_held_) {
@@ -220,7 +240,7 @@ void local_disk::write_ahead(const format::superblock& value, on_stored done) {
     super_writing_ = true;
     writing_flags_ = value.flags;
     super_served_.push_back(std::move(done));
-    format::encode(value, {super_buffer_, format::block_bytes});
+    encode_superblock(value);
     flush_before_superblock();
 }
 
@@ -265,7 +285,7 @@ void local_disk::write_superblock_now() {
                          std::make_move_iterator(super_waiting_.end()));
     super_waiting_.clear();
     // As it is now: what it says of the data holds for what the flush covers.
-    format::encode(super, {super_buffer_, format::block_bytes});
+    encode_superblock(super);
     flush_before_superblock();
 }
 
@@ -284,16 +304,27 @@ void local_disk::superblock_flushed(int error) {
         superblock_written(error);
         return;
     }
+    // The sector with the magic and the current generation comes last: it makes the rest true.
+    const std::uint32_t first = properties.logical_block_bytes;
+    write_superblock_from(on_disk_.is_v09() && first < format::block_bytes ? first : 0);
+}
+
+void local_disk::write_superblock_from(std::uint32_t byte) {
     super_request_ = {};
     super_request_.op = disk_request::operation::write;
     super_request_.device = backing::metadata;
     super_request_.fua = owner_.options.md_flushes;
-    super_request_.offset = layout.superblock_offset;
-    super_request_.size = properties.logical_block_bytes;
-    super_request_.memory = super_buffer_;
+    super_request_.offset = layout.superblock_offset + byte;
+    super_request_.size = byte == 0 ? properties.logical_block_bytes : format::block_bytes - byte;
+    super_request_.memory = super_buffer_ + byte;
     super_request_.owner = this;
     super_request_.finished = [](disk_request& done, int result) {
-        static_cast<local_disk*>(done.owner)->superblock_written(result);
+        auto& self = *static_cast<local_disk*>(done.owner);
+        if (result == 0 && done.memory != self.super_buffer_) {
+            self.write_superblock_from(0);
+        } else {
+            self.superblock_written(result);
+        }
     };
     submit(super_request_);
 }
@@ -321,6 +352,36 @@ void local_disk::superblock_written(int error) {
 }
 
 // --- bitmap ---
+
+std::uint64_t local_disk::bits_from(std::uint64_t page) const {
+    return bits.bits() - page * bitmap::bits_per_page;
+}
+
+void local_disk::load_page(std::uint64_t page, std::byte* stored) {
+    const bool others_lack_all =
+        format::gather_peer_bitmap({stored, stored_page_bytes()}, on_disk_.bitmaps(),
+                                   on_disk_.bitmap_index(), bits_from(page));
+    bits.load_page(page, {stored, bitmap::page_size});
+    if (!others_lack_all) {
+        bits.mark_page_dirty(page);
+    }
+}
+
+void local_disk::submit_page(disk_request& request, std::uint64_t page) {
+    format::spread_peer_bitmap({request.memory, stored_page_bytes()}, on_disk_.bitmaps(),
+                               on_disk_.bitmap_index(), bits_from(page));
+    const std::uint64_t first = page * stored_page_bytes();
+    const std::uint64_t end =
+        format::bitmap_bytes_on_disk(bits.device_sectors(), on_disk_.bitmaps());
+    request.op = disk_request::operation::write;
+    request.device = backing::metadata;
+    request.fua = owner_.options.md_flushes;
+    request.offset = layout.bitmap_offset + first;
+    request.size =
+        static_cast<std::uint32_t>(std::min<std::uint64_t>(stored_page_bytes(), end - first));
+    ++bitmap_writes;
+    submit(request);
+}
 
 void local_disk::store_bitmap(on_stored done) {
     if (abandoned_) {
@@ -354,8 +415,8 @@ void local_disk::write_pages() {
                 break;
             }
             job.next_page = page + 1;
-            std::byte* buffer =
-                page_buffers_ + static_cast<std::size_t>(&slot - slots_.data()) * bitmap::page_size;
+            std::byte* buffer = page_buffers_ + static_cast<std::size_t>(&slot - slots_.data()) *
+                                                    stored_page_bytes();
             flush_first |= cleared_since_flush(page);
             bits.begin_page_write(page, {buffer, bitmap::page_size});
             slot.disk = this;
@@ -403,18 +464,12 @@ void local_disk::submit_pages() {
         if (!slot.busy) {
             continue;
         }
-        slot.request.op = disk_request::operation::write;
-        slot.request.device = backing::metadata;
-        slot.request.fua = owner_.options.md_flushes;
-        slot.request.offset = layout.bitmap_offset + slot.page * bitmap::page_size;
-        slot.request.size = bitmap::page_size;
         slot.request.owner = &slot;
         slot.request.finished = [](disk_request& request, int error) {
             auto& done = *static_cast<page_slot*>(request.owner);
             done.disk->page_written(done, error);
         };
-        ++bitmap_writes;
-        submit(slot.request);
+        submit_page(slot.request, slot.page);
     }
 }
 
@@ -442,159 +497,6 @@ void local_disk::finish_bitmap_job() {
     bitmap_job job = std::move(bitmap_jobs_.front());
     bitmap_jobs_.erase(bitmap_jobs_.begin());
     job.done(!job.failed);
-}
-
-// --- activity log ---
-
-void local_disk::pump_log() {
-    if (abandoned_ || log == nullptr || log_phase_ != log_phase::idle || empty_blocks_left_ > 0 ||
-        !log->transaction_needed()) {
-        return;
-    }
-    transaction_ = log->prepare_transaction({log_buffer_, format::block_bytes});
-    evicted_at_ = 0;
-    if (transaction_.evicted.empty()) {
-        write_log_block();
-        return;
-    }
-    log_phase_ = log_phase::flushing;
-    log_flush_clears_ = bits.clears();
-    flush_data(log_request_, [](disk_request& done, int error) {
-        static_cast<local_disk*>(done.owner)->log_data_flushed(error);
-    });
-}
-
-void local_disk::log_data_flushed(int error) {
-    if (error != 0) {
-        log_phase_ = log_phase::idle;
-        metadata_failed("the data device could not be flushed", error);
-        return;
-    }
-    data_flushed(log_flush_clears_);
-    log_phase_ = log_phase::pages;
-    write_evicted_pages();
-}
-
-void local_disk::write_evicted_pages() {
-    for (; evicted_at_ < transaction_.evicted.size(); ++evicted_at_) {
-        const std::uint64_t sector =
-            std::uint64_t{transaction_.evicted[evicted_at_]} * format::al_extent_sectors;
-        const std::uint64_t page = bitmap::page_of_sector(sector);
-        if (page >= bits.pages() || bits.page_stored(page)) {
-            continue;
-        }
-        if (bits.page_writing(page)) {
-            return; // page_written() comes back here
-        }
-        log_page_ = page;
-        log_page_busy_ = true;
-        const bool flush_first = cleared_since_flush(page);
-        bits.begin_page_write(page, {log_page_buffer_, bitmap::page_size});
-        if (!flush_first) {
-            write_log_page();
-            return;
-        }
-        log_flush_clears_ = bits.clears();
-        flush_data(log_request_, [](disk_request& done, int error) {
-            static_cast<local_disk*>(done.owner)->log_page_flushed(error);
-        });
-        return;
-    }
-    write_log_block();
-}
-
-void local_disk::log_page_flushed(int error) {
-    if (error != 0) {
-        log_page_written(error);
-        return;
-    }
-    data_flushed(log_flush_clears_);
-    write_log_page();
-}
-
-void local_disk::write_log_page() {
-    log_request_ = {};
-    log_request_.op = disk_request::operation::write;
-    log_request_.device = backing::metadata;
-    log_request_.fua = owner_.options.md_flushes;
-    log_request_.offset = layout.bitmap_offset + log_page_ * bitmap::page_size;
-    log_request_.size = bitmap::page_size;
-    log_request_.memory = log_page_buffer_;
-    log_request_.owner = this;
-    log_request_.finished = [](disk_request& done, int error) {
-        static_cast<local_disk*>(done.owner)->log_page_written(error);
-    };
-    ++bitmap_writes;
-    submit(log_request_);
-}
-
-void local_disk::log_page_written(int error) {
-    log_page_busy_ = false;
-    bits.end_page_write(log_page_, error == 0);
-    if (error != 0) {
-        log_phase_ = log_phase::idle;
-        metadata_failed("the bitmap could not be written", error);
-        return;
-    }
-    write_evicted_pages();
-    write_pages();
-}
-
-void local_disk::write_log_block() {
-    log_phase_ = log_phase::block;
-    log_request_ = {};
-    log_request_.op = disk_request::operation::write;
-    log_request_.device = backing::metadata;
-    log_request_.fua = owner_.options.md_flushes;
-    log_request_.offset =
-        layout.activity_log_offset + std::uint64_t{transaction_.ring_block} * format::block_bytes;
-    log_request_.size = format::block_bytes;
-    log_request_.memory = log_buffer_;
-    log_request_.owner = this;
-    log_request_.finished = [](disk_request& done, int error) {
-        static_cast<local_disk*>(done.owner)->log_block_written(error);
-    };
-    ++log_writes;
-    submit(log_request_);
-}
-
-void local_disk::log_block_written(int error) {
-    log_phase_ = log_phase::idle;
-    if (error != 0) {
-        metadata_failed("the activity log could not be written", error);
-        if (empty_blocks_left_ > 0) {
-            empty_blocks_left_ = 0;
-            empty_done_(false);
-        }
-        return;
-    }
-    log->commit_transaction();
-    if (empty_blocks_left_ > 0) {
-        --empty_blocks_left_;
-        write_next_empty_block();
-        return;
-    }
-    if (!abandoned_) {
-        all_.writes.log_committed(owner_);
-    }
-    pump_log();
-}
-
-void local_disk::initialise_log(on_stored done) {
-    LOCKSTEP_CHECK(log_phase_ == log_phase::idle);
-    empty_blocks_left_ = static_cast<std::uint32_t>(log->ring().total_blocks());
-    empty_done_ = std::move(done);
-    write_next_empty_block();
-}
-
-void local_disk::write_next_empty_block() {
-    if (empty_blocks_left_ == 0) {
-        auto done = std::move(empty_done_);
-        done(true);
-        return;
-    }
-    transaction_ = log->prepare_empty_transaction({log_buffer_, format::block_bytes});
-    write_log_block();
 }
 
 } // namespace lockstep::replica

@@ -19,7 +19,7 @@
 #include <vector>
 
 #include "kernel/format/geometry.hpp"
-#include "kernel/format/superblock.hpp"
+#include "kernel/format/pair_superblock.hpp"
 #include "kernel/replica/disk/activity_log.hpp"
 #include "kernel/replica/disk/bitmap.hpp"
 #include "kernel/replica/ports.hpp"
@@ -62,10 +62,7 @@ public:
     // --- superblock ---
     void mark_superblock();
     // What is on disk: said once, when it has been read.
-    void loaded(const format::superblock& found) {
-        super = found;
-        stored_flags_ = found.flags;
-    }
+    void loaded(const format::pair_superblock& found);
     // Writes it if anything changed since the last write began; `done` when it is durable.
     void store_superblock(on_stored done);
     bool superblock_dirty() const { return super_dirty_ || super_writing_; }
@@ -88,6 +85,10 @@ public:
     }
 
     // --- bitmap ---
+    // What a page takes on disk, where it lies between those of other nodes (peer_bitmaps.hpp).
+    std::size_t stored_page_bytes() const { return bitmap::page_size * on_disk_.bitmaps(); }
+    // Takes so many bytes as they were read, and spoils them.
+    void load_page(std::uint64_t page, std::byte* stored);
     // Stores every page that is dirty now.
     void store_bitmap(on_stored done);
     bool storing_bitmap() const { return pages_writing_ > 0 || !bitmap_jobs_.empty(); }
@@ -137,13 +138,19 @@ private:
         bool failed = false;
     };
 
+    void allocate_buffers();
+    void encode_superblock(const format::superblock& value);
     void write_superblock();
     void write_superblock_now();
     void flush_before_superblock();
     void superblock_flushed(int error);
+    void write_superblock_from(std::uint32_t byte);
     void superblock_written(int error);
     bool cleared_since_flush(std::uint64_t page) const;
     void data_flushed(std::uint64_t clears);
+    std::uint64_t bits_from(std::uint64_t page) const;
+    // `request.memory` has the copy of the page, and room for what it takes on disk.
+    void submit_page(disk_request& request, std::uint64_t page);
     void write_pages();
     void submit_pages();
     void pages_flushed(int error);
@@ -178,6 +185,7 @@ private:
     std::byte* page_buffers_ = nullptr;
     std::byte* log_page_buffer_ = nullptr;
 
+    format::pair_superblock on_disk_;
     bool super_dirty_ = false;
     bool super_writing_ = false;
     bool super_due_ = false;       // waits for the peer's writes

@@ -50,7 +50,8 @@ result<format::geometry> layout_on(const volume& target, const disk_properties& 
         return own.layout;
     }
     return format::lay_out(own.layout.where, properties.metadata_sectors * format::sector_bytes,
-                           properties.data_sectors * format::sector_bytes, striping);
+                           properties.data_sectors * format::sector_bytes, striping,
+                           own.layout.peers);
 }
 
 volume* metadata_moves::find(volume_number number, std::uint64_t serial) const {

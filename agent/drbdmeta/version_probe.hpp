@@ -1,0 +1,15 @@
+// Which version the metadata on a disk are of, before anything is said about them.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "agent/drbdmeta/command_line.hpp"
+
+namespace lockstep::drbdmeta {
+
+// The number of the peer's record, if they are of v09: in their place, or where that was before the
+// disk has grown. What goes wrong is not told: the command meets it again.
+std::optional<std::uint32_t> peer_if_v09(const invocation& call, std::optional<unsigned> minor);
+
+} // namespace lockstep::drbdmeta

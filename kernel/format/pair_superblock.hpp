@@ -1,0 +1,57 @@
+// The superblock of a disk that has one peer, whichever version it is of: seen and changed as that
+// of v08, and stored as what it was.
+//
+//   v08                                  v09
+//   bitmap identifier                    in the peer's record
+//   connected, peer outdated, full sync  in the peer's record
+//   two older generations                the youngest two of 32
+//   Primary                              Primary and crashed Primary: the first alone a Secondary
+//                                        has there whose peer is Primary
+//
+// A peer whose number nobody has said is what v09 calls a node that was never seen: it has the
+// first bitmap, and the records of all numbers are its own. DRBD 9 gives just that to whom it
+// meets.
+#pragma once
+
+#include <optional>
+
+#include "kernel/format/superblock_v09.hpp"
+
+namespace lockstep::format {
+
+// As far as the configuration has them; each at most peers_max.
+struct node_ids {
+    std::optional<std::uint32_t> own;
+    std::optional<std::uint32_t> peer;
+};
+
+// The record that says how the one peer stands.
+std::uint32_t record_of_peer(const superblock_v09& value);
+// By the table above. DRBD 9 learns from the disk whether the peer has to be fenced.
+void put_pair(superblock_v09& stored, const superblock& value, bool with_fencing);
+
+class pair_superblock {
+public:
+    pair_superblock() = default; // of v08
+
+    // Of a whole block. What is not v09 is taken for v08, and left to check_attach(). Errors: 119,
+    // also for the disk of another node, of another peer, or of several.
+    static result<pair_superblock> decode(const_byte_span block, node_ids configured = {});
+
+    const superblock& found() const { return found_; }
+    bool is_v09() const { return v09_.has_value(); }
+    std::uint32_t bitmaps() const { return v09_ ? v09_->bitmaps : 1; }
+    std::uint32_t bitmap_index() const; // the peer's
+    // The peer had to be fenced, and is not configured yet to say whether that is still so.
+    bool remembers_fencing() const { return remembers_fencing_; }
+
+    // Fills a block of 4096 bytes with what was found, changed to `value`; no allocation.
+    void encode(const superblock& value, bool with_fencing, byte_span block) const;
+
+private:
+    superblock found_;
+    std::optional<superblock_v09> v09_;
+    bool remembers_fencing_ = false;
+};
+
+} // namespace lockstep::format
