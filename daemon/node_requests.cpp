@@ -380,7 +380,9 @@ void node_daemon::fence_asked(client_number who, const request& what) {
     arbiter_->fence_asked(what.resource, who,
                           what.reason == fence_reason::own_disk    ? asked_for::own_disk
                           : what.reason == fence_reason::peer_disk ? asked_for::disk
-                                                                   : asked_for::link,
+                          : what.reason == fence_reason::unconfirmed_disk
+                              ? asked_for::unconfirmed_disk
+                              : asked_for::link,
                           what.link);
 }
 

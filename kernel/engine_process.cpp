@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include <cerrno>
+#include <cstdlib>
 #include <cstring>
 #include <utility>
 
@@ -259,6 +260,10 @@ result<> process::start_rooms() {
     helpers.limit_ms = settings_.helper_limit_s * 1000;
     helpers.environment = {"LOCKSTEP_RUNTIME_DIRECTORY=" + runtime_.root(),
                            "LOCKSTEP_HANDLER_LIMIT=engine"};
+    // The drbdadm of drbd-utils reads the configuration in the language that this says.
+    if (const char* version = std::getenv("DRBD_DRIVER_VERSION_OVERRIDE")) {
+        helpers.environment.push_back(std::string("DRBD_DRIVER_VERSION_OVERRIDE=") + version);
+    }
     host::port_hooks& hooks = *this;
     ports_ = std::make_unique<host::replica_ports>(
         host::replica_ports::parts{*loop_, *keeper_, claims_, *log_, disks, helpers,

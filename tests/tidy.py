@@ -49,6 +49,7 @@ FUZZERS = {
     "kernel/format/activity_log.hpp": "format/activity_log_fuzz.cpp",
     "kernel/format/al_replay.hpp": "format/al83_fuzz.cpp",
     "kernel/format/bitmap.hpp": "format/superblock_fuzz.cpp",
+    "kernel/format/pair_superblock.hpp": "format/superblock_v09_fuzz.cpp",
     "kernel/format/superblock.hpp": "format/superblock_fuzz.cpp",
     "kernel/format/superblock_v09.hpp": "format/superblock_v09_fuzz.cpp",
     "kernel/host/keeper_message.hpp": "host/keeper_message_fuzz.cpp",

@@ -12,9 +12,10 @@ namespace lockstep::arbiter {
 
 // What the engine's fence-peer handler asks for.
 enum class fence_cause : std::uint8_t {
-    link,     // the peer cannot be reached
-    disk,     // it can, and does not have what was written
-    own_disk, // this node does not have it
+    link,             // the peer cannot be reached
+    disk,             // it can, and does not have what was written
+    own_disk,         // this node does not have it
+    unconfirmed_disk, // it is to be promoted, and the peer has no disk to compare with
 };
 
 class fence_questions {

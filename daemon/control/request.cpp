@@ -125,6 +125,9 @@ fence_reason reason_of(std::string_view in_environment) {
     if (in_environment == "own-disk") {
         return fence_reason::own_disk;
     }
+    if (in_environment == "unconfirmed-disk") {
+        return fence_reason::unconfirmed_disk;
+    }
     const bool of_peer = in_environment == "peer-disk" || in_environment == "write-refused";
     return of_peer ? fence_reason::peer_disk : fence_reason::peer_lost;
 }
@@ -164,7 +167,7 @@ result<request> parse_request(std::string_view text) {
     }
     std::uint8_t reason = 0;
     if (!take_number(*from, "reason", reason) ||
-        reason > static_cast<std::uint8_t>(fence_reason::own_disk)) {
+        reason > static_cast<std::uint8_t>(fence_reason::unconfirmed_disk)) {
         return fail("not a reason of this version", "reason");
     }
     read.reason = static_cast<fence_reason>(reason);

@@ -47,9 +47,10 @@ constexpr int code_not_current = 3;
 
 // Why the engine asks: DRBD_FENCE_REASON of its handler.
 enum class fence_reason : std::uint8_t {
-    peer_lost, // or is to be promoted without it; the in-kernel DRBD gives no reason
-    peer_disk, // the peer is there, and lacks what was written
-    own_disk,  // this node does
+    peer_lost,        // or is to be promoted without it; the in-kernel DRBD gives no reason
+    peer_disk,        // the peer is there, and lacks what was written
+    own_disk,         // this node does
+    unconfirmed_disk, // it may, and is to be promoted
 };
 
 struct request {

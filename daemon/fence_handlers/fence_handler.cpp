@@ -127,7 +127,7 @@ public:
             return ask_lockstepd(back ? "unfence-peer" : "fence-peer");
         }
         const std::string reason = variable("DRBD_FENCE_REASON");
-        if (reason == "own-disk" || reason == "peer-disk" || reason == "write-refused") {
+        if (reason.ends_with("-disk") || reason == "write-refused") {
             return static_cast<int>(answer::inconsistent);
         }
         if (name == "outdate-peer") {

@@ -118,6 +118,19 @@ void fencing::ask(std::function<void(consent)> done) {
     }
 }
 
+bool fencing::has_unconfirmed_disk() const {
+    return policy() == options::fencing::resource_and_stonith &&
+           std::ranges::any_of(all_.volumes, [](const auto& entry) {
+               return entry.second->is_unconfirmed && entry.second->at_peer.connected();
+           });
+}
+
+void fencing::confirm_disks(std::function<void(bool)> done) {
+    all_.helpers.call_for_resource(
+        "fence-disk", "unconfirmed-disk",
+        [done = std::move(done)](int exit_code) { done(exit_code != 6); });
+}
+
 void fencing::peer_is_excluded() {
     if (!all_.peer.is_connected() && !all_.peer.handshake.state_sent()) {
         all_.log(log_level::notice, "the peer's disk is Outdated, as whoever promotes knows");

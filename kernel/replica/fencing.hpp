@@ -8,14 +8,15 @@
 //   peer_disk    fence-disk  peer-disk      connected Primary: the peer's disk is not UpToDate
 //   peer_disk    fence-disk  write-refused  connected Primary: NEG_ACK for a write
 //   own_disk     fence-disk  own-disk       connected Primary: its own disk is not UpToDate
+//   -            fence-disk  unconfirmed-disk  before a promotion: see confirm_disks()
 //
 // The first question is DRBD's, asked by every policy but dont-care. The others are ours: with
 // resource-and-stonith every acknowledged write is on both disks, or somebody has put on record
 // that one of them does not count any more. They are asked with that policy only. A handler that
 // knows nothing of reasons would take the peer for the culprit, and could shoot the node that has
 // the only good data, or one whose disk was detached for repair; so these come as a verb of their
-// own, which our drbdadm runs only for a handler that knows DRBD_FENCE_REASON, and any other
-// drbdadm refuses with 3. Then the Primary goes on as DRBD does. Nothing of it shows on the wire.
+// own, which our drbdadm runs only for a handler that knows DRBD_FENCE_REASON, and answers
+// with 3 otherwise. Then the Primary goes on as DRBD does. Nothing of it shows on the wire.
 //
 //   exit   meaning                       peer lost: the peer's disk becomes    a disk lost
 //   3      Inconsistent or worse         Inconsistent                          go on
@@ -67,6 +68,10 @@ public:
     enum class consent : std::uint8_t { given, refused, open };
     // For a promotion.
     void ask(std::function<void(consent)> done);
+    // Likewise: a Consistent disk is called UpToDate beside a peer that has none, though the disk
+    // which that one lacks may be newer. Only 6 refuses.
+    bool has_unconfirmed_disk() const;
+    void confirm_disks(std::function<void(bool)> done);
 
     // The answer to that question before it is asked, from who would have been asked.
     void peer_is_excluded();

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <memory>
 #include <set>
+#include <utility>
 
 #include <fmt/format.h>
 
@@ -70,6 +71,23 @@ private:
         return true;
     }
 
+    bool wait_for_confirmation() {
+        if (force_ || !all_.fencing.has_unconfirmed_disk() || std::exchange(confirmed_, true)) {
+            return false;
+        }
+        all_.fencing.confirm_disks([self = shared_from_this()](bool is_current) {
+            if (is_current) {
+                self->attempt();
+                return;
+            }
+            outcome refusal = outcome_of(verdict::no_up_to_date_disk);
+            refusal.info.emplace_back("the disk that the peer has not attached has newer data, "
+                                      "says the fence-peer handler");
+            self->done_(refusal);
+        });
+        return true;
+    }
+
     bool is_granted() const {
         const volume* const forced = forced_volume();
         const verdict now = forced != nullptr
@@ -79,7 +97,7 @@ private:
     }
 
     void ask_for_role() {
-        if (wait_for_lease()) {
+        if (wait_for_lease() || wait_for_confirmation()) {
             return;
         }
         auto self = shared_from_this();
@@ -275,6 +293,7 @@ private:
     bool was_primary_ = false;
     std::set<volume_number> forced_;
     bool asked_ = false;
+    bool confirmed_ = false;
     bool waited_ = false;
     unsigned tries_ = 0;
     std::unique_ptr<timer> retry_;

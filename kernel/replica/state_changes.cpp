@@ -294,6 +294,17 @@ void state_changes::log_change(const volume& target, const state::volume_state& 
     }
 }
 
+static bool is_unconfirmed(const volume& target, const state::volume_state& before,
+                           const state::volume_state& after) {
+    const disk was = before.disk == disk::negotiating ? target.negotiated_disk : before.disk;
+    const bool is_connected = after.connection >= connection::connected;
+    const bool is_compared = is_connected && after.peer_disk > disk::inconsistent;
+    return (target.is_unconfirmed ||
+            (was == disk::consistent && is_connected && after.peer_disk < disk::inconsistent)) &&
+           after.disk == disk::up_to_date && !is_compared && after.role != role::primary &&
+           after.peer_role != role::primary;
+}
+
 void state_changes::at_change(volume& target, const state::volume_state& before,
                               const state::volume_state& after) {
     if (sends_data(before) != sends_data(after) ||
@@ -319,6 +330,7 @@ void state_changes::at_change(volume& target, const state::volume_state& before,
         target.at_peer.consider_resync = true;
     }
     note_who_is_behind(target.at_peer, before, after);
+    target.is_unconfirmed = is_unconfirmed(target, before, after);
     // Demoted with errors it has told nobody that anything was written.
     target.generation_is_idle &= after.role != role::primary || after.suspended_fencing;
     target.at_peer.marked_by_command &= state::keeps_marks_of_command(after);
@@ -407,7 +419,9 @@ void state_changes::note_who_is_behind(peer_volume& target, const state::volume_
         target.own_behind = false;
         target.is_behind = false;
     }
-    target.own.peer_is_ahead &= !in_sync;
+    const bool is_forced = before.role != after.role && before.disk < disk::consistent &&
+                           after.disk == disk::up_to_date;
+    target.own.peer_is_ahead &= !in_sync && !is_forced;
     // What a Primary has not flushed itself nobody is told: its successor takes it for unflushed. A
     // Secondary that is connected asks for no more than the peer has.
     const bool loses_primary = before.connection >= connection::connected &&

@@ -13,7 +13,7 @@ set_source_files_properties(disk.cpp PROPERTIES COMPILE_OPTIONS "-fno-builtin-me
 foreach(subject IN ITEMS
         attach block_size completion concurrent_writes disk_options disk_return drbd_9_peer fencing
         fencing_disk fencing_promotion fencing_resync full_sync_start generation handlers
-        handshake_commands integrity leaning_primary net_options operation oracle pace peer_settings
+        handshake_commands integrity leaning_primary metadata_v09 net_options operation oracle pace peer_settings
         read_lease received_writes recovery resize resize_faults resource_options resync_order
         split_brain split_options two_primaries volume_added volume_removed)
   lockstep_test(simulation_${subject} SOURCES ${subject}_test.cpp DEPENDS kernel/replica

@@ -211,6 +211,28 @@ void a_promotion_that_ends_while_all_is_frozen_makes_no_generation(void**) {
     assert_int_equal(it.called(it.a, "split-brain"), 0);
 }
 
+// A has gone on alone, and comes back without its disk: it cannot tell B what that lacks.
+void a_peer_without_a_disk_does_not_vouch_for_ours(void**) {
+    for (const bool is_behind : {true, false}) {
+        fenced_pair it;
+        it.handler_exits(it.a, "fence-peer", is_behind ? 7 : 1);
+        it.nodes[it.b]->crash(true);
+        it.write(it.a, 0, 0, 8, true);
+        it.run_for(5 * second);
+        it.nodes[it.a]->crash(true);
+        it.nodes[it.a]->start();
+        it.nodes[it.b]->start();
+        it.expect(it.attach(it.b), "B has its disk");
+        it.connect_both();
+        it.wait([&] { return it.peer_disk_of(it.b) == state::disk::diskless; }, "connected");
+        it.run_for(second);
+        it.handler_exits(it.b, "fence-peer", is_behind ? 6 : 4);
+        it.expect(it.primary(it.b) != is_behind, "B does as its handler says");
+        it.expect(it.attach(it.a), "A has its disk again");
+        it.converge();
+    }
+}
+
 } // namespace
 
 int main() {
@@ -226,6 +248,7 @@ int main() {
         cmocka_unit_test(a_promotion_does_not_wait_for_ever),
         cmocka_unit_test(who_was_to_go_on_without_a_crashed_primary_is_not_overwritten_by_it),
         cmocka_unit_test(a_promotion_that_ends_while_all_is_frozen_makes_no_generation),
+        cmocka_unit_test(a_peer_without_a_disk_does_not_vouch_for_ours),
     };
     return cmocka_run_group_tests_name("fencing_promotion", tests, nullptr, nullptr);
 }

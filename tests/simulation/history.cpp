@@ -187,6 +187,49 @@ void history::promote(unsigned side) {
     pause(20 * millisecond);
 }
 
+// Races are where one node has moved on and the other does not know yet: milliseconds that a step
+// at any time seldom meets.
+void history::await_edge() {
+    const auto states = [this] {
+        std::array<std::uint32_t, 2> both{};
+        for (unsigned side = 0; side < 2; ++side) {
+            both[side] = up(side) ? state::pack(at(side).state()) : 0;
+        }
+        return both;
+    };
+    for (auto edges = choices_.between(1, 8); edges > 0 && going_on(); --edges) {
+        if (!world_.run_until([&, before = states()] { return states() != before; },
+                              400 * millisecond)) {
+            break;
+        }
+        client_step(any_side());
+    }
+    pause(choices_.percent(50) ? millisecond / 10 : 4 * millisecond);
+}
+
+// What is mended sets the pair in motion, and the next thing happens in the midst of that.
+void history::strike_at_edges() {
+    world_.net.faults.cut = false;
+    world_.net.faults.cut_from = {};
+    for (unsigned side = 0; side < 2; ++side) {
+        mend_disks(side);
+        up(side) ? connect(side) : start_node(side);
+    }
+    for (unsigned turn = 0; turn < 3 && going_on(); ++turn) {
+        await_edge();
+        const auto dice = choices_.below(10);
+        if (dice < 2) {
+            fault_step();
+        } else if (dice < 4 && settings_.disk_errors) {
+            disk_fault();
+        } else if (dice < 6) {
+            promote_someone();
+        } else {
+            command_step();
+        }
+    }
+}
+
 void history::step(unsigned fault_percent, unsigned command_percent) {
     if (settings_.devices_grow && choices_.percent(4)) {
         grow_devices();
@@ -196,6 +239,9 @@ void history::step(unsigned fault_percent, unsigned command_percent) {
     }
     const auto dice = choices_.below(100);
     const unsigned side = any_side();
+    if (given_.edges && choices_.percent(8)) {
+        strike_at_edges();
+    }
     if (dice < fault_percent) {
         fault_step();
     } else if (dice < fault_percent + command_percent) {

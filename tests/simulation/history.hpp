@@ -32,6 +32,8 @@ private:
     bool going_on() const { return world_.failure().empty(); }
 
     // --- clients ---
+    void await_edge();
+    void strike_at_edges();
     void step(unsigned fault_percent, unsigned command_percent);
     void client_step(unsigned side);
     // Many small writes to as many places, more than the activity log has room for.

@@ -11,6 +11,14 @@ namespace lockstep::simulation {
 using state::connection;
 
 bool history::helper_called(unsigned side, const replica::helper_call& call) {
+    if (call.reason == "unconfirmed-disk") {
+        world_.events.after(
+            millisecond, [this, side, incarnation = at(side).incarnation(), id = call.id] {
+                at(side).answer_helper(incarnation, id,
+                                       seen_.has_all(side) && !seen_.fenced(side) ? 4 : 6);
+            });
+        return true;
+    }
     if (call.name == "fence-disk" && call.reason != "own-disk") {
         seen_.now_fenced(1 - side); // the answer is that its disk does not count
     }

@@ -370,6 +370,46 @@ void what_only_a_spoiled_disk_has_is_not_done(void**) {
     assert_int_equal(it.writes_failed, 1);
 }
 
+// Without fencing A completes what B has refused, and dies before it has told B of a generation.
+void a_disk_that_has_refused_a_write_is_outdated_alone(void**) {
+    simulation::story it(simulation::story::small_pair());
+    it.break_writes(it.b);
+    it.write(it.a, 0, 0, 8);
+    it.wait([&] { return it.disk_of(it.b) < state::disk::up_to_date; }, "B's disk fails");
+    it.net.faults.cut_from[it.a] = true;
+    it.wait_quiet();
+    it.nodes[it.a]->crash(false);
+    it.run_for(60 * simulation::second);
+    it.break_writes(it.b, false);
+    it.expect(it.attach(it.b), "B has its disk again");
+    it.expect(it.disk_of(it.b) == state::disk::outdated, "and knows that it lacks something");
+}
+
+// At each moment around the end of a resync, on a target of either role.
+void a_write_that_fails_as_a_resync_ends_leaves_no_disk_up_to_date_without_it(void**) {
+    for (unsigned turn = 0; turn < 200; ++turn) {
+        failing_pair it(on_io_error::pass_on, true);
+        const unsigned target = turn % 2;
+        it.run([&](replica::on_outcome done) {
+            it.nodes[target]->machine().detach(0, false, std::move(done));
+        });
+        it.expect(it.attach(target), "attached again");
+        it.wait(
+            [&] { return it.nodes[target]->state().connection == state::connection::sync_target; },
+            "it is resynced");
+        it.run_for(turn * 50'000);
+        it.break_writes(target);
+        it.write(it.a, 0, 800, 64);
+        it.wait([&] { return it.nodes[target]->data_disk(0).errors() > 0; }, "the write fails");
+        it.break_writes(target, false);
+        it.run_for(5 * second);
+        it.expect(it.disk_of(target) == it.peer_disk_of(1 - target), "both know how that disk is");
+        if (it.disk_of(target) == disk::up_to_date) {
+            it.converge();
+        }
+    }
+}
+
 } // namespace
 
 int main() {
@@ -388,6 +428,8 @@ int main() {
         cmocka_unit_test(one_bad_block_does_not_bring_old_data_back),
         cmocka_unit_test(a_bitmap_that_was_not_stored_leaves_the_activity_log_in_charge),
         cmocka_unit_test(what_only_a_spoiled_disk_has_is_not_done),
+        cmocka_unit_test(a_disk_that_has_refused_a_write_is_outdated_alone),
+        cmocka_unit_test(a_write_that_fails_as_a_resync_ends_leaves_no_disk_up_to_date_without_it),
     };
     return cmocka_run_group_tests_name("io errors", tests, nullptr, nullptr);
 }

@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """Random histories by the hundred thousand, on all processors.
 
-    tests/simulation/long_run.py [--cluster] [--wide] [--growing] [--commands] [--recovering] [--v09] [--count N]
+    tests/simulation/long_run.py [--cluster] [--wide] [--growing] [--commands] [--recovering] [--v09] [--edges]
+        [--count N]
 
 What is found is sorted by its kind: the sentence without its numbers, how often it came, the first
 seeds, and the command that repeats one. It says every half minute how far it is. What is done and
@@ -285,6 +286,7 @@ def main() -> int:
                         help="administrators type one command after the other")
     parser.add_argument("--recovering", action="store_true", help="engines are replaced under their clients")
     parser.add_argument("--v09", action="store_true", help="the metadata of a pair are of DRBD 9")
+    parser.add_argument("--edges", action="store_true", help="faults come just after a state has changed")
     parser.add_argument("--count", type=int, default=1_000_000, help="seeds (1000000)")
     parser.add_argument("--from", dest="first", metavar="SEED",
                         help="the first seed; or `random`, as where there is no file yet")
@@ -307,7 +309,7 @@ def main() -> int:
         signal.signal(number, lambda *_: runner.stop())
     if options.once_failed:
         return once_failed(runner, options.jobs)
-    kind = [f"--{name}" for name in ("cluster", "wide", "growing", "commands", "recovering", "v09")
+    kind = [f"--{name}" for name in ("cluster", "wide", "growing", "commands", "recovering", "v09", "edges")
             if getattr(options, name)]
     return run(options, kind, runner)
 

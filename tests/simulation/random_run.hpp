@@ -17,6 +17,7 @@ struct run_options {
     bool growing = false;
     bool commands = false;
     bool recovering = false;
+    bool edges = false;        // faults and commands come just after a state has changed
     bool v09 = false;          // the metadata are of DRBD 9
     std::string story;         // "resync", "demote", ..., "takeover"; empty: any or none
     bool ignore_flush = false; // sabotage of every disk: flushes do nothing

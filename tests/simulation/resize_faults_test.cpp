@@ -211,6 +211,25 @@ void the_size_of_a_peer_without_data_keeps_no_disk_from_being_attached(void**) {
     it.converge();
 }
 
+// What B says before it has heard of the growth looks like the end of the new part's resync.
+void a_state_from_before_the_growth_ends_no_resync(void**) {
+    growing it;
+    it.up_and_synced();
+    const std::uint64_t link = it.nodes[0]->status().peers[simulation::only_peer].link;
+    it.grow_devices(far_sectors);
+    it.begin_resize(1);
+    it.expect_within([&] { return it.size_of(0) > simulation::old_sectors; }, "A has grown");
+    it.net.faults.cut = true;
+    it.nodes[1]->peer().pause_sync(0, [](const replica::outcome&) {});
+    it.expect_within([&] { return it.state_of(0).connection == state::connection::sync_source; },
+                     "A is ready");
+    it.net.faults.cut = false;
+    it.run_for(second);
+    it.nodes[1]->peer().resume_sync(0, [](const replica::outcome&) {});
+    it.grown_to(far_sectors);
+    assert_int_equal(it.nodes[0]->status().peers[simulation::only_peer].link, link);
+}
+
 } // namespace
 
 int main() {
@@ -223,6 +242,7 @@ int main() {
         cmocka_unit_test(a_disk_that_dies_in_a_resize_and_comes_back_knows_what_the_peer_lacks),
         cmocka_unit_test(a_disk_that_fails_a_write_before_the_new_part_is_synced_is_no_source),
         cmocka_unit_test(the_size_of_a_peer_without_data_keeps_no_disk_from_being_attached),
+        cmocka_unit_test(a_state_from_before_the_growth_ends_no_resync),
     };
     return cmocka_run_group_tests_name("simulation_resize_faults", tests, nullptr, nullptr);
 }

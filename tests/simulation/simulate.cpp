@@ -47,12 +47,13 @@ void say_seed(int signal) {
 
 // What repeats one of them.
 std::string command_of(const run_options& options, const std::string& program, bool cluster) {
-    const std::array<std::pair<bool, std::string_view>, 8> flags = {{
+    const std::array<std::pair<bool, std::string_view>, 9> flags = {{
         {cluster, "--cluster"},
         {options.wide, "--wide"},
         {options.growing, "--growing"},
         {options.commands, "--commands"},
         {options.recovering, "--recovering"},
+        {options.edges, "--edges"},
         {options.v09, "--v09"},
         {options.ignore_flush, "--ignore-flush"},
         {options.ignore_fua, "--ignore-fua"},
@@ -93,6 +94,9 @@ int main(int argc, char** argv) try {
     app.add_flag("--growing", options.growing, "the disks become larger now and then");
     app.add_flag("--commands", options.commands, "administrators type one after the other");
     app.add_flag("--recovering", options.recovering, "engines are replaced under their clients");
+    app.add_flag("--edges", options.edges,
+                 "faults and commands come just after a state has changed")
+        ->excludes("--cluster");
     app.add_flag("--v09", options.v09, "the metadata of a pair are of DRBD 9")
         ->excludes("--cluster");
     app.add_option("--story", options.story, "how each round ends")

@@ -142,6 +142,14 @@ bool handshake::peer_was_restarted(const peer_volume& target) const {
            target.incarnation != peer_incarnation_;
 }
 
+// The resync of a new part begins without a word of its target. Until that has taken a block of it,
+// "Connected" is not the end: it was said before the growth was known there.
+static bool is_older_than_resync(const peer_volume& target, const state::peer_state_facts& facts) {
+    return target.run.unannounced && facts.reported.connection == connection::connected &&
+           facts.reported.disk == disk::up_to_date && target.run.total_bits > 0 &&
+           facts.bits_left >= target.run.total_bits;
+}
+
 void handshake::state_received(peer_volume& target, const wire::state_word& word) {
     peer_was_heard(target); // without a disk it has no UUIDS
     state::peer_state_facts facts;
@@ -172,6 +180,15 @@ void handshake::state_received(peer_volume& target, const wire::state_word& word
     facts.peer_restarted = peer_was_restarted(target);
     facts.bits_left = target.own.disk != nullptr ? target.own.disk->bits.weight() : 0;
     facts.bits_failed = target.run.failed_bits;
+    if (target.run.ended_there && facts.reported.disk == disk::inconsistent) {
+        // It has had an error since, and our end of the resync must not call it UpToDate.
+        target.run.ended_there = false;
+        ++target.run.failed_bits;
+        peer_.resync.finish(target);
+    }
+    if (is_older_than_resync(target, facts)) {
+        facts.reported.connection = connection::wf_sync_uuid;
+    }
     const auto view = state::look_at_peer_state(facts);
     const bool ends = view.meaning == state::peer_state_meaning::resync_ended ||
                       view.meaning == state::peer_state_meaning::verify_ended;

@@ -37,6 +37,7 @@ struct sync_run {
     std::uint64_t out_of_sync_bits = 0;            // verify: found
     std::uint32_t in_flight = 0;                   // requests
     std::uint64_t in_flight_sectors = 0;
+    bool unannounced = false; // begun while Connected, after a growth: nothing was exchanged for it
     bool use_checksums = false;
     bool helper_running = false; // before-resync-*: the run begins when it has ended
     bool finishing = false;      // the last PING is under way

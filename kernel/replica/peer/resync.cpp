@@ -120,6 +120,7 @@ void resync_runner::begin_source(const run_id& run, int code) {
             "our disk has had an error before its resync began: both compare their disks anew");
         return;
     }
+    const bool unannounced = found->state.connection == connection::connected;
     const auto verdict = all_.states.change(
         *found, state::state_change{}.with(connection::sync_source).with_peer(disk::inconsistent),
         state::change_kind::soft);
@@ -128,6 +129,7 @@ void resync_runner::begin_source(const run_id& run, int code) {
         return;
     }
     started(*found);
+    found->run.unannounced = unannounced;
     if (peer_.link.rules.version < 96) {
         send_sync_uuid(*found);
     }
@@ -355,6 +357,17 @@ void resync_runner::finished(peer_volume& target) {
         target.run.failed_bits = 0;
     }
     local_disk& own = *target.own.disk;
+    if (was_target && own.bits.weight() > target.run.failed_bits) {
+        tick(target); // a write has failed here meanwhile: its blocks are fetched, too
+        return;
+    }
+    const auto go_on = [this, ours = own.generation(), theirs = target.uuids,
+                        so_far = target.run](peer_volume& again) {
+        again.own.disk->set_generation(ours);
+        again.uuids = theirs;
+        again.run = so_far;
+        tick(again);
+    };
     const auto progress = target.marks.progress(all_.now(), own.bits.weight());
     all_.log(log_level::info, target,
              fmt::format("Resync done (total {} sec; paused {} sec; {} K/sec)",
@@ -390,9 +403,13 @@ void resync_runner::finished(peer_volume& target) {
     target.run = {};
     target.run.finishing = was_target; // until it is stored
     const run_id run = this_run(target);
-    const auto take = [this, run, wanted, was_target, complete] {
+    const auto take = [this, run, wanted, was_target, complete, go_on] {
         peer_volume* found = still(run);
         if (found == nullptr || !is_running(found->state.connection)) {
+            return;
+        }
+        if (was_target && complete && found->own.disk->bits.weight() > 0) {
+            go_on(*found); // likewise
             return;
         }
         found->run = {};

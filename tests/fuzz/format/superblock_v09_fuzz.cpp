@@ -4,6 +4,7 @@
 
 #include "kernel/base/check.hpp"
 #include "kernel/format/bitmap.hpp"
+#include "kernel/format/pair_superblock.hpp"
 #include "kernel/format/superblock_v09.hpp"
 
 using namespace lockstep;
@@ -27,6 +28,14 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     std::array<std::byte, block_bytes> again = {};
     encode(value, again);
     LOCKSTEP_CHECK(decode_superblock_v09(again) == value);
+    // As an engine takes it, and stores it again.
+    const node_ids ids =
+        data[1] % 2 == 0 ? node_ids{} : node_ids{data[0] % 16U, 16U + data[1] % 16U};
+    if (const auto pair = pair_superblock::decode(block, ids)) {
+        LOCKSTEP_CHECK(pair->bitmap_index() < pair->bitmaps());
+        pair->encode(pair->found(), false, again);
+        LOCKSTEP_CHECK(pair_superblock::decode(again, ids).value().found() == pair->found());
+    }
     const auto layout = check_layout(value, where, device, device);
     if (layout) {
         LOCKSTEP_CHECK(layout->superblock_offset + block_bytes <= device);

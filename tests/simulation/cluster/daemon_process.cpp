@@ -29,9 +29,10 @@ daemon_process::daemon_process(world& in, arbiter::test::member& its,
             using cause = arbiter::fence_cause;
             member_.mind->fence_asked(
                 resource, request,
-                what.reason == daemon::fence_reason::own_disk    ? cause::own_disk
-                : what.reason == daemon::fence_reason::peer_disk ? cause::disk
-                                                                 : cause::link,
+                what.reason == daemon::fence_reason::own_disk           ? cause::own_disk
+                : what.reason == daemon::fence_reason::peer_disk        ? cause::disk
+                : what.reason == daemon::fence_reason::unconfirmed_disk ? cause::unconfirmed_disk
+                                                                        : cause::link,
                 what.link);
         });
     };

@@ -177,6 +177,16 @@ void a_link_stays_ours_though_the_daemon_stood_still_before_it_heard_of_the_drop
     assert_false(link.is_dropped());
 }
 
+void beside_a_peer_without_a_disk_the_record_says_whether_ours_is_current(void**) {
+    returned back(true);
+    node& here = back.it;
+    here.arbiter.fence_asked(1, fence_cause::unconfirmed_disk);
+    here.kept.in_sync = {peer};
+    here.arbiter.record_committed();
+    here.arbiter.fence_asked(2, fence_cause::unconfirmed_disk);
+    assert_true((here.answers == answer_list{fence_answer::outdated, fence_answer::self}));
+}
+
 } // namespace
 
 int main() {
@@ -192,6 +202,7 @@ int main() {
         cmocka_unit_test(a_primary_that_goes_on_alone_by_force_says_so),
         cmocka_unit_test(
             a_link_stays_ours_though_the_daemon_stood_still_before_it_heard_of_the_drop),
+        cmocka_unit_test(beside_a_peer_without_a_disk_the_record_says_whether_ours_is_current),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }
