@@ -62,7 +62,8 @@ FUZZERS = {
 }
 # What the one who starts a program types, and names of files of our own.
 NOT_FOREIGN = ("agent/drbdadm/command_line.hpp", "agent/drbdsetup/arguments.hpp",
-               "kernel/engine_settings.hpp", "kernel/control/protocol/runtime_directory.hpp")
+               "agent/drbdsetup/grammar_of_9.hpp", "kernel/engine_settings.hpp",
+               "kernel/control/protocol/runtime_directory.hpp")
 # A parser that is not in the table gives itself away by the name of a function.
 PARSER = re.compile(r"^(?:\[\[nodiscard\]\] )?(?:[\w:<>,&* ]+ )?(?:parse|decode)\w*\(", re.M)
 PARSERS_WITHIN = {

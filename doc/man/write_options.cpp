@@ -4,6 +4,7 @@
 // Lines of a template that are not copied:
 //   @conf SECTION@          the options of a section as drbd.conf has them
 //   @setup SECTION@         as drbdsetup takes them
+//   @setup numbered@        those that only the commands of DRBD 9 take
 //   @legacy disk|net|syncer@  the options of a command of DRBD 8.3
 //   @failures@              the numbers of refused configurations: text and remedy
 //   @refusals@              the same of refused changes of state
@@ -24,6 +25,7 @@
 #include "agent/drbdsetup/messages.hpp"
 #include "kernel/options/legacy.hpp"
 #include "kernel/options/table.hpp"
+#include "kernel/options/version_9.hpp"
 #include "kernel/state/types.hpp"
 #include "ocf/options.hpp"
 
@@ -44,8 +46,17 @@ std::string plain(std::string_view text) {
 // What stands for the value behind the name of an option.
 std::string value_word(const option_row& row) {
     static const std::map<std::string_view, std::string> special = {
-        {"on-io-error", "handler"}, {"protocol", "prot-id"},     {"resync-after", "resource"},
-        {"cpu-mask", "mask"},       {"shared-secret", "secret"}, {"read-balancing", "method"}};
+        {"on-io-error", "handler"},
+        {"protocol", "prot-id"},
+        {"resync-after", "resource"},
+        {"cpu-mask", "mask"},
+        {"shared-secret", "secret"},
+        {"read-balancing", "method"},
+        {"transport", "name"},
+        {"_name", "name"},
+        {"quorum", "count"},
+        {"quorum-minimum-redundancy", "count"},
+        {"on-suspended-primary-outdated", "policy"}};
     if (const auto found = special.find(row.name); found != special.end()) {
         return found->second;
     }
@@ -89,7 +100,9 @@ std::string values(const option_row& row) {
         return fmt::format("Default {}.\n", row.default_text);
     }
     if (row.kind == options::kind::text) {
-        return fmt::format("At most {} bytes; not set by default.\n", row.max);
+        return row.default_text.empty()
+                   ? fmt::format("At most {} bytes; not set by default.\n", row.max)
+                   : fmt::format("Default {}.\n", plain(row.default_text));
     }
     std::string list;
     for (const options::word_value& each : row.words) {
@@ -122,7 +135,7 @@ std::string description(const option_row& row) {
     } else if (row.effect == options::effect::meaningless_here) {
         out += fmt::format("Accepted and shown, but without effect here: {}.\n", plain(row.reason));
     }
-    return out + (row.at_run_time ? "" : "Can be set by attach only, not at run time.\n");
+    return out + (row.at_run_time ? "" : "Can't be changed at run time.\n");
 }
 
 using notes = std::map<std::string, std::string>;
@@ -141,13 +154,31 @@ std::string as_conf(options::section where, notes& added) {
     return out;
 }
 
+std::string setup_entry(const option_row& row) {
+    const bool flag = row.kind == options::kind::boolean;
+    return fmt::format(".TP\n\\fB\\-\\-{}\\fR{}=\\fI{}\\fR{}\n{}", plain(row.name), flag ? "[" : "",
+                       plain(value_word(row)), flag ? "]" : "", description(row));
+}
+
 std::string as_setup(options::section where) {
     std::string out;
     for (const option_row& row : options::rows(where)) {
-        const bool flag = row.kind == options::kind::boolean;
-        out +=
-            fmt::format(".TP\n\\fB\\-\\-{}\\fR{}=\\fI{}\\fR{}\n{}", plain(row.name),
-                        flag ? "[" : "", plain(value_word(row)), flag ? "]" : "", description(row));
+        out += setup_entry(row);
+    }
+    return out;
+}
+
+std::string only_of_9() {
+    using options::object;
+    std::string out;
+    for (const auto& [of, commands] :
+         {std::pair{object::resource, "new-resource and resource-options"},
+          std::pair{object::connection, "new-peer and net-options"},
+          std::pair{object::peer_device, "peer-device-options"}}) {
+        out += fmt::format(".SS Further options of {}\n", plain(commands));
+        for (const option_row& row : options::rows(of)) {
+            out += options::find(row.section, row.name) == nullptr ? setup_entry(row) : "";
+        }
     }
     return out;
 }
@@ -260,6 +291,7 @@ std::string expand(const std::string& line, notes& added) {
     using options::command_83;
     return line == "@legacy disk@"        ? as_legacy(command_83::disk)
            : line == "@legacy net@"       ? as_legacy(command_83::net)
+           : line == "@setup numbered@"   ? only_of_9()
            : line == "@failures@"         ? failures()
            : line == "@refusals@"         ? refusals()
            : line == "@legacy syncer@"    ? as_legacy(command_83::syncer)

@@ -4,6 +4,7 @@ engines, its refusals, and what stands in the way of new metadata.
     administration_scenarios.py STAGE     prints TAP
 """
 
+import itertools
 import lzma
 import os
 import re
@@ -190,22 +191,28 @@ def metadata_that_make_no_sense_are_not_attached(pair):
 
 
 def disks_of_drbd_9_go_on_as_a_pair(pair):
-    """The Primary of three nodes lost its power; one of the others was in sync, and one had left."""
+    """The Primary of three nodes lost its power; one of the others was in sync, and one had left. Two of them
+    go on: with their metadata converted, and as they are once the third node is forgotten."""
+    node_ids = {"crashed-primary": 0, "secondary-down": 1, "left-early": 2}
     with tarfile.open(DISKS_OF_DRBD_9) as images:
         of = {name: lzma.decompress(images.extractfile(f"internal-64m-3peers-{name}.img.xz").read())
-              for name in ("crashed-primary", "secondary-down", "left-early")}
+              for name in node_ids}
     agreed = 130984 * 512
-    for peer in ("secondary-down", "left-early"):
+    for (peer, third), converts in itertools.product(itertools.permutations(("secondary-down", "left-early")),
+                                                     (True, False)):
         pair.configure()
         for node, name in ((pair.alpha, "crashed-primary"), (pair.beta, peer)):
             with open(node.disks["sdb1"][0], "r+b") as disk:
                 disk.write(of[name])
             refused = node.try_run("drbdadm", "up", "r0")
-            ended(refused, 1, "of DRBD 9 (v09)", "drbdadm create-md r0")
+            ended(refused, 10, "as peers, and one is possible", "forget-peer --node-id")
             expect("a new one" not in refused.stdout, refused.stdout)
             node.run("drbdadm", "down", "r0")
-            ended(node.try_run("drbdadm", "--", "--force", "create-md", "r0"), 0,
-                  "convert to v08?")
+            if converts:
+                ended(node.try_run("drbdadm", "--", "--force", "create-md", "r0"), 0, "convert to v08?")
+            else:
+                node.run("drbdmeta", "--force", "0", "v09", "/dev/sdb1", "internal", "forget-peer",
+                         "--node-id", str(node_ids[third]))
         for node in pair.both:
             node.run("drbdadm", "up", "r0")
         pair.in_sync()

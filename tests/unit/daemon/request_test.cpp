@@ -11,12 +11,13 @@ namespace {
 using namespace lockstep::daemon;
 
 void every_field_travels(void**) {
-    const std::array<request, 5> all = {{
+    const std::array<request, 6> all = {{
         {verb::status, {}, {}, 1, fence_reason::peer_lost},
         {verb::add_node, {}, "4294967295", 1000, fence_reason::peer_lost},
         {verb::create, "r0", "beta", 1, fence_reason::peer_lost},
         {verb::promote, "a-b.c", {}, 1, fence_reason::peer_lost},
         {verb::fence_peer, "r0", {}, 1, fence_reason::own_disk},
+        {verb::fence_peer, "r0", {}, 1, fence_reason::unconfirmed_disk},
     }};
     for (const request& each : all) {
         assert_true(*parse_request(text_of(each)) == each);
@@ -50,7 +51,7 @@ void what_is_not_meant_is_refused_by_name(void**) {
     refused(R"({"command":"evict","resource":"r0","node":""})", "node");
     refused(R"({"command":"add-node","node":"a","votes":0})", "votes");
     refused(R"({"command":"add-node","node":"a","votes":1001})", "votes");
-    refused(R"({"command":"fence-peer","resource":"r0","reason":3})", "reason");
+    refused(R"({"command":"fence-peer","resource":"r0","reason":4})", "reason");
 }
 
 void an_answer_has_a_code_of_a_program(void**) {
@@ -68,6 +69,7 @@ void reasons_are_those_of_the_engine(void**) {
     assert_true(reason_of("peer-disk") == fence_reason::peer_disk);
     assert_true(reason_of("write-refused") == fence_reason::peer_disk);
     assert_true(reason_of("own-disk") == fence_reason::own_disk);
+    assert_true(reason_of("unconfirmed-disk") == fence_reason::unconfirmed_disk);
 }
 
 } // namespace

@@ -84,7 +84,7 @@ class Programs:
 
     def drbdsetup_verbs(self):
         text = said(self.given.drbdsetup, "help").split("Commands are:")[1]
-        return set(text.split("To get more")[0].split())
+        return {word for line in text.split("\n") if line.startswith(" ") for word in line.split()}
 
     def drbdsetup_options(self, verb):
         text = re.sub(r"\s+", " ", said(self.given.drbdsetup, "help", verb))
