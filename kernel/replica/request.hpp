@@ -119,6 +119,7 @@ struct peer_request : list_hook<in_waiting>, list_hook<in_volume> {
     interval_set::node interval;
     disk_request disk;
     std::uint64_t link_serial = 0; // of the connection it came by: answers go nowhere else
+    std::uint64_t sync = 0;        // which resync of that connection it began in: syncs_ended
     instant begun = 0;
 
     std::uint64_t sectors() const { return size / 512; }

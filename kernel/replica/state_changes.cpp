@@ -368,11 +368,11 @@ void state_changes::at_change(volume& target, const state::volume_state& before,
         const bool loses_data =
             before.disk >= disk::inconsistent && after.disk < disk::inconsistent;
         if (loses_data) {
-            const bool was_in_sync =
-                before.role != role::primary && before.disk == disk::up_to_date &&
-                before.peer_disk == disk::up_to_date && target.disk->generation().bitmap == 0;
+            const bool was_in_sync = before.disk == disk::up_to_date &&
+                                     before.peer_disk == disk::up_to_date &&
+                                     target.disk->generation().bitmap == 0;
             target.given_up_in_sync =
-                was_in_sync ? state::identity(target.disk->super.uuids.current) : 0;
+                was_in_sync ? std::optional(target.disk->generation()) : std::nullopt;
         }
         if (loses_data && target.unstored.current != 0) {
             target.effective_generation = target.unstored.before.current;
@@ -401,6 +401,13 @@ void state_changes::at_change(volume& target, const state::volume_state& before,
             break;
         case state::new_generation::no:
             break;
+        }
+        const bool goes_on_without_target =
+            fence_disks && after.role == role::primary && is_syncing(before.connection) &&
+            !stored.peer_outdated && target.disk->super.has(format::md_flag::peer_out_dated);
+        if (goes_on_without_target) {
+            store_generation(target,
+                             [](bool) {}); // it has a base: only that flag tells of its writes
         }
         if (state::writes_before_sync(after, target.disk->generation())) {
             target.disk->set_generation(

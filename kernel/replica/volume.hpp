@@ -77,8 +77,8 @@ struct volume {
     // The one that a Primary without a disk presented before its peer made another one upon that.
     // If the peer dies before it has stored it, nothing was completed under it.
     std::uint64_t presented_before = 0;
-    // The one of a Secondary's disk that was in sync when it was given up; else 0.
-    std::uint64_t given_up_in_sync = 0;
+    // That of a disk that was in sync when it was given up, whatever the disk had stored by then.
+    std::optional<state::generation> given_up_in_sync;
     // A new current generation is due when I/O is resumed.
     bool new_generation_due = false;
     // Frozen since the current one was made.

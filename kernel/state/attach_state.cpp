@@ -80,9 +80,12 @@ metadata_flags flags_to_store(const volume_state& after, const metadata_flags& s
     flags.connected = after.connection > connection::wf_report_params;
     flags.consistent = after.disk > disk::inconsistent;
     flags.was_up_to_date = after.disk > disk::outdated;
+    // A target becomes current without asking this disk, which may never hear of it.
+    const bool is_resynced = after.connection == connection::sync_source ||
+                             after.connection == connection::paused_sync_s;
+    const bool may_count = may_count_still(after, fence_disks) || (fence_disks && is_resynced);
     flags.peer_outdated =
-        after.peer_disk == disk::outdated ||
-        (after.peer_disk == disk::inconsistent && !may_count_still(after, fence_disks));
+        after.peer_disk == disk::outdated || (after.peer_disk == disk::inconsistent && !may_count);
     return flags;
 }
 

@@ -97,6 +97,11 @@ generation finish_sync_source(const generation& own) {
     return retired_bitmap(own);
 }
 
+bool missed_end_of_sync(const generation& stored, const generation& ended) {
+    return stored.bitmap != 0 && stored.bitmap == ended.history[0] &&
+           identity(stored.current) == identity(ended.current);
+}
+
 generation finish_sync_target(const generation& own, const generation& peer, role own_role) {
     generation next = retired_bitmap(peer);
     push_history(next, own.current);

@@ -67,10 +67,13 @@ void a_primary_that_may_go_on_without_the_target_knows_that_it_is_out(void**) {
     it.handler_exits(it.a, "fence-disk", 4);
     it.resync_begins();
     it.wait([&] { return !it.frozen(); }, "answered");
+    it.nodes[it.a]->metadata_disk(0).faults.flush_latency = second; // a write waits for that
     it.lose_link();
     assert_int_equal(it.peer_disk_of(it.a), disk::inconsistent);
     it.expect(!it.frozen(), "it goes on");
     assert_int_equal(it.called(it.a, "fence-peer"), 0);
+    it.write(it.a, 0, 0, 8);
+    it.wait_quiet();
     it.restart_source();
     assert_int_equal(it.disk_of(it.a), disk::up_to_date);
     assert_int_equal(it.peer_disk_of(it.a), disk::outdated);
@@ -240,6 +243,32 @@ void a_primary_that_meets_newer_data_says_that_it_is_superseded(void**) {
     it.converge();
 }
 
+// B is current, and may be promoted, before the disk of A has heard of the end.
+void a_source_whose_disk_hangs_in_the_resync_does_not_come_back_as_the_only_good_one(void**) {
+    fenced_pair it;
+    it.handler_exits(it.a, "fence-disk", 4);
+    it.run([&](replica::on_outcome done) {
+        it.nodes[it.b]->machine().invalidate(0, std::move(done));
+    });
+    it.wait([&] { return it.disk_of(it.b) == disk::up_to_date; }, "the resync ends at B");
+    it.nodes[it.a]->metadata_disk(0).faults.hung = true;
+    it.wait_called(it.a, "unfence-peer");
+    it.nodes[it.a]->crash(true);
+    it.nodes[it.a]->metadata_disk(0).faults.hung = false;
+    it.handler_exits(it.b, "fence-peer", 7);
+    it.wait([&] { return it.peer_disk_of(it.b) == disk::unknown; }, "the loss is noticed");
+    it.expect(it.primary(it.b), "B takes over");
+    it.write(it.b, 0, 0, 8, true);
+    it.wait_quiet();
+    it.nodes[it.a]->start();
+    it.expect(it.attach(it.a), "attached again");
+    assert_int_equal(it.disk_of(it.a), disk::consistent);
+    it.handler_exits(it.a, "fence-peer", 6);
+    it.expect(!it.primary(it.a), "A has to ask, and is refused");
+    it.connect_both();
+    it.converge();
+}
+
 } // namespace
 
 int main() {
@@ -254,6 +283,8 @@ int main() {
         cmocka_unit_test(what_was_frozen_when_both_crashed_is_no_split_brain),
         cmocka_unit_test(a_peer_that_crashed_and_lacks_nothing_is_in_sync_at_once),
         cmocka_unit_test(a_primary_that_meets_newer_data_says_that_it_is_superseded),
+        cmocka_unit_test(
+            a_source_whose_disk_hangs_in_the_resync_does_not_come_back_as_the_only_good_one),
     };
     return cmocka_run_group_tests_name("fencing_resync", tests, nullptr, nullptr);
 }

@@ -410,6 +410,46 @@ void a_write_that_fails_as_a_resync_ends_leaves_no_disk_up_to_date_without_it(vo
     }
 }
 
+void a_resync_by_checksums_that_a_read_error_has_ended_holds_up_no_write(void**) {
+    auto settings = settings_with(on_io_error::detach);
+    settings.net.csums_alg = "crc32c";
+    story it(settings);
+    it.run([&](replica::on_outcome done) {
+        it.nodes[it.a]->machine().invalidate(0, std::move(done));
+    });
+    auto& target = it.nodes[it.a]->data_disk(0);
+    it.wait([&] { return target.under_way() > 8; }, "blocks are read for their checksums");
+    it.break_reads(it.a);
+    it.wait([&] { return target.errors() > 0; }, "one of them can't be");
+    it.break_reads(it.a, false);
+    it.wait([&] { return it.disk_of(it.a) == disk::diskless; }, "the disk is given up");
+    it.write(it.a, 0, 0, 256);
+    it.wait_quiet();
+    assert_int_equal(it.writes_failed, 0);
+    it.expect(it.attach(it.a), "attached again");
+    it.converge();
+}
+
+// The disk has still the marks of the resync, and its base: they look like changes of its own.
+void a_source_that_loses_its_disk_before_that_has_the_end_of_the_resync_attaches_it_again(void**) {
+    for (const bool is_primary : {true, false}) {
+        story it(settings_with(on_io_error::detach));
+        it.expect(is_primary || (it.secondary(it.a) && it.primary(it.b)), "roles are changed");
+        it.run([&](replica::on_outcome done) {
+            it.nodes[it.b]->machine().invalidate(0, std::move(done));
+        });
+        it.wait([&] { return it.disk_of(it.b) == disk::up_to_date; }, "the resync ends at B");
+        it.nodes[it.a]->data_disk(0).faults.dead = true;
+        it.wait([&] { return it.peer_disk_of(it.b) == disk::diskless; }, "the disk is given up");
+        it.write(is_primary ? it.a : it.b, 0, 0, 8);
+        it.wait_quiet();
+        it.nodes[it.a]->data_disk(0).faults = {};
+        it.expect(it.attach(it.a), "attached again");
+        it.converge();
+        assert_int_equal(it.called(it.a, "split-brain"), 0);
+    }
+}
+
 } // namespace
 
 int main() {
@@ -430,6 +470,9 @@ int main() {
         cmocka_unit_test(what_only_a_spoiled_disk_has_is_not_done),
         cmocka_unit_test(a_disk_that_has_refused_a_write_is_outdated_alone),
         cmocka_unit_test(a_write_that_fails_as_a_resync_ends_leaves_no_disk_up_to_date_without_it),
+        cmocka_unit_test(a_resync_by_checksums_that_a_read_error_has_ended_holds_up_no_write),
+        cmocka_unit_test(
+            a_source_that_loses_its_disk_before_that_has_the_end_of_the_resync_attaches_it_again),
     };
     return cmocka_run_group_tests_name("io errors", tests, nullptr, nullptr);
 }

@@ -230,6 +230,35 @@ void a_state_from_before_the_growth_ends_no_resync(void**) {
     assert_int_equal(it.nodes[0]->status().peers[simulation::only_peer].link, link);
 }
 
+// Such a write needs the activity log of the Secondary. It has arrived there, and waits for the
+// flush of another volume, when the log is about to be made anew.
+void the_writes_of_a_primary_without_a_disk_wait_while_the_metadata_move(void**) {
+    auto settings = simulation::small_pair();
+    settings.volumes = 2;
+    settings.net.protocol = options::protocol::b;
+    for (unsigned turn = 0; turn < 40; ++turn) {
+        growing it(settings);
+        it.up_and_synced();
+        it.run([&](replica::on_outcome done) {
+            it.nodes[0]->machine().detach(0, false, std::move(done));
+        });
+        it.run_for(second);
+        it.grow_devices(near_sectors);
+        it.nodes[1]->data_disk(1).faults.flush_latency = 20 * simulation::millisecond;
+        it.write(0, 1, 0, 8);
+        it.all_requests_end();
+        it.flush(0, 1);
+        it.write(0, 0, 0, 8);
+        it.run_for(turn * simulation::millisecond / 2);
+        it.begin_resize(1);
+        it.all_requests_end();
+        assert_int_equal(it.writes_failed, 0);
+        it.run_for(second);
+        it.expect(it.attach(0), "attached again");
+        it.converge();
+    }
+}
+
 } // namespace
 
 int main() {
@@ -243,6 +272,7 @@ int main() {
         cmocka_unit_test(a_disk_that_fails_a_write_before_the_new_part_is_synced_is_no_source),
         cmocka_unit_test(the_size_of_a_peer_without_data_keeps_no_disk_from_being_attached),
         cmocka_unit_test(a_state_from_before_the_growth_ends_no_resync),
+        cmocka_unit_test(the_writes_of_a_primary_without_a_disk_wait_while_the_metadata_move),
     };
     return cmocka_run_group_tests_name("simulation_resize_faults", tests, nullptr, nullptr);
 }

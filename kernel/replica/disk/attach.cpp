@@ -218,6 +218,11 @@ bool disk_management::prepare(volume& target) {
     if (undone != 0 && state::identity(undone) == state::identity(own.super.uuids.current)) {
         own.set_generation(target.unstored.before);
     }
+    if (target.given_up_in_sync &&
+        state::missed_end_of_sync(own.generation(), *target.given_up_in_sync)) {
+        // With its base, what is left of the marks would look like changes of its own.
+        own.set_generation(state::finish_sync_source(own.generation()));
+    }
     if (!fits_generation(target)) {
         return false;
     }
@@ -296,10 +301,6 @@ void disk_management::bitmap_loaded(volume& target) {
     const bool has_changes =
         own.bits.weight() != 0 || job.judged.set_all_bits || job.judged.crashed_primary;
     target.at_peer.marked_by_command |= job.new_size > own.super.la_size_sectors && !has_changes;
-    // Nor are marks changes that are left over from a resync whose end the disk has not stored.
-    target.at_peer.marked_by_command |=
-        own.super.uuids.bitmap != 0 &&
-        target.given_up_in_sync == state::identity(own.super.uuids.current);
     if (!own.bits.resize(job.new_size, bitmap::fill::set)) {
         fail_attach(target, {"there is no memory for the bitmap", {}, "free some memory", 122});
         return;

@@ -119,6 +119,7 @@ void metadata_moves::end(volume& target) {
     target.move.reset();
     all_.peer.link.release_data();
     all_.writes.state_moved(target);
+    all_.peer.writes.retry_log(target);
     all_.defer([this, number = target.number, late, serial = all_.peer.link.serial] {
         volume* found = all_.find(number);
         if (late && found != nullptr && all_.peer.link.up && all_.peer.link.serial == serial) {

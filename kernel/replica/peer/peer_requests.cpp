@@ -38,6 +38,7 @@ void peer_request::reset() {
     digest = {};
     disk = {};
     link_serial = 0;
+    sync = 0;
     begun = 0;
 }
 
@@ -62,6 +63,7 @@ peer_request* peer_requests::take(peer_volume& target, peer_request::kind what) 
     request->what = what;
     request->arrival = ++arrivals_;
     request->link_serial = peer_.link.serial;
+    request->sync = target.syncs_ended;
     request->begun = all_.now();
     target.own.peer_requests.push_back(*request);
     return request;

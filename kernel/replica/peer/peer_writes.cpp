@@ -159,7 +159,7 @@ void peer_writes::admit(peer_request& write) {
     }
     if (write.size == 0) {
         if (for_diskless_primary(target) && awaits_generation(write)) {
-            wait_for_generation(write);
+            wait_for_metadata(write);
         } else {
             begin_flush(write);
         }
@@ -218,7 +218,7 @@ bool peer_writes::awaits_generation(const peer_request& write) {
            (!target.own.disk->says_primary() || target.own.generation_stores > 0);
 }
 
-void peer_writes::wait_for_generation(peer_request& write) {
+void peer_writes::wait_for_metadata(peer_request& write) {
     write.ticket = ~std::uint64_t{0};
     write.target->own.peer_waiting_log.push_back(write);
 }
@@ -234,8 +234,11 @@ void peer_writes::enter_log(peer_request& write) {
         submit(write); // the generation waits for it
         return;
     }
-    if (awaits_generation(write)) {
-        wait_for_generation(write);
+    // The log that a move of the metadata leaves behind would forget it.
+    const bool log_moves =
+        target.own.move != nullptr && target.own.move->now == metadata_move_job::phase::moving;
+    if (awaits_generation(write) || log_moves) {
+        wait_for_metadata(write);
         return;
     }
     if (!target.own.options.al_updates || target.own.log_suspended ||
@@ -393,6 +396,10 @@ void peer_writes::when_written(volume& target, std::function<void()> then) const
 
 void peer_writes::generation_made(volume& target) {
     target.generation_covers = peer_.requests.arrivals();
+    retry_log(target);
+}
+
+void peer_writes::retry_log(volume& target) {
     if (target.peer_waiting_log.empty()) {
         return;
     }

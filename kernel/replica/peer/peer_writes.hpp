@@ -47,6 +47,8 @@ public:
     static void end_waits(volume& target);
     // A generation of ours stands for all that has come till now: that does not wait for its store.
     void generation_made(volume& target);
+    // Those that wait for the metadata try again at the end of the event.
+    void retry_log(volume& target);
 
 private:
     void received(peer_request& write);
@@ -55,7 +57,7 @@ private:
     static bool for_diskless_primary(const peer_volume& target);
     static void note_for_diskless_primary(peer_request& write);
     static bool awaits_generation(const peer_request& write);
-    static void wait_for_generation(peer_request& write);
+    static void wait_for_metadata(peer_request& write);
     void enter_log(peer_request& write);
     void begin_flush(peer_request& flush);
     void submit(peer_request& write);

@@ -181,9 +181,11 @@ void resync_runner::answer_request(peer_request& request, int error) {
     peer_.requests.release(request);
 }
 
+// For a resync that has ended nothing is asked: nobody would take the answer, and writes to the
+// block would wait for it.
 void resync_runner::checksum_read_done(peer_request& request, int error) {
     peer_volume& target = *request.target;
-    if (peer_.requests.current(request)) {
+    if (peer_.requests.current(request) && request.sync == target.syncs_ended) {
         if (error != 0) {
             count_failed(target, request.sector, request.size);
             left_flight(target, request.size);

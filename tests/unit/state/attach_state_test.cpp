@@ -94,6 +94,8 @@ void flags_follow_the_state(void**) {
     assert_int_equal(pack(flags_to_store(now, {}, false)), 0x33);
     now.connection = connection::sync_source;
     now.peer_disk = disk::inconsistent;
+    assert_int_equal(pack(flags_to_store(now, {}, false, true)), 0x17); // may be current any moment
+    now.connection = connection::connected;
     assert_int_equal(pack(flags_to_store(now, {}, false, true)), 0x37);
     now.suspended_fencing = true; // nobody has said yet that it does not count
     assert_int_equal(pack(flags_to_store(now, {}, false, true)), 0x17);
