@@ -183,7 +183,10 @@ void history::promote_someone() {
 void history::promote(unsigned side) {
     promoting_ = side;
     world_.print(side, "IS TO BE PROMOTED");
-    at(side).machine().primary(false, [this](const replica::outcome&) { promoting_.reset(); });
+    at(side).machine().primary(false, [this](const replica::outcome& ended) {
+        promoting_.reset();
+        result_.promotions += ended.ok ? 1 : 0;
+    });
     pause(20 * millisecond);
 }
 

@@ -95,8 +95,7 @@ int main(int argc, char** argv) try {
     app.add_flag("--commands", options.commands, "administrators type one after the other");
     app.add_flag("--recovering", options.recovering, "engines are replaced under their clients");
     app.add_flag("--edges", options.edges,
-                 "faults and commands come just after a state has changed")
-        ->excludes("--cluster");
+                 "faults and commands come just after a state has changed");
     app.add_flag("--v09", options.v09, "the metadata of a pair are of DRBD 9")
         ->excludes("--cluster");
     app.add_option("--story", options.story, "how each round ends")

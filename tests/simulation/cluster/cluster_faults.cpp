@@ -1,4 +1,6 @@
 // What breaks in a cluster: its two networks, nodes, single programs, disks.
+#include <tuple>
+
 #include "simulation/cluster/cluster_history.hpp"
 
 namespace lockstep::simulation {
@@ -148,6 +150,47 @@ void cluster_history::mend_disk(node_id id) {
     if (its.alive() && its.state().disk == state::disk::diskless &&
         its.data_disk(0).under_way() == 0) {
         its.attach(0, [](const replica::outcome&) {});
+    }
+}
+
+// Races are where an engine or the record has moved on, and the others do not know yet.
+void cluster_history::await_edge() {
+    const auto states = [this] {
+        const auto of = [this](node_id id) {
+            return cluster_.engine_up(id) ? state::pack(engine(id).state()) : 0;
+        };
+        return std::tuple(of(1), of(2), cluster_.record().primary,
+                          cluster_.record().in_sync.size());
+    };
+    for (auto edges = choices_.between(1, 12); edges > 0 && going_on(); --edges) {
+        if (!cluster_.engines.run_until([&, before = states()] { return states() != before; },
+                                        3 * second)) {
+            break;
+        }
+        clients();
+    }
+    pause(choices_.percent(50) ? millisecond / 10 : 10 * millisecond);
+}
+
+// What is mended sets the cluster in motion, and the next thing happens in the midst of that. A
+// slow disk leaves more time between what an engine has decided and what it has stored.
+void cluster_history::strike_at_edges() {
+    cluster_.heal();
+    mend_everything();
+    engine(any_with_disk()).data_disk(0).faults.flush_latency =
+        choices_.percent(30) ? choices_.below(200 * millisecond) : 0;
+    for (unsigned turn = 0; turn < 3 && going_on(); ++turn) {
+        await_edge();
+        const auto dice = choices_.below(10);
+        if (dice < 5) {
+            fault_step();
+        } else if (dice < 7 && settings_.pair.disk_errors) {
+            disk_fault();
+        } else if (dice < 8 && settings_.pair.recovering) {
+            cluster_.replace_engine(any_with_disk());
+        } else {
+            command_step();
+        }
     }
 }
 

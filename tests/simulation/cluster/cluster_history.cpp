@@ -26,6 +26,7 @@ cluster_history::drawn_settings cluster_history::draw(random_source& random,
     }
     drawn.pair.devices_grow = given.growing;
     drawn.pair.recovering = given.recovering;
+    drawn.edges = given.edges;
     drawn.pair.disk_errors = random.percent(25);
     drawn.all.node = node;
     drawn.all.nodes = static_cast<node_id>(random.percent(60) ? 3 : random.between(4, 5));
@@ -133,6 +134,9 @@ void cluster_history::command_step() {
 }
 
 void cluster_history::step(unsigned fault_percent) {
+    if (settings_.edges && choices_.percent(3)) {
+        strike_at_edges();
+    }
     const auto dice = choices_.below(100);
     const bool has_primary = cluster_.is_primary(1) || cluster_.is_primary(2);
     if (settings_.pair.devices_grow && choices_.percent(2)) {

@@ -24,6 +24,7 @@ private:
     struct drawn_settings {
         history_settings pair;
         cluster_settings all;
+        bool edges = false;
         std::string text() const;
     };
     static drawn_settings draw(random_source& random, const run_options& given);
@@ -48,6 +49,8 @@ private:
     void standstill();
     void disk_fault();
     void mend_disk(node_id id);
+    void await_edge();
+    void strike_at_edges();
 
     // --- disks that become larger (cluster_growth.cpp) ---
     void grow_devices();
