@@ -340,8 +340,7 @@ void state_changes::at_change(volume& target, const state::volume_state& before,
         after.peer_disk >= disk::inconsistent) {
         target.new_generation_due = false; // it is back with its data
     }
-    if (after.connection == connection::sync_source ||
-        after.connection == connection::paused_sync_s) {
+    if (is_sync_source(after.connection)) {
         // It brings the peer to this generation; of a later one that would not hear.
         target.new_generation_due = false;
     }

@@ -17,10 +17,6 @@ using state::role;
 
 namespace {
 
-bool is_sync_source(connection value) {
-    return value == connection::sync_source || value == connection::paused_sync_s;
-}
-
 bool peer_disk_back(const state::volume_state& before, const state::volume_state& after) {
     return before.connection >= connection::connected &&
            after.connection >= connection::connected && before.peer_disk != disk::up_to_date &&

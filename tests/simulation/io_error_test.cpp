@@ -450,6 +450,28 @@ void a_source_that_loses_its_disk_before_that_has_the_end_of_the_resync_attaches
     }
 }
 
+// The target goes on with its resync until it hears that it may detach; the source writes alone
+// from when it has agreed.
+void what_a_target_says_while_it_detaches_takes_no_mark_away(void**) {
+    story it(settings_with(on_io_error::detach, true));
+    it.run([&](replica::on_outcome done) {
+        it.nodes[it.b]->machine().invalidate(0, std::move(done));
+    });
+    auto& target = it.nodes[it.b]->data_disk(0);
+    it.wait([&] { return target.counters.writes > 0; }, "the first blocks have come");
+    target.faults.hung = true;
+    it.net.faults.cut_from[it.a] = true;
+    it.nodes[it.b]->machine().detach(0, false, [](const replica::outcome&) {});
+    it.wait([&] { return it.peer_disk_of(it.a) == disk::failed; }, "A has agreed");
+    it.write(it.a, 0, 0, 8);
+    target.unhang();
+    it.run_for(second / 10);
+    it.net.faults.cut_from[it.a] = false;
+    it.wait([&] { return it.quiet() && it.disk_of(it.b) == disk::diskless; }, "detached");
+    it.expect(it.attach(it.b), "attached again");
+    it.converge();
+}
+
 } // namespace
 
 int main() {
@@ -473,6 +495,7 @@ int main() {
         cmocka_unit_test(a_resync_by_checksums_that_a_read_error_has_ended_holds_up_no_write),
         cmocka_unit_test(
             a_source_that_loses_its_disk_before_that_has_the_end_of_the_resync_attaches_it_again),
+        cmocka_unit_test(what_a_target_says_while_it_detaches_takes_no_mark_away),
     };
     return cmocka_run_group_tests_name("io errors", tests, nullptr, nullptr);
 }

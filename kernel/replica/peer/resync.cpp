@@ -17,12 +17,8 @@ bool could_not_run(int exit_code) {
     return exit_code == 126 || exit_code == 127;
 }
 
-bool is_source(connection value) {
-    return value == connection::sync_source || value == connection::paused_sync_s;
-}
-
 bool is_running(connection value) {
-    return is_sync_target(value) || is_source(value);
+    return is_sync_target(value) || is_sync_source(value);
 }
 
 bool disks_take_part(const state::volume_state& at) {
@@ -30,6 +26,10 @@ bool disks_take_part(const state::volume_state& at) {
 }
 
 } // namespace
+
+bool is_sync_source(connection value) {
+    return value == connection::sync_source || value == connection::paused_sync_s;
+}
 
 bool is_sync_target(connection value) {
     return value == connection::sync_target || value == connection::paused_sync_t;
@@ -154,8 +154,8 @@ void resync_runner::send_sync_uuid(peer_volume& target) {
 }
 
 void resync_runner::sync_uuid_received(peer_volume& target, std::uint64_t sync_uuid) {
-    const bool source_too =
-        target.state.connection == connection::wf_bitmap_s || is_source(target.state.connection);
+    const bool source_too = target.state.connection == connection::wf_bitmap_s ||
+                            is_sync_source(target.state.connection);
     if (source_too) {
         // Both attached their disks at once, and each compared with what the other had said before.
         all_.states.drop_link(connection::network_failure,

@@ -161,7 +161,9 @@ void resync_runner::answer_request(peer_request& request, int error) {
         --target.counters.unacked;
         peer_.requests.send_ack(request, command::neg_rs_dreply);
     } else if (by_checksum && digest_of(peer_.net.csums_alg, data) == request.digest) {
-        target.own.disk->bits.clear(request.sector, request.sectors());
+        if (is_sync_source(target.state.connection)) {
+            target.own.disk->bits.clear(request.sector, request.sectors());
+        }
         target.run.same_checksum_bits += request.size / 4096;
         --target.counters.unacked;
         peer_.requests.send_ack(request, command::rs_is_in_sync);
@@ -213,8 +215,8 @@ void resync_runner::write_acknowledged(peer_volume& target, const wire::block_ac
     if (target.counters.unacked > 0) {
         --target.counters.unacked;
     }
-    // Who is parting has marked what the peer may lack: a late answer takes none of that back.
-    if (target.own.disk == nullptr || !target.connected()) {
+    // Who is no source any more marks what it does not send: a late answer takes none of that back.
+    if (target.own.disk == nullptr || !is_sync_source(target.state.connection)) {
         return;
     }
     if (written) {

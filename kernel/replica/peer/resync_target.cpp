@@ -8,8 +8,7 @@ namespace lockstep::replica {
 using state::connection;
 
 void resync_runner::tick(peer_volume& target) {
-    if (target.state.connection == connection::sync_source ||
-        target.state.connection == connection::paused_sync_s) {
+    if (is_sync_source(target.state.connection)) {
         // Paused, too: what was asked before holds up the target's own writes to these blocks.
         serve_throttled(target);
         return;
