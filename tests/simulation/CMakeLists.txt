@@ -86,6 +86,11 @@ add_test(NAME simulation_v09 COMMAND simulate --v09 --seed 1 --count 300)
 add_test(NAME simulation_v09_wide COMMAND simulate --v09 --wide --seed 1 --count 15)
 set_tests_properties(simulation_v09 simulation_v09_wide PROPERTIES LABELS simulation TIMEOUT 300)
 
+# Faults and commands just after a state has changed.
+add_test(NAME simulation_edges COMMAND simulate --edges --seed 1 --count 200)
+add_test(NAME simulation_edges_cluster COMMAND simulate --cluster --edges --seed 1 --count 300)
+set_tests_properties(simulation_edges simulation_edges_cluster PROPERTIES LABELS simulation TIMEOUT 300)
+
 # Each rule undone in a copy of the code, and found out. It takes the longest, and so begins first.
 add_test(NAME simulation_sabotage
          COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/sabotage.py ${CMAKE_BINARY_DIR})
