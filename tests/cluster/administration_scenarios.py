@@ -224,6 +224,8 @@ def disks_of_drbd_9_go_on_as_a_pair(pair):
             with open(node.disks["sdb1"][0], "rb") as disk:
                 expect(disk.read(agreed) == of["crashed-primary"][:agreed],
                        f"{node.name} has other data than the lost Primary had, with {peer}")
+    for node in pair.both:  # create-md would convert them
+        node.run("drbdadm", "--", "--force", "wipe-md", "r0")
 
 
 # --- life of a pair ---

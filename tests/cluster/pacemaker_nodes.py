@@ -193,6 +193,17 @@ class PacemakerCluster(CorosyncCluster):
                 return its
         return seen
 
+    def is_idle(self):
+        """Pacemaker has nothing left to do: what crm_mon shows as running may be about to be stopped."""
+        view = self.view()
+        if view is None or view.dc is None:
+            return False
+        coordinator = next(each for each in self.nodes if each.name == view.dc)
+        try:
+            return "S_IDLE" in coordinator.try_run("crmadmin", "--status", view.dc).stdout
+        except NodeIsOff:
+            return False
+
     def until(self, condition, what, seconds=60):
         """... condition(view) holds."""
         view = None

@@ -132,16 +132,20 @@ class WatchedService(Service, UseOfDevice):
         until(self.settled, "the service runs, and both disks are in sync", seconds)
         self.goes_on()
 
+    def until_at_rest(self):
+        until(lambda: self.cluster.is_idle() and self.settled(), "the service runs, and Pacemaker is idle", 90)
+        self.goes_on()
+
     def mend(self):
         """The networks are there again, and a person takes note of what has failed: the service runs,
         nothing is lost, and nothing is left."""
         self.traffic.mend()
         self.cluster.until_online(seconds=90)
-        self.until_well()
+        self.until_at_rest()
         while self.cluster.view(self.gamma).failures:
             # Pacemaker has them in mind until then, and would restart a replica for them much later.
             self.gamma.run("crm_resource", "--cleanup")
-            self.until_well()
+            self.until_at_rest()
         self.history.check()
         until(lambda: self.cib("constraints") == self.constraints, "only its own constraints are left", 20)
         self.until_served(self.active)
