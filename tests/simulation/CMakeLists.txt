@@ -91,6 +91,10 @@ add_test(NAME simulation_edges COMMAND simulate --edges --seed 1 --count 200)
 add_test(NAME simulation_edges_cluster COMMAND simulate --cluster --edges --seed 1 --count 300)
 set_tests_properties(simulation_edges simulation_edges_cluster PROPERTIES LABELS simulation TIMEOUT 300)
 
+# A Primary that does not wait for a slow peer.
+add_test(NAME simulation_congested COMMAND simulate --congested --seed 1 --count 200)
+set_tests_properties(simulation_congested PROPERTIES LABELS simulation TIMEOUT 300)
+
 # Each rule undone in a copy of the code, and found out. It takes the longest, and so begins first.
 add_test(NAME simulation_sabotage
          COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/sabotage.py ${CMAKE_BINARY_DIR})

@@ -109,6 +109,18 @@ void draw_themes(random_source& random, history_settings& drawn) {
     }
 }
 
+void draw_congestion(random_source& random, history_settings& drawn) {
+    auto& net = drawn.node.net;
+    net.protocol = options::protocol::a;
+    net.on_congestion = random.percent(85) ? options::on_congestion::pull_ahead
+                                           : options::on_congestion::disconnect;
+    net.congestion_fill_sectors = static_cast<std::uint32_t>(8 * random.between(2, 64));
+    drawn.two_primaries = net.allow_two_primaries = false;
+    if (drawn.freezes()) {
+        drawn.node.disk.fencing = options::fencing::dont_care;
+    }
+}
+
 } // namespace
 
 history_settings draw_settings(random_source& random, const run_options& given) {
@@ -131,6 +143,9 @@ history_settings draw_settings(random_source& random, const run_options& given) 
             drawn.node.node_id = static_cast<std::uint32_t>(apart.below(format::peers_max));
         }
     }
+    if (given.congested) {
+        draw_congestion(apart, drawn);
+    }
     if (given.story == "takeover") {
         drawn.node.disk.fencing = options::fencing::resource_and_stonith;
         drawn.node.net.protocol = options::protocol::c;
@@ -149,6 +164,9 @@ std::string history_settings::text() const {
     said +=
         disk_errors ? fmt::format(" on-io-error {}", static_cast<int>(node.disk.on_io_error)) : "";
     said += fencing() ? fmt::format(" fencing {}", static_cast<int>(node.disk.fencing)) : "";
+    said += node.net.on_congestion != options::on_congestion::block
+                ? fmt::format(" on-congestion {}", static_cast<int>(node.net.on_congestion))
+                : "";
     said += two_primaries ? " two-primaries" : "";
     said += administration ? " administration" : "";
     said += grows ? " grows" : "";

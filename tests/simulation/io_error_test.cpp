@@ -470,6 +470,26 @@ void what_a_target_says_while_it_detaches_takes_no_mark_away(void**) {
     it.wait([&] { return it.quiet() && it.disk_of(it.b) == disk::diskless; }, "detached");
     it.expect(it.attach(it.b), "attached again");
     it.converge();
+    assert_int_equal(it.volume(it.a).at[only_peer].unacked, 0);
+}
+
+// A source stays UpToDate whatever its disk says, and is going to overwrite what the peer has.
+void a_write_that_fails_on_a_disk_which_has_become_a_source_is_not_done(void**) {
+    story it(settings_with(on_io_error::pass_on, true));
+    auto& own = it.nodes[it.a]->data_disk(0);
+    it.write(it.a, 0, 0, 8);
+    it.wait_quiet();
+    own.faults.hung = true;
+    it.write(it.a, 0, 0, 8);
+    it.run_for(second / 10);
+    it.nodes[it.a]->peer().invalidate_remote(0, [](const replica::outcome&) {});
+    it.wait([&] { return it.peer_disk_of(it.a) < disk::up_to_date; }, "A is to be the source");
+    it.break_writes(it.a);
+    own.unhang();
+    it.wait([&] { return own.errors() > 0; }, "the write fails");
+    it.break_writes(it.a, false);
+    it.wait_quiet();
+    it.converge();
 }
 
 } // namespace
@@ -496,6 +516,7 @@ int main() {
         cmocka_unit_test(
             a_source_that_loses_its_disk_before_that_has_the_end_of_the_resync_attaches_it_again),
         cmocka_unit_test(what_a_target_says_while_it_detaches_takes_no_mark_away),
+        cmocka_unit_test(a_write_that_fails_on_a_disk_which_has_become_a_source_is_not_done),
     };
     return cmocka_run_group_tests_name("io errors", tests, nullptr, nullptr);
 }

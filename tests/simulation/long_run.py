@@ -287,6 +287,7 @@ def main() -> int:
     parser.add_argument("--recovering", action="store_true", help="engines are replaced under their clients")
     parser.add_argument("--v09", action="store_true", help="the metadata of a pair are of DRBD 9")
     parser.add_argument("--edges", action="store_true", help="faults come just after a state has changed")
+    parser.add_argument("--congested", action="store_true", help="on-congestion is pull-ahead or disconnect")
     parser.add_argument("--count", type=int, default=1_000_000, help="seeds (1000000)")
     parser.add_argument("--from", dest="first", metavar="SEED",
                         help="the first seed; or `random`, as where there is no file yet")
@@ -309,8 +310,8 @@ def main() -> int:
         signal.signal(number, lambda *_: runner.stop())
     if options.once_failed:
         return once_failed(runner, options.jobs)
-    kind = [f"--{name}" for name in ("cluster", "wide", "growing", "commands", "recovering", "v09", "edges")
-            if getattr(options, name)]
+    kinds = ("cluster", "wide", "growing", "commands", "recovering", "v09", "edges", "congested")
+    kind = [f"--{name}" for name in kinds if getattr(options, name)]
     return run(options, kind, runner)
 
 

@@ -508,6 +508,31 @@ void congestion_extents_counts_hot_extents(void**) {
     }
 }
 
+// The source hears of Ahead while it is still ending the resync.
+void a_target_that_pulls_ahead_as_its_resync_ends_gives_its_own_generation_to_the_next(void**) {
+    story it(congested_pair(options::on_congestion::pull_ahead));
+    it.up_and_synced();
+    it.check(it.secondary(0), "demoted");
+    it.disconnect(0);
+    it.check(it.primary(1), "B goes on alone");
+    it.write_one(1, 0);
+    it.check(it.secondary(1), "demoted");
+    it.connect_both();
+    it.wait([&] { return it.connection(0) == connection::sync_target; }, "A is resynced");
+    it.check(it.primary(0), "and promoted");
+    it.write_one(0, 0); // the activity log has the extent
+    it.wait([&] { return it.connection(0) == connection::connected; }, "it ends");
+    for (std::uint64_t at = 0; at < 8; ++at) {
+        it.write(0, 0, at * 128, 128);
+    }
+    it.wait([&] { return it.connection(1) == connection::behind; }, "Behind");
+    it.converge();
+    it.disconnect(0);
+    it.write_one(0, 0);
+    it.connect_both();
+    it.converge();
+}
+
 } // namespace
 
 int main() {
@@ -533,6 +558,8 @@ int main() {
         cmocka_unit_test(below_congestion_fill_nothing_happens),
         cmocka_unit_test(on_congestion_disconnect_gives_up_the_connection),
         cmocka_unit_test(congestion_extents_counts_hot_extents),
+        cmocka_unit_test(
+            a_target_that_pulls_ahead_as_its_resync_ends_gives_its_own_generation_to_the_next),
     };
     return cmocka_run_group_tests_name("net_options", tests, nullptr, nullptr);
 }

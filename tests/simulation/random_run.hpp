@@ -18,6 +18,7 @@ struct run_options {
     bool commands = false;
     bool recovering = false;
     bool edges = false;        // faults and commands come just after a state has changed
+    bool congested = false;    // protocol A, and a Primary that does not wait for a slow link
     bool v09 = false;          // the metadata are of DRBD 9
     std::string story;         // "resync", "demote", ..., "takeover"; empty: any or none
     bool ignore_flush = false; // sabotage of every disk: flushes do nothing

@@ -102,16 +102,21 @@ bool write_path::gate_closed(const app_request& request) const {
 
 // What was written, or flushed, is in no copy that will count. Our disk has failed, and the peer
 // took it as sync target: a disk that is attached again may be the source, and would overwrite it
-// there. Or the peer is lost, and our disk is the sync target, which the peer will overwrite. Or
-// our disk alone has it, and was lost before it could say that it went on alone. Or the peer alone
-// has it, and was lost before our disk was out, or got it before it had heard of the failure: sent
-// again, it is acknowledged when a generation of the peer's says so.
+// there; as would ours, if it has become a source meanwhile, and so stays UpToDate. Or the peer is
+// lost, and our disk is the sync target, which the peer will overwrite. Or our disk alone has it,
+// and was lost before it could say that it went on alone. Or the peer alone has it, and was lost
+// before our disk was out, or got it before it had heard of the failure: sent again, it is
+// acknowledged when a generation of the peer's says so.
 bool write_path::kept_nowhere(const app_request& write) const {
     const volume& target = *write.target;
     const bool by_target = write.local == local_part::failed &&
                            write.at[only_peer].net != net_part::failed &&
                            write.at[only_peer].may_set_in_sync &&
                            target.at_peer.state.peer_disk < state::disk::up_to_date;
+    const bool on_source =
+        write.local == local_part::failed && write.at[only_peer].net != net_part::none &&
+        write.at[only_peer].net != net_part::failed && target.has_disk(state::disk::up_to_date) &&
+        target.at_peer.state.peer_disk < state::disk::up_to_date;
     const bool here_only = write.local == local_part::done && write.at[only_peer].lacks_it;
     // Of a disk that has failed since its superblock tells what it was.
     const bool was_target = target.disk != nullptr && target.state.disk == state::disk::failed &&
@@ -125,7 +130,8 @@ bool write_path::kept_nowhere(const app_request& write) const {
         write.local != local_part::done && write.at[only_peer].net == net_part::acknowledged;
     const bool not_noted = write.local == local_part::failed && !target.has_disk();
     const bool by_own_disk = there_only && (all_.fencing.unanswered() || not_noted);
-    return by_own_target || by_lost_disk || (write.is_write() && (by_target || by_own_disk));
+    return on_source || by_own_target || by_lost_disk ||
+           (write.is_write() && (by_target || by_own_disk));
 }
 
 // Our disk has failed it, and is gone. The peer has flushed, but may not have known yet that its

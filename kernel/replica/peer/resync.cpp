@@ -347,6 +347,11 @@ void resync_runner::finish_if_settled(peer_volume& target) {
     }
 }
 
+void resync_runner::overtaken(peer_volume& target) {
+    target.run.failed_bits = 0;
+    finished(target);
+}
+
 void resync_runner::finished(peer_volume& target) {
     const bool was_target = is_sync_target(target.state.connection);
     if (target.own.disk == nullptr) {

@@ -43,6 +43,8 @@ public:
     void finish(peer_volume& target);
     // The target has ended it: so does its source, when nothing is marked any more.
     void finish_if_settled(peer_volume& target);
+    // The target has ended it, and is Ahead already: there is no time for a PING.
+    void overtaken(peer_volume& target);
     // It has ended, or can't go on: a disk fails, the connection is gone.
     void abandon(peer_volume& target);
     void at_change(peer_volume& target, const state::volume_state& before,

@@ -156,16 +156,15 @@ void resync_runner::answer_request(peer_request& request, int error) {
     }
     const const_byte_span data(request.buffer.data(), error == 0 ? request.size : 0);
     const bool by_checksum = request.digest.size > 0;
+    --target.counters.unacked;
     if (error != 0) {
         count_failed(target, request.sector, request.size);
-        --target.counters.unacked;
         peer_.requests.send_ack(request, command::neg_rs_dreply);
     } else if (by_checksum && digest_of(peer_.net.csums_alg, data) == request.digest) {
         if (is_sync_source(target.state.connection)) {
             target.own.disk->bits.clear(request.sector, request.sectors());
         }
         target.run.same_checksum_bits += request.size / 4096;
-        --target.counters.unacked;
         peer_.requests.send_ack(request, command::rs_is_in_sync);
     } else if (request.thin && all_zero(data)) {
         peer_.link.send(channel::data, target.number, command::rs_deallocated,
@@ -212,9 +211,6 @@ void resync_runner::checksum_read_done(peer_request& request, int error) {
 
 void resync_runner::write_acknowledged(peer_volume& target, const wire::block_ack& ack,
                                        bool written) {
-    if (target.counters.unacked > 0) {
-        --target.counters.unacked;
-    }
     // Who is no source any more marks what it does not send: a late answer takes none of that back.
     if (target.own.disk == nullptr || !is_sync_source(target.state.connection)) {
         return;
