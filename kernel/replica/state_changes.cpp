@@ -439,8 +439,10 @@ void state_changes::note_who_is_behind(peer_volume& target, const state::volume_
     target.lost_writes &= !in_sync && !asks_no_more;
     target.lacks_completed &= !in_sync && !asks_no_more;
     target.left_unflushed |= loses_primary;
-    target.own_behind |= after.connection == connection::wf_bitmap_t;
-    target.is_behind |= after.connection == connection::wf_bitmap_s;
+    target.own_behind |=
+        after.connection == connection::wf_bitmap_t || after.connection == connection::behind;
+    target.is_behind |=
+        after.connection == connection::wf_bitmap_s || after.connection == connection::ahead;
 }
 
 void state_changes::store_superblocks(const std::function<void(bool)>& done) {
@@ -463,8 +465,9 @@ void state_changes::store_superblocks(const std::function<void(bool)>& done) {
 
 void state_changes::make_new_generation(volume& target) {
     // Of a disk that is being attached the generation is not known yet; it gets a new one where it
-    // needs that, when it is there.
-    if (target.disk == nullptr || target.attaching != nullptr) {
+    // needs that, when it is there. So does one that has failed, which would not keep it.
+    if (target.disk == nullptr || target.attaching != nullptr ||
+        target.state.disk == disk::failed) {
         return;
     }
     target.new_generation_due = false;

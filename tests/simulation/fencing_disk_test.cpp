@@ -413,6 +413,30 @@ void what_one_volume_knows_of_the_peer_does_not_thaw_the_other(void**) {
     it.converge();
 }
 
+// A generation that it made then would be on no disk, and keep all of them out.
+void a_primary_whose_disk_fails_before_fence_peer_answers_attaches_it_again(void**) {
+    auto settings = fencing_settings(stonith);
+    settings.disk.on_io_error = options::on_io_error::call_local_io_error;
+    fenced_pair it(settings);
+    it.handler_hangs(it.a, "fence-peer");
+    it.nodes[it.a]->helper_answers["local-io-error"].delay = second;
+    auto& own = it.nodes[it.a]->data_disk(0);
+    own.faults.hung = true;
+    it.write(it.a, 0, 0, 8);
+    it.lose_link();
+    it.wait_called(it.a, "fence-peer");
+    const std::uint64_t question = it.last_call(it.a).id;
+    own.faults.dead = true;
+    own.unhang();
+    it.wait([&] { return it.disk_of(it.a) == disk::failed; }, "the disk fails");
+    it.nodes[it.a]->end_helper(question, 4);
+    it.wait([&] { return it.disk_of(it.a) == disk::diskless; }, "and is given up");
+    own.faults.dead = false;
+    it.expect(it.attach(it.a), "attached again");
+    it.net.faults.cut = false;
+    it.converge();
+}
+
 } // namespace
 
 int main() {
@@ -436,6 +460,7 @@ int main() {
         cmocka_unit_test(a_volume_without_a_disk_there_does_not_thaw_the_other),
         cmocka_unit_test(a_refused_volume_keeps_the_other_frozen),
         cmocka_unit_test(what_one_volume_knows_of_the_peer_does_not_thaw_the_other),
+        cmocka_unit_test(a_primary_whose_disk_fails_before_fence_peer_answers_attaches_it_again),
     };
     return cmocka_run_group_tests_name("fencing_disk", tests, nullptr, nullptr);
 }

@@ -533,6 +533,51 @@ void a_target_that_pulls_ahead_as_its_resync_ends_gives_its_own_generation_to_th
     it.converge();
 }
 
+// What it has acknowledged since it pulled ahead the peer lacks.
+void a_primary_that_is_ahead_does_not_go_on_with_the_disk_that_is_behind(void**) {
+    story it(congested_pair(options::on_congestion::pull_ahead));
+    it.up_and_synced();
+    it.nodes[1]->data_disk(0).faults.hung = true;
+    for (std::uint64_t at = 0; at < 64; ++at) {
+        it.write(0, 0, at * 128, 128);
+    }
+    it.wait([&] { return it.quiet() && it.connection(1) == connection::behind; }, "Behind");
+    it.nodes[1]->data_disk(0).unhang();
+    const auto detach = [&](bool force) {
+        return it
+            .run([&](replica::on_outcome done) {
+                it.nodes[0]->machine().detach(0, force, std::move(done));
+            })
+            .ok;
+    };
+    it.check(!detach(false), "the only disk with everything is kept");
+    it.check(detach(true), "unless it is taken by force");
+    it.run_for(second);
+    assert_true(it.disk_of(1) == disk::outdated);
+    it.read(0, 0, 63 * 128, 128);
+    it.wait([&] { return it.quiet(); }, "the read ends");
+    assert_int_equal(it.reads_failed, 1);
+    it.check(it.attach(0), "attached again");
+    it.converge();
+}
+
+void a_primary_that_has_asked_to_detach_does_not_pull_ahead(void**) {
+    story it(congested_pair(options::on_congestion::pull_ahead));
+    it.up_and_synced();
+    it.write_one(0, 0); // the activity log has the extent
+    it.net.faults.cut = true;
+    it.nodes[0]->machine().detach(0, false, [](const replica::outcome&) {});
+    for (std::uint64_t at = 0; at < 8; ++at) {
+        it.write(0, 0, at * 128, 128);
+    }
+    it.run_for(second / 10);
+    assert_true(it.connection(0) == connection::connected);
+    it.net.faults.cut = false;
+    it.wait([&] { return it.quiet() && it.disk_of(0) == disk::diskless; }, "detached");
+    it.check(it.attach(0), "attached again");
+    it.converge();
+}
+
 } // namespace
 
 int main() {
@@ -560,6 +605,8 @@ int main() {
         cmocka_unit_test(congestion_extents_counts_hot_extents),
         cmocka_unit_test(
             a_target_that_pulls_ahead_as_its_resync_ends_gives_its_own_generation_to_the_next),
+        cmocka_unit_test(a_primary_that_is_ahead_does_not_go_on_with_the_disk_that_is_behind),
+        cmocka_unit_test(a_primary_that_has_asked_to_detach_does_not_pull_ahead),
     };
     return cmocka_run_group_tests_name("net_options", tests, nullptr, nullptr);
 }

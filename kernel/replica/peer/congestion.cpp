@@ -31,10 +31,10 @@ std::string threshold_reached(const peer_volume& target, const options::net_opti
 congestion::congestion(peer& with) : peer_(with), all_(with.all) {}
 
 void congestion::check(peer_volume& target) {
-    // Without good data of our own there is nothing to be ahead with.
+    // Without good data of our own, on a disk that stays, there is nothing to be ahead with.
     if (peer_.net.on_congestion == options::on_congestion::block ||
         !peer_.link.rules.has_ahead_behind() || target.state.connection != connection::connected ||
-        !target.own.has_disk(state::disk::up_to_date)) {
+        !target.own.counts_here()) {
         return;
     }
     const std::string why = threshold_reached(target, peer_.net);

@@ -94,7 +94,7 @@ struct peer_volume {
     // Until both are in sync: with our disk gone as well, its data are older than what was read.
     bool left_unflushed = false;
     bool lost_writes = false;
-    // A sync target by the handshake's decision, and not in sync since.
+    // A sync target by the handshake's decision, or Behind; and not in sync since.
     bool own_behind = false;
     bool is_behind = false;
     // A Primary without a disk, or a frozen one, has connected, and not agreed yet to our data.
