@@ -329,6 +329,9 @@ void state_changes::at_change(volume& target, const state::volume_state& before,
     if (state::forced_by_peer(before, after)) {
         target.at_peer.consider_resync = true;
     }
+    target.at_peer.uuids_are_old |= before.disk == disk::attaching &&
+                                    after.disk == disk::negotiating &&
+                                    after.connection >= connection::connected;
     note_who_is_behind(target.at_peer, before, after);
     target.is_unconfirmed = is_unconfirmed(target, before, after);
     // Demoted with errors it has told nobody that anything was written.

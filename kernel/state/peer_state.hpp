@@ -21,6 +21,7 @@ struct peer_state_facts {
     volume_state own;
     volume_state reported;          // as the peer sent it: its own view
     bool peer_uuids_known = false;  // UUIDS came before
+    bool peer_uuids_old = false;    // sent before our disk was attached
     bool peer_inconsistent = false; // UUIDS flag 4
     // The peer was forced to UpToDate while both were Inconsistent (see forced_by_peer).
     bool consider_resync = false;
@@ -50,8 +51,9 @@ struct peer_state_view {
 };
 peer_state_view look_at_peer_state(const peer_state_facts& facts);
 
-// The peer has not heard of the disk that we attach: it calls us Diskless. What it has said of its
-// own disk is old, since it marks what goes on without us; it says it anew when it hears of ours.
+// The peer has not heard of the disk that we attach: it calls us Diskless, or UpToDate still. What
+// it has said of its own disk is old, since it marks what goes on without us; it says it anew when
+// it hears of ours.
 bool answers_later(const peer_state_facts& facts);
 
 enum class refusal_consequence : std::uint8_t {

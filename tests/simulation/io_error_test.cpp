@@ -492,6 +492,27 @@ void a_write_that_fails_on_a_disk_which_has_become_a_source_is_not_done(void**) 
     it.converge();
 }
 
+// B is about to make a generation for the writes that it gets alone.
+void a_disk_is_not_compared_with_what_the_peer_said_before_it_heard_of_the_loss(void**) {
+    story it(settings_with(on_io_error::detach));
+    it.write(it.a, 0, 0, 8);
+    it.wait_quiet();
+    it.net.faults.cut_from[it.a] = true;
+    it.nodes[it.a]->machine().detach(0, true, [](const replica::outcome&) {});
+    it.wait([&] { return it.disk_of(it.a) == disk::diskless; }, "the disk is given up");
+    it.write(it.a, 0, 0, 8);
+    it.run_for(second / 10);
+    it.nodes[it.a]->attach(0, [](const replica::outcome&) {});
+    it.wait([&] { return it.disk_of(it.a) == disk::negotiating; }, "and attached again");
+    it.nodes[it.b]->peer().pause_sync(0, [](const replica::outcome&) {}); // a STATE tells of it
+    it.run_for(second / 10);
+    assert_int_equal(it.disk_of(it.a), disk::negotiating);
+    it.nodes[it.b]->peer().resume_sync(0, [](const replica::outcome&) {});
+    it.net.faults.cut_from[it.a] = false;
+    it.wait_quiet();
+    it.converge();
+}
+
 } // namespace
 
 int main() {
@@ -517,6 +538,8 @@ int main() {
             a_source_that_loses_its_disk_before_that_has_the_end_of_the_resync_attaches_it_again),
         cmocka_unit_test(what_a_target_says_while_it_detaches_takes_no_mark_away),
         cmocka_unit_test(a_write_that_fails_on_a_disk_which_has_become_a_source_is_not_done),
+        cmocka_unit_test(
+            a_disk_is_not_compared_with_what_the_peer_said_before_it_heard_of_the_loss),
     };
     return cmocka_run_group_tests_name("io errors", tests, nullptr, nullptr);
 }

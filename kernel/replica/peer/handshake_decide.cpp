@@ -27,6 +27,7 @@ static bool attaches_other_data(const peer_volume& target, const wire::uuids& uu
 
 void handshake::uuids_received(peer_volume& target, const wire::uuids& uuids) {
     target.uuids = uuids;
+    target.uuids_are_old = false;
     if (target.own.presented_before != 0 &&
         state::identity(target.own.presented_before) == state::identity(uuids.current)) {
         target.own.effective_generation = std::exchange(target.own.presented_before, 0);
@@ -178,6 +179,7 @@ void handshake::state_received(peer_volume& target, const wire::state_word& word
     }
     note_missing(facts.reported);
     facts.peer_uuids_known = target.uuids.has_value();
+    facts.peer_uuids_old = target.uuids_are_old;
     facts.peer_inconsistent =
         target.uuids && (target.uuids->flags & wire::uuid_flag::inconsistent) != 0;
     facts.consider_resync = target.consider_resync;
