@@ -408,8 +408,8 @@ void state_changes::at_change(volume& target, const state::volume_state& before,
             fence_disks && after.role == role::primary && is_syncing(before.connection) &&
             !stored.peer_outdated && target.disk->super.has(format::md_flag::peer_out_dated);
         if (goes_on_without_target) {
-            store_generation(target,
-                             [](bool) {}); // it has a base: only that flag tells of its writes
+            // It has a base already: only that flag tells of what it writes from now on.
+            store_generation(target, [](bool) {});
         }
         if (state::writes_before_sync(after, target.disk->generation())) {
             target.disk->set_generation(

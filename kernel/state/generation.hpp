@@ -76,7 +76,7 @@ generation adopt_sync_uuid(const generation& own, std::uint64_t sync_uuid, role 
 // packet (its state before the sync began). Afterwards both nodes have the same four slots.
 // After failed blocks nothing is rotated.
 generation finish_sync_source(const generation& own);
-// `ended` is what that has made of `stored`.
+// Whether `ended` is what the end of the sync has made of `stored`, at its source.
 bool missed_end_of_sync(const generation& stored, const generation& ended);
 generation finish_sync_target(const generation& own, const generation& peer, role own_role);
 

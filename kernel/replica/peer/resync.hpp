@@ -24,7 +24,7 @@ struct peer_volume;
 
 // Between the decision for a sync and its end.
 bool is_syncing(state::connection value);
-// SyncTarget, paused or not.
+// SyncSource and SyncTarget, paused or not.
 bool is_sync_source(state::connection value);
 bool is_sync_target(state::connection value);
 
