@@ -19,6 +19,8 @@ std::string_view yes_no(bool value) {
 
 class field_list {
 public:
+    field_list() { fields_.reserve(usual_fields); }
+
     void info(std::string_view key, std::string_view value) { add(key, value, false, false); }
     void statistic(std::string_view key, std::string_view value) { add(key, value, true, false); }
     // Printed with the statistics, when it changed.
@@ -27,6 +29,8 @@ public:
     std::vector<event_field> take() { return std::move(fields_); }
 
 private:
+    static constexpr std::size_t usual_fields = 14; // of a device, which has the most
+
     void add(std::string_view key, std::string_view value, bool statistic, bool quiet) {
         fields_.push_back({std::string(key), std::string(value), true, statistic, quiet});
     }
@@ -200,6 +204,7 @@ void name_peer(event& in, const snapshot& from) {
 
 std::vector<event> describe(const snapshot& from, std::int64_t time_us) {
     std::vector<event> events;
+    events.reserve(3 + 2 * from.volumes.size());
     events.push_back(resource_event(from));
     events.push_back(connection_event(from));
     for (const volume_snapshot& volume : from.volumes) {

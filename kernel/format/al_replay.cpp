@@ -50,14 +50,16 @@ bool put_in_order(std::vector<found>& list, std::uint64_t ring) {
 class slot_table {
 public:
     slot_table(al_replay& report, std::uint64_t extent_count, bool keep_all)
-        : report_(report), extent_count_(extent_count), keep_all_(keep_all),
-          slots_(al_slots_max, al_free) {}
+        : report_(report), extent_count_(extent_count), keep_all_(keep_all) {}
 
     void put(std::uint32_t slot, std::uint32_t extent) {
         if (slot >= al_slots_max) {
             ++report_.slots_out_of_range;
             remember(extent);
             return;
+        }
+        if (slot >= slots_.size()) {
+            slots_.resize(slot + 1, al_free);
         }
         slots_[slot] = extent;
         if (keep_all_) {

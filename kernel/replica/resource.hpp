@@ -14,6 +14,7 @@
 #include "kernel/options/options.hpp"
 #include "kernel/replica/buffer_pool.hpp"
 #include "kernel/replica/io_request.hpp"
+#include "kernel/replica/object_pool.hpp"
 #include "kernel/replica/outcome.hpp"
 #include "kernel/replica/peer_handle.hpp"
 #include "kernel/replica/ports.hpp"
@@ -41,6 +42,7 @@ struct memory_pools {
     std::size_t application_requests_max = 2048;
     // What the peer and the resync may have under way here.
     std::size_t peer_requests_max = 3072;
+    pool_filling filling = pool_filling::at_once;
 };
 
 // The longest read lease; see read_lease.hpp.

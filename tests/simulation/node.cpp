@@ -57,7 +57,8 @@ void node::start_engine() {
     net_.attach(side_, this);
     resource_ = std::make_unique<replica::resource>(
         name(), *this,
-        replica::memory_pools{*peer_pool_, application_requests_max, peer_requests_max},
+        replica::memory_pools{*peer_pool_, application_requests_max, peer_requests_max,
+                              replica::pool_filling::as_needed},
         settings_.resource, settings_.read_lease_ms);
     const volume_number present = settings_.volumes - settings_.volumes_later;
     for (volume_number number = 0; number < present; ++number) {

@@ -31,7 +31,8 @@ void epoch::reset() {
 
 // Every request can be in an epoch of its own, and one more is open.
 transfer_log::transfer_log(machinery& all, std::size_t requests)
-    : all_(all), pool_(requests + 2), put_off_(all.clock, [this] { hurry(); }) {}
+    : all_(all), pool_(requests + 2, all.memory.filling), put_off_(all.clock, [this] { hurry(); }) {
+}
 
 bool transfer_log::may_put_off() const {
     return all_.peer.net.protocol == options::protocol::c && all_.peer.handshake.peer_is_lockstep();

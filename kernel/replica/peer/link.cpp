@@ -11,9 +11,11 @@ namespace lockstep::replica {
 // Packets that may wait on a channel. Producers slow down long before; when it is full the
 // connection is beyond repair and is dropped.
 link::link(peer& to)
-    : peer_(to), all_(to.all), output_{packet_queue(all_.memory.application_requests_max +
-                                                    all_.memory.peer_requests_max / 2),
-                                       packet_queue(all_.memory.peer_requests_max)},
+    : peer_(to),
+      all_(to.all), output_{packet_queue(all_.memory.application_requests_max +
+                                             all_.memory.peer_requests_max / 2,
+                                         all_.memory.filling),
+                            packet_queue(all_.memory.peer_requests_max, all_.memory.filling)},
       input_{wire::packet_stream(wire::socket_kind::data),
              wire::packet_stream(wire::socket_kind::meta)} {}
 

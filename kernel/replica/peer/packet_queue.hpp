@@ -38,7 +38,7 @@ struct outgoing_packet : list_hook<in_output> {
 
 class packet_queue {
 public:
-    explicit packet_queue(std::size_t packets) : pool_(packets) {}
+    packet_queue(std::size_t packets, pool_filling filling) : pool_(packets, filling) {}
 
     // Takes a packet to fill; null when there are too many, since the peer takes nothing any more.
     outgoing_packet* take() { return pool_.take(); }

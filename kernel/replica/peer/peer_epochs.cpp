@@ -30,7 +30,7 @@ void peer_epoch::reset() {
 }
 
 peer_epochs::peer_epochs(peer& of)
-    : peer_(of), all_(of.all), pool_(all_.peer_pool.available() + 64),
+    : peer_(of), all_(of.all), pool_(all_.peer_pool.available() + 64, all_.memory.filling),
       put_off_(all_.clock, [this] { hurry(); }) {}
 
 peer_epoch* peer_epochs::epoch_of(const peer_request& write) {
