@@ -24,6 +24,7 @@ void encode(const superblock& value, byte_span block) {
     out.put(value.peer_max_bio_size);
     out.put(value.al_stripes);
     out.put(value.al_stripe_size_blocks);
+    out.put(value.unbroken_sync);
     LOCKSTEP_CHECK(out.written() == superblock_used_bytes);
     out.put_zeros(block_bytes - superblock_used_bytes);
     LOCKSTEP_CHECK(decode_superblock(block) == value);
@@ -50,6 +51,7 @@ superblock decode_superblock(const_byte_span block) {
     value.peer_max_bio_size = in.take<std::uint32_t>();
     value.al_stripes = in.take<std::uint32_t>();
     value.al_stripe_size_blocks = in.take<std::uint32_t>();
+    value.unbroken_sync = in.take<std::uint64_t>();
     LOCKSTEP_CHECK(in.ok() && in.remaining() == 0);
     return value;
 }

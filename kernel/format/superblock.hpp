@@ -1,16 +1,16 @@
 // The v08 superblock: one block of 4096 bytes, big-endian. It carries no checksum; everything in
-// use lies in the first 96 bytes, so one 512-byte sector, written whole, carries it.
+// use lies in the first 104 bytes, so one 512-byte sector, written whole, carries it.
 //
 //    0  la_size_sectors   u64     56  flags             u32     80  bytes_per_bit     u32
 //    8  current           u64     60  magic             u32     84  peer_max_bio_size u32
 //   16  bitmap            u64     64  md_size_sectors   u32     88  al_stripes        u32
 //   24  history[0]        u64     68  al_offset         s32     92  al_stripe_size    u32
-//   32  history[1]        u64     72  al_nr_extents     u32     96  zero to the end
-//   40  device_uuid       u64     76  bm_offset         s32
+//   32  history[1]        u64     72  al_nr_extents     u32     96  unbroken_sync     u64
+//   40  device_uuid       u64     76  bm_offset         s32    104  zero to the end
 //   48  device_block      u64
 //
 // Source: Linux 6.1 drivers/block/drbd/drbd_main.c (struct meta_data_on_disk, drbd_md_read). There
-// device_block is reserved: written as zero, and never read.
+// device_block and unbroken_sync are reserved: written as zero, and never read.
 #pragma once
 
 #include <array>
@@ -70,6 +70,9 @@ struct superblock {
     // As on disk: both zero (8.3 and older) means the default of 1 x 8.
     std::uint32_t al_stripes = 1;
     std::uint32_t al_stripe_size_blocks = 8;
+    // The bitmap identifier of a resync that began from this disk, as long as its target has had
+    // every write that was completed here since; else 0. Whoever does not know the field wipes it.
+    std::uint64_t unbroken_sync = 0;
 
     bool has(std::uint32_t flag) const { return (flags & flag) != 0; }
     al_striping striping() const {
@@ -81,13 +84,13 @@ struct superblock {
 };
 
 // The bytes of a superblock that carry information; the rest of its block is zero.
-inline constexpr std::size_t superblock_used_bytes = 96;
+inline constexpr std::size_t superblock_used_bytes = 104;
 static_assert(superblock_used_bytes <= sector_bytes);
 
 // Fills a block of 4096 bytes; no allocation. The block reads back as the same value.
 void encode(const superblock& value, byte_span block);
 
-// Takes whatever the bytes say, checking nothing but the size: at least 96 bytes.
+// Takes whatever the bytes say, checking nothing but the size: at least 104 bytes.
 superblock decode_superblock(const_byte_span block);
 
 // A superblock for a new device, as create-md writes it: just created, no flags but AL_CLEAN.

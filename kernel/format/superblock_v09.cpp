@@ -5,6 +5,7 @@
 namespace lockstep::format {
 
 constexpr std::size_t device_block_at = block_bytes - sizeof(superblock::device_block);
+constexpr std::size_t unbroken_sync_at = device_block_at - sizeof(superblock::unbroken_sync);
 
 void encode(const superblock_v09& value, byte_span block) {
     LOCKSTEP_CHECK(block.size() == block_bytes);
@@ -38,7 +39,8 @@ void encode(const superblock_v09& value, byte_span block) {
         out.put(uuid);
     }
     LOCKSTEP_CHECK(out.written() == superblock_v09_used_bytes);
-    out.put_zeros(device_block_at - superblock_v09_used_bytes);
+    out.put_zeros(unbroken_sync_at - superblock_v09_used_bytes);
+    out.put(value.unbroken_sync);
     out.put(value.device_block);
     LOCKSTEP_CHECK(decode_superblock_v09(block) == value);
 }
@@ -77,6 +79,7 @@ superblock_v09 decode_superblock_v09(const_byte_span block) {
     }
     LOCKSTEP_CHECK(in.ok() && in.remaining() == 0);
     if (block.size() >= block_bytes) {
+        value.unbroken_sync = load_big<std::uint64_t>(block.data() + unbroken_sync_at);
         value.device_block = load_big<std::uint64_t>(block.data() + device_block_at);
     }
     return value;

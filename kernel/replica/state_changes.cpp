@@ -411,6 +411,9 @@ void state_changes::at_change(volume& target, const state::volume_state& before,
             // It has a base already: only that flag tells of what it writes from now on.
             store_generation(target, [](bool) {});
         }
+        if (state::may_be_written_alone(after)) {
+            note_broken_sync(target);
+        }
         if (state::writes_before_sync(after, target.disk->generation())) {
             target.disk->set_generation(
                 state::ahead_of_peer(target.disk->generation(), all_.world.random_number()));
@@ -510,6 +513,13 @@ void state_changes::store_generation(volume& target, std::function<void(bool)> d
     });
 }
 
+void state_changes::note_broken_sync(volume& target) {
+    if (target.has_disk() && target.disk->sync_is_unbroken()) {
+        target.disk->set_sync_unbroken(false);
+        store_generation(target, [](bool) {});
+    }
+}
+
 // A disk that is being attached is none yet: the in-kernel DRBD answers with its UUIDS when a disk
 // appears, and not once more when it can be compared.
 void state_changes::send_state(peer_volume& target) {
@@ -548,6 +558,10 @@ void state_changes::send_uuids(peer_volume& target, std::uint64_t extra_flags) {
     }
     if (target.is_idle() && target.peer.handshake.peer_is_lockstep()) {
         out.flags |= wire::uuid_flag::idle;
+    }
+    target.last_sent_unbroken = target.peer.handshake.tells_of_unbroken_sync(target);
+    if (target.last_sent_unbroken) {
+        out.flags |= wire::uuid_flag::unbroken_sync;
     }
     if (target.own.state.disk == disk::negotiating
             ? target.own.negotiated_disk == disk::inconsistent

@@ -53,6 +53,9 @@ public:
     void make_new_generation(volume& target);
     // Stores the generation that has been set: the same writes wait until that is done.
     void store_generation(volume& target, std::function<void(bool)> done);
+    // The target of the last resync does not get all that is written: the same writes wait until
+    // the disk says so.
+    void note_broken_sync(volume& target);
     // Of all volumes; `done` hears whether each could be stored.
     void store_superblocks(const std::function<void(bool)>& done);
 

@@ -196,6 +196,14 @@ bool keeps_marks_of_command(const volume_state& now) {
     return now.role != role::primary && !peer_writes_here && !in_sync;
 }
 
+bool may_be_written_alone(const volume_state& now) {
+    const bool is_source =
+        now.connection == connection::sync_source || now.connection == connection::paused_sync_s;
+    const bool by_us = now.role == role::primary && !now.suspended_fencing;
+    const bool by_peer = now.peer_role == role::primary && now.peer_disk < disk::inconsistent;
+    return now.disk >= disk::inconsistent && !is_source && (by_us || by_peer);
+}
+
 bool promotion_makes_generation(const volume_state& after, const generation& own, bool forced) {
     const bool alone = after.connection < connection::connected || after.peer_disk <= disk::failed;
     return forced || (alone && own.bitmap == 0);

@@ -112,6 +112,10 @@ bool promotion_makes_generation(const volume_state& after, const generation& own
 // that was written, until somebody writes to its disk alone. In sync again nothing is marked.
 bool keeps_marks_of_command(const volume_state& now);
 
+// A write may be completed that is on this disk alone, and that no running resync takes to the
+// peer.
+bool may_be_written_alone(const volume_state& now);
+
 // "CURRENT:BITMAP:HISTORY1:HISTORY2", 16 upper-case hex digits each, as DRBD logs them.
 struct generation_text {
     std::array<char, 67> characters = {};

@@ -1,6 +1,7 @@
 // From the comparison of the generations to the decision: disk states, policies, roles.
 #include "kernel/state/handshake.hpp"
 
+#include <algorithm>
 #include <array>
 #include <cstdlib>
 
@@ -156,11 +157,14 @@ comparison compare_both_ways(const handshake_input& input) {
 // A source that missed the end of a resync keeps its base, and makes no new generation when it goes
 // on alone. If the peer, which had finished, went on too, the identifiers call the first one merely
 // older. Its set bits betray it: a node in sync with the generation that the other went on from
-// has no base and nothing marked. Bits that are only left over from the resync (it crashed before
-// they were stored as cleared) look the same; between a rare false alarm and silently discarded
-// writes we choose the alarm. The in-kernel DRBD does not look.
-bool hides_changes(const replica_record& older) {
-    return older.uuids.bitmap != 0 && older.bits != 0;
+// has no base and nothing marked. Bits that are only left over from the resync, or from a crash,
+// look the same. Unless the disk says that they are, we choose a rare false alarm over silently
+// discarded writes. The in-kernel DRBD does not look.
+bool hides_changes(const replica_record& older, const replica_record& newer) {
+    const bool has_finished = std::ranges::any_of(newer.uuids.history, [&](std::uint64_t each) {
+        return identity(each) == identity(older.uuids.bitmap);
+    });
+    return older.uuids.bitmap != 0 && older.bits != 0 && !(older.sync_is_unbroken && has_finished);
 }
 
 // Frozen from the loss of the peer on, it has completed nothing: only the other one was allowed to
@@ -177,7 +181,7 @@ int hidden_split_brain(const handshake_input& input, const comparison& found) {
     const bool went_on = directed && found.rule >= 50 && found.rule <= 80;
     const replica_record& older = found.result < 0 ? input.self : input.peer;
     const replica_record& newer = found.result < 0 ? input.peer : input.self;
-    if (!went_on || !hides_changes(older) || was_left_out(input, older, newer)) {
+    if (!went_on || !hides_changes(older, newer) || was_left_out(input, older, newer)) {
         return 0;
     }
     return std::abs(found.result) == compare_full ? compare_split_brain_full : compare_split_brain;

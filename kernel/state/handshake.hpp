@@ -39,6 +39,9 @@ struct replica_record {
     // Nothing has been acknowledged under its current generation: all was frozen when it was made.
     // Or what it has marked are no changes: a command has marked it.
     bool is_idle = false;
+    // Its bitmap identifier is that of a resync, whose target has had every write that was
+    // completed since. Said, and heard, only where both know the rule.
+    bool sync_is_unbroken = false;
     // The disk's own state; while it is Negotiating what it would be without a peer
     // (for the peer: real_peer_disk).
     state::disk disk = disk::inconsistent;

@@ -18,8 +18,9 @@ inline constexpr std::uint64_t discard_my_data = 1;
 inline constexpr std::uint64_t crashed_primary = 2;
 inline constexpr std::uint64_t inconsistent = 4;      // the sender's disk, while negotiating
 inline constexpr std::uint64_t skip_initial_sync = 8; // take the new current, clear the bitmap
-inline constexpr std::uint64_t idle =
-    0x10000; // only between Lockstep nodes: replica_record::is_idle
+// Only between Lockstep nodes.
+inline constexpr std::uint64_t idle = 0x10000;          // replica_record::is_idle
+inline constexpr std::uint64_t unbroken_sync = 0x20000; // replica_record::sync_is_unbroken
 } // namespace uuid_flag
 
 // UUIDS.

@@ -28,7 +28,9 @@ bool observer::stored_as_primary(unsigned side) const {
 
 bool observer::left_marks(unsigned side) const {
     for (volume_number number = 0; number < settings_.node.volumes; ++number) {
-        if (fell_[side] && read_superblock(at(side).metadata_at(number)).uuids.bitmap != 0) {
+        const auto stored = read_superblock(at(side).metadata_at(number));
+        if (fell_[side] && stored.uuids.bitmap != 0 &&
+            stored.uuids.bitmap != stored.unbroken_sync) {
             return true;
         }
     }

@@ -44,7 +44,7 @@ public:
     // It crashed as Primary: what it had marked meanwhile looks like writes of its own.
     bool fell_as_primary(unsigned side) const { return fell_as_primary_[side]; }
     // Its engine died since the two were in sync, and its disk has a base for what is marked there:
-    // whether that was written, left over from a resync or asked for by a command nobody can tell.
+    // whether that was written, or asked for by a command, nobody can tell.
     bool left_marks(unsigned side) const;
     // As Secondary it took its data for the only ones, because its peer, a Primary, has (or asked
     // for leave to have) no disk: a generation of its own, which the peer may never hear of.

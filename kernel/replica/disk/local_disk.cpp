@@ -44,6 +44,7 @@ void local_disk::set_generation(const state::generation& value) {
     const format::generation stored{value.current, value.bitmap, value.history};
     if (stored != super.uuids) {
         super.uuids = stored;
+        super.unbroken_sync = sync_is_unbroken() ? super.unbroken_sync : 0;
         mark_superblock();
     }
 }
@@ -53,6 +54,15 @@ void local_disk::set_flags(std::uint32_t flags) {
         super.flags = flags;
         mark_superblock();
     }
+}
+
+bool local_disk::sync_is_unbroken() const {
+    return super.unbroken_sync != 0 && super.unbroken_sync == super.uuids.bitmap;
+}
+
+void local_disk::set_sync_unbroken(bool value) {
+    super.unbroken_sync = value ? super.uuids.bitmap : 0;
+    mark_superblock();
 }
 
 bool local_disk::frees_space() const {

@@ -247,6 +247,8 @@ bool handshake::decide(peer_volume& target, const state::peer_state_facts& facts
     // disk now gets ours after this decision.
     const bool peer_attaches = target.connected() && target.state.peer_disk == disk::diskless;
     input.self.bits = peer_attaches ? own.bits.weight() : target.last_sent_bits;
+    input.self.sync_is_unbroken =
+        peer_attaches ? tells_of_unbroken_sync(target) : target.last_sent_unbroken;
     input.self.discard_my_data = discard_my_data_;
     input.self.crashed_primary = target.own.crashed_primary;
     input.self.disk = target.own.state.disk == disk::negotiating ? target.own.negotiated_disk
@@ -267,6 +269,7 @@ bool handshake::decide(peer_volume& target, const state::peer_state_facts& facts
     input.peer.peer_is_out = facts.reported.peer_disk == disk::outdated;
     input.peer.has_stayed = (peer_rules_ & has_stayed) != 0;
     input.peer.is_idle = (peer.flags & wire::uuid_flag::idle) != 0;
+    input.peer.sync_is_unbroken = (peer.flags & wire::uuid_flag::unbroken_sync) != 0;
     input.disk_in_state = target.own.state.disk;
     input.protocol_version = peer_.link.rules.version;
     input.features = peer_.link.rules.features;

@@ -79,6 +79,7 @@ struct peer_volume {
     std::uint64_t capacity_sent = 0;  // in our last SIZES
     bool handshake_sent = false;      // our STATE of the handshake is out
     std::uint64_t last_sent_bits = 0; // in our last UUIDS
+    bool last_sent_unbroken = false;  // likewise: replica_record::sync_is_unbroken
     state::disk last_sent_peer_disk = state::disk::unknown; // in our last STATE
     bool consider_resync = false;                           // the peer was forced to UpToDate
     std::uint64_t last_size_sent = 0;

@@ -142,6 +142,7 @@ void resync_runner::send_sync_uuid(peer_volume& target) {
     const auto start =
         state::start_sync_source(target.own.disk->generation(), all_.world.random_number());
     target.own.disk->set_generation(start.own);
+    target.own.disk->set_sync_unbroken(is_sync_source(target.state.connection));
     all_.log(log_level::info, target,
              fmt::format("updated sync UUID {}", state::text(start.own).view()));
     const run_id run = this_run(target);

@@ -28,6 +28,9 @@ void sent_writes::mark_out_of_sync(app_request& write) {
     if (target.disk != nullptr && target.state.disk > disk::failed) {
         target.disk->bits.set(write.sector, write.sectors());
     }
+    if (is_sync_source(target.at_peer.state.connection)) {
+        all_.states.note_broken_sync(target); // it has refused it, and may have finished
+    }
 }
 
 void sent_writes::flush_reached_peer(app_request& flush, bool reached) {

@@ -53,6 +53,7 @@ void fields_lie_at_their_offsets_big_endian(void**) {
 void all_that_matters_lies_in_the_first_sector(void**) {
     superblock value = fresh(internal, 64 * mib);
     value.uuids = {~0ULL, ~0ULL, {~0ULL, ~0ULL}};
+    value.unbroken_sync = ~0ULL;
     block bytes;
     bytes.fill(std::byte{0xee});
     encode(value, bytes);

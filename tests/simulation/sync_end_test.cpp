@@ -1,0 +1,146 @@
+// The target of a resync finishes, and goes on alone; its source never stores that end. What the
+// source has marked is left over, or it is what it has written alone: only its disk can tell.
+#include "story.hpp"
+
+namespace {
+
+using namespace lockstep;
+using simulation::second;
+using simulation::story;
+using state::connection;
+using state::disk;
+
+// A is Primary, and the source of a resync of what it has written alone.
+struct syncing_pair : story {
+    explicit syncing_pair(const simulation::node_settings& settings = small_pair())
+        : story(settings) {
+        disconnect(a);
+        for (std::uint64_t at = 0; at < 4096; at += 64) {
+            write(a, 0, at, 8);
+        }
+        flush(a, 0);
+        wait_quiet();
+        connect_both();
+        wait([this] { return nodes[b]->state().connection == connection::sync_target; },
+             "the resync begins");
+    }
+
+    // Nothing of it has reached A.
+    void target_finishes() {
+        wait([this] { return disk_of(b) == disk::up_to_date; }, "B finishes");
+        net.faults.cut = true;
+    }
+    void wait_alone(unsigned side) {
+        wait([this, side] { return nodes[side]->state().connection == connection::wf_connection; },
+             "the other one is missed");
+    }
+    void b_goes_on(bool force = false) {
+        wait_alone(b);
+        expect(primary(b, force), "B is promoted");
+        write(b, 0, 8192, 8, true);
+        wait_quiet();
+    }
+    void a_returns(bool connects_first = false) {
+        net.faults.cut = false;
+        nodes[a]->start();
+        if (connects_first) {
+            connect_both();
+            wait([this] { return nodes[a]->state().connection == connection::connected; },
+                 "A connects without its disk");
+        }
+        attach(a);
+        connect_both();
+    }
+    void expect_split_brain() {
+        wait([this] { return called(a, "split-brain") + called(b, "split-brain") > 0; },
+             "a split brain is found");
+        run_for(30 * second);
+        expect(!is_in_sync(), "nobody is overwritten");
+    }
+};
+
+void what_is_left_of_a_finished_resync_is_no_change(void**) {
+    for (const std::uint32_t v09_bitmaps : {0U, 3U}) {
+        for (const bool connects_first : {false, true}) {
+            auto settings = story::small_pair();
+            settings.v09_bitmaps = v09_bitmaps;
+            syncing_pair it(settings);
+            it.target_finishes();
+            it.nodes[story::a]->crash(false);
+            it.b_goes_on();
+            it.a_returns(connects_first);
+            it.converge();
+            assert_int_equal(it.called(story::b, "initial-split-brain"), 0);
+        }
+    }
+}
+
+void the_source_knows_it_after_a_second_crash(void**) {
+    syncing_pair it;
+    it.target_finishes();
+    it.nodes[story::a]->crash(false);
+    it.nodes[story::a]->start();
+    it.expect(it.attach(story::a), "A attaches alone");
+    it.nodes[story::a]->crash(false);
+    it.b_goes_on();
+    it.a_returns();
+    it.converge();
+}
+
+void what_the_source_has_written_alone_is_a_change(void**) {
+    syncing_pair it;
+    it.target_finishes();
+    it.write(story::a, 0, 0, 8, true);
+    it.wait_quiet();
+    it.nodes[story::a]->crash(false);
+    it.b_goes_on();
+    it.a_returns();
+    it.expect_split_brain();
+}
+
+void so_is_what_it_writes_alone_after_its_crash(void**) {
+    syncing_pair it;
+    it.target_finishes();
+    it.nodes[story::a]->crash(false);
+    it.nodes[story::a]->start();
+    it.expect(it.attach(story::a) && it.primary(story::a), "A is Primary again");
+    it.write(story::a, 0, 0, 8, true);
+    it.wait_quiet();
+    it.nodes[story::a]->crash(false);
+    it.b_goes_on();
+    it.a_returns();
+    it.expect_split_brain();
+}
+
+void a_target_that_has_not_finished_lacks_what_is_marked(void**) {
+    syncing_pair it;
+    it.nodes[story::a]->crash(false);
+    it.b_goes_on(true);
+    it.a_returns();
+    it.expect_split_brain();
+}
+
+// It would come to another end than we do.
+void a_peer_that_does_not_know_the_rule_is_not_told(void**) {
+    syncing_pair it;
+    it.target_finishes();
+    it.nodes[story::a]->crash(false);
+    it.b_goes_on();
+    it.net.dialect.marked = false;
+    it.a_returns();
+    it.expect_split_brain();
+}
+
+} // namespace
+
+int main() {
+    const CMUnitTest tests[] = {
+        cmocka_unit_test(what_is_left_of_a_finished_resync_is_no_change),
+        cmocka_unit_test(the_source_knows_it_after_a_second_crash),
+        cmocka_unit_test(what_the_source_has_written_alone_is_a_change),
+        cmocka_unit_test(so_is_what_it_writes_alone_after_its_crash),
+        cmocka_unit_test(a_target_that_has_not_finished_lacks_what_is_marked),
+        cmocka_unit_test(a_peer_that_does_not_know_the_rule_is_not_told),
+    };
+    return cmocka_run_group_tests_name("the end of a resync", tests, nullptr, nullptr);
+}
