@@ -502,7 +502,8 @@ void state_changes::store_generation(volume& target, std::function<void(bool)> d
         if (volume* found = all_.find(number)) {
             --found->generation_stores;
             if (stored && found->generation_stores == 0 && found->unstored.current != 0) {
-                if (found->effective_generation == found->unstored.before.current) {
+                if (state::identity(found->effective_generation) ==
+                    state::identity(found->unstored.before.current)) {
                     found->effective_generation = found->unstored.current; // with its last breath
                 }
                 found->unstored.current = 0;

@@ -203,7 +203,8 @@ bool lost_peer_disk(const volume_state& before, const volume_state& after) {
     if (before.connection < connection::connected) {
         return is_missing && before.peer_disk > disk::outdated;
     }
-    return is_missing && (before.peer_disk == disk::up_to_date || before.role != after.role);
+    return is_missing && (before.peer_disk == disk::up_to_date || before.disk < disk::up_to_date ||
+                          before.role != after.role);
 }
 
 bool may_count_still(const volume_state& at, bool fence_disks) {
@@ -215,8 +216,9 @@ bool may_count_still(const volume_state& at, bool fence_disks) {
 bool lost_own_disk(const volume_state& before, const volume_state& after) {
     const bool is_missing = after.connection >= connection::connected &&
                             after.disk < disk::up_to_date && after.peer_disk == disk::up_to_date;
-    return is_missing && (before.connection < connection::connected ||
-                          before.disk == disk::up_to_date || before.role != after.role);
+    return is_missing &&
+           (before.connection < connection::connected || before.disk == disk::up_to_date ||
+            before.peer_disk < disk::up_to_date || before.role != after.role);
 }
 
 sanitized sanitize(const volume_state& before, const volume_state& wanted,

@@ -121,6 +121,15 @@ bool promotes_during_forced_sync(const volume_state& before, const volume_state&
             wanted.connection != before.connection);
 }
 
+// The state would call the source good, whatever it lacks. (In the in-kernel DRBD it does.)
+bool overwrites_only_good_disk(const volume_state& before, const volume_state& wanted) {
+    const bool as_target = wanted.connection == connection::starting_sync_t;
+    const disk source = as_target ? before.peer_disk : before.disk;
+    const disk target = as_target ? before.disk : before.peer_disk;
+    return before.connection == connection::connected && is_starting_sync(wanted.connection) &&
+           source == disk::inconsistent && target == disk::up_to_date;
+}
+
 verdict check_soft_sync(const volume_state& before, const volume_state& wanted) {
     const connection from = before.connection;
     const connection to = wanted.connection;
@@ -130,6 +139,9 @@ verdict check_soft_sync(const volume_state& before, const volume_state& wanted) 
     }
     if ((is_starting_sync(to) || is_verify(to)) && from < connection::connected) {
         return verdict::need_connection;
+    }
+    if (overwrites_only_good_disk(before, wanted)) {
+        return verdict::no_up_to_date_disk;
     }
     if (!is_verify(to) || to == from) {
         return verdict::success;

@@ -255,6 +255,28 @@ void the_answer_to_invalidate_is_not_for_a_disk_that_was_attached_since(void**) 
     assert_true(invalidated == false);
 }
 
+// The peer's disk may have had its error after the administrator has looked.
+void the_only_good_disk_is_not_overwritten_from_one_that_lacks_writes(void**) {
+    using simulation::story;
+    for (const bool remote : {false, true}) {
+        auto settings = story::small_pair();
+        settings.disk.on_io_error = options::on_io_error::pass_on;
+        story it(settings);
+        it.break_writes(story::b);
+        it.write(story::a, 0, 0, 8, true);
+        it.wait([&] { return it.peer_disk_of(story::a) == state::disk::inconsistent; }, "B fails");
+        it.wait_quiet();
+        it.break_writes(story::b, false);
+        const auto ended = it.run([&](replica::on_outcome done) {
+            remote ? it.nodes[story::b]->peer().invalidate_remote(0, std::move(done))
+                   : it.nodes[story::a]->machine().invalidate(0, std::move(done));
+        });
+        assert_int_equal(ended.code, static_cast<int>(state::verdict::no_up_to_date_disk));
+        it.run_for(simulation::second);
+        assert_string_equal(it.missing_on(story::a, 0).c_str(), "");
+    }
+}
+
 } // namespace
 
 int main() {
@@ -269,6 +291,7 @@ int main() {
         cmocka_unit_test(a_volume_in_sync_has_no_part_in_a_forced_promotion),
         cmocka_unit_test(the_state_of_the_target_may_overtake_its_answer),
         cmocka_unit_test(the_answer_to_invalidate_is_not_for_a_disk_that_was_attached_since),
+        cmocka_unit_test(the_only_good_disk_is_not_overwritten_from_one_that_lacks_writes),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

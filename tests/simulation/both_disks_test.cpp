@@ -1,0 +1,75 @@
+// A connected Primary has no good disk on either node, and one of them comes back.
+#include "fenced_pair.hpp"
+
+namespace {
+
+using namespace lockstep;
+using simulation::fenced_pair;
+using simulation::millisecond;
+using simulation::second;
+using state::disk;
+
+void drop_disk(fenced_pair& it, unsigned side) {
+    it.nodes[side]->machine().detach(0, true, [](const replica::outcome&) {});
+}
+
+// It was lost as the source of a resync: there was no other one to go on with, and so no question.
+void who_hears_that_the_disk_of_the_peer_is_good_asks_about_his_own(void**) {
+    fenced_pair it;
+    it.handler_exits(it.a, "fence-disk", 4);
+    it.run([&](replica::on_outcome done) {
+        it.nodes[it.b]->machine().invalidate(0, std::move(done));
+    });
+    it.wait([&] { return it.disk_of(it.b) == disk::inconsistent; }, "B is the target");
+    it.wait([&] { return it.disk_of(it.b) == disk::up_to_date; }, "B finishes");
+    it.handler_hangs(it.a, "fence-disk");
+    drop_disk(it, it.a);
+    it.wait([&] { return it.peer_disk_of(it.a) == disk::up_to_date; }, "A hears of it");
+    it.write_frozen();
+    it.expect(it.asked_for("fence-disk", "own-disk"), "A asks whether its own may be left out");
+}
+
+// The peer's disk failed while the question about ours was open: nobody has asked about that one.
+void who_gets_his_own_disk_back_asks_about_that_of_the_peer(void**) {
+    fenced_pair it;
+    it.handler_hangs(it.a, "fence-disk");
+    drop_disk(it, it.a);
+    drop_disk(it, it.b);
+    it.run_for(second);
+    it.expect(it.attach(it.a), "A has the only disk");
+    it.run_for(second);
+    it.expect(it.disk_of(it.a) == disk::up_to_date, "it is the one that was in use");
+    it.expect(it.asked_for("fence-disk", "peer-disk"), "A asks whether it may go on with it");
+}
+
+// The generation that it had made for the Primary was stored with its last breath, after the
+// Primary had tried its old disk.
+void a_disk_that_is_slow_to_fail_is_taken_back(void**) {
+    fenced_pair it;
+    it.handler_exits(it.a, "fence-disk", 4);
+    it.nodes[it.b]->data_disk(0).faults.flush_latency = 500 * millisecond;
+    it.break_reads(it.a);
+    it.break_reads(it.b);
+    it.read(it.a, 0, 0, 8);
+    it.wait([&] { return it.disk_of(it.a) == disk::diskless && it.disk_of(it.b) == disk::failed; },
+            "both have failed");
+    it.break_reads(it.a, false);
+    it.break_reads(it.b, false);
+    it.attach(it.a);
+    it.wait([&] { return it.disk_of(it.b) == disk::diskless; }, "B lets its disk go");
+    it.expect(it.attach(it.b), "B has its disk again");
+    it.run_for(5 * second);
+    it.expect(it.attach(it.a), "and A");
+    it.converge();
+}
+
+} // namespace
+
+int main() {
+    const CMUnitTest tests[] = {
+        cmocka_unit_test(who_hears_that_the_disk_of_the_peer_is_good_asks_about_his_own),
+        cmocka_unit_test(who_gets_his_own_disk_back_asks_about_that_of_the_peer),
+        cmocka_unit_test(a_disk_that_is_slow_to_fail_is_taken_back),
+    };
+    return cmocka_run_group_tests_name("both disks lost", tests, nullptr, nullptr);
+}
