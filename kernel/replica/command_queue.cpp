@@ -46,6 +46,11 @@ bool peer_gives_up_last_disk(const state::volume_state& now, const state::state_
            state::apply(now, wanted).peer_disk == state::disk::failed;
 }
 
+bool starts_full_sync(const state::state_change& wanted) {
+    return wanted == state::state_change{}.with(connection::starting_sync_s) ||
+           wanted == state::state_change{}.with(connection::starting_sync_t);
+}
+
 // A volume leaves the connection: it is taken out of the resource.
 bool is_removal(const state::state_change& wanted) {
     return wanted == state::state_change{}.with(connection::wf_report_params);
@@ -276,6 +281,10 @@ void command_queue::reply_received(std::int32_t code) {
         // The peer waits for the end of this connection: they meet anew.
         all_.states.drop_link(connection::network_failure,
                               "the peer has agreed to part, and that can't be any more");
+    } else if (own == verdict::no_up_to_date_disk && starts_full_sync(current.wanted)) {
+        all_.states.drop_link(
+            connection::network_failure,
+            "the peer has agreed to a full sync, whose source has had an error since");
     }
     finish(own);
 }

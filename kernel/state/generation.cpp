@@ -1,5 +1,7 @@
 #include "kernel/state/generation.hpp"
 
+#include <algorithm>
+
 namespace lockstep::state {
 
 namespace {
@@ -84,6 +86,23 @@ sync_start start_sync_source(const generation& own, std::uint64_t random) {
     start.own = retired_bitmap(own);
     start.own.bitmap = start.sync_uuid;
     return start;
+}
+
+generation remembering_target(const generation& before, const generation& started,
+                              std::uint64_t target_current, bool target_is_inconsistent) {
+    const auto is_target = [target_current](std::uint64_t uuid) {
+        return identity(uuid) == identity(target_current);
+    };
+    const bool is_known = is_target(0) || is_target(uuid_just_created) ||
+                          is_target(started.current) ||
+                          std::ranges::any_of(started.history, is_target);
+    // The usable disk of a stranger may go on by itself: it must not pass for merely older.
+    const bool is_older = target_is_inconsistent || is_target(before.history[1]);
+    generation next = started;
+    if (!is_known && is_older) {
+        next.history[1] = target_current;
+    }
+    return next;
 }
 
 generation adopt_sync_uuid(const generation& own, std::uint64_t sync_uuid, role own_role) {

@@ -68,6 +68,10 @@ struct sync_start {
     std::uint64_t sync_uuid = 0;
 };
 sync_start start_sync_source(const generation& own, std::uint64_t random);
+// Each start pushes an identifier out of the history, also one that the target never hears of. With
+// the last that the two have in common they would be strangers: so `started` keeps the target's.
+generation remembering_target(const generation& before, const generation& started,
+                              std::uint64_t target_current, bool target_is_inconsistent);
 
 // SYNC_UUID received in WFSyncUUID: while the sync runs the target is of the sync's generation.
 generation adopt_sync_uuid(const generation& own, std::uint64_t sync_uuid, role own_role);

@@ -277,6 +277,23 @@ void the_only_good_disk_is_not_overwritten_from_one_that_lacks_writes(void**) {
     }
 }
 
+// The peer has agreed, and waits for a source that is none any more.
+void a_source_that_has_an_error_while_it_asks_stays_behind(void**) {
+    using simulation::story;
+    auto settings = story::small_pair();
+    settings.disk.on_io_error = options::on_io_error::pass_on;
+    story it(settings);
+    it.net.faults.cut_from[story::b] = true;
+    it.nodes[story::a]->peer().invalidate_remote(0, [](const replica::outcome&) {});
+    it.wait([&] { return it.disk_of(story::b) < state::disk::up_to_date; }, "B agrees");
+    it.break_reads(story::a);
+    it.read(story::a, 0, 0, 8);
+    it.wait([&] { return it.disk_of(story::a) == state::disk::inconsistent; }, "A has an error");
+    it.break_reads(story::a, false);
+    it.net.faults.cut_from = {};
+    it.converge();
+}
+
 } // namespace
 
 int main() {
@@ -292,6 +309,7 @@ int main() {
         cmocka_unit_test(the_state_of_the_target_may_overtake_its_answer),
         cmocka_unit_test(the_answer_to_invalidate_is_not_for_a_disk_that_was_attached_since),
         cmocka_unit_test(the_only_good_disk_is_not_overwritten_from_one_that_lacks_writes),
+        cmocka_unit_test(a_source_that_has_an_error_while_it_asks_stays_behind),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -349,6 +349,32 @@ void a_disk_that_has_leave_to_go_does_not_count_again(void**) {
     it.expect(it.peer_disk_of(it.a) == state::disk::failed, "and goes on without that disk");
 }
 
+// Each start pushes an identifier out of the history. An old peer can't tell that it has missed
+// one.
+void a_target_that_misses_start_after_start_stays_related(void**) {
+    using simulation::story;
+    story it(story::small_pair());
+    it.net.dialect.version_max = 92;
+    it.disconnect(story::a);
+    it.write(story::a, 0, 0, 8);
+    it.wait_quiet();
+    auto stored = simulation::read_superblock(it.nodes[story::b]->metadata_at(0));
+    it.nodes[story::b]->crash(true);
+    stored.uuids.history = {0x1110, 0x2220}; // of a life of its own
+    simulation::write_superblock(it.nodes[story::b]->metadata_at(0), stored);
+    it.nodes[story::b]->start();
+    it.expect(it.attach(story::b), "B is back");
+    it.handler_hangs(story::b, "before-resync-target");
+    for (unsigned start = 1; start <= 5; ++start) {
+        it.connect_both();
+        it.wait_called(story::b, "before-resync-target", start);
+        it.disconnect(story::a);
+    }
+    it.handler_exits(story::b, "before-resync-target", 0);
+    it.connect_both();
+    it.converge();
+}
+
 } // namespace
 
 int main() {
@@ -369,6 +395,7 @@ int main() {
         cmocka_unit_test(
             a_source_whose_disk_hung_at_the_end_of_the_resync_has_no_changes_of_its_own),
         cmocka_unit_test(a_disk_that_has_leave_to_go_does_not_count_again),
+        cmocka_unit_test(a_target_that_misses_start_after_start_stays_related),
     };
     return cmocka_run_group_tests_name("generation", tests, nullptr, nullptr);
 }

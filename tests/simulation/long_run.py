@@ -2,12 +2,12 @@
 """Random histories by the hundred thousand, on all processors.
 
     tests/simulation/long_run.py [--cluster] [--wide] [--growing] [--commands] [--recovering] [--v09] [--edges]
-        [--count N]
+        [--congested] [--count N] [--simulate PROGRAM]
 
 What is found is sorted by its kind: the sentence without its numbers, how often it came, the first
 seeds, and the command that repeats one. It says every half minute how far it is. What is done and
-found is kept in a file, which names the commit as well: the same command goes on where it was
-stopped. On another commit it begins anew, with the seeds that have failed before.
+found is kept in a file, which names the last commit to what is simulated: the same command goes on
+where it was stopped. After another such commit it begins anew, with the seeds that have failed before.
 
     tests/simulation/long_run.py --once-failed
 
@@ -35,6 +35,9 @@ ROOT = HERE.parent.parent
 SEEDS_AT_ONCE = 100 # of one process; what is under way is done again after a stop
 SEEDS_SHOWN = 5
 SAY_AFTER_S = 30.0
+# What the simulator is made of, for git.
+SIMULATED = ["kernel", "daemon", "agent/drbdsetup", "tests/unit/arbiter/group.?pp", "tests/simulation/*pp",
+             ":!*_test.cpp"]
 FAILED = re.compile(r"# seed (\d+)(?: \((.*?)\))?: (?:at [\d.]+ s: )?(.*)")
 
 
@@ -156,8 +159,8 @@ def commit() -> str:
     def git(*words: str) -> str:
         return subprocess.run(["git", "-c", f"safe.directory={ROOT}", "-C", str(ROOT), *words],
                               capture_output=True, text=True, check=False).stdout.strip()
-    changed = git("status", "--porcelain", "-uno")
-    return git("rev-parse", "--short=12", "HEAD") + ("+" if changed else "")
+    changed = git("status", "--porcelain", "-uno", "--", *SIMULATED)
+    return git("log", "-1", "--abbrev=12", "--format=%h", "--", *SIMULATED) + ("+" if changed else "")
 
 
 def begin(options: argparse.Namespace, kind: list[str], path: pathlib.Path,

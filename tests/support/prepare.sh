@@ -96,6 +96,21 @@ prepare_build() {
     return "${PIPESTATUS[0]}"
 }
 
+# build/histories/tests/simulation/simulate: the same histories in less time, for a build of ten minutes.
+# The compiler goes by a profile, which is made once: what has changed since is compiled as usual.
+prepare_histories() {
+    local kind
+    if [ ! -e build/histories/profiled ]; then
+        build_options=-DCMAKE_CXX_FLAGS=-fprofile-generate prepare_build histories simulate || return
+        for kind in --cluster --growing --edges ''; do
+            # shellcheck disable=SC2086 # one word, or none
+            build/histories/tests/simulation/simulate $kind --count 300 --failures 300 >/dev/null
+        done
+        touch build/histories/profiled
+    fi
+    build_options='-DCMAKE_CXX_FLAGS=-fprofile-use -fprofile-correction -flto=auto' prepare_build histories simulate
+}
+
 # prepare_stage PRESET [WHERE]: installs into build/PRESET/stage, laid out as on a real system.
 prepare_stage() {
     local stage=${2:-build/$1/stage}

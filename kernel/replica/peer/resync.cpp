@@ -139,8 +139,13 @@ void resync_runner::send_sync_uuid(peer_volume& target) {
     if (target.own.disk == nullptr) {
         return;
     }
-    const auto start =
-        state::start_sync_source(target.own.disk->generation(), all_.world.random_number());
+    const state::generation before = target.own.disk->generation();
+    auto start = state::start_sync_source(before, all_.world.random_number());
+    if (target.uuids) {
+        start.own =
+            state::remembering_target(before, start.own, target.uuids->current,
+                                      (target.uuids->flags & wire::uuid_flag::inconsistent) != 0);
+    }
     target.own.disk->set_generation(start.own);
     target.own.disk->set_sync_unbroken(is_sync_source(target.state.connection));
     all_.log(log_level::info, target,
