@@ -220,7 +220,7 @@ bool may_be_written_alone(const volume_state& now) {
         now.connection == connection::sync_source || now.connection == connection::paused_sync_s;
     const bool by_us = now.role == role::primary && !now.suspended_fencing;
     const bool by_peer = now.peer_role == role::primary && now.peer_disk < disk::inconsistent;
-    return now.disk >= disk::inconsistent && !is_source && (by_us || by_peer);
+    return now.disk >= disk::consistent && !is_source && (by_us || by_peer);
 }
 
 bool promotion_makes_generation(const volume_state& after, const generation& own, bool forced) {

@@ -131,6 +131,33 @@ void a_peer_that_does_not_know_the_rule_is_not_told(void**) {
     it.expect_split_brain();
 }
 
+// Whoever hears it may give up the other copy at once.
+void a_target_that_says_it_is_good_comes_back_so(void**) {
+    syncing_pair it;
+    it.target_finishes();
+    it.nodes[story::b]->crash(false);
+    it.nodes[story::b]->start();
+    it.expect(it.attach(story::b), "B attaches alone");
+    assert_true(it.disk_of(story::b) == disk::up_to_date);
+}
+
+// It had heard of the generation that B has made for it, and writes nothing to its old disk.
+void a_primary_that_gets_its_disk_back_outdated_has_changed_nothing(void**) {
+    syncing_pair it;
+    it.wait([&] { return it.disk_of(story::b) == disk::up_to_date; }, "B finishes");
+    it.nodes[story::a]->machine().detach(0, true, [](const replica::outcome&) {});
+    it.run_for(second);
+    it.nodes[story::b]->crash(true);
+    it.wait_alone(story::a);
+    it.expect(it.attach(story::a) && it.disk_of(story::a) == disk::outdated, "A has its old disk");
+    it.run_for(second);
+    it.nodes[story::a]->crash(false);
+    it.nodes[story::b]->start();
+    it.expect(it.attach(story::b), "B is back");
+    it.a_returns();
+    it.converge();
+}
+
 } // namespace
 
 int main() {
@@ -141,6 +168,8 @@ int main() {
         cmocka_unit_test(so_is_what_it_writes_alone_after_its_crash),
         cmocka_unit_test(a_target_that_has_not_finished_lacks_what_is_marked),
         cmocka_unit_test(a_peer_that_does_not_know_the_rule_is_not_told),
+        cmocka_unit_test(a_target_that_says_it_is_good_comes_back_so),
+        cmocka_unit_test(a_primary_that_gets_its_disk_back_outdated_has_changed_nothing),
     };
     return cmocka_run_group_tests_name("the end of a resync", tests, nullptr, nullptr);
 }

@@ -21,6 +21,9 @@ bool is_running(connection value) {
     return is_sync_target(value) || is_sync_source(value);
 }
 
+constexpr std::uint32_t flags_of_good_disk =
+    format::md_flag::consistent | format::md_flag::was_up_to_date;
+
 bool disks_take_part(const state::volume_state& at) {
     return at.disk >= disk::inconsistent && at.peer_disk >= disk::inconsistent;
 }
@@ -375,6 +378,7 @@ void resync_runner::finished(peer_volume& target) {
     const auto go_on = [this, ours = own.generation(), theirs = target.uuids,
                         so_far = target.run](peer_volume& again) {
         again.own.disk->set_generation(ours);
+        again.own.disk->set_flags(again.own.disk->super.flags & ~flags_of_good_disk);
         again.uuids = theirs;
         again.run = so_far;
         tick(again);
@@ -435,11 +439,15 @@ void resync_runner::finished(peer_volume& target) {
         take();
         return;
     }
-    // What was copied is durable before the metadata says that this disk is good.
-    own.store_bitmap([this, run, take](bool stored) {
+    // What was copied is durable before the metadata says that this disk is good, and that before
+    // the peer hears it: it may give up its own copy at once.
+    own.store_bitmap([this, run, take, complete](bool stored) {
         peer_volume* found = still(run);
         if (!stored || found == nullptr) {
             return;
+        }
+        if (complete && found->own.disk->bits.weight() == 0) {
+            found->own.disk->set_flags(found->own.disk->super.flags | flags_of_good_disk);
         }
         found->own.disk->store_superblock([take](bool done) {
             if (done) {
