@@ -158,13 +158,10 @@ comparison compare_both_ways(const handshake_input& input) {
 // on alone. If the peer, which had finished, went on too, the identifiers call the first one merely
 // older. Its set bits betray it: a node in sync with the generation that the other went on from
 // has no base and nothing marked. Bits that are only left over from the resync, or from a crash,
-// look the same. Unless the disk says that they are, we choose a rare false alarm over silently
-// discarded writes. The in-kernel DRBD does not look.
-bool hides_changes(const replica_record& older, const replica_record& newer) {
-    const bool has_finished = std::ranges::any_of(newer.uuids.history, [&](std::uint64_t each) {
-        return identity(each) == identity(older.uuids.bitmap);
-    });
-    return older.uuids.bitmap != 0 && older.bits != 0 && !(older.sync_is_unbroken && has_finished);
+// look the same. Unless the disk says that they are (has_missed_end_of_sync), we choose a rare
+// false alarm over silently discarded writes. The in-kernel DRBD does not look.
+bool hides_changes(const replica_record& older) {
+    return older.uuids.bitmap != 0 && older.bits != 0;
 }
 
 // Frozen from the loss of the peer on, it has completed nothing: only the other one was allowed to
@@ -181,7 +178,7 @@ int hidden_split_brain(const handshake_input& input, const comparison& found) {
     const bool went_on = directed && found.rule >= 50 && found.rule <= 80;
     const replica_record& older = found.result < 0 ? input.self : input.peer;
     const replica_record& newer = found.result < 0 ? input.peer : input.self;
-    if (!went_on || !hides_changes(older, newer) || was_left_out(input, older, newer)) {
+    if (!went_on || !hides_changes(older) || was_left_out(input, older, newer)) {
         return 0;
     }
     return std::abs(found.result) == compare_full ? compare_split_brain_full : compare_split_brain;
@@ -334,6 +331,26 @@ disk disk_as_seen(const handshake_input& input) {
     return input.disk_in_state == disk::negotiating
                ? real_peer_disk(disk::negotiating, input.self.disk == disk::inconsistent)
                : input.self.disk;
+}
+
+bool has_missed_end_of_sync(const replica_record& source, const replica_record& target) {
+    const bool has_finished = std::ranges::any_of(target.uuids.history, [&](std::uint64_t each) {
+        return identity(each) == identity(source.uuids.bitmap);
+    });
+    // Of one generation it remains the source as a Primary, which may hold what its peer is still
+    // to get; and for a target that may have lost its cache.
+    const bool target_has_all = target.has_stayed || target.role == role::primary;
+    const bool stays_source = identity(source.uuids.current) == identity(target.uuids.current) &&
+                              (source.role == role::primary || !target_has_all);
+    return source.sync_is_unbroken && source.uuids.bitmap != 0 && has_finished && !stays_source;
+}
+
+replica_record after_end_of_sync(const replica_record& source, bool freezes_alone) {
+    replica_record ended = source;
+    ended.uuids = finish_sync_source(source.uuids);
+    // Any other source stores that of its target for as long as the resync runs: flags_to_store().
+    ended.peer_is_out &= freezes_alone;
+    return ended;
 }
 
 handshake_decision decide(const handshake_input& input) {

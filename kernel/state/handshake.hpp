@@ -170,6 +170,13 @@ struct handshake_decision {
     bool operator==(const handshake_decision&) const = default;
 };
 
+// The target has finished a resync, whose source has written nothing alone, and never stored that
+// end. It is made up for before the two are compared: with its base the source would pass for the
+// one that has more, though it may have lost its cache since, or for one that has changes of its
+// own.
+bool has_missed_end_of_sync(const replica_record& source, const replica_record& target);
+replica_record after_end_of_sync(const replica_record& source, bool freezes_alone);
+
 handshake_decision decide(const handshake_input& input);
 
 } // namespace lockstep::state

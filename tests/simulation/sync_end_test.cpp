@@ -158,6 +158,45 @@ void a_primary_that_gets_its_disk_back_outdated_has_changed_nothing(void**) {
     it.converge();
 }
 
+// With one generation on both sides the base alone would make it the source again.
+void a_source_that_lost_its_cache_does_not_overwrite_who_has_stayed(void**) {
+    syncing_pair it;
+    it.wait([&] { return it.disk_of(story::b) == disk::up_to_date; }, "B finishes");
+    // Neither the end of the resync nor the write becomes durable.
+    simulation::disk& of_a = it.nodes[story::a]->data_disk(0);
+    of_a.faults.flush_latency = 10 * second;
+    simulation::sector before;
+    of_a.read_now(0, before);
+    it.write(story::a, 0, 0, 8);
+    it.wait_quiet();
+    it.nodes[story::a]->crash(true);
+    of_a.write_now(0, before);
+    of_a.faults.flush_latency = 0;
+    it.wait_alone(story::b);
+    it.a_returns();
+    it.converge();
+}
+
+void a_source_that_has_stayed_is_not_overwritten_by_a_primary_that_crashed(void**) {
+    story it(story::small_pair());
+    it.run([&](replica::on_outcome done) {
+        it.nodes[story::a]->machine().invalidate(0, std::move(done));
+    });
+    it.wait([&] { return it.disk_of(story::a) == disk::inconsistent; }, "A is the target");
+    it.wait([&] { return it.disk_of(story::a) == disk::up_to_date; }, "A finishes");
+    it.nodes[story::a]->crash(false);
+    it.wait([&] { return it.nodes[story::b]->state().connection == connection::wf_connection; },
+            "B misses it");
+    it.nodes[story::a]->start();
+    it.expect(it.attach(story::a), "A is back");
+    it.connect_both();
+    it.wait([&] { return it.nodes[story::a]->state().connection > connection::connected; },
+            "a resync begins");
+    assert_true(it.nodes[story::a]->state().connection == connection::wf_bitmap_t ||
+                it.nodes[story::a]->state().connection == connection::wf_sync_uuid);
+    it.converge();
+}
+
 } // namespace
 
 int main() {
@@ -170,6 +209,8 @@ int main() {
         cmocka_unit_test(a_peer_that_does_not_know_the_rule_is_not_told),
         cmocka_unit_test(a_target_that_says_it_is_good_comes_back_so),
         cmocka_unit_test(a_primary_that_gets_its_disk_back_outdated_has_changed_nothing),
+        cmocka_unit_test(a_source_that_lost_its_cache_does_not_overwrite_who_has_stayed),
+        cmocka_unit_test(a_source_that_has_stayed_is_not_overwritten_by_a_primary_that_crashed),
     };
     return cmocka_run_group_tests_name("the end of a resync", tests, nullptr, nullptr);
 }

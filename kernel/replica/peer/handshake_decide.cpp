@@ -283,6 +283,12 @@ bool handshake::decide(peer_volume& target, const state::peer_state_facts& facts
     input.always_asbp = peer_.net.always_asbp;
     input.rr_conflict = peer_.net.rr_conflict;
     input.dry_run = tentative_ || peer_tentative_;
+    const bool missed_end = state::has_missed_end_of_sync(input.self, input.peer);
+    if (missed_end) {
+        input.self = state::after_end_of_sync(input.self, input.freezes_alone);
+    } else if (state::has_missed_end_of_sync(input.peer, input.self)) {
+        input.peer = state::after_end_of_sync(input.peer, input.freezes_alone);
+    }
     auto decision = state::decide(input);
     // A refusal may be all the answer that an older version gives.
     if (!decision.refused() && state::answers_later(facts)) {
@@ -341,6 +347,9 @@ bool handshake::decide(peer_volume& target, const state::peer_state_facts& facts
                                state::change_kind::hard);
             return false;
         }
+    }
+    if (missed_end) {
+        own.set_generation(state::finish_sync_source(own.generation()));
     }
     own.set_generation(state::corrected_self(own.generation(), decision.compared.correction));
     const auto corrected = state::corrected_peer(input.peer.uuids, decision.compared.correction);
