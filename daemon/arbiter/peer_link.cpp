@@ -17,7 +17,7 @@ peer_link::peer_link(const resource_settings& settings, resource_ports& ports)
 void peer_link::engine(const std::optional<engine_facts>& before, const engine_facts& now) {
     const bool is_new =
         before && now.connected && (!before->connected || before->connection != now.connection);
-    is_verified_ = now.connected && (is_verified_ || is_new);
+    is_verified_ = now.connected && (is_verified_ || (is_new && ports_.now() >= noted_until_));
     is_drop_unseen_ = is_drop_unseen_ && now.connected && !is_new;
     if (before) {
         note_refusal(*before, now);
@@ -79,7 +79,7 @@ void peer_link::dropped() {
 
 void peer_link::stood_still(const standstill& when) {
     for (instant* const limit :
-         {&drop_again_from_, &ours_until_, &connect_from_, &verified_from_}) {
+         {&drop_again_from_, &ours_until_, &connect_from_, &verified_from_, &noted_until_}) {
         when.postpone(*limit);
     }
 }
@@ -112,6 +112,11 @@ void peer_link::doubt_peer() {
     is_verified_ = false;
     is_check_old_ = true;
     verified_from_ = 0;
+}
+
+void peer_link::peer_noted() {
+    doubt_peer();
+    noted_until_ = ports_.now() + settings_.outdate_limit;
 }
 
 instant peer_link::is_back() {

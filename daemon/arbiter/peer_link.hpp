@@ -32,6 +32,9 @@ public:
     instant verify();
     void checked(bool answered);
     void doubt_peer(); // what it has answered is old
+    // The engine was told that the peer is out. A connection that it speaks of next may be one from
+    // before that, and gone.
+    void peer_noted();
     // Has an engine that stands alone connect, as soon as it may. Says when to call again; never:
     // there is no need to.
     instant connect(const engine_facts& engine);
@@ -51,6 +54,7 @@ private:
     unsigned refused_ = 0;        // so often in a row, and nothing has changed here since
     instant connect_from_ = 0;    // not before
     bool is_verified_ = false;
+    instant noted_until_ = 0;   // till then a new connection verifies nothing
     bool checking_ = false;     // the engine was told to
     bool is_check_old_ = false; // it was told so in an earlier view
     instant verified_from_ = 0; // by an engine that can't check, and would have noticed by then

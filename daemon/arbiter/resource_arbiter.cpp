@@ -460,6 +460,7 @@ void resource_arbiter::note_that_peer_is_out(const resource_record& record) {
 
 void resource_arbiter::peer_noted() {
     noting_peer_ = false;
+    link_.peer_noted();
     look();
 }
 

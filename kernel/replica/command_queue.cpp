@@ -338,8 +338,17 @@ void command_queue::answer_when_stored(volume_number number, bool is_connection,
         return;
     }
     all_.states.store_superblocks(
-        [this, number, is_connection, result, serial = all_.peer.link.serial](bool) {
-            if (all_.peer.link.up && all_.peer.link.serial == serial) {
+        [this, number, is_connection, result, serial = all_.peer.link.serial](bool stored) {
+            if (!all_.peer.link.up || all_.peer.link.serial != serial) {
+                return;
+            }
+            if (!stored && all_.peer.common.connection == connection::tear_down) {
+                // For a peer that is lost it asks fence-peer. Not from within the end of a disk.
+                all_.defer([this] {
+                    all_.states.drop_link(connection::network_failure,
+                                          "our disk could not store that it is Outdated");
+                });
+            } else {
                 answer(number, is_connection, result);
             }
         });

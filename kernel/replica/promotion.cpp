@@ -258,6 +258,9 @@ private:
             const bool is_open = !forcing_ && !each->at_peer.connected() && each->state.suspended();
             if (new_one && !is_open) {
                 all_.states.make_new_generation(*each);
+                // The disk that the peer has yet to attach may be the newer one.
+                each->generation_is_idle = !forcing_ && each->state.suspended_fencing &&
+                                           !all_.peer.net.allow_two_primaries;
             } else {
                 each->new_generation_due |= new_one;
                 own.set_generation(state::with_role(own.generation(), role::primary));

@@ -63,6 +63,35 @@ void a_disk_that_is_slow_to_fail_is_taken_back(void**) {
     it.converge();
 }
 
+// Promoted by hand beside a peer that has yet to attach the newer disk, and never allowed to write.
+void who_was_frozen_from_his_promotion_on_has_no_changes(void**) {
+    fenced_pair it;
+    it.handler_exits(it.b, "fence-peer", 4);
+    it.nodes[it.a]->crash(true);
+    it.run_for(second);
+    it.expect(it.primary(it.b), "B goes on");
+    it.write(it.b, 0, 0, 8, true);
+    it.wait_quiet();
+    it.nodes[it.b]->crash(true);
+    it.nodes[it.a]->start();
+    it.nodes[it.b]->start();
+    it.expect(it.attach(it.a), "A is back");
+    it.connect_both();
+    it.wait([&] { return it.disk_of(it.a) == disk::up_to_date; }, "B has no disk to compare");
+    it.handler_exits(it.a, "fence-disk", 4);
+    it.nodes[it.a]->on_helper = [](const replica::helper_call& call) {
+        return call.reason == "peer-disk"; // no answer
+    };
+    it.expect(it.primary(it.a) && it.frozen(), "A is Primary, and frozen");
+    it.attach(it.b);
+    it.run_for(second);
+    it.expect(it.secondary(it.a), "A gives way");
+    it.connect_both();
+    it.attach(it.b);
+    it.converge();
+    assert_int_equal(it.called(it.a, "split-brain") + it.called(it.b, "split-brain"), 0);
+}
+
 } // namespace
 
 int main() {
@@ -70,6 +99,7 @@ int main() {
         cmocka_unit_test(who_hears_that_the_disk_of_the_peer_is_good_asks_about_his_own),
         cmocka_unit_test(who_gets_his_own_disk_back_asks_about_that_of_the_peer),
         cmocka_unit_test(a_disk_that_is_slow_to_fail_is_taken_back),
+        cmocka_unit_test(who_was_frozen_from_his_promotion_on_has_no_changes),
     };
     return cmocka_run_group_tests_name("both disks lost", tests, nullptr, nullptr);
 }

@@ -233,6 +233,16 @@ void a_peer_without_a_disk_does_not_vouch_for_ours(void**) {
     }
 }
 
+// It has agreed to be Outdated, and would come back as good as ever.
+void who_leaves_a_peer_that_cannot_store_that_it_is_outdated_asks(void**) {
+    fenced_pair it;
+    it.handler_hangs(it.a, "fence-peer");
+    it.break_writes(it.b);
+    it.disconnect(it.a);
+    it.write_frozen();
+    it.expect(it.called(it.a, "fence-peer") > 0, "A asks");
+}
+
 } // namespace
 
 int main() {
@@ -249,6 +259,7 @@ int main() {
         cmocka_unit_test(who_was_to_go_on_without_a_crashed_primary_is_not_overwritten_by_it),
         cmocka_unit_test(a_promotion_that_ends_while_all_is_frozen_makes_no_generation),
         cmocka_unit_test(a_peer_without_a_disk_does_not_vouch_for_ours),
+        cmocka_unit_test(who_leaves_a_peer_that_cannot_store_that_it_is_outdated_asks),
     };
     return cmocka_run_group_tests_name("fencing_promotion", tests, nullptr, nullptr);
 }

@@ -118,6 +118,24 @@ void who_stays_after_all_is_connected_again(void**) {
                 (command_list{engine_command::disconnect, engine_command::connect}));
 }
 
+// The engine's word is late: the peer has left since, and the engine was told that it is out.
+void a_peer_that_was_noted_as_out_is_not_taken_back_by_an_old_word(void**) {
+    node here;
+    here.is_secondary_of_the_peer();
+    here.kept.primary.reset();
+    here.loses_the_link();
+    here.kept.in_sync = {self};
+    here.arbiter.record_committed();
+    assert_int_equal(here.notes.size(), 1);
+    here.engine([](engine_facts& its) {
+        its.connected = its.peer_up_to_date = true;
+        ++its.connection;
+    });
+    here.arbiter.peer_noted();
+    assert_true(here.is_checking);
+    assert_false(here.proposed.has_value());
+}
+
 } // namespace
 
 int main() {
@@ -130,6 +148,7 @@ int main() {
         cmocka_unit_test(who_is_being_promoted_does_not_leave_yet),
         cmocka_unit_test(who_leaves_without_a_majority_waits_for_one_for_a_while),
         cmocka_unit_test(who_stays_after_all_is_connected_again),
+        cmocka_unit_test(a_peer_that_was_noted_as_out_is_not_taken_back_by_an_old_word),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }
