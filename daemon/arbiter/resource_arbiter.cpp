@@ -46,9 +46,11 @@ void resource_arbiter::engine(const engine_facts& now) {
 }
 
 void resource_arbiter::fence_asked(std::uint64_t request, fence_cause cause, std::uint64_t link) {
-    // A record that is old lets nothing through: the new Primary asks about the peer's disk next.
+    // Without a majority nobody knows whether the record has this node.
     if (cause == fence_cause::unconfirmed_disk) {
-        ports_.answer(request, is_out_ ? fence_answer::self : fence_answer::outdated);
+        const fence_answer if_in =
+            ports_.record() != nullptr ? fence_answer::outdated : fence_answer::void_now;
+        ports_.answer(request, is_out_ ? fence_answer::self : if_in);
         return;
     }
     fence_again_at_ = 0; // whoever promotes by hand may have mended the device

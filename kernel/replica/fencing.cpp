@@ -126,9 +126,10 @@ bool fencing::has_unconfirmed_disk() const {
 }
 
 void fencing::confirm_disks(std::function<void(bool)> done) {
-    all_.helpers.call_for_resource(
-        "fence-disk", "unconfirmed-disk",
-        [done = std::move(done)](int exit_code) { done(exit_code != 6); });
+    all_.helpers.call_for_resource("fence-disk", "unconfirmed-disk",
+                                   [done = std::move(done)](int exit_code) {
+                                       done(exit_code != 6 && !meaning(exit_code).empty());
+                                   });
 }
 
 void fencing::peer_is_excluded() {

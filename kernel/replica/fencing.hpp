@@ -68,8 +68,8 @@ public:
     enum class consent : std::uint8_t { given, refused, open };
     // For a promotion.
     void ask(std::function<void(consent)> done);
-    // Likewise: a Consistent disk is called UpToDate beside a peer that has none, though the disk
-    // which that one lacks may be newer. Only 6 refuses.
+    // Likewise: a disk is called UpToDate beside a peer that has come back with none, though the
+    // disk which that one lacks may be newer. 6 refuses, and so does a handler that is broken.
     bool has_unconfirmed_disk() const;
     void confirm_disks(std::function<void(bool)> done);
 

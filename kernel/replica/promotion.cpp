@@ -81,8 +81,9 @@ private:
                 return;
             }
             outcome refusal = outcome_of(verdict::no_up_to_date_disk);
-            refusal.info.emplace_back("the disk that the peer has not attached has newer data, "
-                                      "says the fence-peer handler");
+            refusal.info.emplace_back(
+                "the disk that the peer has not attached may have newer data: the fence-peer "
+                "handler does not say that this one is current. Attach it there");
             self->done_(refusal);
         });
         return true;

@@ -299,8 +299,11 @@ static bool is_unconfirmed(const volume& target, const state::volume_state& befo
     const disk was = before.disk == disk::negotiating ? target.negotiated_disk : before.disk;
     const bool is_connected = after.connection >= connection::connected;
     const bool is_compared = is_connected && after.peer_disk > disk::inconsistent;
+    const bool may_be_behind =
+        was == disk::consistent ||
+        (before.connection < connection::connected && before.peer_disk > disk::outdated);
     return (target.is_unconfirmed ||
-            (was == disk::consistent && is_connected && after.peer_disk < disk::inconsistent)) &&
+            (may_be_behind && is_connected && after.peer_disk < disk::inconsistent)) &&
            after.disk == disk::up_to_date && !is_compared && after.role != role::primary &&
            after.peer_role != role::primary;
 }

@@ -101,7 +101,8 @@ struct volume {
     bool resizing = false;   // by a command that has not ended
     bool shown_busy = false; // to the other resources of this node; see resync_order
 
-    // UpToDate only as a peer without a disk has connected; compared with none, nor used, since.
+    // A peer without a disk has connected, whose own may be newer; compared with none, nor used,
+    // since.
     bool is_unconfirmed = false;
     // Only the peer has some of what was completed; not in sync since.
     bool peer_is_ahead = false;

@@ -243,6 +243,37 @@ void who_leaves_a_peer_that_cannot_store_that_it_is_outdated_asks(void**) {
     it.expect(it.called(it.a, "fence-peer") > 0, "A asks");
 }
 
+void a_disk_that_nobody_can_vouch_for_is_not_promoted(void**) {
+    fenced_pair it;
+    it.nodes[it.a]->crash(true);
+    it.nodes[it.b]->crash(true);
+    it.nodes[it.a]->start();
+    it.nodes[it.b]->start();
+    it.expect(it.attach(it.a), "A is back");
+    it.connect_both();
+    it.wait([&] { return it.disk_of(it.a) == disk::up_to_date; }, "B has no disk to compare");
+    it.handler_exits(it.a, "fence-disk", 1);
+    assert_false(it.primary(it.a));
+    it.handler_exits(it.a, "fence-disk", 4);
+    assert_true(it.primary(it.a));
+}
+
+// Nothing has happened to A, and it is UpToDate still.
+void nor_is_one_whose_peer_comes_back_without_the_disk_that_went_on(void**) {
+    fenced_pair it;
+    it.expect(it.secondary(it.a), "A is demoted");
+    it.lose_link();
+    it.handler_exits(it.b, "fence-peer", 5);
+    it.expect(it.primary(it.b), "B goes on");
+    it.nodes[it.b]->crash(false);
+    it.net.faults.cut = false;
+    it.nodes[it.b]->start();
+    it.connect_both();
+    it.wait([&] { return it.peer_disk_of(it.a) == disk::diskless; }, "B has no disk to compare");
+    it.handler_exits(it.a, "fence-disk", 6);
+    assert_false(it.primary(it.a));
+}
+
 } // namespace
 
 int main() {
@@ -260,6 +291,8 @@ int main() {
         cmocka_unit_test(a_promotion_that_ends_while_all_is_frozen_makes_no_generation),
         cmocka_unit_test(a_peer_without_a_disk_does_not_vouch_for_ours),
         cmocka_unit_test(who_leaves_a_peer_that_cannot_store_that_it_is_outdated_asks),
+        cmocka_unit_test(a_disk_that_nobody_can_vouch_for_is_not_promoted),
+        cmocka_unit_test(nor_is_one_whose_peer_comes_back_without_the_disk_that_went_on),
     };
     return cmocka_run_group_tests_name("fencing_promotion", tests, nullptr, nullptr);
 }

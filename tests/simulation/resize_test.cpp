@@ -168,6 +168,7 @@ void a_shrink_nobody_asked_for_is_refused(void**) {
     arguments.size_sectors = 1 << 20;
     it.expect(it.resize(0, arguments).ok && it.size_of(0) == it.nodes[0]->data_sectors(0),
               "a size beyond the disks has no effect");
+    it.run_for(simulation::second); // the end of the first sync is stored
     it.nodes[0]->grow_device(0, old_sectors / 2);
     const auto refused = it.resize(0);
     it.expect(!refused.ok && refused.code == 170 && !refused.remedy.empty(), "code 170");

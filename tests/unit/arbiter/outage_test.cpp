@@ -181,10 +181,14 @@ void beside_a_peer_without_a_disk_the_record_says_whether_ours_is_current(void**
     returned back(true);
     node& here = back.it;
     here.arbiter.fence_asked(1, fence_cause::unconfirmed_disk);
+    here.open = false;
+    here.arbiter.fence_asked(3, fence_cause::unconfirmed_disk);
+    here.open = true;
     here.kept.in_sync = {peer};
     here.arbiter.record_committed();
     here.arbiter.fence_asked(2, fence_cause::unconfirmed_disk);
-    assert_true((here.answers == answer_list{fence_answer::outdated, fence_answer::self}));
+    assert_true((here.answers ==
+                 answer_list{fence_answer::outdated, fence_answer::void_now, fence_answer::self}));
 }
 
 } // namespace
