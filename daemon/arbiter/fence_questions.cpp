@@ -30,6 +30,10 @@ bool fence_questions::is_early(const question& asked, const engine_facts& engine
 void fence_questions::ask(std::uint64_t request, fence_cause cause, std::uint64_t link,
                           const std::optional<engine_facts>& engine) {
     const resource_record* const record = ports_.record();
+    // What the engine has said of a disk that was missed before may be of that time, and so may its
+    // next word that it is good.
+    const bool was_missed =
+        about_peer() || record == nullptr || !record->in_sync.contains(settings_.peer);
     question& asked =
         cause == fence_cause::own_disk ? about_own_disk_[request] : about_peer_[request];
     asked.cause = cause;
@@ -41,6 +45,8 @@ void fence_questions::ask(std::uint64_t request, fence_cause cause, std::uint64_
     if (cause == fence_cause::link) {
         last_about_link_ = asked;
         engine_started_ = engine ? engine->started : 0;
+    } else if (cause == fence_cause::disk && was_missed) {
+        disk_doubted_until_ = ports_.now() + settings_.outdate_limit;
     }
 }
 
@@ -56,6 +62,7 @@ void fence_questions::stood_still(const standstill& when) {
         }
     }
     when.postpone_from(last_about_link_.asked, settings_.outdate_limit);
+    when.postpone(disk_doubted_until_);
 }
 
 bool fence_questions::are_settled_by(const questions& which, const resource_record& record) {
@@ -152,9 +159,9 @@ instant fence_questions::word_is_old_until(const engine_facts& engine) const {
     const question& asked = last_about_link_;
     const bool is_newer = asked.link != 0 && engine.link > asked.link;
     if (asked.asked == 0 || is_newer || engine.started != engine_started_) {
-        return 0;
+        return disk_doubted_until_;
     }
-    return asked.asked + settings_.outdate_limit;
+    return std::max(disk_doubted_until_, asked.asked + settings_.outdate_limit);
 }
 
 } // namespace lockstep::arbiter

@@ -58,7 +58,7 @@ public:
     // way: until then, at the latest. Or never: none is.
     instant word_awaited_until(const engine_facts& engine) const;
     // What the engine has said of the peer was said before the last link was lost that a handler
-    // has asked about, or may have been: until its next word, or this time at the latest. 0: no.
+    // has asked about, or the peer's disk; or it may have been: until this time at the latest.
     instant word_is_old_until(const engine_facts& engine) const;
 
 private:
@@ -84,8 +84,9 @@ private:
     questions about_peer_;
     questions about_own_disk_;
     bool is_refused_ = false;
-    question last_about_link_;   // answered or not
-    instant engine_started_ = 0; // when that was started
+    question last_about_link_;       // answered or not
+    instant engine_started_ = 0;     // when that was started
+    instant disk_doubted_until_ = 0; // after the last question about the peer's
 };
 
 } // namespace lockstep::arbiter

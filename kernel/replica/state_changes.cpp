@@ -339,6 +339,7 @@ void state_changes::at_change(volume& target, const state::volume_state& before,
     target.is_unconfirmed = is_unconfirmed(target, before, after);
     // Demoted with errors it has told nobody that anything was written.
     target.generation_is_idle &= after.role != role::primary || after.suspended_fencing;
+    target.generation_is_idle &= !state::may_be_written_alone(after);
     target.at_peer.marked_by_command &= state::keeps_marks_of_command(after);
     target.at_peer.primary_may_refuse &= after.connection >= connection::connected;
     target.at_peer.primary_may_refuse |= state::diskless_primary_connects(before, after);
@@ -420,6 +421,7 @@ void state_changes::at_change(volume& target, const state::volume_state& before,
         if (state::writes_before_sync(after, target.disk->generation())) {
             target.disk->set_generation(
                 state::ahead_of_peer(target.disk->generation(), all_.world.random_number()));
+            target.generation_is_idle = after.suspended_fencing;
             store_generation(target, [](bool) {});
         }
     }
@@ -480,6 +482,7 @@ void state_changes::make_new_generation(volume& target) {
         return;
     }
     target.new_generation_due = false;
+    target.generation_is_idle = false;
     local_disk& own = *target.disk;
     if (target.unstored.current == 0) {
         target.unstored.before = own.generation();

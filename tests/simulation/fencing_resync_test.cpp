@@ -269,6 +269,29 @@ void a_source_whose_disk_hangs_in_the_resync_does_not_come_back_as_the_only_good
     it.converge();
 }
 
+// It had the peer's word from before that one was promoted, and marks from its crash.
+void a_frozen_primary_that_was_about_to_be_a_source_has_no_changes(void**) {
+    fenced_pair it;
+    it.handler_hangs(it.a, "fence-peer");
+    it.write(it.a, 0, 0, 8);
+    it.wait_quiet();
+    it.expect(it.nodes[it.a]->replace_engine(), "A's engine is replaced");
+    it.wait([&] { return it.nodes[it.a]->state().connection == connection::wf_bitmap_s; },
+            "A is to be the source");
+    it.nodes[it.b]->crash(true);
+    it.run_for(second);
+    it.expect(it.frozen() && it.secondary(it.a), "A gives way");
+    it.disconnect(it.a);
+    auto stored = simulation::read_superblock(it.nodes[it.b]->metadata_at(0));
+    stored.flags |= format::md_flag::was_up_to_date;
+    stored.uuids = {0x7770, stored.uuids.current, stored.uuids.history}; // it went on
+    simulation::write_superblock(it.nodes[it.b]->metadata_at(0), stored);
+    it.nodes[it.b]->start();
+    it.expect(it.attach(it.b), "B is back");
+    it.connect_both();
+    it.converge();
+}
+
 } // namespace
 
 int main() {
@@ -285,6 +308,7 @@ int main() {
         cmocka_unit_test(a_primary_that_meets_newer_data_says_that_it_is_superseded),
         cmocka_unit_test(
             a_source_whose_disk_hangs_in_the_resync_does_not_come_back_as_the_only_good_one),
+        cmocka_unit_test(a_frozen_primary_that_was_about_to_be_a_source_has_no_changes),
     };
     return cmocka_run_group_tests_name("fencing_resync", tests, nullptr, nullptr);
 }

@@ -197,6 +197,53 @@ void a_source_that_has_stayed_is_not_overwritten_by_a_primary_that_crashed(void*
     it.converge();
 }
 
+// Its disk stays UpToDate as that of a source; the peer's becomes so while the write waits for it.
+void a_write_that_fails_on_a_source_is_done_again_after_the_resync(void**) {
+    auto settings = story::small_pair();
+    settings.disk.on_io_error = options::on_io_error::pass_on;
+    syncing_pair it(settings);
+    it.wait([&] { return it.disk_of(story::b) == disk::up_to_date; }, "B finishes");
+    it.net.faults.cut_from[story::a] = true; // its last PING is late
+    it.run_for(second / 100);
+    it.nodes[story::b]->data_disk(0).faults.hung = true;
+    it.break_writes(story::a);
+    it.write(story::a, 0, 0, 8);
+    it.wait([&] { return it.nodes[story::a]->data_disk(0).errors() > 0; }, "the write fails");
+    it.break_writes(story::a, false);
+    it.net.faults.cut_from = {};
+    it.wait([&] { return it.peer_disk_of(story::a) == disk::up_to_date; }, "A finishes");
+    it.nodes[story::b]->data_disk(0).unhang();
+    it.wait_quiet();
+    assert_string_equal(it.missing_on(story::a, 0).c_str(), "");
+}
+
+// No bitmaps are exchanged for a part that is new: the target knows nothing of the other marks.
+void a_target_that_has_only_got_the_new_part_is_not_the_next_source(void**) {
+    auto settings = story::small_pair();
+    settings.disk.on_io_error = options::on_io_error::pass_on;
+    story it(settings);
+    it.break_writes(story::b);
+    it.write(story::a, 0, 0, 8);
+    it.wait([&] { return it.peer_disk_of(story::a) == disk::inconsistent; }, "B has an error");
+    it.break_writes(story::b, false);
+    it.write(story::a, 0, 4096, 8, true);
+    it.wait_quiet();
+    it.nodes[story::a]->grow_device(0, 24576);
+    it.nodes[story::b]->grow_device(0, 24576);
+    const auto resized = it.run([&](replica::on_outcome done) {
+        it.nodes[story::a]->machine().resize(0, it.nodes[story::a]->properties_now(0), {},
+                                             std::move(done));
+    });
+    it.expect(resized.ok, "the device grows");
+    it.wait([&] { return it.disk_of(story::b) == disk::up_to_date; }, "B finishes");
+    it.nodes[story::a]->crash(true);
+    it.run_for(second);
+    it.nodes[story::a]->start();
+    it.expect(it.attach(story::a), "A is back");
+    it.connect_both();
+    it.converge();
+}
+
 } // namespace
 
 int main() {
@@ -211,6 +258,8 @@ int main() {
         cmocka_unit_test(a_primary_that_gets_its_disk_back_outdated_has_changed_nothing),
         cmocka_unit_test(a_source_that_lost_its_cache_does_not_overwrite_who_has_stayed),
         cmocka_unit_test(a_source_that_has_stayed_is_not_overwritten_by_a_primary_that_crashed),
+        cmocka_unit_test(a_write_that_fails_on_a_source_is_done_again_after_the_resync),
+        cmocka_unit_test(a_target_that_has_only_got_the_new_part_is_not_the_next_source),
     };
     return cmocka_run_group_tests_name("the end of a resync", tests, nullptr, nullptr);
 }

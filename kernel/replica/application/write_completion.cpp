@@ -116,7 +116,7 @@ bool write_path::kept_nowhere(const app_request& write) const {
     const bool on_source =
         write.local == local_part::failed && write.at[only_peer].net != net_part::none &&
         write.at[only_peer].net != net_part::failed && target.has_disk(state::disk::up_to_date) &&
-        target.at_peer.state.peer_disk < state::disk::up_to_date;
+        (write.is_write() || target.at_peer.state.peer_disk < state::disk::up_to_date);
     const bool here_only = write.local == local_part::done && write.at[only_peer].lacks_it;
     // Of a disk that has failed since its superblock tells what it was.
     const bool was_target = target.disk != nullptr && target.state.disk == state::disk::failed &&

@@ -124,6 +124,7 @@ void resync_runner::begin_source(const run_id& run, int code) {
         return;
     }
     const bool unannounced = found->state.connection == connection::connected;
+    const bool is_partial = unannounced && found->state.peer_disk != disk::up_to_date;
     const auto verdict = all_.states.change(
         *found, state::state_change{}.with(connection::sync_source).with_peer(disk::inconsistent),
         state::change_kind::soft);
@@ -133,6 +134,7 @@ void resync_runner::begin_source(const run_id& run, int code) {
     }
     started(*found);
     found->run.unannounced = unannounced;
+    found->run.is_partial = is_partial;
     if (peer_.link.rules.version < 96) {
         send_sync_uuid(*found);
     }
@@ -150,7 +152,8 @@ void resync_runner::send_sync_uuid(peer_volume& target) {
                                       (target.uuids->flags & wire::uuid_flag::inconsistent) != 0);
     }
     target.own.disk->set_generation(start.own);
-    target.own.disk->set_sync_unbroken(is_sync_source(target.state.connection));
+    target.own.disk->set_sync_unbroken(is_sync_source(target.state.connection) &&
+                                       !target.run.is_partial);
     all_.log(log_level::info, target,
              fmt::format("updated sync UUID {}", state::text(start.own).view()));
     const run_id run = this_run(target);
@@ -347,6 +350,7 @@ void resync_runner::finish_if_settled(peer_volume& target) {
         write = target.own.application_requests.after(*write);
     }
     if (write == nullptr) {
+        all_.states.note_broken_sync(target.own);
         all_.defer([this, run = this_run(target)] {
             if (still(run) != nullptr) {
                 all_.states.drop_link(connection::network_failure,

@@ -191,6 +191,21 @@ void beside_a_peer_without_a_disk_the_record_says_whether_ours_is_current(void**
                  answer_list{fence_answer::outdated, fence_answer::void_now, fence_answer::self}));
 }
 
+// Its resync had ended, and its disk failed just afterwards: the engine's word of both is late.
+void a_peer_is_not_put_back_by_a_word_from_before_the_question_about_its_disk(void**) {
+    node here;
+    here.is_primary();
+    here.kept.in_sync = {self};
+    here.engine([](engine_facts& its) { its.peer_up_to_date = false; });
+    here.arbiter.record_committed();
+    here.regroup({self, third});
+    here.arbiter.fence_asked(1, fence_cause::disk);
+    assert_string_equal(here.commit().c_str(), "leave 2");
+    assert_int_equal(here.answers.size(), 1);
+    here.engine([](engine_facts& its) { its.peer_up_to_date = true; });
+    assert_false(here.is_checking || here.proposed.has_value());
+}
+
 } // namespace
 
 int main() {
@@ -207,6 +222,7 @@ int main() {
         cmocka_unit_test(
             a_link_stays_ours_though_the_daemon_stood_still_before_it_heard_of_the_drop),
         cmocka_unit_test(beside_a_peer_without_a_disk_the_record_says_whether_ours_is_current),
+        cmocka_unit_test(a_peer_is_not_put_back_by_a_word_from_before_the_question_about_its_disk),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }
