@@ -219,6 +219,9 @@ void command_queue::when_answered(std::function<void()> then) {
 }
 
 void command_queue::heard() {
+    if (leaves_peer(jobs_.front())) {
+        all_.writes.thawed(); // asks_to_part() held them up
+    }
     for (auto& then : std::exchange(behind_answer_, {})) {
         all_.defer(std::move(then));
     }
@@ -243,6 +246,10 @@ bool command_queue::asks_for_sync(const volume& target) const {
 
 bool command_queue::asks_for_role() const {
     return active_ && jobs_.front().sent && names_role(jobs_.front().wanted);
+}
+
+bool command_queue::asks_to_part() const {
+    return active_ && jobs_.front().sent && leaves_peer(jobs_.front());
 }
 
 bool command_queue::asks_to_detach(const volume& target) const {

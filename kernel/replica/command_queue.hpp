@@ -39,6 +39,7 @@ public:
     bool asks_for_sync(const volume& target) const;
     bool asks_to_detach(const volume& target) const;
     bool asks_for_role() const;
+    bool asks_to_part() const;
     // Once the peer's answer to what it is asked now is known: before that it may take for granted
     // what `then` would forbid.
     void when_answered(std::function<void()> then);

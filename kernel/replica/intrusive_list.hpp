@@ -67,7 +67,7 @@ private:
 
     void insert_before(hook& position, T& item) {
         hook& link = item;
-        LOCKSTEP_CHECK(!link.linked());
+        LOCKSTEP_CHECK(position.linked() && !link.linked());
         link.previous = position.previous;
         link.following = &position;
         position.previous->following = &link;

@@ -338,27 +338,30 @@ void disk::crash() {
 
 void disk::read_now(std::uint64_t offset, byte_span into) const {
     LOCKSTEP_CHECK(offset % sector_bytes == 0 && into.size() % sector_bytes == 0);
+    std::size_t filled = 0; // most of a disk was never written: that is cleared in one go
     for (std::size_t done = 0; done < into.size();) {
         const std::uint64_t at = (offset + done) / sector_bytes;
         const std::uint64_t shift = at % chunk_sectors;
         const std::size_t part =
             std::min(into.size() - done, (chunk_sectors - shift) * sector_bytes);
-        const chunk* found = chunks_[at / chunk_sectors];
-        std::byte* to = into.data() + done;
-        // Each sector from the newest version that has it.
-        unsigned missing = (1U << (part / sector_bytes)) - 1;
-        if (found != nullptr) {
+        if (const chunk* found = chunks_[at / chunk_sectors]) {
+            std::memset(into.data() + filled, 0, done - filled);
+            filled = done + part;
+            // Each sector from the newest version that has it.
+            std::byte* to = into.data() + done;
+            unsigned missing = (1U << (part / sector_bytes)) - 1;
             for (auto each = found->cached.rbegin(); each != found->cached.rend() && missing != 0;
                  ++each) {
                 const unsigned has = missing & (each->mask >> shift);
                 copy_sectors(has, each->content->data() + shift * sector_bytes, to);
                 missing &= ~has;
             }
+            const chunk_content& below = found->durable ? *found->durable : zeroes;
+            copy_sectors(missing, below.data() + shift * sector_bytes, to);
         }
-        const chunk_content& below = found != nullptr && found->durable ? *found->durable : zeroes;
-        copy_sectors(missing, below.data() + shift * sector_bytes, to);
         done += part;
     }
+    std::ranges::fill(into.subspan(filled), std::byte{0});
 }
 
 void disk::write_now(std::uint64_t offset, const_byte_span from) {

@@ -63,7 +63,8 @@ public:
             free_.pop_back();
         }
         actions_[place].set(std::forward<Action>(action));
-        events_.push_back({std::max(when, now_), next_++, place});
+        LOCKSTEP_CHECK(place < places_max);
+        events_.push_back({std::max(when, now_), next_++ * places_max + place});
         std::push_heap(events_.begin(), events_.end(), later());
     }
     template <class Action>
@@ -79,23 +80,25 @@ public:
         const event first = events_.back();
         events_.pop_back();
         now_ = first.when;
-        event_action& action = actions_[first.place]; // stays where it is while others are added
+        const auto place = static_cast<std::uint32_t>(first.turn % places_max);
+        event_action& action = actions_[place]; // stays where it is while others are added
         action();
         action.clear();
-        free_.push_back(first.place);
+        free_.push_back(place);
     }
     void advance_to(instant when) { now_ = std::max(now_, when); }
 
 private:
+    static constexpr std::uint64_t places_max = 1U << 24U;
+
     struct event {
         instant when;
-        std::uint64_t sequence;
-        std::uint32_t place; // of its action
+        std::uint64_t turn; // its sequence, and below that the place of its action
     };
+    // As one number: which of two is later no branch predictor knows.
     struct later {
-        bool operator()(const event& a, const event& b) const {
-            return a.when != b.when ? a.when > b.when : a.sequence > b.sequence;
-        }
+        static __uint128_t key(const event& of) { return __uint128_t{of.when} << 64U | of.turn; }
+        bool operator()(const event& a, const event& b) const { return key(a) > key(b); }
     };
 
     std::vector<event> events_;

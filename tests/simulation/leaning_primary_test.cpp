@@ -447,6 +447,29 @@ void a_block_is_read_from_the_peer_until_our_disk_has_it_as_well(void**) {
     it.converge();
 }
 
+// B has agreed to part and hears no more of A's states: it would take a write for one that A's
+// activity log covers.
+void nothing_is_left_to_a_peer_that_is_asked_to_part(void**) {
+    leaning_primary it;
+    it.net.faults.cut_from[it.b] = true;
+    it.nodes[it.a]->peer().disconnect(false, [](const replica::outcome&) {});
+    it.wait([&] { return it.nodes[it.b]->state().connection == state::connection::tear_down; },
+            "B has agreed");
+    it.nodes[it.a]->machine().detach(0, true, [](const replica::outcome&) {});
+    it.write(it.a, 0, 64, 8, true);
+    it.run_for(50 * millisecond);
+    for (auto& each : it.nodes) {
+        each->crash(false);
+    }
+    it.net.faults.cut_from = {};
+    for (const unsigned side : {it.a, it.b}) {
+        it.nodes[side]->start();
+        it.expect(it.attach(side), "attached again");
+    }
+    it.connect_both();
+    it.converge();
+}
+
 } // namespace
 
 int main() {
@@ -470,6 +493,7 @@ int main() {
         cmocka_unit_test(a_refused_peer_leaves_the_device_as_large_as_it_is),
         cmocka_unit_test(a_refused_peer_makes_no_generation),
         cmocka_unit_test(a_verify_does_not_make_a_disk_good),
+        cmocka_unit_test(nothing_is_left_to_a_peer_that_is_asked_to_part),
     };
     return cmocka_run_group_tests_name("leaning_primary", tests, nullptr, nullptr);
 }

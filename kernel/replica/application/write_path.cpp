@@ -274,6 +274,10 @@ void write_path::go(app_request& write) {
         hold(write); // the promotion is being stored
         return;
     }
+    if (!local && all_.commands.asks_to_part()) {
+        hold(write); // a peer that has agreed hears no more that it has to note what our disk lacks
+        return;
+    }
     if (all_.peer.link.up && sends_data(target.at_peer.state)) {
         all_.peer.congestion.check(target.at_peer);
     }
