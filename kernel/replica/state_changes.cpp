@@ -363,6 +363,7 @@ void state_changes::at_change(volume& target, const state::volume_state& before,
     }
     if (after.role != role::primary || after.disk >= disk::inconsistent) {
         target.presented_before = 0;
+        target.at_peer.is_out_for_lost_disk = false;
     }
     if (target.disk != nullptr && after.disk > disk::attaching) {
         const auto stored = state::unpack_flags(target.disk->super.flags);
@@ -374,6 +375,10 @@ void state_changes::at_change(volume& target, const state::volume_state& before,
         const bool loses_data =
             before.disk >= disk::inconsistent && after.disk < disk::inconsistent;
         if (loses_data) {
+            target.at_peer.is_out_for_lost_disk =
+                after.role == role::primary && before.peer_disk == disk::outdated &&
+                before.connection < connection::connected &&
+                target.options.fencing != options::fencing::dont_care;
             const bool was_in_sync = before.disk == disk::up_to_date &&
                                      before.peer_disk == disk::up_to_date &&
                                      target.disk->generation().bitmap == 0;

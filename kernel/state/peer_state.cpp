@@ -127,18 +127,19 @@ refusal_consequence on_refusal(const peer_state_facts& facts, bool peer_refuses_
     return peer_asked_dry_run ? refusal_consequence::drop : refusal_consequence::disconnect;
 }
 
+state_change role_and_pause_of(const volume_state& reported) {
+    return state_change()
+        .with_peer(reported.role)
+        .with_paused_peer(reported.sync_paused_after || reported.sync_paused_user);
+}
+
 adoption adopt_peer_state(const peer_state_facts& facts, const peer_state_view& view,
                           connection next, disk own_negotiated) {
     const bool makes_connection =
         facts.own.connection < connection::connected && next >= connection::connected;
     adoption result;
     result.kind = makes_connection ? change_kind::soft : change_kind::hard;
-    result.wanted =
-        state_change()
-            .with(next)
-            .with_peer(facts.reported.role)
-            .with_peer(view.peer_disk)
-            .with_paused_peer(facts.reported.sync_paused_after || facts.reported.sync_paused_user);
+    result.wanted = role_and_pause_of(facts.reported).with(next).with_peer(view.peer_disk);
     // As target the disk becomes Inconsistent by the connection state itself.
     const bool settles = next == connection::connected || next == connection::wf_bitmap_s;
     if (settles && facts.own.disk == disk::negotiating && !negotiates_later(facts.own) &&

@@ -66,6 +66,9 @@ enum class refusal_consequence : std::uint8_t {
 refusal_consequence on_refusal(const peer_state_facts& facts, bool peer_refuses_too,
                                bool peer_asked_dry_run);
 
+// What every STATE says of the peer, whatever else it means.
+state_change role_and_pause_of(const volume_state& reported);
+
 struct adoption {
     state_change wanted;
     change_kind kind = change_kind::hard;

@@ -92,6 +92,25 @@ void who_was_frozen_from_his_promotion_on_has_no_changes(void**) {
     assert_int_equal(it.called(it.a, "split-brain") + it.called(it.b, "split-brain"), 0);
 }
 
+// Nothing was written alone yet. But the disk may have stored that the peer is out, and would be
+// promoted without a question, whatever was written to the peer meanwhile.
+void a_peer_that_the_lost_disk_takes_for_outdated_is_not_used(void**) {
+    fenced_pair it;
+    it.handler_exits(it.a, "fence-peer", 4);
+    it.handler_exits(it.a, "fence-disk", 4);
+    it.lose_link();
+    it.wait([&] { return it.peer_disk_of(it.a) == disk::outdated; }, "B is out");
+    drop_disk(it, it.a);
+    it.net.faults.cut = false;
+    it.run_for(30 * second);
+    it.write(it.a, 0, 0, 8, true);
+    it.wait_quiet();
+    assert_int_equal(it.writes_failed, 1);
+    it.expect(it.attach(it.a), "A has its disk again");
+    it.connect_both();
+    it.converge();
+}
+
 } // namespace
 
 int main() {
@@ -100,6 +119,7 @@ int main() {
         cmocka_unit_test(who_gets_his_own_disk_back_asks_about_that_of_the_peer),
         cmocka_unit_test(a_disk_that_is_slow_to_fail_is_taken_back),
         cmocka_unit_test(who_was_frozen_from_his_promotion_on_has_no_changes),
+        cmocka_unit_test(a_peer_that_the_lost_disk_takes_for_outdated_is_not_used),
     };
     return cmocka_run_group_tests_name("both disks lost", tests, nullptr, nullptr);
 }

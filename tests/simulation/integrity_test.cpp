@@ -326,6 +326,23 @@ void a_wrong_secret_makes_no_connection_and_both_say_so(void**) {
     }
 }
 
+// The peer has yet to end its half, and takes each STATE for the word that it may.
+void a_pause_that_ends_with_a_verify_holds_up_no_resync(void**) {
+    auto settings = simulation::small_pair();
+    settings.net.verify_alg = "crc32c";
+    story it(settings);
+    it.up_and_synced();
+    it.nodes[0]->peer().pause_sync(0, [](const replica::outcome&) {});
+    it.expect(verify(it, 0, 0, 512).ok, "verify");
+    it.expect_within([&] { return it.state_of(0).connection == connection::connected; },
+                     "A has ended");
+    it.nodes[0]->peer().resume_sync(0, [](const replica::outcome&) {});
+    wait_verified(it);
+    it.run(
+        [&](replica::on_outcome done) { it.nodes[1]->machine().invalidate(0, std::move(done)); });
+    it.converge();
+}
+
 } // namespace
 
 int main() {
@@ -341,6 +358,7 @@ int main() {
         cmocka_unit_test(bits_found_between_two_secondaries_are_resynced),
         cmocka_unit_test(a_wrong_secret_makes_no_connection_and_both_say_so),
         cmocka_unit_test(a_secret_on_one_node_only_is_said_on_both),
+        cmocka_unit_test(a_pause_that_ends_with_a_verify_holds_up_no_resync),
     };
     return cmocka_run_group_tests_name("simulation_integrity", tests, nullptr, nullptr);
 }

@@ -259,6 +259,27 @@ void the_writes_of_a_primary_without_a_disk_wait_while_the_metadata_move(void**)
     }
 }
 
+// The first write holds no extent, so nothing waits for its end; which lets the second one go.
+void a_write_that_waited_for_another_keeps_out_of_a_log_that_is_made_anew(void**) {
+    auto settings = simulation::small_pair();
+    settings.disk.al_updates = false;
+    for (unsigned turn = 0; turn < 20; ++turn) {
+        growing it(settings);
+        it.up_and_synced();
+        it.run_for(second);
+        it.net.faults.delay_max = turn * simulation::millisecond;
+        it.write(0, 0, 0, 8);
+        it.write(0, 0, 0, 8);
+        const auto changed = it.run([&](replica::on_outcome done) {
+            it.nodes[0]->machine().change_activity_log(0, simulation::small_pair().disk,
+                                                       std::move(done));
+        });
+        it.expect(changed.ok, "the log is switched on");
+        it.all_requests_end();
+        it.converge();
+    }
+}
+
 } // namespace
 
 int main() {
@@ -273,6 +294,7 @@ int main() {
         cmocka_unit_test(the_size_of_a_peer_without_data_keeps_no_disk_from_being_attached),
         cmocka_unit_test(a_state_from_before_the_growth_ends_no_resync),
         cmocka_unit_test(the_writes_of_a_primary_without_a_disk_wait_while_the_metadata_move),
+        cmocka_unit_test(a_write_that_waited_for_another_keeps_out_of_a_log_that_is_made_anew),
     };
     return cmocka_run_group_tests_name("simulation_resize_faults", tests, nullptr, nullptr);
 }

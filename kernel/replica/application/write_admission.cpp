@@ -64,8 +64,9 @@ void write_path::retry_overlaps(volume& target) {
 
 void write_path::enter_log(app_request& write) {
     volume& target = *write.target;
+    // The log that a move of the metadata leaves behind would forget it: go() holds it back.
     if (!target.has_disk() || !target.options.al_updates || target.log_suspended ||
-        target.disk->log == nullptr || write.extent_held) {
+        target.disk->log == nullptr || write.extent_held || target.move != nullptr) {
         go(write);
         return;
     }

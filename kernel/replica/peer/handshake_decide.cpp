@@ -48,6 +48,12 @@ void handshake::uuids_received(peer_volume& target, const wire::uuids& uuids) {
             "demote this node");
         return;
     }
+    if (target.is_out_for_lost_disk && state::depends_on_new_peer(target.whole_state())) {
+        all_.sizes.peer_is_refused(target.own);
+        all_.states.disconnect_at_once("Our missing disk takes the peer's for Outdated: attach "
+                                       "that disk first, or demote this node");
+        return;
+    }
     if (target.own.disk != nullptr && target.own.state.disk >= disk::negotiating) {
         skip_initial_sync(target, uuids);
     }
@@ -198,9 +204,9 @@ void handshake::state_received(peer_volume& target, const wire::state_word& word
     const auto view = state::look_at_peer_state(facts);
     const bool ends = view.meaning == state::peer_state_meaning::resync_ended ||
                       view.meaning == state::peer_state_meaning::verify_ended;
-    if (ends && facts.reported.role != target.state.peer_role) {
-        // It may have been promoted or demoted in the same moment, and does not say so again.
-        all_.states.change(target, state::state_change{}.with_peer(facts.reported.role),
+    if (ends) {
+        // What else has changed there in the same moment it does not say again.
+        all_.states.change(target, state::role_and_pause_of(facts.reported),
                            state::change_kind::hard);
     }
     switch (view.meaning) {
