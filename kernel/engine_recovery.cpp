@@ -4,6 +4,7 @@
 
 #include <cerrno>
 #include <chrono>
+#include <filesystem>
 #include <thread>
 
 #include <fmt/format.h>
@@ -97,12 +98,16 @@ result<> prepare_disks(const control::snapshot& before, const std::string& drbdm
     for (const control::volume_snapshot& each : before.volumes) {
         const bool is_internal = each.meta_index == "internal";
         const std::string minor = std::to_string(each.minor);
+        std::vector<std::string> words{
+            drbdmeta,  minor, "v08", each.meta_device, is_internal ? "internal" : "flex-external",
+            "apply-al"};
+        if (std::error_code ignored; std::filesystem::is_regular_file(each.meta_device, ignored)) {
+            words.insert(words.begin() + 1, "--force"); // of an engine with --files
+        }
         // drbdmeta would ask this very engine whether the minor is attached.
         const auto apply_log = [&] {
             return host::run_program(
-                {drbdmeta, minor, "v08", each.meta_device,
-                 is_internal ? "internal" : "flex-external", "apply-al"},
-                {"LOCKSTEP_DETACHED_MINOR=" + minor, "LOCKSTEP_VERSION_AS_FOUND=yes"});
+                words, {"LOCKSTEP_DETACHED_MINOR=" + minor, "LOCKSTEP_VERSION_AS_FOUND=yes"});
         };
         auto prepared = wait_until_free(each.backing_device)
                             .and_then([&] { return wait_until_free(each.meta_device); })

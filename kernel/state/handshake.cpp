@@ -158,8 +158,8 @@ comparison compare_both_ways(const handshake_input& input) {
 // on alone. If the peer, which had finished, went on too, the identifiers call the first one merely
 // older. Its set bits betray it: a node in sync with the generation that the other went on from
 // has no base and nothing marked. Bits that are only left over from the resync, or from a crash,
-// look the same. Unless the disk says that they are (has_missed_end_of_sync), we choose a rare
-// false alarm over silently discarded writes. The in-kernel DRBD does not look.
+// look the same. Unless the disk says that they are (after_missed_end_of_sync), we choose a
+// rare false alarm over silently discarded writes. The in-kernel DRBD does not look.
 bool hides_changes(const replica_record& older) {
     return older.uuids.bitmap != 0 && older.bits != 0;
 }
@@ -333,23 +333,29 @@ disk disk_as_seen(const handshake_input& input) {
                : input.self.disk;
 }
 
-bool has_missed_end_of_sync(const replica_record& source, const replica_record& target) {
+std::optional<replica_record> after_missed_end_of_sync(const replica_record& source,
+                                                       const replica_record& target,
+                                                       const handshake_input& settings) {
     const bool has_finished = std::ranges::any_of(target.uuids.history, [&](std::uint64_t each) {
         return identity(each) == identity(source.uuids.bitmap);
     });
+    // The flag alone may be from before the resync; the role in the identifier is from its end.
+    const bool target_was_ahead = settings.is_asynchronous && target.crashed_primary &&
+                                  (target.uuids.current & uuid_primary_bit) != 0;
     // Of one generation it remains the source as a Primary, which may hold what its peer is still
     // to get; and for a target that may have lost its cache.
-    const bool target_has_all = target.has_stayed || target.role == role::primary;
+    const bool target_has_all =
+        target.has_stayed || target.role == role::primary || target_was_ahead;
     const bool stays_source = identity(source.uuids.current) == identity(target.uuids.current) &&
                               (source.role == role::primary || !target_has_all);
-    return source.sync_is_unbroken && source.uuids.bitmap != 0 && has_finished && !stays_source;
-}
-
-replica_record after_end_of_sync(const replica_record& source, bool freezes_alone) {
+    if (!source.sync_is_unbroken || source.uuids.bitmap == 0 || !has_finished || stays_source) {
+        return std::nullopt;
+    }
     replica_record ended = source;
     ended.uuids = finish_sync_source(source.uuids);
     // Any other source stores that of its target for as long as the resync runs: flags_to_store().
-    ended.peer_is_out &= freezes_alone;
+    ended.peer_is_out &= settings.freezes_alone;
+    ended.crashed_primary &= !target_was_ahead; // that crash the resync has settled
     return ended;
 }
 

@@ -19,6 +19,7 @@
 #include "kernel/state/types.hpp"
 
 #include <cstdint>
+#include <optional>
 #include <string_view>
 
 namespace lockstep::state {
@@ -65,6 +66,8 @@ struct handshake_input {
     bool survivor_counts = false;         // likewise: both know that part of rule 40
     // fencing resource-and-stonith: who loses the other goes on when it was told that it may.
     bool freezes_alone = false;
+    // Protocol A or B: what a Primary has flushed may be on its own disk alone.
+    bool is_asynchronous = false;
     options::after_split_brain after_sb_0pri = options::after_split_brain::disconnect;
     options::after_split_brain after_sb_1pri = options::after_split_brain::disconnect;
     options::after_split_brain after_sb_2pri = options::after_split_brain::disconnect;
@@ -173,9 +176,10 @@ struct handshake_decision {
 // The target has finished a resync, whose source has written nothing alone, and never stored that
 // end. It is made up for before the two are compared: with its base the source would pass for the
 // one that has more, though it may have lost its cache since, or for one that has changes of its
-// own.
-bool has_missed_end_of_sync(const replica_record& source, const replica_record& target);
-replica_record after_end_of_sync(const replica_record& source, bool freezes_alone);
+// own. Empty: that is not so. Of `settings` only what both nodes have alike counts.
+std::optional<replica_record> after_missed_end_of_sync(const replica_record& source,
+                                                       const replica_record& target,
+                                                       const handshake_input& settings);
 
 handshake_decision decide(const handshake_input& input);
 

@@ -244,6 +244,51 @@ void a_target_that_has_only_got_the_new_part_is_not_the_next_source(void**) {
     it.converge();
 }
 
+// Under protocol A what is flushed is on the Primary's disk, and perhaps nowhere else.
+void a_target_that_crashed_as_primary_keeps_what_only_it_had_flushed(void**) {
+    auto settings = story::small_pair();
+    settings.net.protocol = options::protocol::a;
+    story it(settings);
+    it.run([&](replica::on_outcome done) {
+        it.nodes[story::a]->machine().invalidate(0, std::move(done));
+    });
+    it.wait([&] { return it.disk_of(story::a) == disk::inconsistent; }, "A is the target");
+    it.wait([&] { return it.disk_of(story::a) == disk::up_to_date; }, "A finishes");
+    it.nodes[story::b]->crash(false);
+    it.write(story::a, 0, 0, 8, true);
+    it.wait_quiet();
+    it.nodes[story::a]->crash(false);
+    for (const unsigned side : {story::a, story::b}) {
+        it.nodes[side]->start();
+        it.expect(it.attach(side), "attached again");
+    }
+    it.connect_both();
+    it.converge();
+}
+
+// No other disk counts, and this one stays in use whatever it says.
+void a_write_that_a_source_fails_again_and_again_is_an_error(void**) {
+    auto settings = story::small_pair();
+    settings.disk.on_io_error = options::on_io_error::pass_on;
+    settings.net.protocol = options::protocol::c;
+    syncing_pair it(settings);
+    it.nodes[story::b]->peer().pause_sync(0, [](const replica::outcome&) {});
+    it.run_for(second);
+    it.break_writes(story::a);
+    it.net.faults.delay_max = 20'000;
+    // Each try is an epoch of its own, and the peer is slow to acknowledge these.
+    it.nodes[story::b]->data_disk(0).faults.flush_latency = 3 * second;
+    for (std::uint64_t count = 0; count < 300; ++count) {
+        it.write(story::a, 0, 0, 8);
+        it.wait_quiet();
+    }
+    assert_int_equal(it.writes_failed, 300);
+    it.break_writes(story::a, false);
+    it.nodes[story::b]->data_disk(0).faults.flush_latency = 0;
+    it.nodes[story::b]->peer().resume_sync(0, [](const replica::outcome&) {});
+    it.converge();
+}
+
 } // namespace
 
 int main() {
@@ -260,6 +305,8 @@ int main() {
         cmocka_unit_test(a_source_that_has_stayed_is_not_overwritten_by_a_primary_that_crashed),
         cmocka_unit_test(a_write_that_fails_on_a_source_is_done_again_after_the_resync),
         cmocka_unit_test(a_target_that_has_only_got_the_new_part_is_not_the_next_source),
+        cmocka_unit_test(a_target_that_crashed_as_primary_keeps_what_only_it_had_flushed),
+        cmocka_unit_test(a_write_that_a_source_fails_again_and_again_is_an_error),
     };
     return cmocka_run_group_tests_name("the end of a resync", tests, nullptr, nullptr);
 }

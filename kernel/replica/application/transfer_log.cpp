@@ -54,6 +54,19 @@ epoch& transfer_log::current() {
     return *last;
 }
 
+bool transfer_log::make_room() {
+    constexpr std::size_t least = 2; // one is kept for send_empty_writes()
+    if (pool_.available() < least) {
+        join_conflicted();
+    }
+    if (pool_.available() >= least) {
+        return true;
+    }
+    room_wanted_ = true;
+    hurry();
+    return false;
+}
+
 void transfer_log::add(app_request& write) {
     epoch* open = &current();
     if (open->writes >= all_.peer.net.max_epoch_size) {
@@ -241,6 +254,9 @@ void transfer_log::retire(epoch& which) {
     end_waits(which);
     epochs_.remove(which);
     pool_.give_back(which);
+    if (std::exchange(room_wanted_, false)) {
+        all_.writes.thawed();
+    }
 }
 
 void transfer_log::give_up_peer() {

@@ -52,6 +52,9 @@ class transfer_log {
 public:
     transfer_log(machinery& all, std::size_t requests);
 
+    // False: a write has to wait, and is woken when there is some. One that begins again leaves
+    // its epoch behind, so there may be more of these than requests.
+    bool make_room();
     // Puts a write that will be sent into the current epoch.
     void add(app_request& write);
     // Called before each DATA: sends the barriers of all earlier epochs.
@@ -114,6 +117,7 @@ private:
     epoch* unsent_ = nullptr; // the oldest whose barrier has not been sent
     timer put_off_;           // ends the waiting of barriers for a next write
     std::uint32_t next_number_ = 0;
+    bool room_wanted_ = false;
 };
 
 } // namespace lockstep::replica

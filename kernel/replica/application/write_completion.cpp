@@ -47,6 +47,7 @@ void write_path::finish_local(app_request& request, int error) {
                           : request.op == io_request::operation::flush ? failed_operation::flush
                                                                        : failed_operation::write;
         all_.disks.io_error(target, what, request.sector, error);
+        request.failures += target.has_disk(state::disk::up_to_date) ? 1 : 0;
     }
     if (request.op == io_request::operation::read) {
         all_.reads.local_done(request);
@@ -181,7 +182,10 @@ void write_path::check_complete(app_request& request) {
         return;
     }
     const bool nowhere = kept_nowhere(request);
-    if ((nowhere && request.is_write()) || flushed_by_peer_only(request)) {
+    // The disk of a source stays in use whatever it says: its second error is the application's.
+    const bool is_hopeless = request.failures > 1 && request.local == local_part::failed &&
+                             request.target->has_disk(state::disk::up_to_date);
+    if ((nowhere && request.is_write() && !is_hopeless) || flushed_by_peer_only(request)) {
         begin_again(request);
         return;
     }

@@ -31,6 +31,7 @@ void app_request::reset() {
     local = local_part::none;
     at = {};
     disk_was_lost = false;
+    failures = 0;
     postponed = false;
     on_disk_only = false;
     started = false;
@@ -300,6 +301,10 @@ void write_path::go(app_request& write) {
         // The other Primary's write came while ours waited: it goes first.
         target.in_flight.erase(write.interval);
         target.waiting_overlap.push_front(write);
+        return;
+    }
+    if (remote && !all_.epochs.make_room()) {
+        hold(write);
         return;
     }
     if (reaches_peer && !remote) {

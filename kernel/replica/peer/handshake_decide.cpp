@@ -283,17 +283,19 @@ bool handshake::decide(peer_volume& target, const state::peer_state_facts& facts
     input.peer_is_lockstep = peer_is_lockstep_;
     input.survivor_counts = (peer_rules_ & rule_survivor_counts) != 0;
     input.freezes_alone = target.own.options.fencing == options::fencing::resource_and_stonith;
+    input.is_asynchronous = peer_.net.protocol != options::protocol::c;
     input.after_sb_0pri = peer_.net.after_sb_0pri;
     input.after_sb_1pri = peer_.net.after_sb_1pri;
     input.after_sb_2pri = peer_.net.after_sb_2pri;
     input.always_asbp = peer_.net.always_asbp;
     input.rr_conflict = peer_.net.rr_conflict;
     input.dry_run = tentative_ || peer_tentative_;
-    const bool missed_end = state::has_missed_end_of_sync(input.self, input.peer);
+    const auto missed_end = state::after_missed_end_of_sync(input.self, input.peer, input);
     if (missed_end) {
-        input.self = state::after_end_of_sync(input.self, input.freezes_alone);
-    } else if (state::has_missed_end_of_sync(input.peer, input.self)) {
-        input.peer = state::after_end_of_sync(input.peer, input.freezes_alone);
+        input.self = *missed_end;
+    } else {
+        input.peer =
+            state::after_missed_end_of_sync(input.peer, input.self, input).value_or(input.peer);
     }
     auto decision = state::decide(input);
     // A refusal may be all the answer that an older version gives.

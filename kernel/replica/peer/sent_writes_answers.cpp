@@ -46,11 +46,17 @@ void sent_writes::flush_reached_peer(app_request& flush, bool reached) {
 // The peer calls the block in sync. It is when our disk has it as well: until then reads go by the
 // bit, and if our disk has failed it the block is still to be synced.
 void sent_writes::clear_if_settled(app_request& write) {
-    if (write.local == local_part::done && write.target->disk != nullptr &&
-        std::exchange(write.at[peer_.id].settles_block, false)) {
-        write.target->disk->bits.clear(write.sector, write.sectors());
-        peer_.resync.finish_if_settled(peer_.of(*write.target));
+    const bool has_ended = write.local == local_part::done || write.local == local_part::failed;
+    if (!has_ended || write.target->disk == nullptr ||
+        !std::exchange(write.at[peer_.id].settles_block, false)) {
+        return;
     }
+    if (write.local == local_part::done) {
+        write.target->disk->bits.clear(write.sector, write.sectors());
+    } else {
+        write.target->disk->bits.set(write.sector, write.sectors());
+    }
+    peer_.resync.finish_if_settled(peer_.of(*write.target));
 }
 
 // The peer's disk may be back since, and a resync have begun: its bitmap does not have the block.
