@@ -165,10 +165,12 @@ bool hides_changes(const replica_record& older) {
 }
 
 // Frozen from the loss of the peer on, it has completed nothing: only the other one was allowed to
-// go on alone.
+// go on alone, as one of the two disks says.
 bool was_left_out(const handshake_input& input, const replica_record& older,
                   const replica_record& newer) {
-    return input.survivor_counts && input.freezes_alone && newer.peer_is_out && !older.peer_is_out;
+    const disk its_disk = &older == &input.self ? disk_as_seen(input) : older.disk;
+    return input.survivor_counts && input.freezes_alone && !older.peer_is_out &&
+           (newer.peer_is_out || its_disk == disk::outdated);
 }
 
 // Zero, or the split brain that the identifiers alone do not show. Without a common base of both

@@ -111,6 +111,26 @@ void a_peer_that_the_lost_disk_takes_for_outdated_is_not_used(void**) {
     it.converge();
 }
 
+// Nobody has it, and what the peer had marked for it the resync has settled.
+void a_write_that_failed_on_both_leaves_no_mark_behind(void**) {
+    auto settings = simulation::fencing_settings(options::fencing::dont_care);
+    settings.resource.on_no_data_accessible = options::on_no_data::suspend_io;
+    fenced_pair it(settings);
+    it.nodes[it.b]->metadata_disk(0).faults.flush_error_permille = 1000;
+    drop_disk(it, it.a);
+    it.write(it.a, 0, 0, 8);
+    it.flush(it.a, 0);
+    it.run_for(5 * second);
+    assert_int_equal(it.writes_failed, 1);
+    it.nodes[it.b]->metadata_disk(0).faults.flush_error_permille = 0;
+    it.lose_link();
+    it.expect(it.attach(it.a), "A has its disk again");
+    it.net.faults.cut = false;
+    it.run_for(5 * second);
+    it.expect(it.attach(it.b), "and B");
+    it.converge();
+}
+
 } // namespace
 
 int main() {
@@ -120,6 +140,7 @@ int main() {
         cmocka_unit_test(a_disk_that_is_slow_to_fail_is_taken_back),
         cmocka_unit_test(who_was_frozen_from_his_promotion_on_has_no_changes),
         cmocka_unit_test(a_peer_that_the_lost_disk_takes_for_outdated_is_not_used),
+        cmocka_unit_test(a_write_that_failed_on_both_leaves_no_mark_behind),
     };
     return cmocka_run_group_tests_name("both disks lost", tests, nullptr, nullptr);
 }

@@ -188,6 +188,10 @@ void observer::look() {
         kept_for_peer_[side] |= keeps_for_peer(side);
         const unsigned other = 1 - side;
         stale_[side] |= is_primary(side) && leans_on_peer(side);
+        if (is_primary(side) && !is_primary(other) && at(other).alive() && has_all(other) &&
+            up_to_date_by_its_word(side)) {
+            stale_[side] = false; // what it has leaned on, it has got
+        }
         if (!is_primary(other) || replaced_[other]) {
             continue; // nothing is written that this one could miss
         }

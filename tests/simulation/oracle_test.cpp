@@ -306,6 +306,20 @@ void who_was_allowed_to_detach_may_lack_something_before_he_knows(void**) {
     assert_string_equal(pair.missing_on(story::b, 0).c_str(), "");
 }
 
+// Its source has yet to hear of the end, and so is not in sync by its own word.
+void a_primary_that_has_finished_its_resync_has_all(void**) {
+    auto settings = observed::small_pair();
+    settings.net.protocol = options::protocol::a;
+    observed pair(settings);
+    pair.nodes[story::a]->machine().invalidate(0, [](const replica::outcome&) {});
+    pair.wait([&] { return pair.disk_of(story::a) == state::disk::inconsistent; }, "a target");
+    assert_false(pair.seen.has_all(story::a));
+    pair.wait([&] { return pair.disk_of(story::a) == state::disk::up_to_date; }, "it finishes");
+    pair.lose_power(story::b);
+    assert_true(pair.seen.has_all(story::a));
+    assert_false(pair.seen.has_all(story::b));
+}
+
 } // namespace
 
 int main() {
@@ -324,6 +338,7 @@ int main() {
         cmocka_unit_test(a_primary_that_lost_power_counts_again_for_a_node_without_a_disk),
         cmocka_unit_test(who_was_left_by_a_suspended_primary_may_lack_something),
         cmocka_unit_test(who_was_allowed_to_detach_may_lack_something_before_he_knows),
+        cmocka_unit_test(a_primary_that_has_finished_its_resync_has_all),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -233,7 +233,6 @@ void a_primary_whose_disk_has_errors_reads_what_the_other_one_has_written(void**
     auto settings = parted_primaries::settings_with({});
     settings.disk.on_io_error = options::on_io_error::pass_on;
     settings.external_metadata = true;
-    settings.external_metadata = true;
     story it(settings);
     it.expect(it.primary(it.b), "two Primaries");
     it.write(it.a, 0, 0, 8);
@@ -248,6 +247,11 @@ void a_primary_whose_disk_has_errors_reads_what_the_other_one_has_written(void**
     it.read(it.b, 0, 0, 8);
     it.wait_quiet();
     it.expect(it.reads_failed == 0, "read, and nothing old");
+    it.expect(it.secondary(it.a), "A is demoted, and B's disk lacks what it lacked");
+    it.wait([&] { return it.nodes[it.b]->state().peer_role == role::secondary; }, "B hears of it");
+    it.read(it.b, 0, 0, 8);
+    it.wait_quiet();
+    it.expect(it.reads_failed == 0, "read again");
 }
 
 // It reads what it has already, and does not know yet that it is left: nothing is written before it

@@ -16,11 +16,10 @@ bool read_path::good_here(const volume& target, const app_request& read) const {
     }
     // One on its way to UpToDate is good where nothing is out of sync. Of any other nobody knows
     // here what it lacks: a Primary that was replaced would read what is old. Nor does a second
-    // Primary send what it writes as long as no resync runs.
-    const bool is_told = target.at_peer.state.peer_role != state::role::primary ||
-                         target.at_peer.state.connection != state::connection::connected;
-    const bool marks_tell = target.state.disk == disk::inconsistent && is_told &&
-                            (peer_can(target) || target.errors_noted);
+    // Primary send what it writes as long as no resync runs, and it may have been demoted since.
+    const bool is_resynced = peer_can(target) && is_sync_target(target.at_peer.state.connection);
+    const bool marks_tell =
+        target.state.disk == disk::inconsistent && (is_resynced || target.errors_noted);
     return target.state.disk == disk::up_to_date ||
            (marks_tell && !target.disk->bits.any_in(read.sector, read.sectors()));
 }

@@ -238,7 +238,8 @@ void sent_writes::send_again(app_request& write) {
         all_.writes.begin_again(write);
         return;
     }
-    if (not_written && target.has_disk()) {
+    // What both have failed the peer had marked, and a resync may have settled that by now.
+    if (not_written && target.has_disk() && half.net != net_part::failed) {
         target.disk->bits.set(write.sector, write.sectors());
     }
     if (there.state.peer_disk <= disk::outdated) {

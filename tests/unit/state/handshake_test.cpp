@@ -445,6 +445,22 @@ void bits_of_a_source_that_was_left_out_are_no_changes(void**) {
     assert_int_equal(decide(mirrored(input)).refusal, refusal::split_brain);
 }
 
+// The other one has forgotten it, by a resync that never began.
+void a_source_that_knows_it_was_left_out_has_no_changes(void**) {
+    handshake_input input;
+    input.self = good({a, sync_of(b), {b, c}});
+    input.self.bits = 3;
+    input.peer = good({d, a, {sync_of(b), b}});
+    input.disk_in_state = input.self.disk = disk::outdated;
+    assert_int_equal(decide(input).refusal, refusal::split_brain);
+    input.survivor_counts = input.freezes_alone = true;
+    assert_int_equal(decide(input).sync, sync_role::target);
+    assert_int_equal(decide(mirrored(input)).sync, sync_role::source);
+    input.self.peer_is_out = true; // it had been let go on before
+    assert_int_equal(decide(input).refusal, refusal::split_brain);
+    assert_int_equal(decide(mirrored(input)).refusal, refusal::split_brain);
+}
+
 void such_a_divergence_two_generations_ago_needs_a_full_sync(void**) {
     handshake_input input;
     input.self = good({a, sync_of(b), {b, c}});
@@ -506,6 +522,7 @@ int main() {
         cmocka_unit_test(bits_of_equal_generations_are_synced_between_two_of_ours),
         cmocka_unit_test(a_divergence_after_a_missed_end_of_sync_is_a_split_brain),
         cmocka_unit_test(bits_of_a_source_that_was_left_out_are_no_changes),
+        cmocka_unit_test(a_source_that_knows_it_was_left_out_has_no_changes),
         cmocka_unit_test(such_a_divergence_two_generations_ago_needs_a_full_sync),
         cmocka_unit_test(a_negotiating_disk_counts_alike_on_both_sides),
         cmocka_unit_test(a_negotiating_disk_is_judged_by_its_flag),
