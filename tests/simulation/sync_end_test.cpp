@@ -198,7 +198,7 @@ void a_source_that_has_stayed_is_not_overwritten_by_a_primary_that_crashed(void*
 }
 
 // Its disk stays UpToDate as that of a source; the peer's becomes so while the write waits for it.
-void a_write_that_fails_on_a_source_is_done_again_after_the_resync(void**) {
+void a_write_that_fails_on_a_source_is_on_the_disk_that_counts_after_the_resync(void**) {
     auto settings = story::small_pair();
     settings.disk.on_io_error = options::on_io_error::pass_on;
     syncing_pair it(settings);
@@ -214,7 +214,8 @@ void a_write_that_fails_on_a_source_is_done_again_after_the_resync(void**) {
     it.wait([&] { return it.peer_disk_of(story::a) == disk::up_to_date; }, "A finishes");
     it.nodes[story::b]->data_disk(0).unhang();
     it.wait_quiet();
-    assert_string_equal(it.missing_on(story::a, 0).c_str(), "");
+    assert_true(it.disk_of(story::a) == disk::inconsistent);
+    assert_string_equal(it.missing_on(story::b, 0).c_str(), "");
 }
 
 // No bitmaps are exchanged for a part that is new: the target knows nothing of the other marks.
@@ -289,6 +290,25 @@ void a_write_that_a_source_fails_again_and_again_is_an_error(void**) {
     it.converge();
 }
 
+// A moment later it would have been Inconsistent at once. Nothing else would ever mend the block.
+void a_source_that_has_an_error_as_its_resync_ends_is_inconsistent_then(void**) {
+    auto settings = story::small_pair();
+    settings.disk.on_io_error = options::on_io_error::pass_on;
+    settings.external_metadata = true;
+    syncing_pair it(settings);
+    it.wait([&] { return it.disk_of(story::b) == disk::up_to_date; }, "B finishes");
+    it.net.faults.cut_from[story::a] = true; // its last PING is late
+    it.run_for(second / 100);
+    it.break_reads(story::a);
+    it.read(story::a, 0, 0, 8);
+    it.wait_quiet();
+    it.net.faults.cut_from = {};
+    it.wait([&] { return it.peer_disk_of(story::a) == disk::up_to_date; }, "A finishes");
+    it.run_for(second);
+    assert_true(it.disk_of(story::a) == disk::inconsistent);
+    assert_true(it.peer_disk_of(story::b) == disk::inconsistent);
+}
+
 } // namespace
 
 int main() {
@@ -303,10 +323,12 @@ int main() {
         cmocka_unit_test(a_primary_that_gets_its_disk_back_outdated_has_changed_nothing),
         cmocka_unit_test(a_source_that_lost_its_cache_does_not_overwrite_who_has_stayed),
         cmocka_unit_test(a_source_that_has_stayed_is_not_overwritten_by_a_primary_that_crashed),
-        cmocka_unit_test(a_write_that_fails_on_a_source_is_done_again_after_the_resync),
+        cmocka_unit_test(
+            a_write_that_fails_on_a_source_is_on_the_disk_that_counts_after_the_resync),
         cmocka_unit_test(a_target_that_has_only_got_the_new_part_is_not_the_next_source),
         cmocka_unit_test(a_target_that_crashed_as_primary_keeps_what_only_it_had_flushed),
         cmocka_unit_test(a_write_that_a_source_fails_again_and_again_is_an_error),
+        cmocka_unit_test(a_source_that_has_an_error_as_its_resync_ends_is_inconsistent_then),
     };
     return cmocka_run_group_tests_name("the end of a resync", tests, nullptr, nullptr);
 }

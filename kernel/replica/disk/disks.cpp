@@ -38,6 +38,7 @@ void disk_management::io_error(volume& target, failed_operation what, std::uint6
              fmt::format("local {} IO error at sector {}: {}",
                          names.at(static_cast<std::size_t>(what)), sector, std::strerror(error)));
     if (target.options.on_io_error == options::on_io_error::pass_on) {
+        target.at_peer.run.own_error |= target.at_peer.run.ended_there;
         if (is_newest_copy(target, what)) {
             all_.log(log_level::warning, target,
                      "no other disk has data as new: this one stays in use, without that block");

@@ -419,10 +419,12 @@ void resync_runner::finished(peer_volume& target) {
                  fmt::format("updated UUIDs {}", state::text(own.generation()).view()));
     }
     const bool complete = target.run.failed_bits == 0;
+    // As a source it has stayed UpToDate; now another disk has all.
+    const bool is_spoiled = complete && target.run.own_error && own.bits.weight() > 0;
     target.run = {};
     target.run.finishing = was_target; // until it is stored
     const run_id run = this_run(target);
-    const auto take = [this, run, wanted, was_target, complete, go_on] {
+    const auto take = [this, run, wanted, was_target, complete, is_spoiled, go_on] {
         peer_volume* found = still(run);
         if (found == nullptr || !is_running(found->state.connection)) {
             return;
@@ -435,6 +437,9 @@ void resync_runner::finished(peer_volume& target) {
         all_.states.change(*found, wanted, state::change_kind::hard);
         if (was_target) {
             all_.helpers.call_for_volume("after-resync-target", found->own, {});
+        } else if (is_spoiled) {
+            all_.states.change(*found, state::state_change{}.with(disk::inconsistent),
+                               state::change_kind::hard);
         } else if (complete) {
             all_.fencing.resync_finished();
         }
