@@ -1,4 +1,4 @@
-"""What is compared: engines on plain files, reached by NBD, and QEMU's storage daemon."""
+"""What is compared: engines on plain files, reached by NBD, QEMU's storage daemon, and the bare mirror."""
 
 import contextlib
 import os
@@ -157,6 +157,38 @@ def synced(left, right, protocol):
     left.primary()
     wait_until(lambda: left.state() == "UpToDate/UpToDate", "the first sync", 120)
     return time.monotonic() - began
+
+
+def built(bench, path):
+    """A program of the tests, which is not installed."""
+    program = os.path.join(os.path.dirname(bench.stage), "tests", path)
+    if not os.access(program, os.X_OK):
+        sys.exit(f"{program} is not there: build the target `{os.path.basename(path)}`, or name the other groups")
+    return program
+
+
+class BareMirror:
+    """bare_mirror/main.cpp on one file, or on two with its peer on the loopback."""
+
+    def __init__(self, bench, name, *images, port=None):
+        self.socket = f"{bench.directory}/{name}.sock"
+        self.processes = []
+        bench.cleanup.callback(self.stop)
+        peer = ["127.0.0.1", str(port)] if port else []
+        for words in [*([image, "peer", *peer] for image in images[1:]), [images[0], "nbd", self.socket, *peer]]:
+            self.processes.append(subprocess.Popen([built(bench, "bench/bare_mirror"), *words],
+                                                   stdout=subprocess.PIPE, start_new_session=True))
+            if not self.processes[-1].stdout.readline():
+                sys.exit("the bare mirror has not started")
+
+    def stop(self):
+        for each in reversed(self.processes):
+            each.terminate()
+            each.communicate()
+        self.processes = []
+
+    def uri(self):
+        return f"nbd+unix:///?socket={self.socket}"
 
 
 class Daemon:

@@ -22,6 +22,7 @@ ROWS = {
     ("protocol C, latency of randwrite 4k depth 1", "qemu's quorum mirror"): "<= 1.0",
     ("protocol B, randwrite 4k depth 32", "our own StandAlone"): None,
     ("protocol A, randwrite 4k depth 32", "our own StandAlone"): None,
+    ("the pair of engines, write 1M depth 8", "the bare pair"): None,
     ("first sync over loopback", "dd with O_DIRECT at 4 MiB"): ">= 0.7",
     ("memory under load, 1 TiB attached", "its bitmap plus 24 MiB"): "<= 1.0",
     ("memory, protocol A, peer stalled", "the same before"): "<= 1.05",
@@ -39,7 +40,7 @@ def bench(*arguments):
 def every_group_runs(stage, directory, page):
     done = bench("--stage", stage, "--directory", directory, "--json", f"{directory}/rows",
                  "--page", page, "--runs", "1", "--seconds", "0.05", "--size", "16",
-                 "standalone", "pair", "resync", "memory", "scale", "histories")
+                 "standalone", "pair", "bare", "resync", "memory", "scale", "histories")
     if done.returncode != 0:
         return f"exit {done.returncode}\n{done.stdout}"
     return ""

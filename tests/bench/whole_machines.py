@@ -1,21 +1,25 @@
 """Three pairs in the same two machines, with Linux 6.12, on volumes of the same disks: the in-kernel DRBD 8.4, ours
-on ublk, ours on a loop device. Each has protocol C and its own defaults."""
+on ublk, ours on a loop device. Each has protocol C and its own defaults. Beside them the bare mirror, on ublk."""
 
 import json
 import operator
 import re
 import statistics
 import sys
+from collections.abc import Callable, Iterable
 from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 from pathlib import Path
 
 sys.path.append(str(Path(__file__).resolve().parents[1] / "machine"))
 
 from machine_pair import Pair, room_with_ublk  # first: it knows where the next ones are
+from machines import Machine
 from nodes import until
 from package_scenarios import make_package
+from servers import built
 
-KERNEL, UBLK, LOOP, NBD = "the in-kernel DRBD", "ublk", "loop", "NBD"
+KERNEL, UBLK, LOOP, NBD, BARE = "the in-kernel DRBD", "ublk", "loop", "NBD", "the bare pair"
 MINORS = {UBLK: 0, LOOP: 1, KERNEL: 2}
 ORIGINAL = Path("/lib/drbd/drbdsetup-84")
 JOBS = (("randwrite", "4k", 1, 1.3), ("randwrite", "4k", 32, 2.5), ("write", "1M", 4, 1.5))
@@ -24,6 +28,11 @@ JOBS = (("randwrite", "4k", 1, 1.3), ("randwrite", "4k", 32, 2.5), ("write", "1M
 def drbdsetup(kind: str) -> str:
     ours = f"env LOCKSTEP_ENGINE_OPTIONS='--device={kind} --helper=disabled' drbdsetup"
     return "/root/drbdsetup-84" if kind == KERNEL else ours
+
+
+def connect(here: Machine, there: Machine, kind: str) -> None:
+    minor = MINORS[kind]
+    here.run(f"{drbdsetup(kind)} connect r{minor} ipv4:{here.address}:779{minor} ipv4:{there.address}:779{minor}")
 
 
 def first_sync(pair: Pair, kind: str) -> float:
@@ -36,8 +45,8 @@ def first_sync(pair: Pair, kind: str) -> float:
                      drbdmeta --force {minor} v08 {disk} internal create-md
                      {setup} new-resource r{minor}
                      {setup} new-minor r{minor} {minor} 0
-                     {setup} attach {minor} {disk} {disk} internal
-                     {setup} connect r{minor} ipv4:{here.address}:779{minor} ipv4:{there.address}:779{minor}""")
+                     {setup} attach {minor} {disk} {disk} internal""")
+        connect(here, there, kind)
     pair.alpha.run(f"{setup} wait-connect {minor}")
     began, ended, devices = pair.alpha.run(f"""SECONDS=0
         echo $EPOCHREALTIME
@@ -54,9 +63,22 @@ def first_sync(pair: Pair, kind: str) -> float:
     return (128 - int(left) / 1024) / (float(ended) - float(began))
 
 
+def start_bare_pair(pair: Pair, program: Path) -> None:
+    """It leaves the name of its device in /run/bare."""
+    for each, words in ((pair.beta, "peer"), (pair.alpha, "ublk")):
+        each.put(program, "/root/bare_mirror")
+        each.run(f"""lvcreate -q -L 124M -n bare vg
+                     dd if=/dev/urandom of=/dev/vg/bare bs=4M count=31 oflag=direct
+                     chmod +x /root/bare_mirror
+                     setsid /root/bare_mirror /dev/vg/bare {words} {pair.beta.address} 7799 </dev/null &>/run/bare &
+                     until [ -s /run/bare ]; do sleep 0.1; done
+                     grep -E '^(listening|/dev/)' /run/bare || {{ cat /run/bare; exit 1; }}""")
+
+
 def writes(pair: Pair, kind: str, how: str, block: str, depth: int, seconds: float) -> float:
+    device = f"/dev/drbd{MINORS[kind]}" if kind in MINORS else "$(cat /run/bare)"
     where = ("--ioengine=nbd --uri=nbd+unix:///?socket=$(find /run/lockstep -path '*/r0/nbd')" if kind == NBD else
-             f"--ioengine=libaio --direct=1 --filename=/dev/drbd{MINORS[kind]}")
+             f"--ioengine=libaio --direct=1 --filename={device}")
     said = pair.alpha.run(f"fio --name=job {where} --rw={how} --bs={block} --iodepth={depth} --time_based "
                           f"--ramp_time=1 --runtime={seconds * 1000:.0f}ms --output-format=json")
     return json.loads(said[said.index("{"):])["jobs"][0]["write"]["iops"]
@@ -64,8 +86,13 @@ def writes(pair: Pair, kind: str, how: str, block: str, depth: int, seconds: flo
 
 def connect_ms(pair: Pair, kind: str) -> float:
     """By the log of the node that came second."""
-    log = pair.beta.run("journalctl --output=short-unix")
-    began, ended = (float(re.search(rf"^(\S+) .* r{MINORS[kind]}\b.*conn\( {state} ->", log, re.M).group(1))
+    minor, setup = MINORS[kind], drbdsetup(kind)
+    for here, there in (pair.both, pair.both[::-1]):
+        here.run(f"{setup} disconnect ipv4:{here.address}:779{minor} ipv4:{there.address}:779{minor} --force")
+    for here, there in (pair.both, pair.both[::-1]):
+        connect(here, there, kind)
+    log = pair.beta.run(f"{setup} wait-sync {minor} && journalctl --sync && journalctl --output=short-unix")
+    began, ended = (float(re.findall(rf"^(\S+) .* r{minor}\b.*conn\( {state} ->", log, re.M)[-1])
                     for state in ("StandAlone", "WFReportParams"))
     return (ended - began) * 1000
 
@@ -103,29 +130,34 @@ def pause_ms(pair: Pair) -> float:
 
 
 def machine(bench) -> None:
+    bare_mirror = Path(built(bench, "bench/bare_mirror"))
     package = Path(make_package(Path(bench.stage).parent, "package-for-bench"))
     with room_with_ublk(Path.home() / ".cache/lockstep/machine-images", package) as room:
         pair = Pair(room, package)
         for each in pair.both:
             each.put(ORIGINAL, drbdsetup(KERNEL))
-            each.run(f"chmod +x {drbdsetup(KERNEL)} && modprobe drbd usermode_helper=/bin/true")
+            each.run(f"chmod +x {drbdsetup(KERNEL)} && modprobe drbd usermode_helper=/bin/true && modprobe ublk_drv")
 
         def rows(what: str, values: dict[str, float], unit: str, goal: float) -> None:
             for kind in (UBLK, LOOP):
                 bench.row(f"emulated machines, {kind}: {what}", values[kind], unit, KERNEL, values[KERNEL],
                           goal if kind == UBLK else None, below=unit == "ms")
 
+        def medians(kinds: Iterable[str], measure: Callable[[str], float]) -> dict[str, float]:
+            turns = [{kind: measure(kind) for kind in kinds} for _ in range(bench.runs)]
+            return {kind: statistics.median(each[kind] for each in turns) for kind in kinds}
+
         rows("first sync with default settings, once", {kind: first_sync(pair, kind) for kind in MINORS}, "MiB/s", 5)
-        rows("connect, once", {kind: connect_ms(pair, kind) for kind in MINORS}, "ms", 1)
+        rows("connect", medians(MINORS, partial(connect_ms, pair)), "ms", 1)
+        start_bare_pair(pair, bare_mirror)
         for how, block, depth, goal in JOBS:
-            kinds = [*MINORS, NBD] if depth == 32 else MINORS
-            turns = [{kind: writes(pair, kind, how, block, depth, bench.seconds) for kind in kinds}
-                     for _ in range(bench.runs)]
-            medians = {kind: statistics.median(each[kind] for each in turns) for kind in kinds}
+            kinds = [*MINORS, BARE, NBD] if depth == 32 else [*MINORS, BARE]
+            seen = medians(kinds, partial(writes, pair, how=how, block=block, depth=depth, seconds=bench.seconds))
             job = f"{how} {block} depth {depth}"
-            rows(job, medians, "iops", goal)
+            rows(job, seen, "iops", goal)
+            bench.row(f"emulated machines, {BARE}: {job}", seen[BARE], "iops", KERNEL, seen[KERNEL], None)
             if NBD in kinds:
-                bench.row(f"emulated machines, ublk: {job}", medians[UBLK], "iops", NBD, medians[NBD], 1.1)
+                bench.row(f"emulated machines, ublk: {job}", seen[UBLK], "iops", NBD, seen[NBD], 1.1)
         bench.row("emulated machines, ublk: pause of restart-engine",
                   statistics.median(pause_ms(pair) for _ in range(bench.runs)), "ms", "a second", 1000, 1, below=True)
         rows("a write waits for a dead peer, once", dead_peer_ms(pair), "ms", 1)

@@ -1,0 +1,102 @@
+#include "mirror.hpp"
+
+#include <sys/mman.h>
+#include <sys/socket.h>
+
+#include <cstdlib>
+#include <cstring>
+#include <span>
+#include <stdexcept>
+
+namespace lockstep::bench {
+
+void send_all(int socket, std::vector<iovec>& parts) {
+    for (std::span left(parts); !left.empty();) {
+        msghdr message = {};
+        message.msg_iov = left.data();
+        message.msg_iovlen = left.size();
+        auto sent =
+            static_cast<std::size_t>(succeeded(sendmsg(socket, &message, MSG_NOSIGNAL), "sendmsg"));
+        for (; !left.empty() && sent >= left.front().iov_len; left = left.subspan(1)) {
+            sent -= left.front().iov_len;
+        }
+        if (!left.empty()) {
+            left.front() = {static_cast<std::byte*>(left.front().iov_base) + sent,
+                            left.front().iov_len - sent};
+        }
+    }
+    parts.clear();
+}
+
+mirror::mirror(ring& events, owned_fd disk, owned_fd peer)
+    : events_(events), disk_(std::move(disk)), peer_(std::move(peer)),
+      memory_(static_cast<std::byte*>(std::aligned_alloc(2U << 20U, slots * slot_bytes))) {
+    madvise(memory_, slots * slot_bytes, MADV_HUGEPAGE); // where the kernel has them
+    events_.register_buffer({memory_, slots * slot_bytes});
+    for (request& each : requests_) {
+        each.of = this;
+    }
+    if (peer_.valid()) {
+        receive_replies();
+    }
+}
+
+mirror::~mirror() {
+    std::free(memory_);
+}
+
+std::uint64_t mirror::size_bytes() const {
+    return static_cast<std::uint64_t>(succeeded(lseek(disk_.get(), 0, SEEK_END), "lseek"));
+}
+
+void mirror::write(std::size_t slot, std::uint64_t offset, std::uint32_t size) {
+    request& write = requests_.at(slot);
+    write.size = size;
+    write.awaited = peer_.valid() ? 2 : 1;
+    events_.start(write, [&](io_uring_sqe* entry) {
+        io_uring_prep_write_fixed(entry, disk_.get(), memory(slot), size, offset, 0);
+    });
+    if (peer_.valid()) {
+        store_big<std::uint16_t>(&write.header[6], 1); // NBD_CMD_WRITE
+        store_big<std::uint64_t>(&write.header[8], slot);
+        store_big(&write.header[16], offset);
+        store_big(&write.header[24], size);
+        unsent_.push_back({write.header.data(), write.header.size()});
+        unsent_.push_back({memory(slot), size});
+    }
+}
+
+void mirror::request::done(int result) {
+    if (static_cast<std::uint32_t>(succeeded(result, "write")) != size) {
+        throw std::runtime_error("the disk has taken a part of a write");
+    }
+    of->one_has_it(*this);
+}
+
+void mirror::one_has_it(request& write) {
+    if (--write.awaited == 0) {
+        on_written(static_cast<std::size_t>(&write - requests_.data()), write.size);
+    }
+}
+
+void mirror::receive_replies() {
+    events_.start(*this, [this](io_uring_sqe* entry) {
+        io_uring_prep_recv(entry, peer_.get(), &replies_[replies_bytes_],
+                           replies_.size() - replies_bytes_, 0);
+    });
+}
+
+void mirror::done(int received) {
+    if (succeeded(received, "recv") == 0) {
+        throw std::runtime_error("the peer is gone");
+    }
+    auto left = std::span(replies_).first(replies_bytes_ + static_cast<std::size_t>(received));
+    for (; left.size() >= nbd_reply_bytes; left = left.subspan(nbd_reply_bytes)) {
+        one_has_it(requests_.at(load_big<std::uint64_t>(&left[8])));
+    }
+    std::memmove(replies_.data(), left.data(), left.size());
+    replies_bytes_ = left.size();
+    receive_replies();
+}
+
+} // namespace lockstep::bench

@@ -1,0 +1,66 @@
+// Writes go to the disk and to the peer, and end when both have them. The peer is an NBD server
+// that needs no negotiation.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <vector>
+
+#include "kernel/base/bytes.hpp"
+#include "kernel/base/owned_fd.hpp"
+#include "ring.hpp"
+
+namespace lockstep::bench {
+
+constexpr std::size_t nbd_request_bytes = 28;
+constexpr std::size_t nbd_reply_bytes = 16;
+
+// Blocks until the socket has taken all; empties `parts`.
+void send_all(int socket, std::vector<iovec>& parts);
+
+class mirror : operation {
+public:
+    static constexpr std::size_t slots = 64;
+    static constexpr std::size_t slot_bytes = 1U << 20U;
+
+    // Without a valid `peer` it writes alone.
+    mirror(ring& events, owned_fd disk, owned_fd peer);
+    ~mirror() override;
+    mirror(const mirror&) = delete;
+    mirror& operator=(const mirror&) = delete;
+
+    std::uint64_t size_bytes() const;
+    std::byte* memory(std::size_t slot) const { return memory_ + slot * slot_bytes; }
+    void write(std::size_t slot, std::uint64_t offset, std::uint32_t size);
+    // At the end of a pass: what it has brought leaves together.
+    void send() { send_all(peer_.get(), unsent_); }
+
+    std::function<void(std::size_t slot, std::uint32_t size)> on_written;
+
+private:
+    struct request : operation {
+        mirror* of = nullptr;
+        std::uint32_t size = 0;
+        unsigned awaited = 0;
+        std::array<std::byte, nbd_request_bytes> header{};
+
+        void done(int result) override;
+    };
+
+    void receive_replies();
+    void done(int received) override;
+    void one_has_it(request& write);
+
+    ring& events_;
+    owned_fd disk_;
+    owned_fd peer_;
+    std::byte* memory_;
+    std::array<request, slots> requests_;
+    std::vector<iovec> unsent_;
+    std::array<std::byte, slots * nbd_reply_bytes> replies_{};
+    std::size_t replies_bytes_ = 0;
+};
+
+} // namespace lockstep::bench
