@@ -354,15 +354,29 @@ void size_changes::change(volume& target, std::uint64_t sectors, bool clean,
     });
 }
 
+// That disk lacks more than the new part, and only the other one's bitmap says what.
+void size_changes::resync_what_is_behind(peer_volume& target) {
+    const bool has_errors =
+        std::min(target.own.state.disk, target.state.peer_disk) == disk::inconsistent;
+    if (!has_errors || !target.peer.handshake.peer_is_lockstep()) {
+        all_.states.drop_link(connection::network_failure,
+                              "the device has grown while a disk is behind: both compare their "
+                              "disks anew");
+    } else if (target.own.state.disk == disk::up_to_date) {
+        all_.states.change(target, state::state_change{}.with(connection::wf_bitmap_s),
+                           state::change_kind::hard);
+        // By these the peer finds that it is the target.
+        all_.states.send_uuids(target);
+        all_.states.send_state(target);
+    }
+}
+
 void size_changes::resync_new_part(peer_volume& target) {
     if (target.state.connection != connection::connected) {
         return;
     }
-    if (state::one_disk_is_behind(target.whole_state()) &&
-        !target.peer.handshake.peer_is_lockstep()) {
-        all_.states.drop_link(connection::network_failure,
-                              "the device has grown, and the peer would take its new part from the "
-                              "Primary, whose disk is behind: both compare their disks anew");
+    if (state::one_disk_is_behind(target.whole_state())) {
+        resync_what_is_behind(target);
         return;
     }
     if (state::is_source_after_grow(target.whole_state(), target.peer.link.resolve_conflicts)) {

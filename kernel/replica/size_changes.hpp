@@ -44,6 +44,7 @@ public:
     void agree_on_block(peer_volume& target, state::role peer_role, state::connection next);
 
 private:
+    void resync_what_is_behind(peer_volume& target);
     // Takes a size that is not smaller than usable data; new bits are set unless `clean`. `done`
     // when it is stored. With a disk only while its requests are held.
     void change(volume& target, std::uint64_t sectors, bool clean, std::function<void(bool)> done);

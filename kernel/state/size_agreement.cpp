@@ -176,9 +176,6 @@ bool one_disk_is_behind(const volume_state& now) {
 }
 
 bool is_source_after_grow(const volume_state& now, bool resolve_conflicts) {
-    if (one_disk_is_behind(now)) {
-        return now.disk == disk::up_to_date;
-    }
     return now.role != now.peer_role ? now.role == role::primary : resolve_conflicts;
 }
 

@@ -106,8 +106,8 @@ struct block_facts {
 std::uint32_t agreed_block(const block_facts& facts);
 
 // After growing online: the Primary is the source of the new part; with equal roles the node that
-// resolves conflicts. But nobody is for a disk that has more than that: a Primary may have had an
-// error on its own. (The in-kernel DRBD goes by the roles there, too.)
+// resolves conflicts. That is not asked where one disk is behind, which lacks more than the new
+// part. (The in-kernel DRBD goes by the roles there, too.)
 bool one_disk_is_behind(const volume_state& now);
 bool is_source_after_grow(const volume_state& now, bool resolve_conflicts);
 

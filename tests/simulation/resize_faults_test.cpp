@@ -280,6 +280,58 @@ void a_write_that_waited_for_another_keeps_out_of_a_log_that_is_made_anew(void**
     }
 }
 
+// It was sent nothing since its error, and has no mark for what the other Primary wrote.
+void a_disk_that_is_behind_gets_all_that_it_lacks_with_the_new_part(void**) {
+    auto settings = simulation::small_pair();
+    settings.disk.on_io_error = options::on_io_error::pass_on;
+    settings.external_metadata = true;
+    settings.net.allow_two_primaries = true;
+    growing it(settings);
+    it.up_and_synced();
+    it.expect(it.primary(1), "two Primaries");
+    it.nodes[0]->data_disk(0).faults.write_error_permille = 1000;
+    it.write(0, 0, 0, 8);
+    it.all_requests_end();
+    it.nodes[0]->data_disk(0).faults = {};
+    it.run_for(second);
+    it.write(1, 0, 64, 8);
+    it.nodes[0]->peer().pause_sync(0, [](const replica::outcome&) {});
+    const std::uint64_t link = it.nodes[0]->status().peers[simulation::only_peer].link;
+    it.grow_devices(far_sectors);
+    it.begin_resize(1);
+    it.expect_within([&] { return it.state_of(0).connection == state::connection::paused_sync_t; },
+                     "A is the target");
+    it.read(0, 0, 64, 8);
+    it.all_requests_end();
+    it.nodes[0]->peer().resume_sync(0, [](const replica::outcome&) {});
+    it.grown_to(far_sectors);
+    assert_int_equal(it.nodes[0]->status().peers[simulation::only_peer].link, link);
+}
+
+// Each may know of it, or not, when it decides who is the source.
+void an_error_at_any_moment_of_a_growth_leaves_nobody_waiting(void**) {
+    auto settings = simulation::small_pair();
+    settings.disk.on_io_error = options::on_io_error::pass_on;
+    settings.external_metadata = true;
+    for (unsigned turn = 0; turn < 160; ++turn) {
+        growing it(settings);
+        it.up_and_synced();
+        it.run_for(second);
+        it.net.faults.delay_max = 8 * simulation::millisecond;
+        it.grow_devices(far_sectors);
+        it.begin_resize(turn % 2);
+        it.run_for(turn / 4 * simulation::millisecond);
+        simulation::disk& failing = it.nodes[turn / 2 % 2]->data_disk(0);
+        failing.faults.write_error_permille = 1000;
+        it.write(0, 0, 0, 8);
+        it.expect_within([&] { return failing.errors() > 0 || it.quiet(); }, "the write fails");
+        failing.faults = {};
+        it.all_requests_end();
+        it.run_for(10 * second);
+        it.expect(it.both(state::connection::connected), "every resync has ended");
+    }
+}
+
 } // namespace
 
 int main() {
@@ -295,6 +347,8 @@ int main() {
         cmocka_unit_test(a_state_from_before_the_growth_ends_no_resync),
         cmocka_unit_test(the_writes_of_a_primary_without_a_disk_wait_while_the_metadata_move),
         cmocka_unit_test(a_write_that_waited_for_another_keeps_out_of_a_log_that_is_made_anew),
+        cmocka_unit_test(a_disk_that_is_behind_gets_all_that_it_lacks_with_the_new_part),
+        cmocka_unit_test(an_error_at_any_moment_of_a_growth_leaves_nobody_waiting),
     };
     return cmocka_run_group_tests_name("simulation_resize_faults", tests, nullptr, nullptr);
 }

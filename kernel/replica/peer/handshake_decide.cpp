@@ -183,6 +183,13 @@ void handshake::state_received(peer_volume& target, const wire::state_word& word
             });
         return;
     }
+    if (target.state.connection == connection::wf_sync_uuid && there == connection::connected &&
+        facts.reported.disk == disk::inconsistent) {
+        all_.states.drop_link(connection::network_failure,
+                              "the disk that was to be the source of a new part has had an error: "
+                              "both compare their disks anew");
+        return;
+    }
     note_missing(facts.reported);
     facts.peer_uuids_known = target.uuids.has_value();
     facts.peer_uuids_old = target.uuids_are_old;

@@ -38,7 +38,6 @@ struct sync_run {
     std::uint32_t in_flight = 0;                   // requests
     std::uint64_t in_flight_sectors = 0;
     bool unannounced = false; // begun while Connected, after a growth: nothing was exchanged for it
-    bool is_partial = false;  // so begun for a disk that was behind: it does not know all it lacks
     bool use_checksums = false;
     bool helper_running = false; // before-resync-*: the run begins when it has ended
     bool finishing = false;      // the last PING is under way

@@ -124,7 +124,13 @@ void resync_runner::begin_source(const run_id& run, int code) {
         return;
     }
     const bool unannounced = found->state.connection == connection::connected;
-    const bool is_partial = unannounced && found->state.peer_disk != disk::up_to_date;
+    if (unannounced && found->state.peer_disk != disk::up_to_date &&
+        peer_.handshake.peer_is_lockstep()) {
+        all_.states.drop_link(connection::network_failure,
+                              "the peer has missed writes since the device grew: both compare "
+                              "their disks anew");
+        return;
+    }
     const auto verdict = all_.states.change(
         *found, state::state_change{}.with(connection::sync_source).with_peer(disk::inconsistent),
         state::change_kind::soft);
@@ -134,7 +140,6 @@ void resync_runner::begin_source(const run_id& run, int code) {
     }
     started(*found);
     found->run.unannounced = unannounced;
-    found->run.is_partial = is_partial;
     if (peer_.link.rules.version < 96) {
         send_sync_uuid(*found);
     }
@@ -152,8 +157,7 @@ void resync_runner::send_sync_uuid(peer_volume& target) {
                                       (target.uuids->flags & wire::uuid_flag::inconsistent) != 0);
     }
     target.own.disk->set_generation(start.own);
-    target.own.disk->set_sync_unbroken(is_sync_source(target.state.connection) &&
-                                       !target.run.is_partial);
+    target.own.disk->set_sync_unbroken(is_sync_source(target.state.connection));
     all_.log(log_level::info, target,
              fmt::format("updated sync UUID {}", state::text(start.own).view()));
     const run_id run = this_run(target);
@@ -189,6 +193,13 @@ void resync_runner::sync_uuid_received(peer_volume& target, std::uint64_t sync_u
     }
     const bool waited_for = target.state.connection == connection::wf_sync_uuid ||
                             target.state.connection == connection::behind;
+    if (target.state.connection == connection::connected &&
+        target.own.state.disk == disk::inconsistent) {
+        all_.states.drop_link(connection::network_failure,
+                              "the peer begins a resync, and has not heard of our disk's error: "
+                              "both compare their disks anew");
+        return;
+    }
     if (!waited_for || target.own.disk == nullptr) {
         all_.log(log_level::info, target, "SYNC_UUID was not waited for; ignored");
         return;

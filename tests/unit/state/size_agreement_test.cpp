@@ -174,12 +174,12 @@ void the_primary_is_source_of_a_grown_part(void**) {
     assert_false(is_source_after_grow(mirrored(now), true));
     now.peer_role = role::primary;
     assert_true(is_source_after_grow(now, true));
+    assert_false(is_source_after_grow(now, false));
     now.disk = disk::inconsistent;
     now.peer_disk = disk::up_to_date;
-    assert_false(is_source_after_grow(now, true));
-    assert_true(is_source_after_grow(mirrored(now), false));
+    assert_true(one_disk_is_behind(now) && one_disk_is_behind(mirrored(now)));
     now.disk = disk::up_to_date;
-    assert_false(is_source_after_grow(now, false));
+    assert_false(one_disk_is_behind(now));
 }
 
 void the_block_goes_with_the_data(void**) {
