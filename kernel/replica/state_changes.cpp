@@ -115,7 +115,7 @@ verdict state_changes::try_change(const volume& target, const state::state_chang
 // for that, one may have been exchanged for an empty one, or outdated.
 static bool declares_old_data_good(const volume& target, const state::state_change& wanted) {
     const disk now = target.state.disk;
-    return (now == disk::inconsistent || now == disk::outdated) &&
+    return (now == disk::negotiating || now == disk::inconsistent || now == disk::outdated) &&
            state::apply(target.at_peer.whole_state(), wanted).disk == disk::up_to_date;
 }
 

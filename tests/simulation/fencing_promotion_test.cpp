@@ -274,6 +274,34 @@ void nor_is_one_whose_peer_comes_back_without_the_disk_that_went_on(void**) {
     assert_false(it.primary(it.a));
 }
 
+// The handler has answered for the disk before it, and the promotion waits for the read lease.
+void an_empty_disk_that_is_being_attached_is_not_declared_good(void**) {
+    auto settings = simulation::fencing_settings(simulation::stonith);
+    settings.read_lease_ms = 2000;
+    fenced_pair it(settings);
+    for (auto& each : it.nodes) {
+        each->crash(true);
+        each->start();
+    }
+    simulation::node& promoted = *it.nodes[it.b];
+    it.expect(it.attach(it.b), "B has its disk");
+    it.handler_exits(it.b, "fence-peer", 4);
+    std::optional<replica::outcome> ended;
+    promoted.machine().primary(false, [&](const replica::outcome& how) { ended = how; });
+    it.wait([&] { return it.peer_disk_of(it.b) == state::disk::outdated; }, "A is out");
+    promoted.machine().detach(0, true, [](const replica::outcome&) {});
+    it.connect_both();
+    it.wait([&] { return it.peer_disk_of(it.b) == state::disk::diskless; }, "they connect");
+    it.net.faults.cut_from[it.a] = true;
+    simulation::create_metadata(promoted.metadata_at(0));
+    promoted.attach(0, [](const replica::outcome&) {});
+    it.wait([&] { return it.disk_of(it.b) == state::disk::negotiating; }, "another disk");
+    assert_false(ended.has_value());
+    it.run_for(3 * second);
+    assert_true(ended.has_value() && !ended->ok);
+    assert_true(it.peer_disk_of(it.a) != state::disk::up_to_date);
+}
+
 } // namespace
 
 int main() {
@@ -293,6 +321,7 @@ int main() {
         cmocka_unit_test(who_leaves_a_peer_that_cannot_store_that_it_is_outdated_asks),
         cmocka_unit_test(a_disk_that_nobody_can_vouch_for_is_not_promoted),
         cmocka_unit_test(nor_is_one_whose_peer_comes_back_without_the_disk_that_went_on),
+        cmocka_unit_test(an_empty_disk_that_is_being_attached_is_not_declared_good),
     };
     return cmocka_run_group_tests_name("fencing_promotion", tests, nullptr, nullptr);
 }
