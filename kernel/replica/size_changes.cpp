@@ -414,7 +414,9 @@ void size_changes::resize(volume& target, const disk_properties& properties,
     all_.peer.keepalive.ping([this, number = target.number, properties, arguments, ended](bool) {
         all_.defer([this, number, properties, arguments, ended] {
             if (volume* found = all_.find(number)) {
-                resize_now(*found, properties, arguments, ended);
+                // The disk may have grown again meanwhile, and its metadata have followed.
+                resize_now(*found, all_.world.measure_disk(number).value_or(properties), arguments,
+                           ended);
             } else {
                 ended(refused(busy, "the volume is gone", {}));
             }

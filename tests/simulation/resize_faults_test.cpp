@@ -332,6 +332,32 @@ void an_error_at_any_moment_of_a_growth_leaves_nobody_waiting(void**) {
     }
 }
 
+// While it waited for a peer that is dead, the metadata have moved to a later end of the disk.
+void a_resize_that_has_waited_leaves_the_metadata_at_the_end_of_the_disk(void**) {
+    growing it;
+    it.up_and_synced();
+    it.run_for(second);
+    it.grow_devices(far_sectors);
+    bool is_told = false;
+    it.net.tamper = [&](unsigned from, replica::channel which, std::vector<std::byte>&) {
+        is_told |= from == 1 && which == replica::channel::data;
+    };
+    it.begin_resize(1);
+    it.expect_within([&] { return is_told; }, "B's sizes are on their way");
+    it.net.faults.cut_from[0] = true;
+    it.begin_resize(0);
+    it.nodes[0]->grow_device(0, far_sectors + 4096);
+    it.expect_within([&] { return it.state_of(0).connection < state::connection::connected; },
+                     "B is missed");
+    it.run_for(second);
+    it.write(0, 0, 0, 8, true);
+    it.all_requests_end();
+    it.nodes[0]->crash(false);
+    it.net.faults.cut_from = {};
+    it.restart(0);
+    it.converge();
+}
+
 } // namespace
 
 int main() {
@@ -349,6 +375,7 @@ int main() {
         cmocka_unit_test(a_write_that_waited_for_another_keeps_out_of_a_log_that_is_made_anew),
         cmocka_unit_test(a_disk_that_is_behind_gets_all_that_it_lacks_with_the_new_part),
         cmocka_unit_test(an_error_at_any_moment_of_a_growth_leaves_nobody_waiting),
+        cmocka_unit_test(a_resize_that_has_waited_leaves_the_metadata_at_the_end_of_the_disk),
     };
     return cmocka_run_group_tests_name("simulation_resize_faults", tests, nullptr, nullptr);
 }
