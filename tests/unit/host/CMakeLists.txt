@@ -4,6 +4,12 @@ foreach(test event_loop keeper log helper link_setup link_meeting peer_link link
   lockstep_test(host_${test}_test SOURCES ${test}_test.cpp DEPENDS kernel/host kernel/base)
 endforeach()
 
+lockstep_test(host_recovery_note_test
+  SOURCES recovery_note_test.cpp ${CMAKE_SOURCE_DIR}/kernel/engine_recovery.cpp
+  DEPENDS kernel/host kernel/base kernel/control/protocol kernel/options kernel/replica kernel/state
+  LIBRARIES fmt::fmt)
+target_include_directories(host_recovery_note_test PRIVATE ${CMAKE_BINARY_DIR}/rooms/engine)
+
 # The engine as a whole, driven by our own drbdsetup.
 lockstep_program_test(engine_test TIMEOUT 300
   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/engine_test.py
