@@ -155,10 +155,11 @@ void a_disk_that_is_outdated_while_it_is_compared_is_not_good(void**) {
 
 // A went on alone, and loses its disk before that says so, and before it has compared: B's is the
 // data in use, though B has decided to get something from A. It has to know that when both restart.
+// (A peer that was fenced is not used so: see both_disks_test.cpp.)
 void a_disk_that_a_primary_takes_for_its_own_is_not_behind(void**) {
-    fenced_pair it(with_external_metadata());
-    it.handler_exits(it.a, "fence-peer", 4);
-    it.handler_exits(it.a, "fence-disk", 4);
+    auto settings = with_external_metadata();
+    settings.disk.fencing = options::fencing::dont_care;
+    fenced_pair it(settings);
     it.write(it.a, 0, 0, 8);
     it.wait_quiet();
     auto& metadata_of_a = it.nodes[it.a]->metadata_disk(0);
