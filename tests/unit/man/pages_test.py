@@ -267,7 +267,7 @@ def check_greps(checks, given):
     for locale in ("C", "C.UTF-8"):
         for name, pattern, expected in GREPS:
             text = formatted(f"{given.pages}/{name}.{PAGES[name]}", locale)[0]
-            found = grep(text, pattern, 13)
+            found = re.sub(" +", " ", grep(text, pattern, 13))  # justified lines are padded
             checks.same(f"man {name} | grep -A '{pattern}' in {locale}",
                         [] if expected in found else [f"{expected} is not in:\n{found}"])
 
