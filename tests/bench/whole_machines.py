@@ -70,9 +70,10 @@ def start_bare_pair(pair: Pair, program: Path) -> None:
         each.run(f"""lvcreate -q -L 124M -n bare vg
                      dd if=/dev/urandom of=/dev/vg/bare bs=4M count=31 oflag=direct
                      chmod +x /root/bare_mirror
-                     setsid /root/bare_mirror /dev/vg/bare {words} {pair.beta.address} 7799 </dev/null &>/run/bare &
-                     until [ -s /run/bare ]; do sleep 0.1; done
-                     grep -E '^(listening|/dev/)' /run/bare || {{ cat /run/bare; exit 1; }}""")
+                     read -r -t 60 said < <(exec setsid /root/bare_mirror /dev/vg/bare {words} \\
+                                            {pair.beta.address} 7799 </dev/null 2>&1)
+                     echo "$said" | tee /run/bare
+                     grep -qE '^(listening|/dev/)' /run/bare""")
 
 
 def writes(pair: Pair, kind: str, how: str, block: str, depth: int, seconds: float) -> float:
