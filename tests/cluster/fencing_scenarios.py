@@ -34,6 +34,12 @@ class Fencing:
         until(lambda: self.alpha.try_run("corosync-quorumtool").returncode in (0, 2), "corosync")
         self.probe = Lines(self.alpha.command("fencing_probe", CONF))
 
+    def wait_for_members(self, wanted):
+        """By the fencer's own view, which may have been that for a while."""
+        told = [line for line in self.probe.all if line.startswith("members")]
+        if told[-1:] != [f"members {wanted}"]:
+            self.probe.wait(f"members {wanted}", 30)
+
     def start_again(self, node):
         if not node.is_up:
             node.start()
@@ -68,6 +74,7 @@ def start_pacemaker(node, text):
 def a_node_is_turned_off_by_our_device(it):
     it.start_probe()
     it.probe.wait_each("way 2 own", "way 3 own", "way 1 none", "device switch good")
+    it.wait_for_members("1 2 3")
     it.probe.say("fence 2")
     it.probe.wait("fenced 2 switch/switch")
     expect(not it.beta.is_up, "beta is off")
@@ -75,8 +82,9 @@ def a_node_is_turned_off_by_our_device(it):
 
 
 def a_device_that_fails_turns_nobody_off(it):
-    # Whoever comes back while a second attempt waits is not turned off: the others regroup first.
-    until(lambda: "beta" not in it.alpha.run("corosync-quorumtool", "-l"), "beta is missed")
+    # Whoever comes back while a second attempt waits is not turned off; and when beta is lost, each
+    # of the others may be alone before they find each other again.
+    it.wait_for_members("1 3")
     it.switch.broken = True
     it.probe.say("fence 3")
     it.probe.wait(lambda line: line.startswith("failed 3 switch/switch: off: exit code 1"))

@@ -4,6 +4,7 @@
 //
 // Reads "fence ID" from its standard input, and prints what happens:
 //
+//     members ID...                  as the fencer has been told
 //     way ID pacemaker|own|none      how the node would be fenced now
 //     fenced ID HOW                  or: failed ID TEXT
 //     off ID                         Pacemaker has fenced it by itself
@@ -17,6 +18,7 @@
 #include <string_view>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <unistd.h>
 
 #include "daemon/corosync/cluster_settings.hpp"
@@ -53,7 +55,9 @@ public:
 
 private:
     void membership(const std::optional<corosync::membership_view>& now) override {
-        fencer_->members(now ? now->nodes : arbiter::node_set());
+        const arbiter::node_set nodes = now ? now->nodes : arbiter::node_set();
+        fencer_->members(nodes);
+        say(fmt::format("members {}", fmt::join(nodes, " ")));
     }
 
     void problem(const std::string& what) override { say("problem " + what); }
