@@ -392,9 +392,12 @@ void fencing::answered(std::uint64_t helper, int exit_code) {
     } else {
         take_disk_answer(ended.about, exit_code);
     }
+    // Who is told that he is out, or is told nothing, is not helped by what else is known of the
+    // peer by now.
     for (const auto& each : ended.waiting) {
-        // Who is told that he is out stays so, whatever else is known of the peer by now.
-        each(exit_code == 6 ? consent::refused : peer_is_out() ? consent::given : consent::open);
+        each(exit_code == 6                   ? consent::refused
+             : !said.empty() && peer_is_out() ? consent::given
+                                              : consent::open);
     }
 }
 

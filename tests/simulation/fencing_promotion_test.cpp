@@ -302,6 +302,27 @@ void an_empty_disk_that_is_being_attached_is_not_declared_good(void**) {
     assert_true(it.peer_disk_of(it.a) != state::disk::up_to_date);
 }
 
+// The daemon notes that the peer is out, for the sake of the next handshake, and holds the
+// promotion back: this node has been off, and the peer may have what was not flushed.
+void a_promotion_that_was_not_granted_fails_whatever_is_noted_of_the_peer(void**) {
+    lone_survivor it;
+    it.nodes[it.b]->crash(true);
+    it.nodes[it.b]->start();
+    it.expect(it.attach(it.b), "B is back");
+    it.handler_exits(it.b, "fence-peer", 1);
+    std::optional<bool> promoted;
+    it.nodes[it.b]->machine().primary(
+        false, [&](const replica::outcome& result) { promoted = result.ok; });
+    it.nodes[it.b]->peer().outdate_peer();
+    assert_int_equal(it.peer_disk_of(it.b), disk::outdated);
+    it.wait([&] { return promoted.has_value(); }, "the promotion ends");
+    it.expect(!*promoted, "refused");
+    it.expect(!it.primary(it.b), "and again");
+    assert_int_equal(it.disk_of(it.b), disk::consistent);
+    it.handler_exits(it.b, "fence-peer", 7);
+    it.expect(it.primary(it.b), "promoted when the handler agrees");
+}
+
 } // namespace
 
 int main() {
@@ -322,6 +343,7 @@ int main() {
         cmocka_unit_test(a_disk_that_nobody_can_vouch_for_is_not_promoted),
         cmocka_unit_test(nor_is_one_whose_peer_comes_back_without_the_disk_that_went_on),
         cmocka_unit_test(an_empty_disk_that_is_being_attached_is_not_declared_good),
+        cmocka_unit_test(a_promotion_that_was_not_granted_fails_whatever_is_noted_of_the_peer),
     };
     return cmocka_run_group_tests_name("fencing_promotion", tests, nullptr, nullptr);
 }
