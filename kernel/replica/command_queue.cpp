@@ -32,6 +32,11 @@ bool resizes(const volume& target) {
     return target.resizing || target.at_peer.size_asked;
 }
 
+// Its source is still Connected while before-resync-source runs.
+bool sync_of_new_part_is_due(const peer_volume& target) {
+    return target.state.connection == connection::connected && target.run.helper_running;
+}
+
 // A verify or a full sync, of a disk whose comparison may begin a resync of its own.
 bool disturbs_attach(const volume* target, const state::state_change& wanted) {
     return target != nullptr && target->state.disk == state::disk::negotiating &&
@@ -180,7 +185,8 @@ bool command_queue::disturbs_resize(const volume* target, const state::state_cha
         })) {
         return true;
     }
-    return target != nullptr && resizes(*target) && names_connection(wanted) &&
+    return target != nullptr && (resizes(*target) || sync_of_new_part_is_due(target->at_peer)) &&
+           names_connection(wanted) &&
            state::apply(target->at_peer.whole_state(), wanted).connection > connection::connected;
 }
 

@@ -198,6 +198,12 @@ void size_changes::agree_with_peer(peer_volume& target, const wire::sizes& sizes
                               "the size changes while bitmaps of the old one are exchanged");
         return;
     }
+    if (state::is_verify(target.state.connection)) {
+        end_move(target.own);
+        all_.states.drop_link(connection::network_failure,
+                              "the size changes during a verify, where no resync can begin");
+        return;
+    }
     const std::uint64_t serial = target.peer.link.serial;
     change(target.own, decision.device, no_resync,
            [this, &peer = target.peer, number = target.number, decision, no_resync, serial,

@@ -358,6 +358,64 @@ void a_resize_that_has_waited_leaves_the_metadata_at_the_end_of_the_disk(void**)
     it.converge();
 }
 
+// Both nodes resize, so that the word of one is taken for the answer to the other's; and then the
+// Secondary asks for a verify. The new part must not stay marked for ever.
+struct crossed_resizes : growing {
+    static constexpr replica::instant step = simulation::millisecond / 2;
+
+    static simulation::node_settings settings() {
+        auto all = simulation::small_pair();
+        all.net.verify_alg = "crc32c";
+        return all;
+    }
+    explicit crossed_resizes(unsigned seed) : growing(settings(), seed) {
+        up_and_synced();
+        net.faults.delay_max = 6 * step;
+    }
+    void verify_leaves_no_marks() {
+        nodes[1]->peer().verify(0, 0, far_sectors, [](const replica::outcome&) {});
+        run_for(20 * second);
+        expect(wait_in_sync(), "neither sync nor verify runs any more");
+        expect(out_of_sync_kib(0) == 0 && out_of_sync_kib(1) == 0, "nothing stays marked");
+        data_areas_are_equal();
+    }
+};
+
+void a_verify_does_not_take_the_place_of_a_sync_whose_handler_runs(void**) {
+    for (unsigned again = 4; again < 8; ++again) {
+        for (unsigned later = 0; later < 6; ++later) {
+            crossed_resizes it(later + 1);
+            it.nodes[1]->grow_device(0, simulation::old_sectors + 32);
+            it.expect(it.resize(1).ok, "the peer is told that there is room");
+            it.run_for(second);
+            it.begin_resize(0);
+            it.run_for(again * crossed_resizes::step);
+            it.begin_resize(1);
+            it.grow_devices(far_sectors);
+            it.run_for(later * crossed_resizes::step);
+            it.verify_leaves_no_marks();
+        }
+    }
+}
+
+void a_device_that_grows_during_a_verify_is_synced(void**) {
+    for (unsigned again = 5; again < 8; ++again) {
+        for (unsigned grows = 4; grows < 12; ++grows) {
+            for (unsigned later = 1; later < 4; ++later) {
+                crossed_resizes it(5);
+                it.begin_resize(0);
+                it.run_for(again * crossed_resizes::step);
+                it.nodes[0]->grow_device(0, far_sectors);
+                it.begin_resize(1);
+                it.run_for(grows * crossed_resizes::step);
+                it.grow_devices(far_sectors);
+                it.run_for(later * crossed_resizes::step);
+                it.verify_leaves_no_marks();
+            }
+        }
+    }
+}
+
 } // namespace
 
 int main() {
@@ -376,6 +434,8 @@ int main() {
         cmocka_unit_test(a_disk_that_is_behind_gets_all_that_it_lacks_with_the_new_part),
         cmocka_unit_test(an_error_at_any_moment_of_a_growth_leaves_nobody_waiting),
         cmocka_unit_test(a_resize_that_has_waited_leaves_the_metadata_at_the_end_of_the_disk),
+        cmocka_unit_test(a_verify_does_not_take_the_place_of_a_sync_whose_handler_runs),
+        cmocka_unit_test(a_device_that_grows_during_a_verify_is_synced),
     };
     return cmocka_run_group_tests_name("simulation_resize_faults", tests, nullptr, nullptr);
 }
