@@ -47,6 +47,7 @@ void link_setup::begin(const link_timing& timing) {
     end();
     timing_ = timing;
     resolve_conflicts_ = false;
+    have_crossed_ = false;
     told_error_ = 0;
     attempt();
 }
@@ -91,7 +92,23 @@ void link_setup::check() {
         world_.cancel_attempt();
     }
     phase_ = phase::checking;
-    world_.set_timer(timing_.check_delay);
+    checked_for_ = 0;
+    check_on();
+}
+
+// In a hurry it looks less and less often.
+void link_setup::check_on() {
+    const bool is_answered =
+        of(channel::data).own && !of(channel::meta).own && !have_crossed_ && greeting_count_ == 0;
+    const instant left = timing_.check_delay - checked_for_;
+    if (left == 0 ||
+        (timing_.may_hurry && (is_answered || world_.has_input(of(channel::data).socket)))) {
+        finish();
+        return;
+    }
+    const instant step = timing_.may_hurry ? std::min(left, checked_for_ / 2 + millisecond) : left;
+    checked_for_ += step;
+    world_.set_timer(step);
 }
 
 void link_setup::attempt_succeeded(socket_id socket) {
@@ -208,6 +225,7 @@ void link_setup::file(socket_id socket, channel which) {
     // One that has died meanwhile is not a crossing; it is simply replaced.
     const bool crossed = into.socket != no_socket && world_.alive(into.socket);
     if (crossed) {
+        have_crossed_ = true;
         world_.log(log_level::info, which == channel::data ? "initial packet S crossed"
                                                            : "initial packet M crossed");
     }
@@ -251,7 +269,7 @@ void link_setup::expired() {
         attempt();
         break;
     case phase::checking:
-        finish();
+        check_on();
         break;
     }
 }

@@ -28,6 +28,10 @@
 // checking. (2) Both filled: -> checking. One filled: -> attempting, at once. Crossed: one time out
 // of two
 //     wait again, else -> attempting, so that two nodes do not cross for ever.
+//
+// The check is for a connection that the peer has closed meanwhile, or that only a proxy has taken.
+// With may_hurry it ends as soon as the peer shows that it has the same two: by its meta connection
+// in answer to our data connection, where none have crossed; or by the beginning of its handshake.
 #pragma once
 
 #include <array>
@@ -55,6 +59,7 @@ struct link_timing {
     instant first_packet_limit = 2 * second; // 4 x ping-timeout
     instant check_delay = 500 * millisecond; // ping-timeout, or socket-check-timeout
     bool keeps_own = false;                  // when connections cross; true on one of the two nodes
+    bool may_hurry = false;                  // the check may take less than check_delay
 };
 
 class link_setup {
@@ -72,6 +77,8 @@ public:
         virtual void close(socket_id socket) = 0;
         // Neither closed nor broken, as far as one can see without waiting.
         virtual bool alive(socket_id socket) = 0;
+        // The peer has sent something behind the first packet.
+        virtual bool has_input(socket_id socket) = 0;
         // The one timer: replaces the one before; `never`: none. Ends in expired().
         virtual void set_timer(instant delay) = 0;
         virtual std::uint64_t random_number() = 0;
@@ -112,6 +119,7 @@ private:
     void attempt();
     void wait();
     void check();
+    void check_on();
     void finish();
     void file(socket_id socket, replica::channel which);
     bool keeps(const slot& mine);
@@ -127,7 +135,9 @@ private:
     std::array<socket_id, greeting_max> greeting_{};
     std::size_t greeting_count_ = 0;
     bool resolve_conflicts_ = false;
-    int told_error_ = 0; // the reason for failed attempts that was logged last
+    bool have_crossed_ = false;
+    instant checked_for_ = 0; // when the timer expires
+    int told_error_ = 0;      // the reason for failed attempts that was logged last
     rate_limit complaints_;
 };
 

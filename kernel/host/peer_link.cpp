@@ -27,6 +27,11 @@ void set_option(int socket, int level, int name, int value) {
     ::setsockopt(socket, level, name, &value, sizeof value);
 }
 
+ssize_t peek(int socket) {
+    char byte = 0;
+    return ::recv(socket, &byte, 1, MSG_PEEK | MSG_DONTWAIT);
+}
+
 } // namespace
 
 struct peer_link::listener : operation {
@@ -258,6 +263,7 @@ void peer_link::open(const options::net_options& net) {
     const std::uint32_t check_ds =
         net.socket_check_timeout_ds != 0 ? net.socket_check_timeout_ds : net.ping_timeout_ds;
     timing.check_delay = check_ds * (second / 10);
+    timing.may_hurry = net.socket_check_timeout_ds == 0;
     timing.keeps_own = comes_before(*peer_, *local_);
     setup_.begin(timing);
 }
@@ -393,9 +399,12 @@ void peer_link::close(socket_id socket) {
 }
 
 bool peer_link::alive(socket_id socket) {
-    char byte = 0;
-    const ssize_t count = ::recv(find(socket)->fd.get(), &byte, 1, MSG_PEEK | MSG_DONTWAIT);
+    const ssize_t count = peek(find(socket)->fd.get());
     return count > 0 || (count < 0 && errno == EAGAIN);
+}
+
+bool peer_link::has_input(socket_id socket) {
+    return peek(find(socket)->fd.get()) > 0;
 }
 
 void peer_link::set_timer(instant delay) {

@@ -72,6 +72,7 @@ private:
     void send_first(socket_id socket, replica::channel which) override;
     void close(socket_id socket) override;
     bool alive(socket_id socket) override;
+    bool has_input(socket_id socket) override;
     void set_timer(instant delay) override;
     std::uint64_t random_number() override;
     instant now() override { return loop_.now(); }

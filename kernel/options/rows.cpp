@@ -233,7 +233,7 @@ constexpr std::array net_rows{
     text_row(N, "verify-alg", longest_text, "Digest for online verification."),
     boolean_row(N, "use-rle", "yes", "Send the bitmap run-length encoded."),
     number_row(N, "socket-check-timeout", "0", 0, 300, '1', "",
-               "How long to wait for the peer when connecting, 1/10 s; 0: ping-timeout."),
+               "How long to wait for the peer when connecting, 1/10 s; 0: ping-timeout at most."),
 };
 
 constexpr std::array resource_rows{

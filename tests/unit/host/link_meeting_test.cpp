@@ -29,6 +29,7 @@ struct network {
         }
         void close(socket_id socket) override { net.close(socket); }
         bool alive(socket_id socket) override { return net.dead.count(socket) == 0; }
+        bool has_input(socket_id socket) override { return net.with_input.contains(socket); }
         void set_timer(instant delay) override {
             ++timers;
             if (delay != never) {
@@ -49,6 +50,7 @@ struct network {
             data = data_;
             meta = meta_;
             resolve = resolve_;
+            net.at(net.delay(), [this, data_] { net.with_input.insert(other(data_)); });
         }
 
         network& net;
@@ -137,6 +139,7 @@ struct network {
     instant time = second;
     std::multimap<instant, std::function<void()>> queue;
     std::set<socket_id> dead;
+    std::set<socket_id> with_input;
     std::map<socket_id, int> owners;
     socket_id next = 2;
     node a{*this, 0};
@@ -150,6 +153,8 @@ void two_nodes_that_begin_together_agree_on_both_connections(void**) {
     for (std::uint64_t seed = 1; seed <= 2000; ++seed) {
         network net(seed);
         net.timing_a.keeps_own = true;
+        net.timing_a.may_hurry = seed % 2 == 0;
+        net.timing_b.may_hurry = seed % 4 < 2;
         net.a.setup.begin(net.timing_a);
         net.at(seed % 7 * millisecond, [&net] { net.b.setup.begin(net.timing_b); });
         const instant took = net.run();
@@ -190,6 +195,19 @@ void a_node_that_comes_minutes_later_is_connected_within_a_second(void**) {
     assert_true(took != 0 && took < second);
 }
 
+void two_nodes_in_a_hurry_take_a_few_round_trips(void**) {
+    for (std::uint64_t seed = 1; seed <= 500; ++seed) {
+        network net(seed);
+        net.timing_a.keeps_own = seed % 2 == 0;
+        net.timing_b.keeps_own = !net.timing_a.keeps_own;
+        net.timing_a.may_hurry = net.timing_b.may_hurry = true;
+        net.a.setup.begin(net.timing_a);
+        net.at(second, [&net] { net.b.setup.begin(net.timing_b); });
+        const instant took = net.run();
+        assert_in_range(took, second, second + 30 * millisecond);
+    }
+}
+
 } // namespace
 
 int main() {
@@ -197,6 +215,7 @@ int main() {
         cmocka_unit_test(two_nodes_that_begin_together_agree_on_both_connections),
         cmocka_unit_test(two_nodes_that_always_take_the_peers_agree_too),
         cmocka_unit_test(a_node_that_comes_minutes_later_is_connected_within_a_second),
+        cmocka_unit_test(two_nodes_in_a_hurry_take_a_few_round_trips),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

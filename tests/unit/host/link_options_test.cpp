@@ -198,6 +198,22 @@ void socket_check_timeout_is_the_time_before_both_sockets_are_looked_at(void**) 
     assert_true(took() >= 1200 * millisecond);
 }
 
+// The check alone would take longer than this test waits.
+void without_that_option_a_peer_that_answers_is_not_waited_for(void**) {
+    options::net_options net = quick();
+    net.ping_timeout_ds = 600;
+    net.socket_check_timeout_ds = 0;
+    stage on;
+    on.a.wire.open(net);
+    on.loop->run_once(never); // its attempt is refused
+    on.b.wire.open(net);
+    on.wait([&] { return on.b.end.up; });
+    assert_false(on.a.end.up);
+    on.b.end.segments_left = 1;
+    on.b.wire.want_send(channel::data);
+    on.wait([&] { return on.a.end.received == on.b.end.piece.size(); });
+}
+
 // How often a port at which nobody listens is tried in four seconds.
 unsigned attempts_with(std::uint32_t connect_int_s) {
     options::net_options net = quick();
@@ -234,6 +250,7 @@ int main() {
         cmocka_unit_test(sndbuf_size_and_rcvbuf_size_are_those_of_the_sockets),
         cmocka_unit_test(tcp_cork_gathers_small_packets),
         cmocka_unit_test(socket_check_timeout_is_the_time_before_both_sockets_are_looked_at),
+        cmocka_unit_test(without_that_option_a_peer_that_answers_is_not_waited_for),
         cmocka_unit_test(connect_int_is_the_pause_between_attempts),
     };
     return cmocka_run_group_tests_name("link options", tests, nullptr, nullptr);

@@ -29,6 +29,7 @@ struct recorder final : link_setup::outside {
     }
     void close(socket_id socket) override { did.push_back("close " + std::to_string(socket)); }
     bool alive(socket_id socket) override { return dead.count(socket) == 0; }
+    bool has_input(socket_id socket) override { return socket == with_input; }
     void set_timer(instant delay) override { timer = delay; }
     std::uint64_t random_number() override { return random; }
     instant now() override { return time; }
@@ -43,6 +44,7 @@ struct recorder final : link_setup::outside {
     std::vector<std::string> did;
     std::vector<std::string> lines;
     std::set<socket_id> dead;
+    socket_id with_input = no_socket;
     instant timer = never;
     instant time = 100 * second;
     std::uint64_t random = 0;
@@ -344,6 +346,62 @@ void a_connection_that_died_before_the_check_costs_another_round(void**) {
     on.expect(phase::idle, {"up 4 2 resolve"});
 }
 
+struct hurried : stage {
+    hurried() {
+        timing.may_hurry = true;
+        setup.begin(timing);
+        world.take();
+    }
+    void peer_connects(socket_id socket, first_packet what) {
+        setup.accepted(socket);
+        setup.first_packet_came(socket, what);
+    }
+    instant time_of_check() {
+        instant all = 0;
+        for (; setup.current() == phase::checking; setup.expired()) {
+            all += world.timer;
+        }
+        return all;
+    }
+};
+
+void in_a_hurry_the_peers_answer_to_an_own_connection_needs_no_check(void**) {
+    hurried on;
+    on.setup.attempt_succeeded(1);
+    on.peer_connects(2, first_packet::meta);
+    on.expect(phase::idle, {"data 1", "read 2", "up 1 2 resolve"});
+}
+
+void in_a_hurry_the_check_ends_when_the_peer_speaks(void**) {
+    for (const bool speaks : {false, true}) {
+        hurried on;
+        on.peer_connects(1, first_packet::data);
+        on.setup.attempt_succeeded(2);
+        on.setup.expired();
+        on.expect(phase::checking, {"read 1", "meta 2"});
+        on.world.with_input = speaks ? 1 : no_socket;
+        assert_int_equal(on.time_of_check() + millisecond,
+                         speaks ? 5 * millisecond / 2 : on.timing.check_delay);
+        on.expect(phase::idle, {"up 1 2"});
+    }
+}
+
+// The peer may have made its meta connection for another data connection than ours.
+void there_is_no_hurry_where_connections_cross_or_may(void**) {
+    for (const bool has_crossed : {false, true}) {
+        hurried on;
+        on.timing.keeps_own = true;
+        on.setup.begin(on.timing);
+        on.setup.attempt_succeeded(1);
+        on.setup.accepted(2);
+        if (has_crossed) {
+            on.setup.first_packet_came(2, first_packet::data);
+        }
+        on.peer_connects(3, first_packet::meta);
+        assert_int_equal(on.time_of_check(), on.timing.check_delay);
+    }
+}
+
 void garbage_is_closed_told_and_changes_nothing(void**) {
     for (const phase from : {phase::attempting, phase::waiting, phase::checking}) {
         stage on;
@@ -434,6 +492,9 @@ int main() {
         cmocka_unit_test(a_crossing_while_checking_checks_anew),
         cmocka_unit_test(a_dead_connection_in_the_slot_is_replaced_without_a_word),
         cmocka_unit_test(a_connection_that_died_before_the_check_costs_another_round),
+        cmocka_unit_test(in_a_hurry_the_peers_answer_to_an_own_connection_needs_no_check),
+        cmocka_unit_test(in_a_hurry_the_check_ends_when_the_peer_speaks),
+        cmocka_unit_test(there_is_no_hurry_where_connections_cross_or_may),
         cmocka_unit_test(garbage_is_closed_told_and_changes_nothing),
         cmocka_unit_test(a_half_open_connection_is_closed_and_told),
         cmocka_unit_test(a_packet_of_a_connection_that_is_gone_is_ignored),
