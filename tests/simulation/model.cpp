@@ -84,20 +84,27 @@ void model::flushed(moment issued, std::optional<unsigned> side) {
     }
 }
 
+// One that is still under way may take its effect at any later time.
+void model::forget(write_id id, moment when) {
+    write& each = writes_[id];
+    if (id != 0 && each.ended != still_open) {
+        each.acknowledged = false;
+        each.durable = false;
+        each.ended = when;
+    }
+}
+
 void model::forget_unflushed() {
     for (const write_id id : unsettled_) {
         if (!writes_[id].durable) {
-            writes_[id].acknowledged = false;
-            writes_[id].ended = now();
+            forget(id, now());
         }
     }
 }
 
 void model::forget_unsettled() {
     for (const write_id id : unsettled_) {
-        writes_[id].acknowledged = false;
-        writes_[id].durable = false;
-        writes_[id].ended = now();
+        forget(id, now());
     }
 }
 
@@ -118,17 +125,9 @@ void model::forget_durable() {
 
 void model::forget_all() {
     const moment when = now();
-    const auto forget = [&](write_id id) {
-        write& each = writes_[id];
-        if (id != 0 && each.ended != still_open) {
-            each.acknowledged = false;
-            each.durable = false;
-            each.ended = when;
-        }
-    };
     for (const auto& [index, content] : chunks_) {
         for (const sector_history& history : content) {
-            std::ranges::for_each(history, forget);
+            std::ranges::for_each(history, [&](write_id id) { forget(id, when); });
         }
     }
 }

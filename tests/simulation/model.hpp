@@ -86,6 +86,7 @@ private:
     using chunk = std::array<sector_history, chunk_sectors>;
 
     const write& at(write_id id) const { return writes_[id]; }
+    void forget(write_id id, moment when);
     const sector_history* find(std::uint64_t at_sector) const;
     // `id`: the write that the content is known to be of; none: nobody's.
     std::string judge(std::uint64_t at_sector, std::optional<write_id> id,

@@ -320,6 +320,19 @@ void a_primary_that_has_finished_its_resync_has_all(void**) {
     assert_false(pair.seen.has_all(story::b));
 }
 
+// A suspended Primary holds it, while the other one crashes, comes back and writes there.
+void what_is_under_way_may_take_effect_after_a_crash_of_the_peer(void**) {
+    simulation::model known;
+    const auto held = known.issue(1, 0, 1, true);
+    known.forget_unflushed();
+    known.acknowledge(known.issue(0, 0, 1, false), true);
+    const std::array<std::byte, 512> zeroes{};
+    assert_true(known.check(0, zeroes.data(), known.now()).empty());
+    known.abandon(held);
+    known.acknowledge(known.issue(0, 0, 1, false), true);
+    assert_false(known.check(0, zeroes.data(), known.now()).empty());
+}
+
 } // namespace
 
 int main() {
@@ -339,6 +352,7 @@ int main() {
         cmocka_unit_test(who_was_left_by_a_suspended_primary_may_lack_something),
         cmocka_unit_test(who_was_allowed_to_detach_may_lack_something_before_he_knows),
         cmocka_unit_test(a_primary_that_has_finished_its_resync_has_all),
+        cmocka_unit_test(what_is_under_way_may_take_effect_after_a_crash_of_the_peer),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

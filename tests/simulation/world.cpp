@@ -142,14 +142,15 @@ void world::data_command(unsigned side, volume_number volume, operation op, std:
         if (verbose) {
             print(side, fmt::format("[{}] ended {}: {}", volume, ended.tag, error));
         }
-        // A discard may have left everything as it was.
-        if (error == 0 && ended.io.op != operation::discard) {
+        if (error == 0 && ended.io.op == operation::discard) {
+            models[volume].abandon(ended.tag); // it may have left everything as it was
+        } else if (error == 0) {
             models[volume].acknowledge(ended.tag, ended.io.fua);
             if (on_acknowledged) {
                 on_acknowledged(side, ended);
             }
         } else {
-            writes_failed += error != 0 ? 1 : 0;
+            ++writes_failed;
             abandon(side, volume, ended.tag);
         }
     };
