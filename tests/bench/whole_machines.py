@@ -20,6 +20,8 @@ from package_scenarios import make_package
 from servers import built
 
 KERNEL, UBLK, LOOP, NBD, BARE = "the in-kernel DRBD", "ublk", "loop", "NBD", "the bare pair"
+MAPPED = "the bare pair behind the device mapper"
+EVENTS = ("packets", "interrupts", "context switches")
 MINORS = {UBLK: 0, LOOP: 1, KERNEL: 2}
 ORIGINAL = Path("/lib/drbd/drbdsetup-84")
 JOBS = (("randwrite", "4k", 1, 1.3), ("randwrite", "4k", 32, 2.5), ("write", "1M", 4, 1.5))
@@ -35,14 +37,20 @@ def connect(here: Machine, there: Machine, kind: str) -> None:
     here.run(f"{drbdsetup(kind)} connect r{minor} ipv4:{here.address}:779{minor} ipv4:{there.address}:779{minor}")
 
 
+def make_disks(machine: Machine) -> None:
+    for name, size_mib in [*((f"r{minor}", 128) for minor in MINORS.values()), ("bare", 124)]:
+        machine.run(f"""lvcreate -q -L {size_mib}M -n {name} vg
+                        dd if=/dev/urandom of=/dev/vg/{name} bs=4M count={size_mib // 4} oflag=direct""")
+
+
 def first_sync(pair: Pair, kind: str) -> float:
-    """Makes the pair; MiB a second, of the first 20 at most."""
+    """Makes the pair anew; MiB a second, of the first 20 at most."""
     minor, setup = MINORS[kind], drbdsetup(kind)
     disk = f"/dev/vg/r{minor}"
+    for each in pair.both:
+        each.run(f"{setup} down r{minor}")
     for here, there in (pair.both, pair.both[::-1]):
-        here.run(f"""lvcreate -q -L 128M -n r{minor} vg
-                     dd if=/dev/urandom of={disk} bs=4M count=32 oflag=direct
-                     drbdmeta --force {minor} v08 {disk} internal create-md
+        here.run(f"""drbdmeta --force {minor} v08 {disk} internal create-md
                      {setup} new-resource r{minor}
                      {setup} new-minor r{minor} {minor} 0
                      {setup} attach {minor} {disk} {disk} internal""")
@@ -64,25 +72,44 @@ def first_sync(pair: Pair, kind: str) -> float:
 
 
 def start_bare_pair(pair: Pair, program: Path) -> None:
-    """It leaves the name of its device in /run/bare."""
+    """It leaves the name of its device in /run/bare, and has the device mapper show that once more."""
     for each, words in ((pair.beta, "peer"), (pair.alpha, "ublk")):
         each.put(program, "/root/bare_mirror")
-        each.run(f"""lvcreate -q -L 124M -n bare vg
-                     dd if=/dev/urandom of=/dev/vg/bare bs=4M count=31 oflag=direct
-                     chmod +x /root/bare_mirror
+        each.run(f"""chmod +x /root/bare_mirror
                      read -r -t 60 said < <(exec setsid /root/bare_mirror /dev/vg/bare {words} \\
                                             {pair.beta.address} 7799 </dev/null 2>&1)
                      echo "$said" | tee /run/bare
                      grep -qE '^(listening|/dev/)' /run/bare""")
+    pair.alpha.run('dmsetup create bare --table "0 $(blockdev --getsz $(</run/bare)) linear $(</run/bare) 0"')
+
+
+def device_of(kind: str) -> str:
+    return {BARE: "$(cat /run/bare)", MAPPED: "/dev/mapper/bare"}.get(kind) or f"/dev/drbd{MINORS[kind]}"
 
 
 def writes(pair: Pair, kind: str, how: str, block: str, depth: int, seconds: float) -> float:
-    device = f"/dev/drbd{MINORS[kind]}" if kind in MINORS else "$(cat /run/bare)"
     where = ("--ioengine=nbd --uri=nbd+unix:///?socket=$(find /run/lockstep -path '*/r0/nbd')" if kind == NBD else
-             f"--ioengine=libaio --direct=1 --filename={device}")
+             f"--ioengine=libaio --direct=1 --filename={device_of(kind)}")
     said = pair.alpha.run(f"fio --name=job {where} --rw={how} --bs={block} --iodepth={depth} --time_based "
                           f"--ramp_time=1 --runtime={seconds * 1000:.0f}ms --output-format=json")
     return json.loads(said[said.index("{"):])["jobs"][0]["write"]["iops"]
+
+
+def events_of_a_write(pair: Pair, kind: str) -> dict[str, float]:
+    """At depth 1, in both machines together. Two runs of fio differ by nothing but their number of writes."""
+    def counted() -> list[int]:
+        said = [each.run("cat /sys/class/net/eth0/statistics/tx_packets; awk '/^(intr|ctxt) /{print $2}' /proc/stat")
+                for each in pair.both]
+        return [sum(map(int, both)) for both in zip(*map(str.split, said))]
+
+    def events_of(count: int) -> list[int]:
+        before = counted()
+        pair.alpha.run(f"fio --name=job --ioengine=libaio --direct=1 --filename={device_of(kind)} --rw=randwrite "
+                       f"--number_ios={count}")
+        return list(map(operator.sub, counted(), before))
+
+    count = 1000
+    return {name: (many - few) / count for name, few, many in zip(EVENTS, events_of(10), events_of(10 + count))}
 
 
 def connect_ms(pair: Pair, kind: str) -> float:
@@ -138,6 +165,8 @@ def machine(bench) -> None:
         for each in pair.both:
             each.put(ORIGINAL, drbdsetup(KERNEL))
             each.run(f"chmod +x {drbdsetup(KERNEL)} && modprobe drbd usermode_helper=/bin/true && modprobe ublk_drv")
+        with ThreadPoolExecutor(2) as beside:
+            list(beside.map(make_disks, pair.both))
 
         def rows(what: str, values: dict[str, float], unit: str, goal: float) -> None:
             for kind in (UBLK, LOOP):
@@ -148,17 +177,24 @@ def machine(bench) -> None:
             turns = [{kind: measure(kind) for kind in kinds} for _ in range(bench.runs)]
             return {kind: statistics.median(each[kind] for each in turns) for kind in kinds}
 
-        rows("first sync with default settings, once", {kind: first_sync(pair, kind) for kind in MINORS}, "MiB/s", 5)
+        rows("first sync with default settings", medians(MINORS, partial(first_sync, pair)), "MiB/s", 5)
         rows("connect", medians(MINORS, partial(connect_ms, pair)), "ms", 1)
         start_bare_pair(pair, bare_mirror)
         for how, block, depth, goal in JOBS:
-            kinds = [*MINORS, BARE, NBD] if depth == 32 else [*MINORS, BARE]
+            kinds = [*MINORS, BARE, *{1: [MAPPED], 32: [NBD]}.get(depth, [])]
             seen = medians(kinds, partial(writes, pair, how=how, block=block, depth=depth, seconds=bench.seconds))
             job = f"{how} {block} depth {depth}"
             rows(job, seen, "iops", goal)
             bench.row(f"emulated machines, {BARE}: {job}", seen[BARE], "iops", KERNEL, seen[KERNEL], None)
             if NBD in kinds:
                 bench.row(f"emulated machines, ublk: {job}", seen[UBLK], "iops", NBD, seen[NBD], 1.1)
+            if MAPPED in kinds:
+                bench.row(f"emulated machines, {MAPPED}: {job}", seen[MAPPED], "iops", BARE, seen[BARE], None)
+        events = {kind: events_of_a_write(pair, kind) for kind in (KERNEL, UBLK, BARE)}
+        for name in EVENTS:
+            for kind in (UBLK, BARE):
+                bench.row(f"emulated machines, {kind}: a write at depth 1, on both nodes", events[kind][name], name,
+                          KERNEL, events[KERNEL][name], None)
         bench.row("emulated machines, ublk: pause of restart-engine",
                   statistics.median(pause_ms(pair) for _ in range(bench.runs)), "ms", "a second", 1000, 1, below=True)
         rows("a write waits for a dead peer, once", dead_peer_ms(pair), "ms", 1)
