@@ -504,6 +504,7 @@ void a_failed_write_waits_for_a_disk_that_is_attached_while_the_peer_connects(vo
         it.break_writes(it.a);
         it.write(it.a, 0, 0, 8, true);
         it.lose_link();
+        it.wait([&] { return it.peer_disk_of(it.b) == disk::unknown; }, "B has noticed it, too");
         it.nodes[it.a]->data_disk(0).faults = {};
         it.nodes[it.a]->metadata_disk(0).faults.hung = true;
         it.nodes[it.a]->attach(0, [](const replica::outcome&) {});

@@ -356,6 +356,7 @@ void a_disk_that_is_attached_while_suspended_forgets_the_lost_connection(void**)
     it.write(0, 0, 8, 8);
     it.expect_within([&] { return it.nodes[0]->status().suspended_no_data; }, "frozen");
     it.expect_within([&] { return it.state_of(0).disk == disk::diskless; }, "no disk");
+    it.expect_within([&] { return it.both(connection::wf_connection); }, "both have given up");
     it.nodes[0]->data_disk(0).faults.dead = false;
     it.run([&](replica::on_outcome done) { it.nodes[0]->machine().suspend_io(std::move(done)); });
     it.expect(it.attach(0), "attached again");

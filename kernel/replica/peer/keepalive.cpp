@@ -16,7 +16,7 @@ keepalive::keepalive(peer& of)
 void keepalive::start() {
     ping_sent_ = never;
     stalled_for_ = 0;
-    ping_timer_.arm(all_.now() + seconds(peer_.net.ping_int_s));
+    check_later();
     stall_timer_.arm(all_.now() + deciseconds(peer_.net.timeout_ds));
 }
 
@@ -35,6 +35,12 @@ void keepalive::stop() {
 
 instant keepalive::last_received() const {
     return std::max(peer_.link.last_received[0], peer_.link.last_received[1]);
+}
+
+// Of the writes until then none has waited for longer than it may.
+void keepalive::check_later() {
+    ping_timer_.arm(all_.now() +
+                    std::min(seconds(peer_.net.ping_int_s), deciseconds(peer_.net.timeout_ds)));
 }
 
 void keepalive::send_ping() {
@@ -62,13 +68,13 @@ std::uint64_t keepalive::ask() {
 
 void keepalive::meta_received() {
     if (ping_sent_ == never) {
-        ping_timer_.arm(all_.now() + seconds(peer_.net.ping_int_s));
+        check_later();
     }
 }
 
 void keepalive::ping_answered() {
     ping_sent_ = never;
-    ping_timer_.arm(all_.now() + seconds(peer_.net.ping_int_s));
+    check_later();
     answered_ = std::min(answered_ + 1, sent_);
     peer_.lease.answered(answered_);
     const auto open = std::ranges::find_if(
@@ -96,7 +102,9 @@ void keepalive::check() {
                               "PingAck did not arrive in time.");
         return;
     }
-    const instant due = last_received() + seconds(peer_.net.ping_int_s);
+    const instant waits_since = std::max(std::min(all_.epochs.oldest_sent(), now), last_received());
+    const instant due = std::min(last_received() + seconds(peer_.net.ping_int_s),
+                                 waits_since + deciseconds(peer_.net.timeout_ds));
     if (due > now) {
         ping_timer_.arm(due);
         return;

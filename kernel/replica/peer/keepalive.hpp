@@ -1,6 +1,7 @@
 // Finds out that the peer is dead, stuck, or unreachable.
 //
 //   nothing received for ping-int                   PING
+//   or for timeout, while a write waits for it      PING
 //   no answer and no data within ping-timeout       NetworkFailure
 //   the data socket takes nothing for timeout       PING; ko-count times: Timeout
 //   the meta socket takes nothing for timeout       NetworkFailure
@@ -35,6 +36,7 @@ public:
 
 private:
     void check();
+    void check_later();
     void check_stalled();
     void send_ping();
     instant last_received() const;

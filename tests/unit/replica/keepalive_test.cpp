@@ -34,6 +34,7 @@ struct watching : lone_mechanism {
         all.peer.net.ping_timeout_ds = 5;
         all.peer.net.timeout_ds = 60;
         all.peer.net.ko_count = 3;
+        all.peer.link.last_received = {world.time, world.time};
         all.peer.keepalive.start();
     }
 };
@@ -56,10 +57,30 @@ void who_sends_data_in_place_of_an_answer_is_asked_again(void**) {
     assert_false(neighbours.dropped.has_value());
 }
 
+void a_write_waits_for_a_silent_peer_for_timeout_and_ping_timeout(void**) {
+    for (const instant idle : {instant{0}, seconds(1), seconds(7)}) {
+        watching it(100);
+        it.pass(idle);
+        neighbours.oldest_sent = it.world.time;
+        it.pass(milliseconds(6'500) - 1);
+        assert_int_equal(neighbours.pings, 1);
+        assert_false(neighbours.dropped.has_value());
+        it.pass(1);
+        assert_true(neighbours.dropped == state::connection::network_failure);
+    }
+}
+
+// The peer lives, and its disk hangs.
 void an_unanswered_write_is_waited_for_ko_count_times(void**) {
     watching it(100);
     neighbours.oldest_sent = it.world.time;
-    it.pass(seconds(18) - 1);
+    for (unsigned pings = 1; pings <= 2; ++pings) {
+        it.pass(seconds(6));
+        assert_int_equal(neighbours.pings, pings);
+        it.all.peer.link.last_received[1] = it.world.time;
+        it.all.peer.keepalive.ping_answered();
+    }
+    it.pass(seconds(6) - 1);
     assert_false(neighbours.dropped.has_value());
     it.pass(1);
     assert_true(neighbours.dropped == state::connection::timeout);
@@ -82,6 +103,7 @@ int main() {
     const CMUnitTest tests[] = {
         cmocka_unit_test(a_silent_peer_is_lost_after_ping_int_and_ping_timeout),
         cmocka_unit_test(who_sends_data_in_place_of_an_answer_is_asked_again),
+        cmocka_unit_test(a_write_waits_for_a_silent_peer_for_timeout_and_ping_timeout),
         cmocka_unit_test(an_unanswered_write_is_waited_for_ko_count_times),
         cmocka_unit_test(the_answer_to_an_earlier_ping_does_not_count),
     };
