@@ -36,9 +36,10 @@ class BlockPair:
             node.run("mkdir", "-p", "/mnt/r0")
 
     def fresh(self, *blocks):
-        for node, block in zip(self.nodes, blocks):
+        for node in self.nodes: # first both: a new disk would meet the other's old one
             node.try_run("umount", "/mnt/r0")
             node.try_run("drbdadm", "down", "r0")
+        for node, block in zip(self.nodes, blocks):
             self.new_disk(node, block)
         self.alpha.run("drbdadm", "primary", "--force", "r0")
         self.in_sync()
