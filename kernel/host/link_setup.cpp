@@ -46,6 +46,7 @@ std::array<std::byte, first_packet_bytes> make_first_packet(channel which) {
 void link_setup::begin(const link_timing& timing) {
     end();
     timing_ = timing;
+    timing_.may_hurry &= world_.now() >= hurry_from_;
     resolve_conflicts_ = false;
     have_crossed_ = false;
     told_error_ = 0;
@@ -294,6 +295,7 @@ void link_setup::finish() {
     const socket_id data = slots_[0].socket;
     const socket_id meta = slots_[1].socket;
     slots_ = {};
+    hurry_from_ = world_.now() + timing_.check_delay;
     world_.established(data, meta, resolve_conflicts_);
 }
 

@@ -32,6 +32,7 @@
 // The check is for a connection that the peer has closed meanwhile, or that only a proxy has taken.
 // With may_hurry it ends as soon as the peer shows that it has the same two: by its meta connection
 // in answer to our data connection, where none have crossed; or by the beginning of its handshake.
+// Not just after the last link was made: two that part at once each time would do so without pause.
 #pragma once
 
 #include <array>
@@ -137,7 +138,8 @@ private:
     bool resolve_conflicts_ = false;
     bool have_crossed_ = false;
     instant checked_for_ = 0; // when the timer expires
-    int told_error_ = 0;      // the reason for failed attempts that was logged last
+    instant hurry_from_ = 0;
+    int told_error_ = 0; // the reason for failed attempts that was logged last
     rate_limit complaints_;
 };
 

@@ -402,6 +402,18 @@ void there_is_no_hurry_where_connections_cross_or_may(void**) {
     }
 }
 
+void a_link_that_ends_at_once_is_made_again_without_hurry(void**) {
+    hurried on;
+    for (const instant lasted : {on.timing.check_delay, instant{0}, millisecond}) {
+        on.world.time += lasted;
+        on.setup.begin(on.timing);
+        on.setup.attempt_succeeded(1);
+        on.peer_connects(2, first_packet::meta);
+        assert_int_equal(on.time_of_check(),
+                         lasted < on.timing.check_delay ? on.timing.check_delay : 0);
+    }
+}
+
 void garbage_is_closed_told_and_changes_nothing(void**) {
     for (const phase from : {phase::attempting, phase::waiting, phase::checking}) {
         stage on;
@@ -495,6 +507,7 @@ int main() {
         cmocka_unit_test(in_a_hurry_the_peers_answer_to_an_own_connection_needs_no_check),
         cmocka_unit_test(in_a_hurry_the_check_ends_when_the_peer_speaks),
         cmocka_unit_test(there_is_no_hurry_where_connections_cross_or_may),
+        cmocka_unit_test(a_link_that_ends_at_once_is_made_again_without_hurry),
         cmocka_unit_test(garbage_is_closed_told_and_changes_nothing),
         cmocka_unit_test(a_half_open_connection_is_closed_and_told),
         cmocka_unit_test(a_packet_of_a_connection_that_is_gone_is_ignored),
