@@ -44,6 +44,14 @@ bool disturbs_attach(const volume* target, const state::state_change& wanted) {
            state::apply(target->at_peer.whole_state(), wanted).connection > connection::connected;
 }
 
+// DRBD 9 does so only when it connects anew.
+bool compares_disk(const machinery& all) {
+    return !all.peer.link.rules.peer_is_drbd_9 &&
+           std::ranges::any_of(all.volumes, [](const auto& entry) {
+               return entry.second->state.disk == state::disk::negotiating;
+           });
+}
+
 // A Primary would refuse that itself if it had heard already what has become of our disk.
 bool peer_gives_up_last_disk(const state::volume_state& now, const state::state_change& wanted) {
     return now.peer_role == state::role::primary && now.disk < state::disk::up_to_date &&
@@ -275,6 +283,11 @@ void command_queue::reply_received(std::int32_t code) {
     const auto result = static_cast<verdict>(code);
     if (result == verdict::concurrent_change && current.tries < tries_max) {
         // The peer wants to change something itself, and goes first.
+        try_later(current);
+        return;
+    }
+    if (result < verdict::success && leaves_peer(current) && compares_disk(all_)) {
+        // To be let go it has to store that it is behind, which it can't do yet.
         try_later(current);
         return;
     }

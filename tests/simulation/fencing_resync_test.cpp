@@ -292,6 +292,35 @@ void a_frozen_primary_that_was_about_to_be_a_source_has_no_changes(void**) {
     it.converge();
 }
 
+// The Primary has heard of the disk, and takes it for Outdated when it agrees to part. The disk
+// can't store that before it has been compared.
+void who_parts_while_his_disk_is_compared_is_behind_on_disk_first(void**) {
+    for (unsigned later = 0; later < 60; ++later) {
+        fenced_pair it;
+        it.handler_hangs(it.a, "fence-disk");
+        it.handler_hangs(it.a, "fence-peer");
+        it.break_writes(it.b);
+        it.write(it.a, 0, 0, 8);
+        it.wait([&] { return it.disk_of(it.b) == disk::diskless; }, "B has lost its disk");
+        it.run_for(5 * second);
+        it.break_writes(it.b, false);
+        it.net.faults.delay_max = (1 + later) * simulation::millisecond;
+        it.nodes[it.b]->metadata_disk(0).faults.latency_max = 20 * simulation::millisecond;
+        it.nodes[it.b]->attach(0, [](const replica::outcome&) {});
+        it.wait([&] { return it.disk_of(it.b) == disk::negotiating; }, "B tells of its disk");
+        std::optional<bool> parted;
+        it.nodes[it.b]->peer().disconnect(false,
+                                          [&](const replica::outcome& end) { parted = end.ok; });
+        it.wait([&] { return it.nodes[it.a]->state().connection < connection::connected; },
+                "A lets it go");
+        const auto stored = simulation::read_superblock(it.nodes[it.b]->metadata_at(0));
+        it.expect(it.frozen() || !stored.has(format::md_flag::was_up_to_date),
+                  "A asks first, or B is behind");
+        it.wait([&] { return parted.has_value(); }, "the command ends");
+        it.expect(*parted, "they have parted");
+    }
+}
+
 } // namespace
 
 int main() {
@@ -309,6 +338,7 @@ int main() {
         cmocka_unit_test(
             a_source_whose_disk_hangs_in_the_resync_does_not_come_back_as_the_only_good_one),
         cmocka_unit_test(a_frozen_primary_that_was_about_to_be_a_source_has_no_changes),
+        cmocka_unit_test(who_parts_while_his_disk_is_compared_is_behind_on_disk_first),
     };
     return cmocka_run_group_tests_name("fencing_resync", tests, nullptr, nullptr);
 }
