@@ -44,7 +44,7 @@ bool disturbs_attach(const volume* target, const state::state_change& wanted) {
            state::apply(target->at_peer.whole_state(), wanted).connection > connection::connected;
 }
 
-// DRBD 9 does so only when it connects anew.
+// Not with DRBD 9, which compares a new disk only after the two have parted.
 bool compares_disk(const machinery& all) {
     return !all.peer.link.rules.peer_is_drbd_9 &&
            std::ranges::any_of(all.volumes, [](const auto& entry) {

@@ -37,7 +37,7 @@ instant keepalive::last_received() const {
     return std::max(peer_.link.last_received[0], peer_.link.last_received[1]);
 }
 
-// Of the writes until then none has waited for longer than it may.
+// Soon enough for a write that is sent right now, so that writes need not touch the timer.
 void keepalive::check_later() {
     ping_timer_.arm(all_.now() +
                     std::min(seconds(peer_.net.ping_int_s), deciseconds(peer_.net.timeout_ds)));
