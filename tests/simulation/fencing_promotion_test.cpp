@@ -24,6 +24,12 @@ struct lone_survivor : fenced_pair {
             },
             "alone");
     }
+    // Its disk is only Consistent then.
+    void reboot() {
+        nodes[b]->crash(true);
+        nodes[b]->start();
+        expect(attach(b), "B is back");
+    }
 };
 
 void promotion_without_the_peer_asks_first(void**) {
@@ -59,9 +65,7 @@ void exit_6_outdates_a_node_that_is_not_primary(void**) {
 // It waits for the end of the peer's read lease.
 void a_disk_that_is_exchanged_during_the_promotion_does_not_count(void**) {
     lone_survivor it;
-    it.nodes[it.b]->crash(true);
-    it.nodes[it.b]->start();
-    it.expect(it.attach(it.b), "B is back");
+    it.reboot();
     it.handler_exits(it.b, "fence-peer", 7);
     std::optional<bool> promoted;
     it.nodes[it.b]->machine().primary(
@@ -306,9 +310,7 @@ void an_empty_disk_that_is_being_attached_is_not_declared_good(void**) {
 // promotion back: this node has been off, and the peer may have what was not flushed.
 void a_promotion_that_was_not_granted_fails_whatever_is_noted_of_the_peer(void**) {
     lone_survivor it;
-    it.nodes[it.b]->crash(true);
-    it.nodes[it.b]->start();
-    it.expect(it.attach(it.b), "B is back");
+    it.reboot();
     it.handler_exits(it.b, "fence-peer", 1);
     std::optional<bool> promoted;
     it.nodes[it.b]->machine().primary(

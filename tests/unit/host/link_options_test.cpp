@@ -205,7 +205,7 @@ void without_that_option_a_peer_that_answers_is_not_waited_for(void**) {
     net.socket_check_timeout_ds = 0;
     stage on;
     on.a.wire.open(net);
-    on.loop->run_once(never); // its attempt is refused
+    on.loop->run_once(30 * second); // its attempt is refused
     on.b.wire.open(net);
     on.wait([&] { return on.b.end.up; });
     assert_false(on.a.end.up);
