@@ -391,7 +391,7 @@ void command_queue::request_received(volume& target, const wire::state_request& 
         answer(target.number, false, verdict::not_supported);
         return;
     }
-    if (disturbs_resize(&target, *wanted)) {
+    if (disturbs_resize(&target, *wanted) || disturbs_attach(&target, *wanted)) {
         answer(target.number, false, verdict::concurrent_change);
         return;
     }

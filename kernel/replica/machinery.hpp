@@ -93,6 +93,9 @@ public:
     bool demoting = false;
     // That demotion does not wait for what is frozen, whenever it comes to that.
     bool demotion_is_forced = false;
+    // Commands that ask a Primary to let this node go as Outdated. While there is one, no disk
+    // stores that it is current: the Primary may have agreed, and write alone.
+    unsigned leaving_outdated = 0;
     // `done` hears true when no request of the application is under way and the peer's disk has
     // them all; false if that takes too long, or can't be while I/O is frozen.
     void wait_idle(std::function<void(bool)> done);

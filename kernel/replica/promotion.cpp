@@ -375,8 +375,9 @@ void demote(machinery& all, bool force, on_outcome done) {
     });
 }
 
-// What the superblocks say until the next change of a state, which may never come.
-static void note_behind(machinery& all, bool is_behind) {
+// The next change of a state would say the same to the superblocks, but it may never come.
+static void note_behind(machinery& all) {
+    const bool is_behind = all.leaving_outdated > 0;
     for (auto& [number, each] : all.volumes) {
         if (each->disk == nullptr || each->state.disk <= disk::outdated) {
             continue;
@@ -390,15 +391,17 @@ static void note_behind(machinery& all, bool is_behind) {
 // The peer is a Primary that lets only an Outdated disk go. It writes alone as soon as it has
 // agreed, so our disk says before that what it will be then.
 static void leave_outdated(machinery& all, const on_outcome& done) {
-    note_behind(all, true);
+    ++all.leaving_outdated;
+    note_behind(all);
     promotion::store_all(all, [&all, done](const outcome&) {
         const auto leave = state::state_change{}.with(connection::disconnecting);
         all.commands.change_resource(leave.with(disk::outdated), [&all, done](outcome result) {
             const auto code = static_cast<verdict>(result.code);
             const bool has_none =
                 code == verdict::is_diskless || code == verdict::lower_than_outdated;
+            --all.leaving_outdated;
             if (!result.ok && !has_none) {
-                note_behind(all, false);
+                note_behind(all);
                 promotion::store_all(all, [](const outcome&) {});
             }
             done(has_none ? outcome{} : result);

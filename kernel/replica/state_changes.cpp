@@ -338,8 +338,8 @@ void state_changes::at_change(volume& target, const state::volume_state& before,
     note_who_is_behind(target.at_peer, before, after);
     target.is_unconfirmed = is_unconfirmed(target, before, after);
     // Demoted with errors it has told nobody that anything was written.
-    target.generation_is_idle &= after.role != role::primary || after.suspended_fencing;
-    target.generation_is_idle &= !state::may_be_written_alone(after);
+    target.generation_is_idle &=
+        after.role != role::primary || after.suspended_fencing || after.disk < disk::inconsistent;
     target.at_peer.marked_by_command &= state::keeps_marks_of_command(after);
     target.at_peer.primary_may_refuse &= after.connection >= connection::connected;
     target.at_peer.primary_may_refuse |= state::diskless_primary_connects(before, after);
@@ -368,8 +368,9 @@ void state_changes::at_change(volume& target, const state::volume_state& before,
     if (target.disk != nullptr && after.disk > disk::attaching) {
         const auto stored = state::unpack_flags(target.disk->super.flags);
         const bool fence_disks = target.options.fencing == options::fencing::resource_and_stonith;
-        target.disk->set_flags(
-            state::pack(state::flags_to_store(after, stored, target.crashed_primary, fence_disks)));
+        auto flags = state::flags_to_store(after, stored, target.crashed_primary, fence_disks);
+        flags.was_up_to_date &= all_.leaving_outdated == 0;
+        target.disk->set_flags(state::pack(flags));
         target.effective_generation = state::presented_after_change(
             before, after, target.effective_generation, target.disk->super.uuids.current);
         const bool loses_data =
@@ -406,6 +407,7 @@ void state_changes::at_change(volume& target, const state::volume_state& before,
         switch (state::generation_after(before, known, target.disk->generation())) {
         case state::new_generation::now:
             make_new_generation(target);
+            target.generation_is_idle = state::diskless_peer_is_promoted(before, after);
             break;
         case state::new_generation::when_resumed:
             target.new_generation_due = true;

@@ -81,7 +81,8 @@ struct volume {
     std::optional<state::generation> given_up_in_sync;
     // A new current generation is due when I/O is resumed.
     bool new_generation_due = false;
-    // Frozen since the current one, or its base, was made.
+    // Frozen since the current one, or its base, was made; or it was made for a Primary over
+    // there. And the peer has neither read nor written here since.
     bool generation_is_idle = false;
     // Writes that the peer lacks are not completed before this store is done.
     std::uint32_t generation_stores = 0;

@@ -202,6 +202,11 @@ new_generation generation_after(const volume_state& before, const volume_state& 
     return open ? new_generation::when_resumed : new_generation::now;
 }
 
+bool diskless_peer_is_promoted(const volume_state& before, const volume_state& after) {
+    return before.peer_role == role::secondary && after.peer_role == role::primary &&
+           before.peer_disk < disk::inconsistent && after.role != role::primary;
+}
+
 bool peer_begins_to_write(const volume_state& now, const generation& own) {
     return own.bitmap == 0 && now.disk == disk::up_to_date && now.peer_role == role::primary &&
            now.peer_disk < disk::inconsistent;

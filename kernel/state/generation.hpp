@@ -104,7 +104,10 @@ enum class new_generation : std::uint8_t { no, now, when_resumed };
 new_generation generation_after(const volume_state& before, const volume_state& after,
                                 const generation& own);
 
-// The same for the diskless Primary that has agreed.
+// The generation that this makes stands for nothing until the peer has asked for something.
+bool diskless_peer_is_promoted(const volume_state& before, const volume_state& after);
+
+// As generation_after(), for the diskless Primary that has agreed.
 bool peer_begins_to_write(const volume_state& now, const generation& own);
 
 // Promotion: a new generation is made if the peer does not follow (not connected, or without disk)

@@ -310,6 +310,10 @@ void choose_direction(handshake_decision& decision, const handshake_input& input
         // Only one of the two has gone on.
         decision.full = result == compare_split_brain_full;
         sync_towards(decision, input.self.is_idle ? survivor::peer : survivor::self);
+    } else if (result == compare_split_brain && input.survivor_counts && input.self.is_idle &&
+               count_primaries(input) < 2) {
+        // Neither has: as if they were of the generation that both come from.
+        sync_towards(decision, source_of_kept_bits(input));
     } else if (std::abs(result) == compare_split_brain) {
         solve_split_brain(decision, input, result == compare_split_brain_full);
     } else if (result == compare_same && kept_bits_are_synced(input)) {

@@ -37,8 +37,9 @@ struct replica_record {
     bool peer_is_out = false;
     // Its engine has run, and had its disks, since the two were in sync under protocol C.
     bool has_stayed = false;
-    // Nothing has been acknowledged under its current generation: all was frozen when it was made.
-    // Or what it has marked are no changes: a command has marked it.
+    // Nothing has been acknowledged under its current generation: all was frozen when it was made,
+    // or the Primary that it was made for has asked for nothing. Or what it has marked are no
+    // changes: a command has marked it.
     bool is_idle = false;
     // Its bitmap identifier is that of a resync, whose target has had every write that was
     // completed since. Said, and heard, only where both know the rule.

@@ -131,6 +131,65 @@ void a_write_that_failed_on_both_leaves_no_mark_behind(void**) {
     it.converge();
 }
 
+// Each is promoted on the other one's disk in turn, and never allowed to go on.
+void promote_each_without_its_disk(fenced_pair& it, bool second_one_writes) {
+    for (const unsigned side : {it.a, it.b}) {
+        it.nodes[side]->on_helper = [](const replica::helper_call& call) {
+            return call.reason == "own-disk"; // no answer
+        };
+        it.handler_exits(side, "fence-disk", 4);
+    }
+    it.expect(it.secondary(it.a), "nobody is Primary");
+    drop_disk(it, it.b);
+    it.run_for(second);
+    it.expect(it.primary(it.b) && it.frozen(it.b), "B is Primary on A's disk, and frozen");
+    it.run_for(second);
+    it.nodes[it.b]->crash(true);
+    it.run_for(second);
+    drop_disk(it, it.a);
+    it.nodes[it.b]->start();
+    it.expect(it.attach(it.b), "B has its disk again");
+    it.connect_both();
+    it.wait([&] { return it.peer_disk_of(it.a) == disk::up_to_date; }, "A has none to compare");
+    if (second_one_writes) {
+        it.nodes[it.a]->on_helper = {};
+    }
+    it.expect(it.primary(it.a), "A is Primary on B's disk");
+    it.run_for(second);
+    if (second_one_writes) {
+        it.write(it.a, 0, 0, 8, true);
+        it.wait_quiet();
+    }
+}
+
+void generations_for_primaries_that_asked_for_nothing_are_no_changes(void**) {
+    for (const bool second_one_writes : {false, true}) {
+        fenced_pair it;
+        promote_each_without_its_disk(it, second_one_writes);
+        it.expect(it.attach(it.a), "A has its disk again");
+        it.converge();
+        assert_int_equal(it.called(it.a, "split-brain") + it.called(it.b, "split-brain"), 0);
+    }
+}
+
+// The peer asks by what it knows of the disk before this one, and compares the new one afterwards.
+void a_full_sync_waits_for_a_disk_that_the_peer_has_not_heard_of(void**) {
+    fenced_pair it;
+    it.handler_exits(it.a, "fence-disk", 4);
+    it.net.faults.data_cut_from[it.a] = true;
+    drop_disk(it, it.a);
+    it.wait([&] { return it.disk_of(it.a) == disk::diskless; }, "A has no disk");
+    it.nodes[it.a]->attach(0, [](const replica::outcome&) {});
+    it.wait([&] { return it.disk_of(it.a) == disk::negotiating; }, "and then one to compare");
+    it.nodes[it.b]->peer().invalidate_remote(0, [](const replica::outcome&) {});
+    it.run_for(200 * millisecond);
+    it.net.faults.data_cut_from[it.a] = false;
+    it.run_for(5 * second);
+    it.write(it.a, 0, 0, 8);
+    it.wait_quiet();
+    it.converge();
+}
+
 } // namespace
 
 int main() {
@@ -141,6 +200,8 @@ int main() {
         cmocka_unit_test(who_was_frozen_from_his_promotion_on_has_no_changes),
         cmocka_unit_test(a_peer_that_the_lost_disk_takes_for_outdated_is_not_used),
         cmocka_unit_test(a_write_that_failed_on_both_leaves_no_mark_behind),
+        cmocka_unit_test(generations_for_primaries_that_asked_for_nothing_are_no_changes),
+        cmocka_unit_test(a_full_sync_waits_for_a_disk_that_the_peer_has_not_heard_of),
     };
     return cmocka_run_group_tests_name("both disks lost", tests, nullptr, nullptr);
 }

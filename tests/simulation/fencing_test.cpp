@@ -273,6 +273,23 @@ void a_forced_demotion_ends_what_is_frozen_after_it_began(void**) {
     it.converge();
 }
 
+// The Primary has agreed and writes alone; its answer is lost with the connection.
+void who_has_asked_to_leave_outdated_never_stores_that_he_is_current(void**) {
+    fenced_pair it;
+    it.nodes[it.b]->peer().disconnect(false, [](const replica::outcome&) {});
+    it.wait([&] { return it.peer_disk_of(it.a) == disk::outdated; }, "A agrees");
+    it.net.faults.cut_from[it.a] = true;
+    bool was_current = false;
+    it.on_event = [&] {
+        const auto stored = simulation::read_superblock(it.nodes[it.b]->metadata_at(0));
+        was_current |= stored.has(format::md_flag::was_up_to_date);
+    };
+    it.net.break_connection();
+    it.run_for(second);
+    it.expect(it.disk_of(it.b) == disk::outdated, "B is Outdated");
+    it.expect(!was_current, "and no loss of power would have hidden that");
+}
+
 } // namespace
 
 int main() {
@@ -292,6 +309,7 @@ int main() {
         cmocka_unit_test(a_waiting_handler_blocks_no_command),
         cmocka_unit_test(protocol_a_is_refused_with_stonith),
         cmocka_unit_test(a_forced_demotion_ends_what_is_frozen_after_it_began),
+        cmocka_unit_test(who_has_asked_to_leave_outdated_never_stores_that_he_is_current),
     };
     return cmocka_run_group_tests_name("fencing", tests, nullptr, nullptr);
 }

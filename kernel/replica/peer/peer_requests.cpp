@@ -66,6 +66,8 @@ peer_request* peer_requests::take(peer_volume& target, peer_request::kind what) 
     request->sync = target.syncs_ended;
     request->begun = all_.now();
     target.own.peer_requests.push_back(*request);
+    target.own.generation_is_idle &=
+        what != peer_request::kind::write && what != peer_request::kind::read;
     return request;
 }
 
