@@ -107,6 +107,7 @@ bool size_changes::may_grow(const peer_volume& target) const {
 void size_changes::received(peer_volume& target, const wire::sizes& sizes) {
     if (target.own.move != nullptr) {
         target.own.move->late_sizes = sizes;
+        all_.moves.stop_reading(target.own);
         return;
     }
     const bool has_disk = target.own.disk != nullptr && target.own.state.disk >= disk::negotiating;
@@ -163,6 +164,7 @@ void size_changes::received(peer_volume& target, const wire::sizes& sizes) {
                          }
                          agree_with_peer(found, sizes, grown);
                      });
+    all_.moves.stop_reading(target.own);
 }
 
 // With a move under way it is ended here.
@@ -234,7 +236,9 @@ void size_changes::peer_is_refused(volume& target) {
 void size_changes::answer_peer(peer_volume& target, const state::sizes_decision& decision,
                                bool no_resync) {
     target.resize_pending = false;
-    target.size_asked = false;
+    if (std::exchange(target.size_asked, false)) {
+        all_.writes.state_moved(target.own);
+    }
     if (decision.reply) {
         send(target, target.own.size_sectors, no_resync ? wire::size_flag::no_resync : 0);
     }

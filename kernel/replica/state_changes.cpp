@@ -362,8 +362,12 @@ void state_changes::at_change(volume& target, const state::volume_state& before,
             before, after, target.effective_generation, target.at_peer.uuids->current);
     }
     if (after.role != role::primary || after.disk >= disk::inconsistent) {
-        target.presented_before = 0;
         target.at_peer.is_out_for_lost_disk = false;
+        // With its own disk back as Outdated, and no other, it still completes nothing.
+        if (after.role != role::primary || after.disk != disk::outdated ||
+            after.peer_disk == disk::up_to_date) {
+            target.presented_before = 0;
+        }
     }
     if (target.disk != nullptr && after.disk > disk::attaching) {
         const auto stored = state::unpack_flags(target.disk->super.flags);

@@ -60,6 +60,9 @@ std::string waiting_for(const machinery& all, const volume& target) {
                    ? "a change of the size waits for the requests under way"
                    : "the size is changing";
     }
+    if (target.pauses_for_size()) {
+        return "the size is changing";
+    }
     if (target.state.disk == state::disk::failed && target.disk != nullptr) {
         return fmt::format("waiting for {} requests of the failed disk",
                            target.disk->outstanding());

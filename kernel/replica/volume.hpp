@@ -142,6 +142,12 @@ struct volume {
     bool has_disk(state::disk least = state::disk::inconsistent) const {
         return disk != nullptr && state.disk >= least;
     }
+    // No request of the application begins. Beside another Primary also until that one has answered
+    // our resize: if it has made one, too, each would wait for the other to read on.
+    bool pauses_for_size() const {
+        return move != nullptr ||
+               (at_peer.size_asked && at_peer.state.peer_role == state::role::primary);
+    }
     // Is what a Primary's own disk has safe? Not if the peer's is to take its place.
     bool counts_here() const { return has_disk(state::disk::up_to_date) && !leaving; }
 };

@@ -190,6 +190,25 @@ void a_full_sync_waits_for_a_disk_that_the_peer_has_not_heard_of(void**) {
     it.converge();
 }
 
+// The generation that the peer made for it was never stored, and nothing was written under it.
+void a_primary_takes_its_disk_back_as_often_as_it_loses_it(void**) {
+    fenced_pair it;
+    it.handler_hangs(it.a, "fence-disk");
+    it.nodes[it.b]->data_disk(0).faults.dead = true;
+    drop_disk(it, it.a);
+    it.wait([&] { return it.disk_of(it.b) == disk::diskless; }, "B fails to store a generation");
+    it.lose_link();
+    for (unsigned times = 0; times < 2; ++times) {
+        drop_disk(it, it.a);
+        it.run_for(second);
+        it.expect(it.attach(it.a), "A has its disk again");
+    }
+    it.nodes[it.b]->data_disk(0).faults.dead = false;
+    it.expect(it.attach(it.b), "and B");
+    it.net.faults.cut = false;
+    it.converge();
+}
+
 } // namespace
 
 int main() {
@@ -202,6 +221,7 @@ int main() {
         cmocka_unit_test(a_write_that_failed_on_both_leaves_no_mark_behind),
         cmocka_unit_test(generations_for_primaries_that_asked_for_nothing_are_no_changes),
         cmocka_unit_test(a_full_sync_waits_for_a_disk_that_the_peer_has_not_heard_of),
+        cmocka_unit_test(a_primary_takes_its_disk_back_as_often_as_it_loses_it),
     };
     return cmocka_run_group_tests_name("both disks lost", tests, nullptr, nullptr);
 }

@@ -416,6 +416,33 @@ void a_device_that_grows_during_a_verify_is_synced(void**) {
     }
 }
 
+// Each waits for the other one to acknowledge its writes, so neither may stop reading before that.
+void two_primaries_that_resize_at_once_do_not_wait_for_each_other(void**) {
+    for (unsigned later = 0; later < 24; ++later) {
+        auto settings = simulation::small_pair();
+        settings.net.allow_two_primaries = true;
+        growing it(settings, later + 1);
+        it.up_and_synced();
+        it.expect(it.primary(1), "both are Primary");
+        it.net.faults.delay_max = 8 * simulation::millisecond;
+        it.grow_devices(far_sectors);
+        const auto both_write = [&it](unsigned times) {
+            for (unsigned count = 0; count < times; ++count) {
+                it.write(0, 0, 8 * count, 8);
+                it.write(1, 0, 4096 + 8 * count, 8);
+                it.run_for(simulation::millisecond);
+            }
+        };
+        both_write(2);
+        it.begin_resize(0);
+        both_write(later);
+        it.begin_resize(1);
+        both_write(40);
+        it.expect_within([&] { return it.quiet(); }, "no write waits for long", 2 * second);
+        it.grown_to(far_sectors);
+    }
+}
+
 } // namespace
 
 int main() {
@@ -436,6 +463,7 @@ int main() {
         cmocka_unit_test(a_resize_that_has_waited_leaves_the_metadata_at_the_end_of_the_disk),
         cmocka_unit_test(a_verify_does_not_take_the_place_of_a_sync_whose_handler_runs),
         cmocka_unit_test(a_device_that_grows_during_a_verify_is_synced),
+        cmocka_unit_test(two_primaries_that_resize_at_once_do_not_wait_for_each_other),
     };
     return cmocka_run_group_tests_name("simulation_resize_faults", tests, nullptr, nullptr);
 }

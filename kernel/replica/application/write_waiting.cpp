@@ -46,7 +46,7 @@ void write_path::retry_waiting_data(volume& target) {
         end_waiting(target, EIO);
         return;
     }
-    if (target.move != nullptr || target.state.suspended() ||
+    if (target.pauses_for_size() || target.state.suspended() ||
         !takes_requests(target, all_.peer.link.rules.version)) {
         return;
     }

@@ -1,6 +1,7 @@
 #include "kernel/replica/disk/metadata_move.hpp"
 
 #include <algorithm>
+#include <utility>
 
 #include <fmt/format.h>
 
@@ -29,6 +30,14 @@ bool same_places(const format::geometry& a, const format::geometry& b) {
     return a.superblock_offset == b.superblock_offset &&
            a.activity_log_offset == b.activity_log_offset && a.bitmap_offset == b.bitmap_offset &&
            a.striping == b.striping && a.md_size_sectors == b.md_size_sectors;
+}
+
+// It may drain as well, and acknowledges nothing of ours if both have stopped reading.
+bool waits_for_other_primary(const volume& target) {
+    const state::peer_part& there = target.at_peer.state;
+    return there.peer_role == state::role::primary &&
+           there.peer_disk >= state::disk::inconsistent && target.disk->log != nullptr &&
+           target.disk->log->used() > 0;
 }
 
 void describe(format::superblock& super, const format::geometry& layout) {
@@ -100,10 +109,18 @@ void metadata_moves::begin(volume& target, const disk_properties& properties,
     job.layout = layout;
     job.done = std::move(done);
     job.deadline.arm(all_.now() + seconds(drain_seconds_max));
-    all_.peer.link.hold_data();
+    if (!waits_for_other_primary(target)) {
+        stop_reading(target);
+    }
     // The activity log is held until the peer has acknowledged the epochs.
     all_.epochs.close_current();
     all_.defer([] {}); // proceed() is due even if nothing else happens
+}
+
+void metadata_moves::stop_reading(volume& target) {
+    if (!std::exchange(target.move->holds_data, true)) {
+        all_.peer.link.hold_data();
+    }
 }
 
 void metadata_moves::renew_log(volume& target, const options::disk_options& wanted,
@@ -116,8 +133,10 @@ void metadata_moves::renew_log(volume& target, const options::disk_options& want
 void metadata_moves::end(volume& target) {
     LOCKSTEP_CHECK(target.move != nullptr);
     const auto late = target.move->late_sizes;
+    if (target.move->holds_data) {
+        all_.peer.link.release_data();
+    }
     target.move.reset();
-    all_.peer.link.release_data();
     all_.writes.state_moved(target);
     all_.peer.writes.retry_log(target);
     all_.defer([this, number = target.number, late, serial = all_.peer.link.serial] {
@@ -132,6 +151,9 @@ void metadata_moves::proceed(volume& target) {
     if (target.move == nullptr || target.disk == nullptr ||
         target.move->now != metadata_move_job::phase::draining) {
         return;
+    }
+    if (!waits_for_other_primary(target)) {
+        stop_reading(target);
     }
     if (!target.disk->quiet()) {
         target.disk->pump_log(); // who wanted a transaction may have gone with the link

@@ -49,8 +49,9 @@ struct metadata_move_job {
     format::geometry old_layout;
     std::optional<options::disk_options> log_options; // al-extents and al-updates from then on
     bool old_is_true = false;                         // until the forerunner is written
+    bool holds_data = false;
     std::function<void(result<>)> done;
-    // A SIZES that was half here when the data connection was held.
+    // A SIZES that came before the data connection was held, or was half here then.
     std::optional<wire::sizes> late_sizes;
     timer deadline;
 };
@@ -69,6 +70,9 @@ public:
     void begin(volume& target, const disk_properties& properties, const format::geometry& layout,
                std::function<void(result<>)> done);
     void end(volume& target);
+    // Beside another Primary the data connection is read on until our own writes are acknowledged;
+    // but nothing that follows a SIZES.
+    void stop_reading(volume& target);
     // The same with a new activity log in the old place, as these options want it.
     void renew_log(volume& target, const options::disk_options& wanted,
                    std::function<void(result<>)> done);
