@@ -23,6 +23,11 @@ bool is_in_sync(const volume& target) {
            target.at_peer.state.peer_disk == disk::up_to_date;
 }
 
+// Without the bit of the role. Another disk, or one that was changed meanwhile, has another one.
+std::string line_of(const volume& target) {
+    return fmt::format("{}:{:016X}\n", target.number, target.disk->generation().current & ~1ULL);
+}
+
 } // namespace
 
 continuity::continuity(machinery& all) : all_(all), kept_(all.world.kept_note()) {}
@@ -50,11 +55,16 @@ void continuity::disk_attached() {
     unbroken_ |= complete && kept_ == generations();
 }
 
-// Without the bit of the role. Another disk, or one that was changed meanwhile, has others.
+bool continuity::has_all(const volume& target) const {
+    const disk own =
+        target.state.disk == disk::negotiating ? target.negotiated_disk : target.state.disk;
+    return own > disk::outdated && ("\n" + kept_).find("\n" + line_of(target)) != std::string::npos;
+}
+
 std::string continuity::generations() const {
     std::string text;
     for (const auto& [number, each] : all_.volumes) {
-        text += fmt::format("{}:{:016X}\n", number, each->disk->generation().current & ~1ULL);
+        text += line_of(*each);
     }
     return text;
 }

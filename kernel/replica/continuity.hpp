@@ -10,12 +10,15 @@
 namespace lockstep::replica {
 
 class machinery;
+struct volume;
 
 class continuity {
 public:
     explicit continuity(machinery& all);
 
     bool unbroken() const { return unbroken_; }
+    // The same of one disk, also while it is compared with the peer's.
+    bool has_all(const volume& target) const;
     // After each change of state.
     void look();
     void disk_attached();

@@ -581,6 +581,10 @@ void state_changes::send_uuids(peer_volume& target, std::uint64_t extra_flags) {
     if (target.last_sent_unbroken) {
         out.flags |= wire::uuid_flag::unbroken_sync;
     }
+    target.last_sent_stayed = target.peer.handshake.tells_of_staying(target);
+    if (target.last_sent_stayed) {
+        out.flags |= wire::uuid_flag::stayed;
+    }
     if (target.own.state.disk == disk::negotiating
             ? target.own.negotiated_disk == disk::inconsistent
             : target.own.state.disk == disk::inconsistent) {

@@ -21,6 +21,7 @@ inline constexpr std::uint64_t skip_initial_sync = 8; // take the new current, c
 // Only between Lockstep nodes.
 inline constexpr std::uint64_t idle = 0x10000;          // replica_record::is_idle
 inline constexpr std::uint64_t unbroken_sync = 0x20000; // replica_record::sync_is_unbroken
+inline constexpr std::uint64_t stayed = 0x40000;        // replica_record::has_stayed
 } // namespace uuid_flag
 
 // UUIDS.

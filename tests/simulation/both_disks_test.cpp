@@ -209,6 +209,28 @@ void a_primary_takes_its_disk_back_as_often_as_it_loses_it(void**) {
     it.converge();
 }
 
+// It was killed, and has lost nothing; the Primary has lost its cache.
+void a_survivor_whose_disk_comes_after_the_connection_is_the_source(void**) {
+    for (const bool survivor_is_first : {false, true}) {
+        fenced_pair it;
+        it.write(it.a, 0, 0, 8);
+        it.wait_quiet();
+        it.nodes[it.a]->crash(true);
+        it.nodes[it.b]->kill();
+        it.nodes[it.a]->start();
+        it.nodes[it.b]->start();
+        it.connect_both();
+        it.run_for(second);
+        for (const unsigned side : {it.b, it.a}) {
+            it.expect(it.attach(survivor_is_first ? side : 1 - side), "attached");
+            it.run_for(second);
+        }
+        it.expect(it.wait_in_sync(), "in sync again");
+        assert_int_equal(it.called(it.b, "before-resync-source"), 1);
+        assert_int_equal(it.called(it.a, "before-resync-source"), 0);
+    }
+}
+
 } // namespace
 
 int main() {
@@ -222,6 +244,7 @@ int main() {
         cmocka_unit_test(generations_for_primaries_that_asked_for_nothing_are_no_changes),
         cmocka_unit_test(a_full_sync_waits_for_a_disk_that_the_peer_has_not_heard_of),
         cmocka_unit_test(a_primary_takes_its_disk_back_as_often_as_it_loses_it),
+        cmocka_unit_test(a_survivor_whose_disk_comes_after_the_connection_is_the_source),
     };
     return cmocka_run_group_tests_name("both disks lost", tests, nullptr, nullptr);
 }

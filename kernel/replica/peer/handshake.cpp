@@ -96,8 +96,8 @@ void handshake::link_established(bool resolve_conflicts) {
     store_big(features + incarnation_offset, all_.incarnation);
     store_big(features + lease_offset, std::uint64_t{peer_.lease.offered_ms()});
     told_stayed_ = all_.continuity.unbroken();
-    store_big(features + rules_offset,
-              rule_survivor_counts | rule_unbroken_sync | (told_stayed_ ? has_stayed : 0));
+    store_big(features + rules_offset, rule_survivor_counts | rule_unbroken_sync |
+                                           rule_stayed_disk | (told_stayed_ ? has_stayed : 0));
     peer_.link.send_bytes(channel::data, 0, command::connection_features,
                           const_byte_span(packet).subspan(size - features_bytes, features_bytes));
 }
@@ -331,6 +331,10 @@ void handshake::send_generation(peer_volume& target) {
 
 bool handshake::tells_of_unbroken_sync(const peer_volume& target) const {
     return (peer_rules_ & rule_unbroken_sync) != 0 && target.own.disk->sync_is_unbroken();
+}
+
+bool handshake::tells_of_staying(const peer_volume& target) const {
+    return (peer_rules_ & rule_stayed_disk) != 0 && all_.continuity.has_all(target.own);
 }
 
 bool handshake::state_sent() const {

@@ -61,6 +61,8 @@ public:
     bool peer_is_lockstep() const { return peer_is_lockstep_; }
     // Our disk says so, and the peer knows what to make of it.
     bool tells_of_unbroken_sync(const peer_volume& target) const;
+    // Likewise. For a disk that is attached after the two have met.
+    bool tells_of_staying(const peer_volume& target) const;
 
     void set_discard_my_data(bool value) { discard_my_data_ = value; }
     bool discard_my_data() const { return discard_my_data_; }
@@ -117,6 +119,7 @@ private:
     std::uint64_t peer_incarnation_ = 0; // of its engine; 0: not known
     std::uint64_t peer_lease_ms_ = 0;
     std::uint64_t peer_rules_ = 0;                           // as CONNECTION_FEATURES has them
+    static constexpr std::uint64_t rule_stayed_disk = 8;     // wire::uuid_flag::stayed
     static constexpr std::uint64_t rule_unbroken_sync = 4;   // replica_record::sync_is_unbroken
     static constexpr std::uint64_t rule_survivor_counts = 1; // handshake_input::survivor_counts
     static constexpr std::uint64_t has_stayed = 2;           // replica_record::has_stayed

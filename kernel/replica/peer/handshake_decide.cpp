@@ -269,7 +269,8 @@ bool handshake::decide(peer_volume& target, const state::peer_state_facts& facts
     // As it was sent: a demotion by the policy may have come in between, for another volume.
     input.self.role = demoted_in_link_ == peer_.link.serial ? role::primary : target.own.state.role;
     input.self.peer_is_out = target.last_sent_peer_disk == disk::outdated;
-    input.self.has_stayed = told_stayed_;
+    input.self.has_stayed =
+        told_stayed_ || (peer_attaches ? tells_of_staying(target) : target.last_sent_stayed);
     input.self.is_idle = target.is_idle();
     const wire::uuids& peer = *target.uuids;
     input.peer.uuids = {peer.current, peer.bitmap, {peer.history1, peer.history2}};
@@ -280,7 +281,8 @@ bool handshake::decide(peer_volume& target, const state::peer_state_facts& facts
     input.peer.disk = state::real_peer_disk(facts.reported.disk, facts.peer_inconsistent);
     input.peer.role = facts.reported.role;
     input.peer.peer_is_out = facts.reported.peer_disk == disk::outdated;
-    input.peer.has_stayed = (peer_rules_ & has_stayed) != 0;
+    input.peer.has_stayed =
+        (peer_rules_ & has_stayed) != 0 || (peer.flags & wire::uuid_flag::stayed) != 0;
     input.peer.is_idle = (peer.flags & wire::uuid_flag::idle) != 0;
     input.peer.sync_is_unbroken = (peer.flags & wire::uuid_flag::unbroken_sync) != 0;
     input.disk_in_state = target.own.state.disk;

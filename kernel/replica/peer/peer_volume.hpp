@@ -81,6 +81,7 @@ struct peer_volume {
     bool handshake_sent = false;      // our STATE of the handshake is out
     std::uint64_t last_sent_bits = 0; // in our last UUIDS
     bool last_sent_unbroken = false;  // likewise: replica_record::sync_is_unbroken
+    bool last_sent_stayed = false;    // and replica_record::has_stayed
     state::disk last_sent_peer_disk = state::disk::unknown; // in our last STATE
     bool consider_resync = false;                           // the peer was forced to UpToDate
     std::uint64_t last_size_sent = 0;
