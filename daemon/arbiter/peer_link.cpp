@@ -21,7 +21,7 @@ void peer_link::engine(const std::optional<engine_facts>& before, const engine_f
     is_drop_unseen_ = is_drop_unseen_ && now.connected && !is_new;
     if (before) {
         note_refusal(*before, now);
-    } else if (now.stands_alone && now.gave_up) {
+    } else if (now.stands_alone && (now.gave_up || now.refusals != 0)) {
         keep_dropped(true); // while no daemon was here
     }
     if (!before || before->stands_alone != now.stands_alone || before->started != now.started) {

@@ -18,6 +18,7 @@ void resource_arbiter::engine(const engine_facts& now) {
         peer_.forget(engine_ && engine_->connected);
         promoting_ = promoting_ && commanded_; // nobody says that a promotion by hand has failed
         doubted_until_ = 0;
+        peer_disk_expected_until_ = ports_.now() + settings_.outdate_limit;
     }
     const bool same = engine_ && now.running && engine_->started == now.started;
     if (!same || now.primary) {
@@ -124,8 +125,8 @@ void resource_arbiter::timer() {
 }
 
 void resource_arbiter::stood_still(const standstill& when) {
-    for (instant* const limit :
-         {&promotion_seen_by_, &demotion_seen_by_, &doubted_until_, &believed_until_}) {
+    for (instant* const limit : {&promotion_seen_by_, &demotion_seen_by_, &doubted_until_,
+                                 &believed_until_, &peer_disk_expected_until_}) {
         when.postpone(*limit);
     }
     questions_.stood_still(when);

@@ -113,6 +113,7 @@ private:
     bool waits_for_word_of_peer();
     void let_peer_back(const resource_record& record);
     bool wait_for_lease();
+    bool waits_for_disk_of_peer(const resource_record& record);
     void answer_engine(const resource_record& record);
     void become_primary(const resource_record& record);
     bool is_without_the_peer() const;
@@ -157,6 +158,7 @@ private:
     // The primary has put this node into the set, and its own engine has not said yet that the last
     // block is there.
     instant believed_until_ = 0;
+    instant peer_disk_expected_until_ = 0;     // see waits_for_disk_of_peer()
     std::optional<outdate_request> outdating_; // our own disk, for the peer
     instant wakes_ = never;
     reason waits_for_ = reason::no_engine;

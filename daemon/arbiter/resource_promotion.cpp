@@ -92,7 +92,7 @@ void resource_arbiter::become_primary(const resource_record& record) {
         return;
     }
     const bool alone = !engine_->connected || !ports_.members().contains(settings_.peer);
-    if (alone && drop_link()) {
+    if (alone ? drop_link() : waits_for_disk_of_peer(record)) {
         return;
     }
     const bool claimed =
@@ -125,6 +125,18 @@ void resource_arbiter::become_primary(const resource_record& record) {
         commanded_ = true;
         ports_.command(alone ? engine_command::promote_alone : engine_command::promote);
     }
+}
+
+// Its engine has connected before it has its disk, which may have what this node has lost with its
+// power. If that does not come, its daemon takes it out of the record.
+bool resource_arbiter::waits_for_disk_of_peer(const resource_record& record) {
+    if (engine_->peer_up_to_date || !record.in_sync.contains(settings_.peer) || promoting_ ||
+        ports_.now() >= peer_disk_expected_until_) {
+        return false;
+    }
+    wait_for(reason::link);
+    wake_at(peer_disk_expected_until_);
+    return true;
 }
 
 // Also one that only waits for the peer: it may come back before this node is Primary, and having

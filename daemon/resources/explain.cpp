@@ -29,7 +29,7 @@ constexpr std::array<line, causes> lines = {{
     {"not-in-sync", "this node's data may lack acknowledged writes",
      "connect it to one that has them, and let it resync"},
     {"disk", "a disk of this node is not UpToDate", "drbdadm attach, and let it resync"},
-    {"link", "the replication link is being dropped", ""},
+    {"link", "the replication link is being dropped, or a word of the peer is awaited", ""},
     {"commit", "a majority is about to keep a change of the record", ""},
     {"lease", "the primary before may still complete reads for a moment", ""},
     {"promotion", "the engine is being promoted", ""},

@@ -97,8 +97,21 @@ private:
         return now >= verdict::success;
     }
 
+    bool lost_disk_forbids_it() const {
+        if (force_ || std::ranges::none_of(all_.volumes, [](const auto& entry) {
+                return entry.second->at_peer.is_out_for_lost_disk;
+            })) {
+            return false;
+        }
+        outcome refusal = outcome_of(verdict::no_up_to_date_disk);
+        refusal.info.emplace_back(
+            "the disk that this node has lost takes the peer's for Outdated: attach it first");
+        done_(refusal);
+        return true;
+    }
+
     void ask_for_role() {
-        if (wait_for_lease() || wait_for_confirmation()) {
+        if (lost_disk_forbids_it() || wait_for_lease() || wait_for_confirmation()) {
             return;
         }
         auto self = shared_from_this();
@@ -130,6 +143,10 @@ private:
     }
 
     void judged(outcome result) {
+        if (!forcing_ && static_cast<verdict>(result.code) == verdict::nothing_to_do) {
+            done_(std::move(result)); // another one has overtaken it
+            return;
+        }
         if (result.ok) {
             if (forced_volume() != nullptr) {
                 attempt();

@@ -97,6 +97,7 @@ state::transition_context state_changes::context(const volume* about) const {
         facts.primary_may_refuse = about->at_peer.primary_may_refuse;
         facts.own_behind = about->at_peer.own_behind;
         facts.peer_behind = about->at_peer.is_behind;
+        facts.was_only_consistent = about->was_only_consistent;
     }
     for (const auto& [number, other] : all_.volumes) {
         if (other.get() != about && other->at_peer.state.peer_role == role::primary) {
@@ -294,13 +295,16 @@ void state_changes::log_change(const volume& target, const state::volume_state& 
     }
 }
 
+static disk worth_before(const volume& target, const state::volume_state& before) {
+    return before.disk == disk::negotiating ? target.negotiated_disk : before.disk;
+}
+
 static bool is_unconfirmed(const volume& target, const state::volume_state& before,
                            const state::volume_state& after) {
-    const disk was = before.disk == disk::negotiating ? target.negotiated_disk : before.disk;
     const bool is_connected = after.connection >= connection::connected;
     const bool is_compared = is_connected && after.peer_disk > disk::inconsistent;
     const bool may_be_behind =
-        was == disk::consistent ||
+        worth_before(target, before) == disk::consistent ||
         (before.connection < connection::connected && before.peer_disk > disk::outdated);
     return (target.is_unconfirmed ||
             (may_be_behind && is_connected && after.peer_disk < disk::inconsistent)) &&
@@ -337,6 +341,8 @@ void state_changes::at_change(volume& target, const state::volume_state& before,
                                     after.connection >= connection::connected;
     note_who_is_behind(target.at_peer, before, after);
     target.is_unconfirmed = is_unconfirmed(target, before, after);
+    target.was_only_consistent |= worth_before(target, before) == disk::consistent;
+    target.was_only_consistent &= target.is_unconfirmed;
     // Demoted with errors it has told nobody that anything was written.
     target.generation_is_idle &=
         after.role != role::primary || after.suspended_fencing || after.disk < disk::inconsistent;
@@ -361,14 +367,14 @@ void state_changes::at_change(volume& target, const state::volume_state& before,
         target.effective_generation = state::presented_by_peer(
             before, after, target.effective_generation, target.at_peer.uuids->current);
     }
-    if (after.role != role::primary || after.disk >= disk::inconsistent) {
-        target.at_peer.is_out_for_lost_disk = false;
-        // With its own disk back as Outdated, and no other, it still completes nothing.
-        if (after.role != role::primary || after.disk != disk::outdated ||
-            after.peer_disk == disk::up_to_date) {
-            target.presented_before = 0;
-        }
+    // With its own disk back as Outdated, and no other, it still completes nothing.
+    const bool is_useless = after.disk == disk::outdated && after.peer_disk != disk::up_to_date;
+    if (after.role != role::primary || (after.disk >= disk::inconsistent && !is_useless)) {
+        target.presented_before = 0;
     }
+    target.at_peer.is_out_for_lost_disk &= after.disk < disk::inconsistent &&
+                                           after.peer_role != role::primary &&
+                                           after.role == before.role;
     if (target.disk != nullptr && after.disk > disk::attaching) {
         const auto stored = state::unpack_flags(target.disk->super.flags);
         const bool fence_disks = target.options.fencing == options::fencing::resource_and_stonith;
@@ -381,8 +387,7 @@ void state_changes::at_change(volume& target, const state::volume_state& before,
             before.disk >= disk::inconsistent && after.disk < disk::inconsistent;
         if (loses_data) {
             target.at_peer.is_out_for_lost_disk =
-                after.role == role::primary && before.peer_disk == disk::outdated &&
-                before.connection < connection::connected &&
+                before.peer_disk == disk::outdated && before.connection < connection::connected &&
                 target.options.fencing != options::fencing::dont_care;
             const bool was_in_sync = before.disk == disk::up_to_date &&
                                      before.peer_disk == disk::up_to_date &&
@@ -461,6 +466,7 @@ void state_changes::note_who_is_behind(peer_volume& target, const state::volume_
     target.lost_writes &= !in_sync && !asks_no_more;
     target.lacks_completed &= !in_sync && !asks_no_more;
     target.left_unflushed |= loses_primary;
+    target.may_cache |= before.peer_role == role::primary && after.peer_role == role::secondary;
     target.own_behind |=
         after.connection == connection::wf_bitmap_t || after.connection == connection::behind;
     target.is_behind |=

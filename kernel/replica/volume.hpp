@@ -105,6 +105,7 @@ struct volume {
     // A peer without a disk has connected, whose own may be newer; compared with none, nor used,
     // since.
     bool is_unconfirmed = false;
+    bool was_only_consistent = false; // before that
     // Only the peer has some of what was completed; not in sync since.
     bool peer_is_ahead = false;
     // Some of what was completed may be in no copy any more: the next flush says so.

@@ -57,6 +57,11 @@ void forget_peer_without_connection(const volume_state& before, volume_state& at
     }
     at.sync_paused_peer = false;
     at.peer_role = role::unknown;
+    // (The in-kernel DRBD leaves it UpToDate.)
+    if (context.was_only_consistent && before.connection >= connection::connected &&
+        before.peer_disk < disk::inconsistent && at.role != role::primary) {
+        at.disk = std::min(at.disk, disk::consistent);
+    }
     // Another Primary goes on reading where it is in sync already: it has to be fenced, whatever
     // its disk. (The in-kernel DRBD goes on at once.)
     const bool parts_from_primary =

@@ -87,6 +87,8 @@ struct transition_context {
     // source's disk fails before the first block was copied.)
     bool own_behind = false;
     bool peer_behind = false;
+    // The disk is UpToDate only because the peer has none that it could be compared with.
+    bool was_only_consistent = false;
 };
 
 // Mask and value of a wanted change, in the bits of the STATE packet.

@@ -343,7 +343,7 @@ void two_that_attach_at_once_do_not_both_stay_source(void**) {
         it.expect(it.attach(it.a), "attached again");
         it.run_for(20 * second);
         it.net.faults.delay_max = millisecond;
-        if (!it.is_in_sync()) {
+        if (!it.wait_in_sync(10 * second)) {
             const auto refused = [&](unsigned side) {
                 return it.volume(side).at[only_peer].state.connection == connection::standalone;
             };
@@ -480,6 +480,35 @@ void a_disk_that_missed_writes_is_not_current_without_the_peer(void**) {
     }
 }
 
+// An engine that was killed, or a write that has failed, leaves such a page. Nothing else flushes a
+// device that has only metadata.
+void marks_that_were_read_from_a_cache_outlive_a_loss_of_power(void**) {
+    struct : simulation::disk_user {
+        void disk_done(std::uint64_t, replica::disk_request&, int) override {}
+    } nobody;
+    story it(settings_with(on_io_error::detach));
+    simulation::node& own = *it.nodes[it.b];
+    it.disconnect(it.b);
+    for (std::uint64_t marked = 1; marked <= 8; ++marked) {
+        own.kill();
+        simulation::sector page{};
+        page[0] = static_cast<std::byte>((1U << marked) - 1);
+        replica::disk_request write;
+        write.op = replica::disk_request::operation::write;
+        write.offset = simulation::layout_of(own.metadata_at(0)).bitmap_offset;
+        write.size = page.size();
+        write.memory = page.data();
+        own.metadata_disk(0).submit(write, nobody, 0);
+        it.run_for(second);
+        own.start();
+        it.expect(it.attach(it.b), "the next engine has the disk");
+        own.crash(true);
+        own.start();
+        it.expect(it.attach(it.b), "and the next start of the machine");
+        assert_int_equal(it.volume(it.b).at[only_peer].out_of_sync_kib, 4 * marked);
+    }
+}
+
 } // namespace
 
 int main() {
@@ -500,6 +529,7 @@ int main() {
         cmocka_unit_test(commands_during_an_attach_do_not_disturb_it),
         cmocka_unit_test(a_detach_during_an_attach_comes_after_it),
         cmocka_unit_test(a_disk_that_missed_writes_is_not_current_without_the_peer),
+        cmocka_unit_test(marks_that_were_read_from_a_cache_outlive_a_loss_of_power),
     };
     return cmocka_run_group_tests_name("attach", tests, nullptr, nullptr);
 }

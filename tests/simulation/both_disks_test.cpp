@@ -231,6 +231,81 @@ void a_survivor_whose_disk_comes_after_the_connection_is_the_source(void**) {
     }
 }
 
+// The Primary has lost its cache, and the peer that has not was seen without its disk only.
+void a_disk_that_was_compared_with_none_is_consistent_again(void**) {
+    fenced_pair it;
+    it.nodes[it.a]->crash(true);
+    drop_disk(it, it.b);
+    it.nodes[it.a]->start();
+    it.expect(it.attach(it.a), "A is back");
+    it.connect_both();
+    it.wait([&] { return it.disk_of(it.a) == disk::up_to_date; }, "B has no disk to compare");
+    it.lose_link();
+    it.expect(it.disk_of(it.a) == disk::consistent, "it knows no more than before");
+}
+
+// B's next engine hears first of the old disk that the Primary tries in vain.
+void a_restarted_secondary_takes_the_disk_that_it_made_a_generation_on(void**) {
+    fenced_pair it;
+    it.handler_exits(it.a, "fence-disk", 4);
+    drop_disk(it, it.a);
+    it.run_for(second);
+    drop_disk(it, it.b);
+    it.run_for(second);
+    it.nodes[it.b]->kill();
+    it.nodes[it.b]->start();
+    it.connect_both();
+    it.run_for(5 * second);
+    it.attach(it.a);
+    it.run_for(second);
+    it.expect(it.attach(it.b), "B has its disk again");
+    it.run_for(second);
+    it.expect(it.attach(it.a), "and A");
+    it.converge();
+}
+
+// Its promotion had waited. The disk would be promoted without a question when it is back.
+void nobody_is_promoted_on_a_disk_that_his_lost_one_takes_for_outdated(void**) {
+    fenced_pair it;
+    it.handler_exits(it.b, "fence-disk", 4);
+    it.nodes[it.a]->crash(true);
+    it.run_for(second);
+    it.nodes[it.b]->peer().outdate_peer();
+    it.run_for(second);
+    drop_disk(it, it.b);
+    it.nodes[it.a]->start();
+    it.expect(it.attach(it.a), "A is back");
+    it.connect_both();
+    it.wait([&] { return it.peer_disk_of(it.b) == disk::up_to_date; }, "B has none to compare");
+    it.expect(!it.primary(it.b), "B is not promoted");
+    it.expect(it.attach(it.b) && it.wait_in_sync() && it.primary(it.b), "until it has its disk");
+}
+
+void a_promotion_that_another_one_has_overtaken_makes_no_generation(void**) {
+    fenced_pair it;
+    it.expect(it.secondary(it.a), "nobody is Primary");
+    it.lose_link();
+    it.handler_hangs(it.a, "fence-peer");
+    it.handler_hangs(it.a, "fence-disk");
+    it.nodes[it.a]->machine().primary(false, [](const replica::outcome&) {});
+    it.wait_called(it.a, "fence-peer");
+    const std::uint64_t first = it.last_call(it.a).id;
+    drop_disk(it, it.a);
+    it.net.faults.cut = false;
+    it.wait([&] { return it.peer_disk_of(it.a) == disk::up_to_date; }, "connected again");
+    it.expect(it.primary(it.a), "A is Primary on B's disk");
+    it.run_for(second);
+    drop_disk(it, it.b);
+    it.lose_link();
+    it.expect(it.attach(it.a), "A has its old disk");
+    it.net.faults.cut = false;
+    it.wait([&] { return it.peer_disk_of(it.a) == disk::diskless; }, "and its peer");
+    it.nodes[it.a]->end_helper(first, 1);
+    it.run_for(second);
+    it.expect(it.attach(it.b), "B's disk is still the one in use");
+    it.converge();
+}
+
 } // namespace
 
 int main() {
@@ -245,6 +320,10 @@ int main() {
         cmocka_unit_test(a_full_sync_waits_for_a_disk_that_the_peer_has_not_heard_of),
         cmocka_unit_test(a_primary_takes_its_disk_back_as_often_as_it_loses_it),
         cmocka_unit_test(a_survivor_whose_disk_comes_after_the_connection_is_the_source),
+        cmocka_unit_test(a_disk_that_was_compared_with_none_is_consistent_again),
+        cmocka_unit_test(a_restarted_secondary_takes_the_disk_that_it_made_a_generation_on),
+        cmocka_unit_test(nobody_is_promoted_on_a_disk_that_his_lost_one_takes_for_outdated),
+        cmocka_unit_test(a_promotion_that_another_one_has_overtaken_makes_no_generation),
     };
     return cmocka_run_group_tests_name("both disks lost", tests, nullptr, nullptr);
 }

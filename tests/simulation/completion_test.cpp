@@ -382,6 +382,25 @@ void a_crashed_primary_resyncs_the_extents_of_its_log_and_no_more(void**) {
     }
 }
 
+// The former Primary is still flushing by itself, and would be the source if both lost power.
+void a_flush_covers_what_the_peer_has_written_before_it_was_demoted(void**) {
+    story it;
+    it.up_and_synced();
+    it.write(0, 0, 0, 8);
+    it.all_requests_end();
+    it.run_for(second);
+    simulation::disk& slow = it.nodes[0]->data_disk(0);
+    slow.faults.flush_latency = second;
+    const auto before = slow.flushes;
+    it.nodes[0]->machine().secondary([](const replica::outcome&) {});
+    it.expect_within([&] { return it.nodes[1]->state().peer_role == state::role::secondary; },
+                     "demoted");
+    it.expect(it.primary(1), "B takes over");
+    it.flush(1, 0);
+    it.all_requests_end();
+    it.expect(slow.flushes > before, "A has flushed as well");
+}
+
 } // namespace
 
 int main() {
@@ -400,6 +419,7 @@ int main() {
         cmocka_unit_test(flushed_writes_survive_the_loss_of_both_nodes),
         cmocka_unit_test(a_flush_alone_waits_until_the_disk_says_that_it_went_on_alone),
         cmocka_unit_test(a_crashed_primary_resyncs_the_extents_of_its_log_and_no_more),
+        cmocka_unit_test(a_flush_covers_what_the_peer_has_written_before_it_was_demoted),
     };
     return cmocka_run_group_tests_name("simulation_completion", tests, nullptr, nullptr);
 }

@@ -100,12 +100,14 @@ void a_disk_is_compared_with_what_the_peer_says_when_it_knows_of_it(void**) {
     metadata_of_b.faults.hung = true;
     it.nodes[it.b]->attach(0, [](const replica::outcome&) {});
     it.net.faults.cut = false;
+    it.net.faults.data_cut_from[it.b] = true;
     it.wait(
         [&] {
             return it.volume(it.b).at[only_peer].state.connection == connection::wf_report_params;
         },
         "B tells that it has no disk");
     it.net.faults.cut_from[it.a] = true;
+    it.net.faults.data_cut_from[it.b] = false;
     it.wait([&] { return it.peer_disk_of(it.a) == disk::diskless; }, "A has heard that");
     metadata_of_b.unhang();
     it.wait([&] { return it.disk_of(it.b) == disk::negotiating; }, "B has its disk again");

@@ -513,6 +513,27 @@ void a_disk_is_not_compared_with_what_the_peer_said_before_it_heard_of_the_loss(
     it.converge();
 }
 
+void a_resync_whose_target_fails_a_block_ends_on_both_nodes(void**) {
+    auto settings = story::small_pair();
+    settings.disk.on_io_error = on_io_error::pass_on;
+    settings.external_metadata = true;
+    story it(settings);
+    it.break_writes(it.b);
+    it.run([&](replica::on_outcome done) {
+        it.nodes[it.b]->machine().invalidate(0, std::move(done));
+    });
+    it.wait([&] { return it.nodes[it.b]->data_disk(0).errors() > 0; }, "a block fails");
+    it.break_writes(it.b, false);
+    it.run_for(20 * second);
+    for (const unsigned side : {it.a, it.b}) {
+        it.expect(it.nodes[side]->state().connection == state::connection::connected, "it is over");
+    }
+    it.expect(it.peer_disk_of(it.a) == disk::inconsistent, "the target lacks something");
+    it.disconnect(it.b);
+    it.connect_both();
+    it.converge();
+}
+
 } // namespace
 
 int main() {
@@ -540,6 +561,7 @@ int main() {
         cmocka_unit_test(a_write_that_fails_on_a_disk_which_has_become_a_source_is_not_done),
         cmocka_unit_test(
             a_disk_is_not_compared_with_what_the_peer_said_before_it_heard_of_the_loss),
+        cmocka_unit_test(a_resync_whose_target_fails_a_block_ends_on_both_nodes),
     };
     return cmocka_run_group_tests_name("io errors", tests, nullptr, nullptr);
 }

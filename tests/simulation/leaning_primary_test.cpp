@@ -470,6 +470,24 @@ void nothing_is_left_to_a_peer_that_is_asked_to_part(void**) {
     it.converge();
 }
 
+// An answer in the next resync would pass for that of another request, and let a write go first.
+void requests_that_come_after_the_end_of_their_resync_are_answered_at_once(void**) {
+    leaning_primary it;
+    it.nodes[it.a]->machine().invalidate(0, [](const replica::outcome&) {});
+    it.wait([&] { return it.nodes[it.a]->state().connection == state::connection::sync_target; },
+            "the resync begins");
+    it.write(it.a, 0, 8192, 256); // so the source holds requests back
+    it.wait_quiet();
+    it.flush(it.a, 0);
+    it.wait_quiet();
+    it.net.faults.cut_from[it.b] = true;
+    it.nodes[it.b]->machine().detach(0, true, [](const replica::outcome&) {});
+    it.run_for(250 * millisecond); // A goes on asking
+    it.net.faults.cut_from[it.b] = false;
+    it.run_for(second);
+    assert_int_equal(it.volume(it.b).at[only_peer].unacked, 0);
+}
+
 } // namespace
 
 int main() {
@@ -494,6 +512,7 @@ int main() {
         cmocka_unit_test(a_refused_peer_makes_no_generation),
         cmocka_unit_test(a_verify_does_not_make_a_disk_good),
         cmocka_unit_test(nothing_is_left_to_a_peer_that_is_asked_to_part),
+        cmocka_unit_test(requests_that_come_after_the_end_of_their_resync_are_answered_at_once),
     };
     return cmocka_run_group_tests_name("leaning_primary", tests, nullptr, nullptr);
 }

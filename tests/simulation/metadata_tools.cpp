@@ -9,7 +9,6 @@
 #include "kernel/format/pair_superblock.hpp"
 
 namespace lockstep::simulation {
-namespace {
 
 format::geometry layout_of(const metadata_place& at) {
     const bool internal = at.where.kind == format::placement_kind::internal;
@@ -19,6 +18,8 @@ format::geometry layout_of(const metadata_place& at) {
     LOCKSTEP_CHECK(made.has_value());
     return *made;
 }
+
+namespace {
 
 void write_empty_log(const metadata_place& at) {
     const auto layout = layout_of(at);

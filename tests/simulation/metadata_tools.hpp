@@ -13,6 +13,7 @@ struct metadata_place {
     std::uint32_t v09_bitmaps = 0;  // 0: v08
 };
 
+format::geometry layout_of(const metadata_place& at);
 // create-md.
 void create_metadata(const metadata_place& at);
 // create-md, and what restore-md would do for two disks known to be equal: both UpToDate of one

@@ -192,7 +192,7 @@ void observer::look() {
             up_to_date_by_its_word(side)) {
             stale_[side] = false; // what it has leaned on, it has got
         }
-        if (!is_primary(other) || replaced_[other]) {
+        if (!is_primary(other) || world_.is_replaced[other]) {
             continue; // nothing is written that this one could miss
         }
         const bool has_caught_up = up_to_date_by_its_word(side);

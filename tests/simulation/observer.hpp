@@ -29,7 +29,7 @@ public:
     // Its disk has failed, or is given up by force whatever it has.
     void now_without_disk(unsigned side);
     // It is Primary in name only: another one was promoted since, and it completes nothing.
-    void now_replaced(unsigned side, bool replaced) { replaced_[side] = replaced; }
+    void now_replaced(unsigned side, bool replaced) { world_.is_replaced[side] = replaced; }
     // A handler has told the other node that this one is out.
     void now_fenced(unsigned side) { fenced_[side] = true; }
     bool fenced(unsigned side) const { return fenced_[side]; }
@@ -99,7 +99,6 @@ private:
     std::array<bool, 2> kept_for_peer_{};
     std::array<bool, 2> fenced_{};
     std::array<bool, 2> excluded_{};
-    std::array<bool, 2> replaced_{};
     std::array<std::uint64_t, 2> errors_{};
     std::array<instant, 2> unheard_error_until_{};
     std::array<bool, 2> was_primary_{};

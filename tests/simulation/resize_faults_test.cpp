@@ -183,7 +183,10 @@ void a_disk_that_fails_a_write_before_the_new_part_is_synced_is_no_source(void**
     it.expect_within([&] { return primary.helpers_called.contains("before-resync-source"); },
                      "the handler runs");
     primary.data_disk(0).faults.write_error_permille = 1000;
+    primary.data_disk(0).faults.hung = true;
     it.write(0, 0, 0, 8, true);
+    it.run_for(100 * simulation::millisecond);
+    primary.data_disk(0).unhang();
     it.all_requests_end();
     primary.data_disk(0).faults = {};
     assert_int_equal(it.writes_failed, 0);
@@ -443,6 +446,57 @@ void two_primaries_that_resize_at_once_do_not_wait_for_each_other(void**) {
     }
 }
 
+// The attach of a disk that has grown begins a new activity log, and is cut off at any write.
+void a_log_that_was_begun_anew_in_part_forgets_no_later_write(void**) {
+    for (unsigned writes = 1; writes < 10; ++writes) {
+        growing it;
+        it.nodes[0]->size_option[0] = it.nodes[1]->size_option[0] = 8192;
+        it.up_and_synced();
+        it.run([&](replica::on_outcome done) {
+            it.nodes[1]->machine().detach(0, false, std::move(done));
+        });
+        it.nodes[1]->size_option[0] = 12288;
+        const auto& written = it.nodes[1]->metadata_disk(0).counters.writes;
+        const auto before = written;
+        it.net.faults.cut = true;
+        it.nodes[1]->attach(0, [](const replica::outcome&) {});
+        it.expect_within([&] { return written >= before + writes; }, "it writes");
+        it.nodes[1]->crash(true);
+        it.net.faults.cut = false;
+        it.nodes[1]->size_option[0] = 8192;
+        it.restart(1);
+        it.expect(it.wait_in_sync() && it.secondary(0) && it.primary(1), "B is Primary");
+        it.write(1, 0, 0, 8);
+        it.all_requests_end();
+        it.nodes[1]->crash(true);
+        it.nodes[1]->start();
+        it.expect(it.attach(1), "B is back");
+        it.expect(it.out_of_sync_kib(1) >= 4096, "the log has the extent that was written to");
+    }
+}
+
+// It is on the disk, holds the activity log, and has to be written once more.
+void a_write_that_has_lost_a_conflict_does_not_wait_for_the_resize(void**) {
+    for (const unsigned resizes : {0, 1}) {
+        auto settings = simulation::small_pair();
+        settings.net.allow_two_primaries = true;
+        growing it(settings);
+        it.up_and_synced();
+        it.expect(it.primary(1), "both are Primary");
+        it.some_writes_succeed(0, 1);
+        it.some_writes_succeed(1, 1);
+        it.grow_devices(far_sectors);
+        it.net.faults.data_cut_from = {true, true};
+        it.write(0, 0, 0, 16);
+        it.write(1, 0, 8, 16);
+        it.begin_resize(resizes);
+        it.run_for(10 * simulation::millisecond);
+        it.net.faults.data_cut_from = {};
+        it.expect_within([&] { return it.quiet(); }, "no write waits for long", 2 * second);
+        it.grown_to(far_sectors);
+    }
+}
+
 } // namespace
 
 int main() {
@@ -464,6 +518,8 @@ int main() {
         cmocka_unit_test(a_verify_does_not_take_the_place_of_a_sync_whose_handler_runs),
         cmocka_unit_test(a_device_that_grows_during_a_verify_is_synced),
         cmocka_unit_test(two_primaries_that_resize_at_once_do_not_wait_for_each_other),
+        cmocka_unit_test(a_log_that_was_begun_anew_in_part_forgets_no_later_write),
+        cmocka_unit_test(a_write_that_has_lost_a_conflict_does_not_wait_for_the_resize),
     };
     return cmocka_run_group_tests_name("simulation_resize_faults", tests, nullptr, nullptr);
 }

@@ -216,10 +216,12 @@ void world::flush(unsigned side, volume_number volume) {
     if (verbose) {
         print(side, fmt::format("[{}] FLUSH of {}", volume, issued));
     }
-    // Beside another Primary, or one that it takes to be there still, it speaks of its own writes.
+    // Beside another Primary, one that it takes to be there still, or one that has replaced it, it
+    // speaks of its own writes.
     const node& other = *nodes[1 - side];
     const bool alone = (!other.alive() || other.state(volume).role != state::role::primary) &&
-                       nodes[side]->state(volume).peer_role != state::role::primary;
+                       nodes[side]->state(volume).peer_role != state::role::primary &&
+                       !is_replaced[side];
     request->done = [this, side, volume, issued, alone](client_request&, int error) {
         ++requests_done;
         if (verbose) {

@@ -32,6 +32,8 @@ public:
     std::array<std::unique_ptr<node>, 2> nodes;
     std::vector<model> models; // by volume
     bool verbose = false;
+    // It is Primary in name only: the other one was promoted since.
+    std::array<bool, 2> is_replaced{};
     // Called after each event.
     std::function<void()> on_event;
     // A client heard that what it has written is safe.

@@ -217,7 +217,7 @@ void write_path::start_flush(app_request& flush) {
     // Either can end at once; the count keeps the request alive until both were begun.
     flush.local = has_disk ? local_part::pending : local_part::none;
     flush.at[only_peer].net = net_part::none;
-    if (ask_peer && !has_disk) {
+    if (ask_peer) {
         all_.epochs.send_empty_writes();
     }
     if (ask_peer && all_.epochs.wait_for_all(flush)) {
@@ -259,7 +259,9 @@ void write_path::go(app_request& write) {
         retire(write);
         return;
     }
-    if (target.pauses_for_size() || target.state.suspended() ||
+    // A change of the size waits for one that has lost a conflict, and still holds the log.
+    const bool is_awaited = write.on_disk_only && write.extent_held;
+    if ((target.pauses_for_size() && !is_awaited) || target.state.suspended() ||
         !takes_requests(target, all_.peer.link.rules.version)) {
         // The state changed while the write waited. In the middle of a handshake it would be
         // neither in the bitmap that the peer was told of, nor sent.

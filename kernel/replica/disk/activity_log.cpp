@@ -192,12 +192,6 @@ activity_log::transaction activity_log::prepare_transaction(byte_span block) {
     return build(block, changes, evictions);
 }
 
-activity_log::transaction activity_log::prepare_empty_transaction(byte_span block) {
-    LOCKSTEP_CHECK(!under_way_);
-    under_way_ticket_ = 0;
-    return build(block, 0, 0);
-}
-
 activity_log::transaction activity_log::build(byte_span block, std::uint32_t changes,
                                               std::uint32_t evictions) {
     under_way_ = true;
@@ -229,9 +223,7 @@ void activity_log::commit_transaction() {
             push_back(idle_, at);
         }
     }
-    if (under_way_ticket_ != 0) {
-        committed_ = under_way_ticket_;
-    }
+    committed_ = under_way_ticket_;
 }
 
 bool activity_log::is_active(std::uint32_t extent) const {

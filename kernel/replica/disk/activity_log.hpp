@@ -86,9 +86,6 @@ public:
     bool transaction_under_way() const { return under_way_; }
     // Builds the next transaction in `block` (4096 bytes) from the oldest up to 64 changes.
     transaction prepare_transaction(byte_span block);
-    // One without changes, as DRBD writes to every block of a new ring before its first use: call
-    // ring().total_blocks() times, each followed by commit_transaction().
-    transaction prepare_empty_transaction(byte_span block);
     // The transaction is on stable storage: its extents are active.
     void commit_transaction();
     // Tickets up to this one may go.

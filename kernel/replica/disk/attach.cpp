@@ -171,8 +171,13 @@ bool disk_management::fits_generation(volume& target) {
     // The peer has made a generation for what was to come without this disk, and nothing came.
     const bool nothing_since = target.presented_before != 0 && !target.peer_is_ahead &&
                                state::identity(target.presented_before) == state::identity(own);
-    if (!lacks_writes &&
-        (nothing_since || state::may_attach_generation(target.at_peer.whole_state(),
+    // The Primary judges that one itself: what it had told a restarted engine may be an old disk's.
+    const bool goes_on_from_it = target.state.role != state::role::primary &&
+                                 target.disk->super.uuids.bitmap != 0 &&
+                                 state::identity(target.disk->super.uuids.bitmap) ==
+                                     state::identity(target.effective_generation);
+    if (!lacks_writes && (nothing_since || goes_on_from_it ||
+                          state::may_attach_generation(target.at_peer.whole_state(),
                                                        target.effective_generation, own))) {
         return true;
     }

@@ -314,6 +314,12 @@ void local_disk::superblock_flushed(int error) {
         superblock_written(error);
         return;
     }
+    if (!properties.internal_metadata && owner_.options.md_flushes &&
+        !std::exchange(metadata_flushed_, true)) {
+        super_request_.device = backing::metadata; // the same flush once more
+        submit(super_request_);
+        return;
+    }
     // The sector with the magic and the current generation comes last: it makes the rest true.
     const std::uint32_t first = properties.logical_block_bytes;
     write_superblock_from(on_disk_.is_v09() && first < format::block_bytes ? first : 0);

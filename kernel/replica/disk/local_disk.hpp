@@ -2,6 +2,7 @@
 // the right order. Lives from attach to detach, and longer if a request never comes back.
 //
 // What must be durable before what:
+//   - what the attach has read of the metadata, perhaps from a cache, before the disk is used;
 //   - an extent is in the activity log before a write in it is issued or sent;
 //   - before the log forgets an extent: the data device is flushed, and the bitmap pages of that
 //     extent are stored;
@@ -99,7 +100,8 @@ public:
     // --- activity log ---
     // Writes transactions while any is needed; tells the owner after each commit.
     void pump_log();
-    // Writes an empty ring, before first use of a new layout.
+    // Writes an empty ring, before first use of a new layout. Its blocks have no numbers: if it is
+    // cut off, the transactions of the next attach would pass for older ones.
     void initialise_log(on_stored done);
 
     // --- requests ---
@@ -194,7 +196,8 @@ private:
     bool super_due_ = false;       // waits for the peer's writes
     std::uint32_t peer_waits_ = 0; // how many generations do
     std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
-    bool super_held_ = true; // nothing is stored before it is known what stands there
+    bool super_held_ = true;        // nothing is stored before it is known what stands there
+    bool metadata_flushed_ = false; // their own device, once
     std::uint32_t stored_flags_ = 0;
     std::uint32_t writing_flags_ = 0;
     disk_request super_request_;

@@ -122,12 +122,12 @@ void local_disk::log_block_written(int error) {
         }
         return;
     }
-    log->commit_transaction();
     if (empty_blocks_left_ > 0) {
         --empty_blocks_left_;
         write_next_empty_block();
         return;
     }
+    log->commit_transaction();
     if (!abandoned_) {
         all_.writes.log_committed(owner_);
     }
@@ -147,7 +147,9 @@ void local_disk::write_next_empty_block() {
         done(true);
         return;
     }
-    transaction_ = log->prepare_empty_transaction({log_buffer_, format::block_bytes});
+    format::encode_al_initialized({log_buffer_, format::block_bytes});
+    transaction_ = {};
+    transaction_.ring_block = empty_blocks_left_ - 1;
     write_log_block();
 }
 

@@ -91,8 +91,8 @@ struct peer_volume {
 
     // Of its engine that we were connected with last; 0: not known.
     std::uint64_t incarnation = 0;
-    // It has writes of an earlier connection, or of the time when our disk counted, in its cache
-    // perhaps.
+    // It has writes of an earlier connection, of the time when our disk counted, or of its own time
+    // as Primary in its cache perhaps.
     bool may_cache = false;
     // It had not flushed all that our disk had when it was lost; and it has been restarted since.
     // Until both are in sync: with our disk gone as well, its data are older than what was read.
@@ -107,7 +107,8 @@ struct peer_volume {
     // taken part in a resync since.
     bool lacks_completed = false;
     // Our disk was lost while it said that the peer's is Outdated. When it is back it counts
-    // without a question, so nothing may be written to the peer's alone until then.
+    // without a question, so nothing may be written to the peer's alone until then; or until
+    // somebody has changed a role.
     bool is_out_for_lost_disk = false;
     // All that is marked comes from a command (invalidate, invalidate-remote) that a Secondary got
     // while the two were in sync, or from the attach of a disk that was in sync or has only grown:

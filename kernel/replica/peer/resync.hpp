@@ -93,7 +93,9 @@ private:
     void checksum_read_done(peer_request& request, int error);
     void write_done(peer_request& write, int error);
     void admit_write(peer_request& write);
-    void give_back_asked(peer_volume& target, std::uint64_t sector);
+    // False: this is an answer to an earlier resync, or the second one. Nothing has kept the
+    // application's writes away from these blocks, so it counts for nothing.
+    bool give_back_asked(peer_volume& target, std::uint64_t sector, std::uint32_t size);
     void left_flight(peer_volume& target, std::uint32_t size);
     void check_finished(peer_volume& target);
     void finished(peer_volume& target);

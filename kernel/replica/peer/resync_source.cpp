@@ -49,6 +49,10 @@ void resync_runner::serve_request(peer_volume& target, const wire::digest_reques
 // The application has right of way: while it is busy, only c-min-rate of the resync is served.
 void resync_runner::serve(peer_request& request) {
     peer_volume& target = *request.target;
+    if (target.state.connection <= connection::connected) {
+        retry(request); // its resync is over: no tick would come before the next one
+        return;
+    }
     auto& throttle = target.pace.throttle();
     if (!target.reads_throttled.empty() || !throttle.may_begin(all_.now())) {
         target.reads_throttled.push_back(request);

@@ -116,11 +116,14 @@ void resync_runner::send_request(peer_volume& target, std::uint64_t sector, std:
     retry(*read);
 }
 
-void resync_runner::give_back_asked(peer_volume& target, std::uint64_t sector) {
-    if (peer_request* asked =
-            peer_requests::find_asked(target, sector, peer_request::kind::resync_request)) {
-        peer_.requests.release(*asked);
+bool resync_runner::give_back_asked(peer_volume& target, std::uint64_t sector, std::uint32_t size) {
+    peer_request* const asked =
+        peer_requests::find_asked(target, sector, peer_request::kind::resync_request);
+    if (asked == nullptr || asked->size != size) {
+        return false;
     }
+    peer_.requests.release(*asked);
+    return true;
 }
 
 void resync_runner::left_flight(peer_volume& target, std::uint32_t size) {
@@ -142,7 +145,9 @@ void resync_runner::reply_received(peer_volume& target, const wire::data_header&
                               "RS_DATA_REPLY for a block that was not asked for");
         return;
     }
-    give_back_asked(target, head.sector);
+    if (!give_back_asked(target, head.sector, size)) {
+        return;
+    }
     peer_request* write = peer_.requests.take(target, peer_request::kind::resync_write);
     LOCKSTEP_CHECK(write != nullptr); // place_data() kept some back
     write->op = disk_request::operation::write;
@@ -164,7 +169,9 @@ void resync_runner::deallocated_received(peer_volume& target, const wire::block_
                               "RS_DEALLOCATED for a block that was not asked for");
         return;
     }
-    give_back_asked(target, range.sector);
+    if (!give_back_asked(target, range.sector, range.size_bytes)) {
+        return;
+    }
     peer_request* write = peer_.requests.take(target, peer_request::kind::resync_write);
     if (write == nullptr) {
         all_.states.drop_link(connection::network_failure, "too many requests of the peer");
@@ -245,12 +252,11 @@ void resync_runner::in_sync_received(peer_volume& target, const wire::block_ack&
     }
     const peer_request* const asked =
         peer_requests::find_asked(target, ack.sector, peer_request::kind::resync_request);
-    if (asked == nullptr) {
-        return; // it was asked in an earlier resync
-    }
     // What the peer has compared is not what is there now: the block is asked for again.
-    const bool spoiled = asked->failed;
-    give_back_asked(target, ack.sector);
+    const bool spoiled = asked != nullptr && asked->failed;
+    if (!give_back_asked(target, ack.sector, ack.size_bytes)) {
+        return;
+    }
     if (target.own.disk != nullptr && !spoiled) {
         target.own.disk->bits.clear(ack.sector, ack.size_bytes / 512);
         target.run.same_checksum_bits += ack.size_bytes / 4096;
@@ -262,11 +268,9 @@ void resync_runner::in_sync_received(peer_volume& target, const wire::block_ack&
 void resync_runner::refused(peer_volume& target, const wire::block_ack& ack, bool cancelled) {
     if (peer_.verify.refused(target, ack, cancelled) ||
         target.state.connection == connection::verify_s ||
-        peer_requests::find_asked(target, ack.sector, peer_request::kind::resync_request) ==
-            nullptr) {
+        !give_back_asked(target, ack.sector, ack.size_bytes)) {
         return;
     }
-    give_back_asked(target, ack.sector);
     if (!cancelled) {
         count_failed(target, ack.sector, ack.size_bytes);
     }

@@ -169,6 +169,28 @@ void who_gave_up_before_his_daemon_began_is_connected_again(void**) {
     }
 }
 
+// It was connected when the daemon began, and has given up before that has heard all of it.
+void who_gave_up_as_his_daemon_began_is_connected_again(void**) {
+    node here;
+    here.kept.primary = self;
+    here.kept.in_sync = {self};
+    here.facts.running = here.facts.primary = here.facts.up_to_date = true;
+    here.facts.stands_alone = true;
+    here.facts.refusals = 1;
+    here.engine([](engine_facts&) {});
+    assert_true(here.commands == command_list{engine_command::connect});
+}
+
+void a_peer_that_has_just_connected_is_given_time_to_attach_its_disk(void**) {
+    node here;
+    here.engine([](engine_facts& its) { its.running = its.up_to_date = its.connected = true; });
+    here.arbiter.want_primary(true);
+    assert_false(here.proposed.has_value());
+    here.wake_at(here.clock + outdate_limit);
+    assert_string_equal(here.commit().c_str(), "claim");
+    assert_true(here.commands == command_list{engine_command::promote});
+}
+
 // Whatever keeps them apart may end over there.
 void a_peer_that_was_refused_is_tried_less_and_less_often(void**) {
     node here;
@@ -539,6 +561,8 @@ int main() {
         cmocka_unit_test(who_alone_has_everything_notes_that_the_peer_is_out),
         cmocka_unit_test(a_primary_that_refused_its_peer_connects_when_its_disk_is_back),
         cmocka_unit_test(who_gave_up_before_his_daemon_began_is_connected_again),
+        cmocka_unit_test(who_gave_up_as_his_daemon_began_is_connected_again),
+        cmocka_unit_test(a_peer_that_has_just_connected_is_given_time_to_attach_its_disk),
         cmocka_unit_test(a_peer_that_was_refused_is_tried_less_and_less_often),
         cmocka_unit_test(who_has_found_a_split_brain_waits_for_a_person),
         cmocka_unit_test(a_promotion_that_nobody_has_seen_is_over),

@@ -290,25 +290,6 @@ void changes_during_a_transaction_go_into_the_next(void**) {
     assert_int_equal(log.committed(), 2);
 }
 
-void a_new_ring_is_filled_with_empty_transactions(void**) {
-    const format::al_striping ring{4, 16};
-    activity_log log(67, ring, 0);
-    area disk(ring);
-    block out;
-    for (std::uint64_t i = 0; i < ring.total_blocks(); ++i) {
-        const auto built = log.prepare_empty_transaction(out);
-        assert_int_equal(built.number, i);
-        disk.write(built.ring_block, out);
-        log.commit_transaction();
-    }
-    assert_int_equal(log.committed(), 0);
-    assert_true(disk.replay().empty());
-    log.begin(9, 9);
-    const auto built = log.prepare_transaction(out);
-    assert_int_equal(built.number, 64); // DRBD 8.4: the first real one after N empty ones is N
-    assert_int_equal(built.ring_block, 0);
-}
-
 void the_context_goes_round_by_919_slots(void**) {
     activity_log log(1237, {}, 0);
     block out;
@@ -342,7 +323,6 @@ int main() {
         cmocka_unit_test(the_longest_unused_extent_is_evicted),
         cmocka_unit_test(a_range_is_granted_as_a_whole_or_not),
         cmocka_unit_test(changes_during_a_transaction_go_into_the_next),
-        cmocka_unit_test(a_new_ring_is_filled_with_empty_transactions),
         cmocka_unit_test(the_context_goes_round_by_919_slots),
         cmocka_unit_test(slots_are_limited_by_the_ring),
     };
