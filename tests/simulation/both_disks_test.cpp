@@ -306,6 +306,30 @@ void a_promotion_that_another_one_has_overtaken_makes_no_generation(void**) {
     it.converge();
 }
 
+// The peer's word of the generation comes before its consent to the promotion, or after it.
+void a_generation_for_a_promotion_that_was_never_stored_is_not_insisted_on(void**) {
+    for (unsigned turn = 0; turn < 8; ++turn) {
+        fenced_pair it;
+        it.handler_hangs(it.a, "fence-disk");
+        it.expect(it.secondary(it.a), "nobody is Primary");
+        drop_disk(it, it.a);
+        it.run_for(second);
+        it.net.faults.delay_max = turn * millisecond;
+        it.nodes[it.b]->data_disk(0).faults.hung = true;
+        it.expect(it.primary(it.a), "A is Primary on B's disk");
+        it.run_for(100 * millisecond);
+        it.nodes[it.b]->data_disk(0).faults.dead = true;
+        it.nodes[it.b]->data_disk(0).unhang();
+        it.wait([&] { return it.disk_of(it.b) == disk::diskless; }, "B fails to store it");
+        it.nodes[it.b]->kill();
+        it.nodes[it.b]->data_disk(0).faults.dead = false;
+        it.nodes[it.b]->start();
+        it.expect(it.attach(it.b), "B has its disk again");
+        it.connect_both();
+        it.wait([&] { return it.peer_disk_of(it.a) == disk::up_to_date; }, "A takes it");
+    }
+}
+
 } // namespace
 
 int main() {
@@ -324,6 +348,7 @@ int main() {
         cmocka_unit_test(a_restarted_secondary_takes_the_disk_that_it_made_a_generation_on),
         cmocka_unit_test(nobody_is_promoted_on_a_disk_that_his_lost_one_takes_for_outdated),
         cmocka_unit_test(a_promotion_that_another_one_has_overtaken_makes_no_generation),
+        cmocka_unit_test(a_generation_for_a_promotion_that_was_never_stored_is_not_insisted_on),
     };
     return cmocka_run_group_tests_name("both disks lost", tests, nullptr, nullptr);
 }

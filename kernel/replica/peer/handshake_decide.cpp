@@ -69,8 +69,12 @@ void handshake::uuids_received(peer_volume& target, const wire::uuids& uuids) {
             : state::presented_after_uuids(target.whole_state(), target.own.effective_generation,
                                            uuids.current);
     if (presented != target.own.effective_generation) {
-        if (state::made_upon_ours(target.whole_state(), target.own.effective_generation,
-                                  uuids.current, uuids.bitmap) == presented) {
+        state::volume_state soon = target.whole_state();
+        if (all_.commands.asks_for_role()) {
+            soon.role = role::primary; // the peer's consent comes by the other channel
+        }
+        if (state::made_upon_ours(soon, target.own.effective_generation, uuids.current,
+                                  uuids.bitmap) == presented) {
             target.own.presented_before = target.own.effective_generation;
         }
         target.own.effective_generation = presented;
