@@ -298,14 +298,18 @@ void fencing::write_refused(volume& target) {
         of(subject::peer_disk) != standing::good) {
         return;
     }
-    all_.states.change_all(state::state_change{}.with_suspended_fencing(true),
-                           state::change_kind::hard);
     disk_lost(subject::peer_disk, "write-refused");
 }
 
 void fencing::disk_lost(subject about, std::string_view reason) {
     if (of(about) == standing::good) {
         of(about) = standing::open;
+        // Also if the loss has frozen it: what follows from the change before may have thawed it
+        // since.
+        if (all_.common.role == role::primary && all_.peer.link.up) {
+            all_.states.change_all(state::state_change{}.with_suspended_fencing(true),
+                                   state::change_kind::hard);
+        }
         pose(about, reason, {});
     }
 }

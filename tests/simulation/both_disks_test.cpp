@@ -330,6 +330,24 @@ void a_generation_for_a_promotion_that_was_never_stored_is_not_insisted_on(void*
     }
 }
 
+// Its word of the failure arrives together with the end of the handshake, which thaws.
+void a_disk_that_fails_as_its_node_connects_is_asked_about_first(void**) {
+    for (unsigned turn = 0; turn < 40; ++turn) {
+        fenced_pair it;
+        it.handler_hangs(it.a, "fence-peer");
+        it.handler_hangs(it.a, "fence-disk");
+        it.net.faults.delay_max = turn * millisecond / 4;
+        it.lose_link();
+        it.write_frozen();
+        it.net.faults.cut = false;
+        it.wait([&] { return it.nodes[it.b]->state().peer_role == state::role::primary; },
+                "B meets A");
+        drop_disk(it, it.b);
+        it.run_for(second);
+        it.expect(it.frozen() && !it.quiet(), "the write is held");
+    }
+}
+
 } // namespace
 
 int main() {
@@ -349,6 +367,7 @@ int main() {
         cmocka_unit_test(nobody_is_promoted_on_a_disk_that_his_lost_one_takes_for_outdated),
         cmocka_unit_test(a_promotion_that_another_one_has_overtaken_makes_no_generation),
         cmocka_unit_test(a_generation_for_a_promotion_that_was_never_stored_is_not_insisted_on),
+        cmocka_unit_test(a_disk_that_fails_as_its_node_connects_is_asked_about_first),
     };
     return cmocka_run_group_tests_name("both disks lost", tests, nullptr, nullptr);
 }
