@@ -304,8 +304,7 @@ void fencing::write_refused(volume& target) {
 void fencing::disk_lost(subject about, std::string_view reason) {
     if (of(about) == standing::good) {
         of(about) = standing::open;
-        // Also if the loss has frozen it: what follows from the change before may have thawed it
-        // since.
+        // The loss has frozen it, but the end of a handshake just before it thaws only now.
         if (all_.common.role == role::primary && all_.peer.link.up) {
             all_.states.change_all(state::state_change{}.with_suspended_fencing(true),
                                    state::change_kind::hard);

@@ -100,8 +100,8 @@ public:
     // --- activity log ---
     // Writes transactions while any is needed; tells the owner after each commit.
     void pump_log();
-    // Writes an empty ring, before first use of a new layout. Its blocks have no numbers: if it is
-    // cut off, the transactions of the next attach would pass for older ones.
+    // Writes an empty ring, before first use of a new layout. Its blocks have no numbers: left by
+    // an attach that was cut off, such would pass for newer than the next one's transactions.
     void initialise_log(on_stored done);
 
     // --- requests ---
