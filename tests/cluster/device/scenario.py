@@ -206,5 +206,5 @@ def run(tests, program):
                 shutil.rmtree(f"{Server.work}/dev", ignore_errors=True)
     finally:
         subprocess.run(["umount", "-l", Server.work])
-        os.rmdir(Server.work)
+        shutil.rmtree(Server.work, ignore_errors=True) # a keeper may write its last line to the log only now
     return passed
