@@ -341,9 +341,10 @@ void two_that_attach_at_once_do_not_both_stay_source(void**) {
         it.expect(it.attach(it.b), "attached again");
         it.run_for(at);
         it.expect(it.attach(it.a), "attached again");
-        it.run_for(20 * second);
+        it.run_for(18 * second);
         it.net.faults.delay_max = millisecond;
-        if (!it.wait_in_sync(10 * second)) {
+        it.run_for(2 * second);
+        if (!it.is_in_sync()) {
             const auto refused = [&](unsigned side) {
                 return it.volume(side).at[only_peer].state.connection == connection::standalone;
             };

@@ -206,5 +206,7 @@ def run(tests, program):
                 shutil.rmtree(f"{Server.work}/dev", ignore_errors=True)
     finally:
         subprocess.run(["umount", "-l", Server.work])
-        shutil.rmtree(Server.work, ignore_errors=True) # a keeper may write its last line to the log only now
+        if os.path.exists(f"{Server.work}/log"): # a keeper has written its last line only now
+            os.unlink(f"{Server.work}/log")
+        os.rmdir(Server.work)
     return passed
