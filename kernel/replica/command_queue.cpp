@@ -363,7 +363,7 @@ void command_queue::answer_when_stored(volume_number number, bool is_connection,
         answer(number, is_connection, result);
         return;
     }
-    all_.states.store_superblocks(
+    all_.generations.store_all(
         [this, number, is_connection, result, serial = all_.peer.link.serial](bool stored) {
             if (!all_.peer.link.up || all_.peer.link.serial != serial) {
                 return;

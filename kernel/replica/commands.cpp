@@ -41,7 +41,7 @@ outcome go_on(machinery& all) {
         all.states.drop_link(connection::network_failure,
                              "resume-io does not wait for the end of the handshake");
     }
-    all.states.go_on_without_data_of_peer();
+    all.generations.make_due();
     if (all.peer.is_connected()) {
         all.epochs.send_again();
     } else {

@@ -353,7 +353,7 @@ void fencing::thaw_if_settled() {
         !settled(subject::own_disk, own_is_good)) {
         return;
     }
-    all_.states.go_on_without_data_of_peer();
+    all_.generations.make_due();
     all_.epochs.send_again(); // not yet done if there was no data when they connected
     all_.states.change_all(state::state_change{}.with_suspended_fencing(false),
                            state::change_kind::hard);

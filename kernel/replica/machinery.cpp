@@ -18,9 +18,9 @@ machinery::machinery(std::string given_name, ports& out, memory_pools pools,
     : name(std::move(given_name)), world(out), incarnation(out.now() | 1), memory(pools),
       resource_options(given), application_pool(pools.application_requests_max, pools.filling),
       peer_pool(pools.peer_requests_max, pools.filling), continuity(*this),
-      peer(*this, only_peer, read_lease_ms), states(*this), helpers(*this), fencing(*this),
-      disks(*this), epochs(*this, pools.application_requests_max), writes(*this), reads(*this),
-      moves(*this), sizes(*this), order(*this), commands(*this), removal(*this),
+      peer(*this, only_peer, read_lease_ms), states(*this), generations(*this), helpers(*this),
+      fencing(*this), disks(*this), epochs(*this, pools.application_requests_max), writes(*this),
+      reads(*this), moves(*this), sizes(*this), order(*this), commands(*this), removal(*this),
       idle_deadline_(clock, [this] { answer_idle(false); }) {}
 
 bool machinery::idle() const {

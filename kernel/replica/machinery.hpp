@@ -22,6 +22,7 @@
 #include "kernel/replica/continuity.hpp"
 #include "kernel/replica/disk/disks.hpp"
 #include "kernel/replica/fencing.hpp"
+#include "kernel/replica/generations.hpp"
 #include "kernel/replica/helpers.hpp"
 #include "kernel/replica/peer/peer.hpp"
 #include "kernel/replica/ports.hpp"
@@ -64,6 +65,7 @@ public:
     replica::continuity continuity;
     replica::peer peer;
     state_changes states;
+    replica::generations generations;
     replica::helpers helpers;
     replica::fencing fencing;
     disk_management disks;

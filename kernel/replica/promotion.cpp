@@ -275,7 +275,7 @@ private:
             // two go apart is open until somebody has answered.
             const bool is_open = !forcing_ && !each->at_peer.connected() && each->state.suspended();
             if (new_one && !is_open) {
-                all_.states.make_new_generation(*each);
+                all_.generations.make_new(*each);
                 // The disk that the peer has yet to attach may be the newer one.
                 each->generation_is_idle = !forcing_ && each->state.suspended_fencing &&
                                            !all_.peer.net.allow_two_primaries;
@@ -295,7 +295,7 @@ private:
 public:
     // Reports success when every volume's superblock is durable.
     static void store_all(machinery& all, const on_outcome& done) {
-        all.states.store_superblocks([done](bool all_stored) {
+        all.generations.store_all([done](bool all_stored) {
             outcome result;
             if (!all_stored) {
                 result.info.emplace_back("the metadata of a volume could not be stored; its disk "
@@ -353,7 +353,7 @@ static void become_secondary(machinery& all, const on_outcome& done) {
                 if (each->disk != nullptr && each->state.disk >= disk::inconsistent) {
                     each->new_generation_due &= !marks_say_enough(all, *each);
                     if (keeps_more_than_peer(all, *each)) {
-                        all.states.make_new_generation(*each);
+                        all.generations.make_new(*each);
                     }
                     each->disk->set_generation(
                         state::with_role(each->disk->generation(), role::secondary));

@@ -38,7 +38,7 @@ void restore_generation(machinery& all, volume& target) {
     target.effective_generation = own.super.uuids.current;
     target.new_generation_due = own.generation().bitmap == 0;
     if (target.new_generation_due && !all.common.suspended()) {
-        all.states.make_new_generation(target);
+        all.generations.make_new(target);
     }
 }
 
@@ -81,7 +81,7 @@ outcome recover_primary(machinery& all, const recovery_facts& before) {
     for (auto& [number, each] : all.volumes) {
         restore_generation(all, *each);
     }
-    all.states.store_superblocks([](bool) {});
+    all.generations.store_all([](bool) {});
     all.fencing.engine_replaced();
     return {};
 }

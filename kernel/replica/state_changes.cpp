@@ -1,15 +1,14 @@
 #include "kernel/replica/state_changes.hpp"
 
 #include <algorithm>
-#include <memory>
 #include <utility>
 #include <vector>
 
 #include <fmt/format.h>
 
+#include "kernel/replica/change_notes.hpp"
 #include "kernel/replica/machinery.hpp"
 #include "kernel/state/attach_state.hpp"
-#include "kernel/state/peer_state.hpp"
 
 namespace lockstep::replica {
 
@@ -68,9 +67,12 @@ state_changes::without_peer(const volume& target) {
         return std::nullopt;
     }
     const disk worth = state::worth_alone(target.negotiated_disk, target.effective_generation, own);
+    alone.peer_disk = target.at_peer.negotiated_peer_disk;
+    const bool may_have_caught_up =
+        state::peer_may_catch_up(alone, target.disk->generation(), target.options.fencing);
     return state::transition_context::negotiated_disks{
         target.peer_is_ahead ? std::min(worth, disk::outdated) : worth,
-        target.at_peer.negotiated_peer_disk};
+        may_have_caught_up ? disk::unknown : alone.peer_disk};
 }
 
 state::transition_context state_changes::context(const volume* about) const {
@@ -98,6 +100,8 @@ state::transition_context state_changes::context(const volume* about) const {
         facts.own_behind = about->at_peer.own_behind;
         facts.peer_behind = about->at_peer.is_behind;
         facts.was_only_consistent = about->was_only_consistent;
+        facts.peer_may_have_caught_up =
+            about->at_peer.handshake_sent && about->at_peer.may_catch_up();
     }
     for (const auto& [number, other] : all_.volumes) {
         if (other.get() != about && other->at_peer.state.peer_role == role::primary) {
@@ -295,253 +299,16 @@ void state_changes::log_change(const volume& target, const state::volume_state& 
     }
 }
 
-static disk worth_before(const volume& target, const state::volume_state& before) {
-    return before.disk == disk::negotiating ? target.negotiated_disk : before.disk;
-}
-
-static bool is_unconfirmed(const volume& target, const state::volume_state& before,
-                           const state::volume_state& after) {
-    const bool is_connected = after.connection >= connection::connected;
-    const bool is_compared = is_connected && after.peer_disk > disk::inconsistent;
-    const bool may_be_behind =
-        worth_before(target, before) == disk::consistent ||
-        (before.connection < connection::connected && before.peer_disk > disk::outdated);
-    return (target.is_unconfirmed ||
-            (may_be_behind && is_connected && after.peer_disk < disk::inconsistent)) &&
-           after.disk == disk::up_to_date && !is_compared && after.role != role::primary &&
-           after.peer_role != role::primary;
-}
-
 void state_changes::at_change(volume& target, const state::volume_state& before,
                               const state::volume_state& after) {
     if (sends_data(before) != sends_data(after) ||
         sends_out_of_sync(before) != sends_out_of_sync(after)) {
         all_.epochs.close_current();
     }
-    if (before.connection < connection::connected && after.connection >= connection::connected) {
-        target.log_suspended = false;
-        target.was_degraded = false;
-    }
-    // What another Primary writes is neither sent to such a disk nor marked here.
-    if (after.disk != disk::inconsistent || after.connection > connection::connected ||
-        after.peer_role == role::primary) {
-        target.errors_noted = false;
-    }
-    if (state::settles_crash(before, after)) {
-        target.crashed_primary = false;
-        if (target.at_peer.uuids) {
-            target.at_peer.uuids->flags &= ~wire::uuid_flag::crashed_primary;
-        }
-    }
-    if (state::forced_by_peer(before, after)) {
-        target.at_peer.consider_resync = true;
-    }
-    target.at_peer.uuids_are_old |= before.disk == disk::attaching &&
-                                    after.disk == disk::negotiating &&
-                                    after.connection >= connection::connected;
-    note_who_is_behind(target.at_peer, before, after);
-    target.is_unconfirmed = is_unconfirmed(target, before, after);
-    target.was_only_consistent |= worth_before(target, before) == disk::consistent;
-    target.was_only_consistent &= target.is_unconfirmed;
-    // Demoted with errors it has told nobody that anything was written.
-    target.generation_is_idle &=
-        after.role != role::primary || after.suspended_fencing || after.disk < disk::inconsistent;
-    target.at_peer.marked_by_command &= state::keeps_marks_of_command(after);
-    target.at_peer.primary_may_refuse &= after.connection >= connection::connected;
-    target.at_peer.primary_may_refuse |= state::diskless_primary_connects(before, after);
-    if (before.connection < connection::connected && after.connection >= connection::connected &&
-        after.peer_disk >= disk::inconsistent) {
-        target.new_generation_due = false; // it is back with its data
-    }
-    if (is_sync_source(after.connection)) {
-        // It brings the peer to this generation; of a later one that would not hear.
-        target.new_generation_due = false;
-    }
-    if (after.connection >= connection::connected && after.disk == disk::up_to_date &&
-        after.peer_disk == disk::up_to_date) {
-        // So it is when its disk was gone, and was resynced while all was frozen. With a generation
-        // of our own now the two would take each other for strangers when they part.
-        target.new_generation_due = false;
-    }
-    if (target.at_peer.uuids) {
-        target.effective_generation = state::presented_by_peer(
-            before, after, target.effective_generation, target.at_peer.uuids->current);
-    }
-    // With its own disk back as Outdated, and no other, it still completes nothing.
-    const bool is_useless = after.disk == disk::outdated && after.peer_disk != disk::up_to_date;
-    if (after.role != role::primary || (after.disk >= disk::inconsistent && !is_useless)) {
-        target.presented_before = 0;
-    }
-    target.at_peer.is_out_for_lost_disk &= after.disk < disk::inconsistent &&
-                                           after.peer_role != role::primary &&
-                                           after.role == before.role;
-    if (target.disk != nullptr && after.disk > disk::attaching) {
-        const auto stored = state::unpack_flags(target.disk->super.flags);
-        const bool fence_disks = target.options.fencing == options::fencing::resource_and_stonith;
-        auto flags = state::flags_to_store(after, stored, target.crashed_primary, fence_disks);
-        flags.was_up_to_date &= all_.leaving_outdated == 0;
-        target.disk->set_flags(state::pack(flags));
-        target.effective_generation = state::presented_after_change(
-            before, after, target.effective_generation, target.disk->super.uuids.current);
-        const bool loses_data =
-            before.disk >= disk::inconsistent && after.disk < disk::inconsistent;
-        if (loses_data) {
-            target.at_peer.is_out_for_lost_disk =
-                before.peer_disk == disk::outdated && before.connection < connection::connected &&
-                target.options.fencing != options::fencing::dont_care;
-            const bool was_in_sync = before.disk == disk::up_to_date &&
-                                     before.peer_disk == disk::up_to_date &&
-                                     target.disk->generation().bitmap == 0;
-            target.given_up_in_sync =
-                was_in_sync ? std::optional(target.disk->generation()) : std::nullopt;
-        }
-        if (loses_data && target.unstored.current != 0) {
-            target.effective_generation = target.unstored.before.current;
-        }
-        // Our detach may still be on its way through the peer, which has made a generation for us
-        // already: what we go on with without our disk.
-        const std::uint64_t by_peer =
-            loses_data && target.at_peer.uuids
-                ? state::made_upon_ours(after, target.disk->super.uuids.current,
-                                        target.at_peer.uuids->current, target.at_peer.uuids->bitmap)
-                : 0;
-        if (by_peer != 0) {
-            target.presented_before = target.effective_generation;
-            target.effective_generation = by_peer;
-        }
-        state::volume_state known = after;
-        if (target.at_peer.lacks_it()) {
-            known.peer_role = role::unknown; // it is not in this volume that it writes
-        }
-        switch (state::generation_after(before, known, target.disk->generation())) {
-        case state::new_generation::now:
-            make_new_generation(target);
-            target.generation_is_idle = state::diskless_peer_is_promoted(before, after);
-            break;
-        case state::new_generation::when_resumed:
-            target.new_generation_due = true;
-            break;
-        case state::new_generation::no:
-            break;
-        }
-        const bool goes_on_without_target =
-            fence_disks && after.role == role::primary && is_syncing(before.connection) &&
-            !stored.peer_outdated && target.disk->super.has(format::md_flag::peer_out_dated);
-        if (goes_on_without_target) {
-            // It has a base already: only that flag tells of what it writes from now on.
-            store_generation(target, [](bool) {});
-        }
-        if (state::may_be_written_alone(after)) {
-            note_broken_sync(target);
-        }
-        if (state::writes_before_sync(after, target.disk->generation())) {
-            target.disk->set_generation(
-                state::ahead_of_peer(target.disk->generation(), all_.world.random_number()));
-            target.generation_is_idle = after.suspended_fencing;
-            store_generation(target, [](bool) {});
-        }
-    }
+    note_change(target, before, after);
+    all_.generations.at_change(target, before, after);
     all_.peer.resync.at_change(target.at_peer, before, after);
     all_.peer.verify.at_change(target.at_peer, before, after);
-}
-
-void state_changes::note_who_is_behind(peer_volume& target, const state::volume_state& before,
-                                       const state::volume_state& after) {
-    const bool in_sync = after.disk == disk::up_to_date && after.peer_disk == disk::up_to_date;
-    if (after.connection < connection::connected || in_sync) {
-        target.own_behind = false;
-        target.is_behind = false;
-    }
-    const bool is_forced = before.role != after.role && before.disk < disk::consistent &&
-                           after.disk == disk::up_to_date;
-    target.own.peer_is_ahead &= !in_sync && !is_forced;
-    // What a Primary has not flushed itself nobody is told: its successor takes it for unflushed. A
-    // Secondary that is connected asks for no more than the peer has.
-    const bool loses_primary = before.connection >= connection::connected &&
-                               after.connection < connection::connected &&
-                               before.peer_role == role::primary && before.disk == disk::up_to_date;
-    const bool asks_no_more =
-        after.connection >= connection::connected && after.role != role::primary;
-    target.left_unflushed &= !in_sync && !asks_no_more;
-    target.lost_writes &= !in_sync && !asks_no_more;
-    target.lacks_completed &= !in_sync && !asks_no_more;
-    target.left_unflushed |= loses_primary;
-    target.may_cache |= before.peer_role == role::primary && after.peer_role == role::secondary;
-    target.own_behind |=
-        after.connection == connection::wf_bitmap_t || after.connection == connection::behind;
-    target.is_behind |=
-        after.connection == connection::wf_bitmap_s || after.connection == connection::ahead;
-}
-
-void state_changes::store_superblocks(const std::function<void(bool)>& done) {
-    auto left = std::make_shared<std::size_t>(1);
-    auto failed = std::make_shared<bool>(false);
-    const auto one_less = [left, failed, done](bool stored) {
-        *failed = *failed || !stored;
-        if (--*left == 0) {
-            done(!*failed);
-        }
-    };
-    for (auto& [number, each] : all_.volumes) {
-        if (each->disk != nullptr && each->state.disk >= disk::inconsistent) {
-            ++*left;
-            each->disk->store_superblock(one_less);
-        }
-    }
-    one_less(true);
-}
-
-void state_changes::make_new_generation(volume& target) {
-    // Of a disk that is being attached the generation is not known yet; it gets a new one where it
-    // needs that, when it is there. So does one that has failed, which would not keep it.
-    if (target.disk == nullptr || target.attaching != nullptr ||
-        target.state.disk == disk::failed) {
-        return;
-    }
-    target.new_generation_due = false;
-    target.generation_is_idle = false;
-    local_disk& own = *target.disk;
-    if (target.unstored.current == 0) {
-        target.unstored.before = own.generation();
-    }
-    own.set_generation(
-        state::new_current(own.generation(), all_.world.random_number(), target.state.role));
-    own.store_after_peer_writes();
-    all_.peer.writes.generation_made(target);
-    target.effective_generation = own.super.uuids.current;
-    target.unstored.current = own.super.uuids.current;
-    all_.log(log_level::info, target,
-             fmt::format("new current UUID {}", state::text(own.generation()).view()));
-    store_generation(target, [](bool) {});
-    if (target.at_peer.connected()) {
-        send_uuids(target.at_peer);
-    }
-}
-
-void state_changes::store_generation(volume& target, std::function<void(bool)> done) {
-    ++target.generation_stores;
-    const volume_number number = target.number;
-    target.disk->store_superblock([this, number, done = std::move(done)](bool stored) {
-        if (volume* found = all_.find(number)) {
-            --found->generation_stores;
-            if (stored && found->generation_stores == 0 && found->unstored.current != 0) {
-                if (state::identity(found->effective_generation) ==
-                    state::identity(found->unstored.before.current)) {
-                    found->effective_generation = found->unstored.current; // with its last breath
-                }
-                found->unstored.current = 0;
-            }
-            all_.writes.gate_moved();
-        }
-        done(stored);
-    });
-}
-
-void state_changes::note_broken_sync(volume& target) {
-    if (target.has_disk() && target.disk->sync_is_unbroken()) {
-        target.disk->set_sync_unbroken(false);
-        store_generation(target, [](bool) {});
-    }
 }
 
 // A disk that is being attached is none yet: the in-kernel DRBD answers with its UUIDS when a disk

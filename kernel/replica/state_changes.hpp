@@ -2,7 +2,6 @@
 // everybody, and do what follows from it.
 #pragma once
 
-#include <functional>
 #include <optional>
 #include <string_view>
 #include <vector>
@@ -49,23 +48,10 @@ public:
     // The peer said good-bye by an agreed state change (TearDown).
     void peer_left();
 
-    // Makes a new current generation now; writes that the peer lacks wait until it is stored.
-    void make_new_generation(volume& target);
-    // Stores the generation that has been set: the same writes wait until that is done.
-    void store_generation(volume& target, std::function<void(bool)> done);
-    // The target of the last resync does not get all that is written: the same writes wait until
-    // the disk says so.
-    void note_broken_sync(volume& target);
-    // Of all volumes; `done` hears whether each could be stored.
-    void store_superblocks(const std::function<void(bool)>& done);
-
     // It stands, and the peer has turned out not to have some of our volumes.
     void peer_lacks_volumes();
     // What only a peer that has the volume can say or do.
     void forget_peer_of(peer_volume& target);
-
-    // Makes those that are due.
-    void go_on_without_data_of_peer();
 
     // Sends what the peer must know.
     void send_state(peer_volume& target);
@@ -84,8 +70,6 @@ private:
     void apply(std::vector<moved>& together);
     void at_change(volume& target, const state::volume_state& before,
                    const state::volume_state& after);
-    static void note_who_is_behind(peer_volume& target, const state::volume_state& before,
-                                   const state::volume_state& after);
     void after_change(volume& target, const state::volume_state& before,
                       const state::volume_state& after);
     void after_thaw(const state::volume_state& before, const state::volume_state& after);

@@ -72,7 +72,7 @@ void state_changes::after_thaw(const state::volume_state& before,
                        state::change_kind::hard);
             // The own disk is enough to go on, with a generation of its own.
             if (!all_.common.suspended()) {
-                go_on_without_data_of_peer();
+                all_.generations.make_due();
             }
             // Suspended by hand as well, no more is kept for the peer: see clean_up_link().
             if (!all_.common.suspended_fencing && !all_.common.suspended_no_data) {
@@ -93,7 +93,7 @@ void state_changes::after_thaw(const state::volume_state& before,
             });
         if (peer_settled) {
             // The peer is out: go on alone, with a generation of our own.
-            go_on_without_data_of_peer();
+            all_.generations.make_due();
             all_.epochs.give_up_peer();
             change_all(state::state_change{}.with_suspended_fencing(false),
                        state::change_kind::hard);
@@ -111,7 +111,7 @@ void state_changes::after_thaw(const state::volume_state& before,
 // nothing has been sent again.
 void state_changes::thaw_with_data(const state::volume_state& frozen) {
     if (frozen.suspended_no_data && !all_.awaits_data()) {
-        go_on_without_data_of_peer();
+        all_.generations.make_due();
         change_all(state::state_change{}.with_suspended_no_data(false), state::change_kind::hard);
         all_.epochs.send_again();
         all_.writes.thawed();
@@ -125,7 +125,7 @@ void state_changes::thaw_with_peer(const state::volume_state& frozen, bool on_on
     if (frozen.suspended_fencing && (on_one_disk || all_.fencing.holds_for_disk())) {
         all_.epochs.send_again();
     } else if (frozen.suspended_fencing && !all_.awaits_data() && !all_.fencing.holds()) {
-        go_on_without_data_of_peer();
+        all_.generations.make_due();
         all_.epochs.send_again();
         change_all(state::state_change{}.with_suspended_fencing(false), state::change_kind::hard);
         all_.writes.thawed();
@@ -145,14 +145,6 @@ void state_changes::peer_lacks_volumes() {
         frozen.suspended_fencing = true;
         thaw_with_peer(frozen, false);
         all_.fencing.peer_is_back();
-    }
-}
-
-void state_changes::go_on_without_data_of_peer() {
-    for (auto& [number, each] : all_.volumes) {
-        if (each->new_generation_due) {
-            make_new_generation(*each);
-        }
     }
 }
 
@@ -227,7 +219,7 @@ void state_changes::after_disk(volume& target, const state::volume_state& before
         }
         send_state(target.at_peer);
         all_.world.release_disk(target.number);
-        all_.peer.link.end_pause(); // what it waits for does not come any more
+        all_.peer.link.end_pause(target.number); // what it waits for does not come any more
     }
     // The peer learns of an error that did not cost us the disk.
     if (before.disk == disk::up_to_date && after.disk == disk::inconsistent &&

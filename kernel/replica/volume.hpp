@@ -17,6 +17,7 @@
 #include "kernel/replica/peer/peer_volume.hpp"
 #include "kernel/replica/request.hpp"
 #include "kernel/replica/timers.hpp"
+#include "kernel/state/attach_state.hpp"
 #include "kernel/state/handshake.hpp"
 #include "kernel/state/types.hpp"
 #include "kernel/wire/bitmap_transfer.hpp"
@@ -155,6 +156,12 @@ struct volume {
 
 inline bool peer_volume::is_idle() const {
     return own.generation_is_idle || marked_by_command;
+}
+
+inline bool peer_volume::may_catch_up() const {
+    return state.connection == state::connection::wf_report_params && !lacks_it() &&
+           own.has_disk() &&
+           state::peer_may_catch_up(whole_state(), own.disk->generation(), own.options.fencing);
 }
 
 inline state::volume_state peer_volume::whole_state() const {

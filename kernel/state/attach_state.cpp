@@ -89,6 +89,15 @@ metadata_flags flags_to_store(const volume_state& after, const metadata_flags& s
     return flags;
 }
 
+bool peer_may_catch_up(const volume_state& now, const generation& own, options::fencing fencing) {
+    return fencing != options::fencing::dont_care && now.role != role::primary &&
+           now.peer_disk == disk::outdated && own.bitmap == 0;
+}
+
+bool loses_data(const volume_state& before, const volume_state& after) {
+    return before.disk >= disk::inconsistent && after.disk < disk::inconsistent;
+}
+
 bool settles_crash(const volume_state& before, const volume_state& after) {
     const auto both_good = [](const volume_state& at) {
         return at.disk == disk::up_to_date && at.peer_disk == disk::up_to_date;

@@ -56,6 +56,15 @@ attached state_on_attach(const metadata_flags& stored, const volume_state& now,
 metadata_flags flags_to_store(const volume_state& after, const metadata_flags& stored,
                               bool crashed_primary, bool fence_disks = false);
 
+// An Outdated peer that is shown the generation which it has itself becomes UpToDate at once, and
+// may be promoted, whether or not this node hears of that. So before it is shown the disk stops
+// saying that the peer is Outdated, and without an answer the peer's disk is not known. (In the
+// in-kernel DRBD such a node is promoted without a question.)
+bool peer_may_catch_up(const volume_state& now, const generation& own, options::fencing fencing);
+
+// The disk was in use, and is given up.
+bool loses_data(const volume_state& before, const volume_state& after);
+
 // Both disks have just become UpToDate: what the crash left behind is settled.
 bool settles_crash(const volume_state& before, const volume_state& after);
 

@@ -89,6 +89,9 @@ struct transition_context {
     bool peer_behind = false;
     // The disk is UpToDate only because the peer has none that it could be compared with.
     bool was_only_consistent = false;
+    // The peer has been sent the generation with which it is not Outdated any more: see
+    // peer_may_catch_up().
+    bool peer_may_have_caught_up = false;
 };
 
 // Mask and value of a wanted change, in the bits of the STATE packet.

@@ -1,5 +1,9 @@
 // fence-peer before a promotion without the peer.
+#include <algorithm>
+#include <array>
 #include <optional>
+
+#include "kernel/wire/packet.hpp"
 
 #include "fenced_pair.hpp"
 
@@ -325,6 +329,77 @@ void a_promotion_that_was_not_granted_fails_whatever_is_noted_of_the_peer(void**
     it.expect(it.primary(it.b), "promoted when the handler agrees");
 }
 
+// Nothing was written since B was outdated, so it is UpToDate as soon as it hears of A.
+struct pair_with_outdated_peer : fenced_pair {
+    pair_with_outdated_peer() {
+        expect(secondary(a), "A is demoted");
+        lose_link();
+        run_for(30 * second);
+        run([this](replica::on_outcome done) { nodes[b]->machine().outdate(0, std::move(done)); });
+        nodes[a]->peer().outdate_peer();
+        run_for(second);
+    }
+    void wait_caught_up() {
+        net.faults.cut = false;
+        wait([this] { return disk_of(b) == disk::up_to_date; }, "B has heard of A");
+    }
+    void b_goes_on_alone() {
+        net.faults.cut = true;
+        run_for(30 * second);
+        handler_exits(b, "fence-peer", 5);
+        expect(primary(b), "B goes on");
+        handler_exits(a, "fence-peer", 6);
+    }
+    void a_loses_power_and_comes_back_alone() {
+        nodes[a]->crash(true);
+        b_goes_on_alone();
+        nodes[a]->start();
+        expect(attach(a), "A is back");
+    }
+};
+
+void who_crashes_as_its_outdated_peer_catches_up_asks_before_a_promotion(void**) {
+    pair_with_outdated_peer it;
+    it.wait_caught_up();
+    it.a_loses_power_and_comes_back_alone();
+    assert_false(it.primary(it.a));
+}
+
+void also_if_they_compare_because_its_disk_is_attached(void**) {
+    pair_with_outdated_peer it;
+    it.run([&](replica::on_outcome done) {
+        it.nodes[it.a]->machine().detach(0, false, std::move(done));
+    });
+    it.net.faults.cut = false;
+    it.wait([&] { return it.peer_disk_of(it.b) == disk::diskless; }, "they connect");
+    it.run_for(second);
+    it.nodes[it.a]->attach(0, [](const replica::outcome&) {});
+    it.wait_caught_up();
+    it.a_loses_power_and_comes_back_alone();
+    assert_false(it.primary(it.a));
+}
+
+void so_does_who_has_not_heard_the_answer_of_that_peer(void**) {
+    pair_with_outdated_peer it;
+    it.net.faults.cuts_anywhere = false;
+    bool is_deaf = false;
+    it.net.tamper = [&](unsigned from, replica::channel which, std::vector<std::byte>& bytes) {
+        if (from != it.b || which != replica::channel::data) {
+            return;
+        }
+        std::array<std::byte, 8> state_header{};
+        store_big(state_header.data(),
+                  0x8620ec20'00000000U | static_cast<std::uint64_t>(wire::command::state));
+        const auto from_state =
+            is_deaf ? bytes.begin() : std::ranges::search(bytes, state_header).begin();
+        is_deaf |= from_state != bytes.end();
+        bytes.erase(from_state, bytes.end());
+    };
+    it.wait_caught_up();
+    it.b_goes_on_alone();
+    assert_false(it.primary(it.a));
+}
+
 } // namespace
 
 int main() {
@@ -346,6 +421,9 @@ int main() {
         cmocka_unit_test(nor_is_one_whose_peer_comes_back_without_the_disk_that_went_on),
         cmocka_unit_test(an_empty_disk_that_is_being_attached_is_not_declared_good),
         cmocka_unit_test(a_promotion_that_was_not_granted_fails_whatever_is_noted_of_the_peer),
+        cmocka_unit_test(who_crashes_as_its_outdated_peer_catches_up_asks_before_a_promotion),
+        cmocka_unit_test(also_if_they_compare_because_its_disk_is_attached),
+        cmocka_unit_test(so_does_who_has_not_heard_the_answer_of_that_peer),
     };
     return cmocka_run_group_tests_name("fencing_promotion", tests, nullptr, nullptr);
 }

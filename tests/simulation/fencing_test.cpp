@@ -290,6 +290,33 @@ void who_has_asked_to_leave_outdated_never_stores_that_he_is_current(void**) {
     it.expect(!was_current, "and no loss of power would have hidden that");
 }
 
+// Its disk may be the one that has gone on meanwhile: a generation would make that a split brain
+// once this engine is gone, which alone knows that nothing was written under it.
+void a_restarted_peer_without_its_disk_is_no_reason_for_a_generation(void**) {
+    fenced_pair it;
+    it.expect(it.secondary(it.a) && it.primary(it.b), "B has been Primary");
+    it.expect(it.secondary(it.b) && it.primary(it.a), "A is Primary again");
+    it.handler_hangs(it.a, "fence-peer");
+    it.handler_hangs(it.a, "fence-disk");
+    it.lose_link();
+    it.run_for(30 * second);
+    it.handler_exits(it.b, "fence-peer", 7);
+    it.expect(it.primary(it.b), "B goes on");
+    it.write(it.b, 0, 0, 8, true);
+    it.wait_quiet();
+    it.nodes[it.b]->crash(true);
+    it.nodes[it.b]->start();
+    it.net.faults.cut = false;
+    it.connect_both();
+    it.wait([&] { return it.peer_disk_of(it.a) == disk::diskless; }, "B is back without its disk");
+    it.run_for(second);
+    it.nodes[it.a]->kill();
+    it.nodes[it.a]->start();
+    it.expect(it.attach(it.a) && it.attach(it.b), "both have their disks");
+    it.connect_both();
+    it.converge();
+}
+
 } // namespace
 
 int main() {
@@ -310,6 +337,7 @@ int main() {
         cmocka_unit_test(protocol_a_is_refused_with_stonith),
         cmocka_unit_test(a_forced_demotion_ends_what_is_frozen_after_it_began),
         cmocka_unit_test(who_has_asked_to_leave_outdated_never_stores_that_he_is_current),
+        cmocka_unit_test(a_restarted_peer_without_its_disk_is_no_reason_for_a_generation),
     };
     return cmocka_run_group_tests_name("fencing", tests, nullptr, nullptr);
 }

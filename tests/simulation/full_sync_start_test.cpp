@@ -294,6 +294,25 @@ void a_source_that_has_an_error_while_it_asks_stays_behind(void**) {
     it.converge();
 }
 
+// The source's bitmap is there before the target has stored its own.
+void another_volume_that_loses_its_disk_does_not_let_the_bitmap_in_early(void**) {
+    using simulation::story;
+    auto settings = story::small_pair();
+    settings.volumes = 2;
+    story it(settings);
+    simulation::node& target = *it.nodes[story::b];
+    it.run([&](replica::on_outcome done) { target.machine().detach(0, false, std::move(done)); });
+    simulation::create_metadata(target.metadata_at(0));
+    target.attach(0, [](const replica::outcome&) {});
+    it.wait([&] { return it.disk_of(story::b) == state::disk::negotiating; }, "an empty disk");
+    target.metadata_disk(0).faults.hung = true;
+    it.run_for(simulation::second / 10);
+    it.run([&](replica::on_outcome done) { target.machine().detach(1, true, std::move(done)); });
+    it.run_for(simulation::second / 10);
+    target.metadata_disk(0).unhang();
+    it.wait([&] { return it.disk_of(story::b) == state::disk::up_to_date; }, "the first is synced");
+}
+
 } // namespace
 
 int main() {
@@ -310,6 +329,7 @@ int main() {
         cmocka_unit_test(the_answer_to_invalidate_is_not_for_a_disk_that_was_attached_since),
         cmocka_unit_test(the_only_good_disk_is_not_overwritten_from_one_that_lacks_writes),
         cmocka_unit_test(a_source_that_has_an_error_while_it_asks_stays_behind),
+        cmocka_unit_test(another_volume_that_loses_its_disk_does_not_let_the_bitmap_in_early),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -234,14 +234,14 @@ void history::grow_at_last() {
 }
 
 // Neither of two Primaries can be a sync target, whatever a command has marked: the status shows
-// what is out of sync, and one of them has to be demoted for that.
+// what is out of sync, and one of them has to be demoted, and connected anew, for that.
 void history::resync_what_stayed_marked() {
     const auto is_marked = [this](unsigned side) {
         return std::ranges::any_of(at(side).status().volumes, [](const auto& each) {
             return each.at[only_peer].out_of_sync_kib != 0;
         });
     };
-    if (!seen_.is_primary(0) || !seen_.is_primary(1) || !(is_marked(0) || is_marked(1))) {
+    if (!seen_.were_both_primary() || !(is_marked(0) || is_marked(1))) {
         return;
     }
     const unsigned target = is_marked(0) ? 1 : 0;

@@ -202,6 +202,8 @@ void observer::look() {
             stale_[side] = false;
         }
     }
+    were_both_primary_ =
+        (is_primary(0) && is_primary(1)) || (were_both_primary_ && world_.net.connected());
     look_for_lost_flushes();
     if (in_sync(0) && in_sync(1)) {
         stale_ = {};

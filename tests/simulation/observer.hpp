@@ -49,6 +49,8 @@ public:
     // As Secondary it took its data for the only ones, because its peer, a Primary, has (or asked
     // for leave to have) no disk: a generation of its own, which the peer may never hear of.
     bool kept_for_peer(unsigned side) const { return kept_for_peer_[side]; }
+    // Both were Primary since they last were apart.
+    bool were_both_primary() const { return were_both_primary_; }
     // Some of what was acknowledged may be lost, and rightly so (an error of the only good disk).
     void all_is_doubtful();
 
@@ -108,6 +110,7 @@ private:
     std::array<std::map<volume_number, std::uint64_t>, 2> moving_;
     std::array<std::map<volume_number, bool>, 2> flushes_here_; // a Primary with a good disk
     bool overruled_ = false;
+    bool were_both_primary_ = false;
     std::array<bool, 2> forced_{};
 };
 

@@ -330,6 +330,11 @@ void disk_management::bitmap_loaded(volume& target) {
     std::uint32_t flags = own.super.flags & ~format::md_flag::al_clean;
     flags = target.options.al_updates ? flags & ~format::md_flag::al_disabled
                                       : flags | format::md_flag::al_disabled;
+    if (target.at_peer.connected() &&
+        state::peer_may_catch_up(target.at_peer.whole_state(), own.generation(),
+                                 target.options.fencing)) {
+        flags &= ~format::md_flag::peer_out_dated;
+    }
     own.super.flags = flags;
     own.mark_superblock();
     // The bitmap and the log are good before the superblock says where they end. The attach may be

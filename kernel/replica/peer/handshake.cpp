@@ -258,9 +258,24 @@ void handshake::send_volume(peer_volume& target) {
     // Blocks that are marked because the device grows now are to be in our UUIDS.
     target.handshake_due = all_.sizes.may_grow(target) && !target.sizes;
     target.hears_first = peer_.link.rules.peer_is_drbd_9;
+    if (target.may_catch_up()) {
+        store_before_generation(target);
+    }
     if (!target.handshake_due) {
         send_generation(target);
     }
+}
+
+// Our UUIDS follow the peer's SIZES, which are read when the superblock is stored.
+void handshake::store_before_generation(peer_volume& target) {
+    target.handshake_due = true;
+    peer_.link.pause_data(target.number);
+    target.own.disk->store_superblock(
+        [this, number = target.number, serial = peer_.link.serial](bool) {
+            if (peer_.link.serial == serial) {
+                peer_.link.end_pause(number);
+            }
+        });
 }
 
 void handshake::send_added(peer_volume& target) {

@@ -89,6 +89,7 @@ private:
     void let_waiting_go();
     bool authenticates() const { return phase_ == phase::challenge || phase_ == phase::response; }
     void enter_parameters();
+    void store_before_generation(peer_volume& target);
     void note_missing(const state::volume_state& reported);
     bool peer_was_restarted(const peer_volume& target) const;
     bool settings_fit(const wire::connection_settings& settings);
@@ -103,7 +104,7 @@ private:
     void peer_was_heard(peer_volume& target);
     void take_missed_start(peer_volume& target);
     void skip_initial_sync(peer_volume& target, const wire::uuids& uuids);
-    bool has_all_that_was_sent(const peer_volume& target) const;
+    bool has_all_that_was_sent(const peer_volume& target, state::disk peer_disk) const;
     void finish_state(peer_volume& target, const state::peer_state_facts& facts,
                       const state::peer_state_view& view, state::connection next);
 

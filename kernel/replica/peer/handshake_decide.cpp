@@ -406,12 +406,12 @@ void handshake::mark_all(peer_volume& target, const state::peer_state_facts& fac
     const volume_number number = target.number;
     const std::uint64_t serial = peer_.link.serial;
     const auto same_link = [this, serial] { return peer_.link.up && peer_.link.serial == serial; };
-    const auto go_on = [this, same_link] {
+    const auto go_on = [this, number, same_link] {
         if (same_link()) {
-            peer_.link.end_pause();
+            peer_.link.end_pause(number);
         }
     };
-    peer_.link.pause_data();
+    peer_.link.pause_data(number);
     own.store_superblock([this, number, facts, decided, same_link, go_on](bool) {
         peer_volume* found = peer_.find(number);
         if (found == nullptr || found->own.disk == nullptr) {
@@ -466,16 +466,17 @@ void handshake::call_handlers(peer_volume& target, const state::handshake_decisi
 }
 
 // It was restarted, and may have lost its cache; but it has flushed all that we had sent. (An
-// in-kernel peer says so before it flushes.)
-bool handshake::has_all_that_was_sent(const peer_volume& target) const {
+// in-kernel peer says so before it flushes.) What else its disk may lack is compared when that is
+// attached: it may be the newer one, and a generation made now would look like changes.
+bool handshake::has_all_that_was_sent(const peer_volume& target, disk peer_disk) const {
     return peer_is_lockstep_ && target.own.state.suspended_fencing &&
-           all_.epochs.epochs_open() == 0 && !target.may_cache;
+           all_.epochs.epochs_open() == 0 && (!target.may_cache || peer_disk < disk::negotiating);
 }
 
 void handshake::finish_state(peer_volume& target, const state::peer_state_facts& facts,
                              const state::peer_state_view& view, connection next) {
     if (state::cannot_thaw(target.whole_state(), view, next, target.own.new_generation_due) &&
-        !has_all_that_was_sent(target)) {
+        !has_all_that_was_sent(target, facts.reported.disk)) {
         all_.log(log_level::error, target,
                  "Aborting Connect, can not thaw IO with an only Consistent peer");
         all_.epochs.give_up_peer();
@@ -484,7 +485,7 @@ void handshake::finish_state(peer_volume& target, const state::peer_state_facts&
         const bool marks_tell = peer_is_lockstep_ && target.own.state.suspended_fencing &&
                                 target.own.disk != nullptr && target.own.disk->bits.weight() > 0;
         if (!marks_tell) {
-            all_.states.make_new_generation(target.own);
+            all_.generations.make_new(target.own);
             target.own.generation_is_idle = target.own.state.suspended_fencing;
         }
         all_.states.change_all(state::state_change{}.with_suspended_no_data(false),
@@ -537,7 +538,7 @@ void handshake::finish_state(peer_volume& target, const state::peer_state_facts&
     }
     if (agrees && target.own.disk != nullptr &&
         state::peer_begins_to_write(target.whole_state(), target.own.disk->generation())) {
-        all_.states.make_new_generation(target.own);
+        all_.generations.make_new(target.own);
     }
     if (not_compared && target.own.state.disk == disk::outdated) {
         all_.states.send_state(target); // the peer takes what is negotiated for good

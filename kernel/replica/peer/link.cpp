@@ -36,6 +36,7 @@ void link::start(bool resolves_conflicts) {
 }
 
 void link::stop() {
+    paused_by_.clear();
     up = false;
     stalled_ = {};
     send_blocked_since = {never, never};
@@ -191,7 +192,7 @@ void link::consume(channel which, const_byte_span& bytes) {
 }
 
 bool link::held(channel which) const {
-    return which == channel::data && (data_holds_ > 0 || paused_serial_ == serial) &&
+    return which == channel::data && (data_holds_ > 0 || !paused_by_.empty()) &&
            input_[static_cast<std::size_t>(which)].between_packets();
 }
 
@@ -233,8 +234,8 @@ void link::received_in_place(channel which, std::size_t count) {
     consume(which, nothing);
 }
 
-void link::end_pause() {
-    if (std::exchange(paused_serial_, 0) != 0) {
+void link::end_pause(volume_number by) {
+    if (paused_by_.erase(by) != 0) {
         resume_receiving();
     }
 }

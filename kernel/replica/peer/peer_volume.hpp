@@ -155,6 +155,9 @@ struct peer_volume {
     }
     // Nothing that it says of changes of its own was acknowledged: replica_record::is_idle.
     bool is_idle() const;
+    // The two connect, and its Outdated disk may be UpToDate once it has our UUIDS: see
+    // state::peer_may_catch_up().
+    bool may_catch_up() const;
     // Both sides in one, as the rules and STATE packets have it.
     state::volume_state whole_state() const;
 };

@@ -161,7 +161,7 @@ void resync_runner::send_sync_uuid(peer_volume& target) {
     all_.log(log_level::info, target,
              fmt::format("updated sync UUID {}", state::text(start.own).view()));
     const run_id run = this_run(target);
-    all_.states.store_generation(target.own, [this, run, uuid = start.sync_uuid](bool stored) {
+    all_.generations.store(target.own, [this, run, uuid = start.sync_uuid](bool stored) {
         if (stored && still(run) != nullptr) {
             peer_.link.send(channel::data, run.number, wire::command::sync_uuid,
                             wire::sync_uuid{uuid});
@@ -361,7 +361,7 @@ void resync_runner::finish_if_settled(peer_volume& target) {
         write = target.own.application_requests.after(*write);
     }
     if (write == nullptr) {
-        all_.states.note_broken_sync(target.own);
+        all_.generations.note_broken_sync(target.own);
         all_.defer([this, run = this_run(target)] {
             if (still(run) != nullptr) {
                 all_.states.drop_link(connection::network_failure,

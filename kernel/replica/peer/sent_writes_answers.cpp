@@ -29,7 +29,7 @@ void sent_writes::mark_out_of_sync(app_request& write) {
         target.disk->bits.set(write.sector, write.sectors());
     }
     if (is_sync_source(target.at_peer.state.connection)) {
-        all_.states.note_broken_sync(target); // it has refused it, and may have finished
+        all_.generations.note_broken_sync(target); // it has refused it, and may have finished
     }
 }
 
