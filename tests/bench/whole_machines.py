@@ -24,6 +24,7 @@ MAPPED = "the bare pair behind the device mapper"
 EVENTS = ("packets", "interrupts", "context switches")
 MINORS = {UBLK: 0, LOOP: 1, KERNEL: 2}
 ORIGINAL = Path("/lib/drbd/drbdsetup-84")
+TURN_MS = 300
 JOBS = (("randwrite", "4k", 1, 1.3), ("randwrite", "4k", 32, 2.5), ("write", "1M", 4, 1.5))
 
 
@@ -87,12 +88,48 @@ def device_of(kind: str) -> str:
     return {BARE: "$(cat /run/bare)", MAPPED: "/dev/mapper/bare"}.get(kind) or f"/dev/drbd{MINORS[kind]}"
 
 
-def writes(pair: Pair, kind: str, how: str, block: str, depth: int, seconds: float) -> float:
-    where = ("--ioengine=nbd --uri=nbd+unix:///?socket=$(find /run/lockstep -path '*/r0/nbd')" if kind == NBD else
-             f"--ioengine=libaio --direct=1 --filename={device_of(kind)}")
-    said = pair.alpha.run(f"fio --name=job {where} --rw={how} --bs={block} --iodepth={depth} --time_based "
-                          f"--ramp_time=1 --runtime={seconds * 1000:.0f}ms --output-format=json")
-    return json.loads(said[said.index("{"):])["jobs"][0]["write"]["iops"]
+def in_turns(pair: Pair, kinds: list[str], job: str, turns: int) -> dict[str, list[tuple[float, int]]]:
+    """Writes a second, and how many they were, of each turn. The speed of the emulation changes within seconds, so
+    the turns are short, and all of one fio."""
+    def where(kind: str) -> str:
+        return ("--ioengine=nbd --uri=nbd+unix:///?socket=$(find /run/lockstep -path '*/r0/nbd')" if kind == NBD else
+                f"--ioengine=libaio --direct=1 --filename={device_of(kind)}")
+
+    each_once = " ".join(f"--name=job --stonewall {where(kind)}" for kind in kinds)
+    said = pair.alpha.run(f"""each_once="{each_once}"
+        fio --thread {job} --time_based --runtime={TURN_MS}ms --randrepeat=0 --minimal{" $each_once" * turns}""",
+                          120 + 3 * turns * len(kinds))
+    lines = [line.split(";") for line in said.splitlines() if line.startswith("3;")]
+    seen = [(float(fields[48]), round(float(fields[48]) * int(fields[49]) / 1000)) for fields in lines]
+    return {kind: seen[index::len(kinds)] for index, kind in enumerate(kinds)}
+
+
+def turns_of(bench) -> int:
+    return max(1, round(bench.runs * bench.seconds * 1000 / TURN_MS))
+
+
+def time_of_a_write(pair: Pair, depth: int, turns: int) -> dict[str, dict[str, float]]:
+    """In us, for the engine and the bare mirror: all of it, and what each node's processor spends on its program."""
+    def spent() -> dict[tuple[str, str], float]:
+        found = {}
+        for node, machine in zip(("Primary", "Secondary"), pair.both):
+            for kind, words in ((UBLK, "lockstep-engine .*r0"), (BARE, "bare_mirror")):
+                ticks = machine.run(f"for pid in $(pgrep -f '^[^ ]*{words}'); do cat /proc/$pid/stat; done | "
+                                    "awk '{ own += $14; kernel += $15 } END { print own, kernel }'").split()
+                found[kind, f"the {node}'s own code"], found[kind, f"the {node}'s kernel for it"] = (
+                    int(each) * 10_000 for each in ticks)
+        return found
+
+    before = spent()
+    seen = in_turns(pair, [UBLK, BARE], f"--rw=randwrite --iodepth={depth}", turns)
+    after = spent()
+    times: dict[str, dict[str, float]] = {}
+    for kind, each in seen.items():
+        count = sum(writes for _, writes in each)
+        times[kind] = {"all": sum(writes / speed for speed, writes in each) * 1e6 / count,
+                       **{what: (after[whose, what] - before[whose, what]) / count
+                          for whose, what in after if whose == kind}}
+    return times
 
 
 def events_of_a_write(pair: Pair, kind: str) -> dict[str, float]:
@@ -182,7 +219,10 @@ def machine(bench) -> None:
         start_bare_pair(pair, bare_mirror)
         for how, block, depth, goal in JOBS:
             kinds = [*MINORS, BARE, *{1: [MAPPED], 32: [NBD]}.get(depth, [])]
-            seen = medians(kinds, partial(writes, pair, how=how, block=block, depth=depth, seconds=bench.seconds))
+            words = f"--rw={how} --bs={block} --iodepth={depth}"
+            in_turns(pair, kinds, words, 3)  # fills the activity logs, and the emulator's cache
+            seen = {kind: statistics.median(speed for speed, _ in each)
+                    for kind, each in in_turns(pair, kinds, words, turns_of(bench)).items()}
             job = f"{how} {block} depth {depth}"
             rows(job, seen, "iops", goal)
             bench.row(f"emulated machines, {BARE}: {job}", seen[BARE], "iops", KERNEL, seen[KERNEL], None)
@@ -190,6 +230,11 @@ def machine(bench) -> None:
                 bench.row(f"emulated machines, ublk: {job}", seen[UBLK], "iops", NBD, seen[NBD], 1.1)
             if MAPPED in kinds:
                 bench.row(f"emulated machines, {MAPPED}: {job}", seen[MAPPED], "iops", BARE, seen[BARE], None)
+        for depth in (1, 32):
+            times = time_of_a_write(pair, depth, turns_of(bench))
+            for what, ours in times[UBLK].items():
+                bench.row(f"emulated machines, ublk: time of a write at depth {depth}, {what}", ours, "us",
+                          f"{BARE}, {times[BARE][what]:,.0f} us", times[BARE][what], None)
         events = {kind: events_of_a_write(pair, kind) for kind in (KERNEL, UBLK, BARE)}
         for name in EVENTS:
             for kind in (UBLK, BARE):
