@@ -102,6 +102,8 @@ state::transition_context state_changes::context(const volume* about) const {
         facts.was_only_consistent = about->was_only_consistent;
         facts.peer_may_have_caught_up =
             about->at_peer.handshake_sent && about->at_peer.may_catch_up();
+        facts.target_has_all = is_sync_source(about->at_peer.state.connection) &&
+                               about->disk != nullptr && about->disk->bits.weight() == 0;
     }
     for (const auto& [number, other] : all_.volumes) {
         if (other.get() != about && other->at_peer.state.peer_role == role::primary) {

@@ -66,7 +66,8 @@ void forget_peer_without_connection(const volume_state& before, volume_state& at
     // its disk. (The in-kernel DRBD goes on at once.)
     const bool parts_from_primary =
         context.fence_disks && before.role == role::primary && before.peer_role == role::primary;
-    const bool is_open = parts_from_primary || may_count_still(before, context.fence_disks);
+    const bool is_open = parts_from_primary || may_count_still(before, context.fence_disks) ||
+                         (context.fence_disks && context.target_has_all);
     const bool answer_is_lost =
         context.peer_may_have_caught_up && at.connection < connection::wf_report_params;
     if (answer_is_lost || at.peer_disk > disk::unknown || at.peer_disk < disk::inconsistent ||

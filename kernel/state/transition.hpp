@@ -92,6 +92,8 @@ struct transition_context {
     // The peer has been sent the generation with which it is not Outdated any more: see
     // peer_may_catch_up().
     bool peer_may_have_caught_up = false;
+    // Nothing is left to be resynced to the peer: it may be UpToDate, and not have said so yet.
+    bool target_has_all = false;
 };
 
 // Mask and value of a wanted change, in the bits of the STATE packet.

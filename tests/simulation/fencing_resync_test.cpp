@@ -321,6 +321,29 @@ void who_parts_while_his_disk_is_compared_is_behind_on_disk_first(void**) {
     }
 }
 
+// The target is UpToDate, and could be promoted without what the Primary writes from now on.
+void a_primary_that_has_not_heard_the_end_of_its_resync_does_not_go_on_unasked(void**) {
+    for (const bool by_command : {false, true}) {
+        fenced_pair it;
+        it.handler_hangs(it.a, "fence-peer");
+        it.handler_exits(it.a, "fence-disk", 4);
+        it.run([&](replica::on_outcome done) {
+            it.nodes[it.b]->machine().invalidate(0, std::move(done));
+        });
+        it.wait([&] { return it.disk_of(it.b) == disk::inconsistent; }, "the resync begins");
+        it.wait([&] { return it.disk_of(it.b) == disk::up_to_date; }, "B has all");
+        it.net.faults.data_cut_from[it.b] = true;
+        it.net.faults.cut_from[it.b] = !by_command;
+        it.expect(!it.frozen() && it.peer_disk_of(it.a) == disk::inconsistent, "A has not heard");
+        if (by_command) {
+            it.nodes[it.a]->peer().disconnect(false, [](const replica::outcome&) {});
+        }
+        it.wait([&] { return it.nodes[it.a]->state().connection < connection::connected; },
+                "they part");
+        it.expect(it.frozen() || it.disk_of(it.b) == disk::outdated, "A asks, or B is out");
+    }
+}
+
 } // namespace
 
 int main() {
@@ -339,6 +362,7 @@ int main() {
             a_source_whose_disk_hangs_in_the_resync_does_not_come_back_as_the_only_good_one),
         cmocka_unit_test(a_frozen_primary_that_was_about_to_be_a_source_has_no_changes),
         cmocka_unit_test(who_parts_while_his_disk_is_compared_is_behind_on_disk_first),
+        cmocka_unit_test(a_primary_that_has_not_heard_the_end_of_its_resync_does_not_go_on_unasked),
     };
     return cmocka_run_group_tests_name("fencing_resync", tests, nullptr, nullptr);
 }

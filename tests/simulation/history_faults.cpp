@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "history.hpp"
+#include "kernel/state/generation.hpp"
 
 namespace lockstep::simulation {
 
@@ -133,8 +134,10 @@ void history::mend_disks(unsigned side) {
         }
         const bool unused = !up(side) || at(side).state(number).disk == state::disk::diskless;
         const bool idle = data.under_way() + metadata.under_way() == 0;
-        const bool spared = seen_.has_all(1 - side) && !settings_.wide;
-        if (was_dead && unused && idle && spared && choices_.percent(50)) {
+        const bool spared = was_dead && seen_.has_all(1 - side) && !settings_.wide &&
+                            read_superblock(at(1 - side).metadata_at(number)).uuids.current !=
+                                state::uuid_just_created;
+        if (unused && idle && spared && choices_.percent(50)) {
             data.replace();
             if (&metadata != &data) {
                 metadata.replace();
