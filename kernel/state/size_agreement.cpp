@@ -42,8 +42,10 @@ void decide_with_disk(sizes_decision& decision, const sizes_situation& at,
                       const sizes_report& report) {
     size_facts facts = at.own;
     facts.peer_disk = report.disk;
-    // Once connected the peer's word counts: that is how `resize` takes an option size back.
-    facts.user = connecting(at) ? smaller_known(at.own.user, report.user) : report.user;
+    // Once connected the peer's word counts: that is how `resize` takes an option size back. One
+    // without a disk has no options to speak of. (The in-kernel DRBD forgets its own then.)
+    const bool is_told = !connecting(at) && report.disk != 0;
+    facts.user = is_told ? report.user : smaller_known(at.own.user, report.user);
     facts.assume_peer_has_space = false;
     const bool has_usable_data = at.now.disk >= disk::outdated;
     const bool first_look =

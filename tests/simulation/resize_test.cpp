@@ -433,6 +433,43 @@ void an_invalidate_may_come_at_any_moment_of_a_change_of_size(void**) {
     assert_true(marked > 5);
 }
 
+void a_peer_without_a_disk_does_not_take_the_option_size_back(void**) {
+    growing it;
+    it.up_and_synced();
+    replica::resize_arguments half;
+    half.size_sectors = simulation::old_sectors / 2;
+    it.expect(it.resize(0, half).ok, "the option is set");
+    it.expect_within([&] { return it.both_have(half.size_sectors); }, "on both nodes");
+    for (const unsigned side : {1U, 0U}) {
+        it.nodes[side]->size_option[0] = half.size_sectors;
+    }
+    it.run([&](replica::on_outcome done) {
+        it.nodes[0]->machine().detach(0, false, std::move(done));
+    });
+    it.run(
+        [&](replica::on_outcome done) { it.nodes[1]->machine().detach(0, true, std::move(done)); });
+    it.run_for(simulation::second);
+    it.expect(it.attach(1), "B has its disk again, and hears the sizes of A");
+    it.run_for(simulation::second);
+    const auto options = it.nodes[1]->status().volumes[0].disk_options;
+    assert_int_equal(options.size_sectors, half.size_sectors);
+}
+
+void an_attach_does_not_shrink_the_device_of_a_primary(void**) {
+    growing it;
+    it.up_and_synced();
+    const std::uint64_t size = it.size_of(0);
+    it.run([&](replica::on_outcome done) {
+        it.nodes[0]->machine().detach(0, false, std::move(done));
+    });
+    it.nodes[0]->size_option[0] = size / 2;
+    assert_false(it.attach(0));
+    assert_int_equal(it.size_of(0), size);
+    it.nodes[0]->size_option.clear();
+    it.expect(it.attach(0), "attached without that option");
+    it.converge();
+}
+
 } // namespace
 
 int main() {
@@ -458,6 +495,8 @@ int main() {
         cmocka_unit_test(a_change_of_roles_does_not_come_between_a_resize_and_its_sync),
         cmocka_unit_test(a_detach_does_not_come_between_a_resize_and_its_sync),
         cmocka_unit_test(an_invalidate_may_come_at_any_moment_of_a_change_of_size),
+        cmocka_unit_test(a_peer_without_a_disk_does_not_take_the_option_size_back),
+        cmocka_unit_test(an_attach_does_not_shrink_the_device_of_a_primary),
     };
     return cmocka_run_group_tests_name("simulation_resize", tests, nullptr, nullptr);
 }

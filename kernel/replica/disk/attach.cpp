@@ -246,6 +246,15 @@ bool disk_management::prepare(volume& target) {
         return false;
     }
     job.new_size = state::agreed_size(facts);
+    if (target.state.role == state::role::primary && job.new_size < target.size_sectors) {
+        fail_attach(target, {fmt::format("with this disk the device would shrink from {} KiB to {} "
+                                         "KiB, under those who use it",
+                                         target.size_sectors / 2, job.new_size / 2),
+                             {},
+                             "look at its option size, or demote this node first",
+                             static_cast<int>(state::size_error::implicit_shrink)});
+        return false;
+    }
     job.layout_changed = job.new_size != own.super.la_size_sectors;
     if (!own.bits.resize(own.super.la_size_sectors, bitmap::fill::clear)) {
         fail_attach(target, {"there is no memory for the bitmap", {}, "free some memory", 122});
