@@ -55,6 +55,7 @@ private:
     void disk_fault();
     void fail_disk(unsigned side);
     void hang_disk(unsigned side);
+    bool is_blank(unsigned side, volume_number volume);
     void mend_disks(unsigned side);
     // Short courses of events in which a missing rule shows.
     void story();

@@ -121,6 +121,10 @@ void history::hang_disk(unsigned side) {
     hanging.unhang();
 }
 
+bool history::is_blank(unsigned side, volume_number volume) {
+    return read_superblock(at(side).metadata_at(volume)).uuids.current == state::uuid_just_created;
+}
+
 // The disk is good again, or another one is there; and attached, if its volume had lost it.
 void history::mend_disks(unsigned side) {
     for (volume_number number = 0; number < settings_.node.volumes; ++number) {
@@ -134,9 +138,8 @@ void history::mend_disks(unsigned side) {
         }
         const bool unused = !up(side) || at(side).state(number).disk == state::disk::diskless;
         const bool idle = data.under_way() + metadata.under_way() == 0;
-        const bool spared = was_dead && seen_.has_all(1 - side) && !settings_.wide &&
-                            read_superblock(at(1 - side).metadata_at(number)).uuids.current !=
-                                state::uuid_just_created;
+        const bool spared =
+            was_dead && seen_.has_all(1 - side) && !settings_.wide && !is_blank(1 - side, number);
         if (unused && idle && spared && choices_.percent(50)) {
             data.replace();
             if (&metadata != &data) {

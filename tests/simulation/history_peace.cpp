@@ -124,7 +124,7 @@ void history::choose_good_data() {
             world_.run(
                 [&](replica::on_outcome done) { each->machine().secondary(std::move(done)); });
         }
-        force(seen_.has_all(0) ? 0 : 1);
+        force(seen_.has_all(0) || is_blank(1, number) ? 0 : 1);
         return;
     }
 }

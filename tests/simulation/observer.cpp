@@ -323,7 +323,15 @@ void observer::look_at_crashed_primary(unsigned side) {
     const bool other_follows =
         is_primary(other) ? !has_own_data(other) && reaches_good_peer(other) : is_target(other);
     const bool is_base = crashed_primary_[side] && at(side).alive() && other_follows;
-    crashed_primary_[side] = crashed_primary_[side] && !is_primary(other);
+    const bool is_succeeded = crashed_primary_[side] && is_primary(other);
+    crashed_primary_[side] &= !is_succeeded;
+    // The other one may have lost the disks of some volumes only.
+    for (volume_number number = 0; number < settings_.node.volumes && is_succeeded; ++number) {
+        if (crashed_[side] && !excluded_[side] && has_good_peer(other, number) &&
+            at(other).state(number).disk < state::disk::inconsistent) {
+            world_.models[number].forget_unflushed();
+        }
+    }
     if (!crashed_[side] || !is_base) {
         return;
     }
