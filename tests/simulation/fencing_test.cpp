@@ -317,6 +317,24 @@ void a_restarted_peer_without_its_disk_is_no_reason_for_a_generation(void**) {
     it.converge();
 }
 
+void nor_is_one_with_its_disk_that_lacks_nothing(void**) {
+    fenced_pair it;
+    it.expect(it.secondary(it.a) && it.primary(it.b), "B has been Primary");
+    it.expect(it.secondary(it.b) && it.primary(it.a), "A is Primary again");
+    const auto generation = [&] {
+        return simulation::read_superblock(it.nodes[it.a]->metadata_at(0)).uuids.current;
+    };
+    const std::uint64_t before = generation();
+    it.handler_hangs(it.a, "fence-peer");
+    it.nodes[it.b]->kill();
+    it.wait_called(it.a, "fence-peer");
+    it.nodes[it.b]->start();
+    it.expect(it.attach(it.b), "B is back");
+    it.connect_both();
+    it.converge();
+    assert_int_equal(generation(), before);
+}
+
 } // namespace
 
 int main() {
@@ -338,6 +356,7 @@ int main() {
         cmocka_unit_test(a_forced_demotion_ends_what_is_frozen_after_it_began),
         cmocka_unit_test(who_has_asked_to_leave_outdated_never_stores_that_he_is_current),
         cmocka_unit_test(a_restarted_peer_without_its_disk_is_no_reason_for_a_generation),
+        cmocka_unit_test(nor_is_one_with_its_disk_that_lacks_nothing),
     };
     return cmocka_run_group_tests_name("fencing", tests, nullptr, nullptr);
 }

@@ -104,7 +104,7 @@ private:
     void peer_was_heard(peer_volume& target);
     void take_missed_start(peer_volume& target);
     void skip_initial_sync(peer_volume& target, const wire::uuids& uuids);
-    bool has_all_that_was_sent(const peer_volume& target, state::disk peer_disk) const;
+    bool has_all_that_was_sent(const peer_volume& target) const;
     void finish_state(peer_volume& target, const state::peer_state_facts& facts,
                       const state::peer_state_view& view, state::connection next);
 

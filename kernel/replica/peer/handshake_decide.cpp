@@ -466,24 +466,26 @@ void handshake::call_handlers(peer_volume& target, const state::handshake_decisi
 }
 
 // It was restarted, and may have lost its cache; but it has flushed all that we had sent. (An
-// in-kernel peer says so before it flushes.) What else its disk may lack is compared when that is
-// attached: it may be the newer one, and a generation made now would look like changes.
-bool handshake::has_all_that_was_sent(const peer_volume& target, disk peer_disk) const {
+// in-kernel peer says so before it flushes.) What it had cached before that matters only to a node
+// that is to live on its disk.
+bool handshake::has_all_that_was_sent(const peer_volume& target) const {
     return peer_is_lockstep_ && target.own.state.suspended_fencing &&
-           all_.epochs.epochs_open() == 0 && (!target.may_cache || peer_disk < disk::negotiating);
+           all_.epochs.epochs_open() == 0 &&
+           (!target.may_cache || target.own.has_disk(disk::up_to_date));
 }
 
 void handshake::finish_state(peer_volume& target, const state::peer_state_facts& facts,
                              const state::peer_state_view& view, connection next) {
     if (state::cannot_thaw(target.whole_state(), view, next, target.own.new_generation_due) &&
-        !has_all_that_was_sent(target, facts.reported.disk)) {
+        !has_all_that_was_sent(target)) {
         all_.log(log_level::error, target,
                  "Aborting Connect, can not thaw IO with an only Consistent peer");
         all_.epochs.give_up_peer();
         // Frozen for fencing it has completed nothing since. Between our own nodes the blocks that
         // are marked now say enough, and a generation would look like changes if it crashed.
-        const bool marks_tell = peer_is_lockstep_ && target.own.state.suspended_fencing &&
-                                target.own.disk != nullptr && target.own.disk->bits.weight() > 0;
+        const bool marks_tell =
+            peer_is_lockstep_ && target.own.state.suspended_fencing && target.own.disk != nullptr &&
+            (target.own.disk->bits.weight() > 0 || target.own.state.disk == disk::up_to_date);
         if (!marks_tell) {
             all_.generations.make_new(target.own);
             target.own.generation_is_idle = target.own.state.suspended_fencing;
