@@ -381,6 +381,14 @@ void size_changes::resync_what_is_behind(peer_volume& target) {
     }
 }
 
+void size_changes::resync_after_negotiation(peer_volume& target, const state::volume_state& now) {
+    const bool both_there = now.disk > disk::negotiating && now.peer_disk > disk::negotiating;
+    if (both_there && std::exchange(target.grow_after_negotiation, false) &&
+        now.connection == connection::connected) {
+        resync_new_part(target);
+    }
+}
+
 void size_changes::resync_new_part(peer_volume& target) {
     if (target.state.connection != connection::connected) {
         return;

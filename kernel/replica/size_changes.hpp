@@ -36,6 +36,8 @@ public:
     bool may_grow(const peer_volume& target) const;
     // The part that was added is synced from the Primary (or the node that resolves conflicts).
     void resync_new_part(peer_volume& target);
+    // The same if the device has grown while a disk was Negotiating, and that is over.
+    void resync_after_negotiation(peer_volume& target, const state::volume_state& now);
     void resize(volume& target, const disk_properties& properties,
                 const resize_arguments& arguments, on_outcome done);
     // The device's logical block: as the metadata of a disk that is being attached has it, and as

@@ -226,13 +226,7 @@ void state_changes::after_disk(volume& target, const state::volume_state& before
         after.connection >= connection::connected) {
         send_state(target.at_peer);
     }
-    if (after.disk > disk::negotiating && after.peer_disk > disk::negotiating &&
-        target.at_peer.grow_after_negotiation) {
-        target.at_peer.grow_after_negotiation = false;
-        if (after.connection == connection::connected) {
-            all_.sizes.resync_new_part(target.at_peer);
-        }
-    }
+    all_.sizes.resync_after_negotiation(target.at_peer, after);
     all_.disks.maybe_release(target);
 }
 

@@ -470,6 +470,28 @@ void an_attach_does_not_shrink_the_device_of_a_primary(void**) {
     it.converge();
 }
 
+// Each has told the other of its marks before the device grew, and has more of them by now.
+void two_grown_disks_that_are_attached_at_once_agree_on_the_source(void**) {
+    growing it;
+    it.up_and_synced();
+    it.expect(it.secondary(0), "nobody is Primary");
+    for (auto& each : it.nodes) {
+        it.run([&](replica::on_outcome done) { each->machine().detach(0, true, std::move(done)); });
+    }
+    it.run_for(simulation::second);
+    it.grow_devices(far_sectors);
+    it.net.faults.cut = true;
+    it.expect(it.attach(0) && it.attach(1), "both negotiate");
+    bool both_are_sources = false;
+    it.on_event = [&] {
+        both_are_sources |= it.state_of(0).connection == state::connection::wf_bitmap_s &&
+                            it.state_of(1).connection == state::connection::wf_bitmap_s;
+    };
+    it.net.faults.cut = false;
+    it.converge();
+    assert_false(both_are_sources);
+}
+
 } // namespace
 
 int main() {
@@ -497,6 +519,7 @@ int main() {
         cmocka_unit_test(an_invalidate_may_come_at_any_moment_of_a_change_of_size),
         cmocka_unit_test(a_peer_without_a_disk_does_not_take_the_option_size_back),
         cmocka_unit_test(an_attach_does_not_shrink_the_device_of_a_primary),
+        cmocka_unit_test(two_grown_disks_that_are_attached_at_once_agree_on_the_source),
     };
     return cmocka_run_group_tests_name("simulation_resize", tests, nullptr, nullptr);
 }

@@ -170,6 +170,8 @@ void resync_runner::send_sync_uuid(peer_volume& target) {
 }
 
 void resync_runner::sync_uuid_received(peer_volume& target, std::uint64_t sync_uuid) {
+    // It may come in one piece with the STATE that has ended the negotiation.
+    all_.sizes.resync_after_negotiation(target, target.whole_state());
     const bool source_too = target.state.connection == connection::wf_bitmap_s ||
                             is_sync_source(target.state.connection);
     if (source_too) {
