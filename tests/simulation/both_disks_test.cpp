@@ -348,6 +348,33 @@ void a_disk_that_fails_as_its_node_connects_is_asked_about_first(void**) {
     }
 }
 
+// The Primary compares its disk with what the peer has said before that one got the write.
+void a_write_for_the_peer_alone_is_not_complete_once_the_own_disk_is_the_source(void**) {
+    auto settings = simulation::story::small_pair();
+    settings.resource.on_no_data_accessible = options::on_no_data::suspend_io;
+    simulation::story it(settings);
+    it.write(it.a, 0, 0, 8, true);
+    it.wait_quiet();
+    it.nodes[it.b]->metadata_disk(0).faults.write_error_permille = 1000;
+    it.net.faults.data_cut_from[it.b] = true;
+    it.run([&](replica::on_outcome done) {
+        it.nodes[it.a]->machine().detach(0, false, std::move(done));
+    });
+    it.net.faults.data_cut_from[it.a] = true;
+    it.wait([&] { return it.disk_of(it.b) == state::disk::diskless; }, "B loses its disk, too");
+    it.write(it.a, 0, 0, 8, true);
+    it.net.faults.data_cut_from[it.b] = false;
+    it.wait([&] { return it.peer_disk_of(it.a) == state::disk::diskless; }, "A hears of that");
+    it.net.faults.data_cut_from[it.b] = true;
+    it.nodes[it.b]->metadata_disk(0).faults.write_error_permille = 0;
+    it.expect(it.attach(it.b) && it.attach(it.a), "both attach theirs again");
+    it.net.faults.data_cut_from[it.b] = false;
+    it.wait([&] { return it.disk_of(it.a) == state::disk::up_to_date; }, "A is to be the source");
+    it.net.faults.data_cut_from[it.a] = false;
+    it.run_for(simulation::second);
+    assert_string_equal(it.missing_on(it.a, 0).c_str(), "");
+}
+
 } // namespace
 
 int main() {
@@ -368,6 +395,8 @@ int main() {
         cmocka_unit_test(a_promotion_that_another_one_has_overtaken_makes_no_generation),
         cmocka_unit_test(a_generation_for_a_promotion_that_was_never_stored_is_not_insisted_on),
         cmocka_unit_test(a_disk_that_fails_as_its_node_connects_is_asked_about_first),
+        cmocka_unit_test(
+            a_write_for_the_peer_alone_is_not_complete_once_the_own_disk_is_the_source),
     };
     return cmocka_run_group_tests_name("both disks lost", tests, nullptr, nullptr);
 }

@@ -124,7 +124,9 @@ void history::choose_good_data() {
             world_.run(
                 [&](replica::on_outcome done) { each->machine().secondary(std::move(done)); });
         }
-        force(seen_.has_all(0) || is_blank(1, number) ? 0 : 1);
+        const bool is_first_good =
+            is_blank(0, number) != is_blank(1, number) ? is_blank(1, number) : seen_.has_all(0);
+        force(is_first_good ? 0 : 1);
         return;
     }
 }

@@ -131,8 +131,11 @@ bool write_path::kept_nowhere(const app_request& write) const {
         write.local != local_part::done && write.at[only_peer].net == net_part::acknowledged;
     const bool not_noted = write.local == local_part::failed && !target.has_disk();
     const bool by_own_disk = there_only && (all_.fencing.unanswered() || not_noted);
+    // It was sent while we had no disk, and the one that was attached since counts without it.
+    const bool before_attach =
+        there_only && write.local == local_part::none && target.has_disk(state::disk::up_to_date);
     return on_source || by_own_target || by_lost_disk ||
-           (write.is_write() && (by_target || by_own_disk));
+           (write.is_write() && (by_target || by_own_disk || before_attach));
 }
 
 // Our disk has failed it, and is gone. The peer has flushed, but may not have known yet that its
