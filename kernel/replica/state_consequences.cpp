@@ -183,6 +183,7 @@ void state_changes::after_connection(volume& target, const state::volume_state& 
     const bool is_told_later =
         all_.peer.link.rules.peer_is_drbd_9 && before.connection >= connection::connected;
     if (begins_negotiation && !is_told_later) {
+        target.at_peer.owes_comparison = true;
         all_.sizes.send(target.at_peer, 0, 0);
         send_uuids(target.at_peer);
         send_state(target.at_peer);
@@ -260,6 +261,7 @@ void state_changes::forget_peer_of(peer_volume& target) {
     target.sizes.reset();
     target.resize_pending = false;
     target.size_asked = false;
+    target.owes_comparison = false;
     if (!target.own.state.suspended()) {
         target.uuids.reset();
     }

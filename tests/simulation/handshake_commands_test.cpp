@@ -186,6 +186,28 @@ void who_asks_to_part_and_can_not_any_more_meets_the_peer_anew(void**) {
     }
 }
 
+// The peer's bitmap for the first attach lacks what is written before the second.
+void a_disk_is_not_attached_again_before_the_peer_has_answered_to_it(void**) {
+    simulation::story it(simulation::story::small_pair());
+    const auto detach = [&](bool force) {
+        it.run([&](replica::on_outcome done) {
+            it.nodes[a]->machine().detach(0, force, std::move(done));
+        });
+    };
+    detach(false);
+    it.run_for(second);
+    it.net.faults.data_cut_from[a] = true;
+    it.expect(it.attach(a), "A tells of its disk");
+    detach(true);
+    it.write(a, 0, 40, 8);
+    it.run_for(100 * millisecond);
+    assert_false(it.attach(a));
+    it.net.faults.data_cut_from[a] = false;
+    it.wait_quiet();
+    it.expect(it.attach(a), "attached when the peer has answered");
+    it.converge();
+}
+
 } // namespace
 
 int main() {
@@ -196,6 +218,7 @@ int main() {
         cmocka_unit_test(resume_io_ends_a_handshake_that_takes_too_long),
         cmocka_unit_test(a_silent_peer_holds_it_only_so_long),
         cmocka_unit_test(who_asks_to_part_and_can_not_any_more_meets_the_peer_anew),
+        cmocka_unit_test(a_disk_is_not_attached_again_before_the_peer_has_answered_to_it),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -83,6 +83,13 @@ void disk_management::attach(volume& target, const disk_properties& properties,
                      "look at the kernel's log for that disk; attach when it has answered"));
         return;
     }
+    if (target.at_peer.owes_comparison) {
+        // Its answer, and the bitmap behind that, would be taken for those to this attach.
+        done(refused(error_already_attached,
+                     "the peer has not yet answered to the disk that was attached before",
+                     "look at the peer; attach when it has answered, or after drbdadm disconnect"));
+        return;
+    }
     const auto job_place =
         format::superblock_offset(placement_of(properties), properties.metadata_sectors * 512);
     if (!job_place) {

@@ -163,6 +163,7 @@ static bool is_older_than_resync(const peer_volume& target, const state::peer_st
 
 void handshake::state_received(peer_volume& target, const wire::state_word& word) {
     peer_was_heard(target); // without a disk it has no UUIDS
+    target.owes_comparison = false;
     if (is_sync_source(target.state.connection) &&
         state::unpack(word.bits).connection == connection::ahead) {
         peer_.resync.overtaken(target);

@@ -75,6 +75,7 @@ struct peer_volume {
     // What its disk is to become when Negotiating ends without a resync (or the link breaks).
     state::disk negotiated_peer_disk = state::disk::unknown;
     bool uuids_are_old = false;       // they were sent before our disk was attached
+    bool owes_comparison = false;     // it was told of that disk, and has not answered
     bool handshake_due = false;       // our UUIDS and STATE wait for the peer's SIZES
     bool hears_first = false;         // and these for those of DRBD 9: see take_missed_start()
     std::uint64_t capacity_sent = 0;  // in our last SIZES
