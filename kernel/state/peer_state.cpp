@@ -116,6 +116,11 @@ bool answers_later(const peer_state_facts& facts) {
            has_not_heard;
 }
 
+bool attaches_cross(const peer_state_facts& facts) {
+    return facts.own.connection >= connection::connected && facts.own.disk == disk::negotiating &&
+           facts.reported.disk == disk::negotiating;
+}
+
 refusal_consequence on_refusal(const peer_state_facts& facts, bool peer_refuses_too,
                                bool peer_asked_dry_run) {
     if (facts.own.disk == disk::negotiating) {

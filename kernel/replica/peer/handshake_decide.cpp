@@ -253,6 +253,12 @@ void handshake::state_received(peer_volume& target, const wire::state_word& word
         finish_state(target, facts, view, view.connection);
         return;
     }
+    if (state::attaches_cross(facts)) {
+        all_.states.drop_link(
+            connection::network_failure,
+            "both nodes have attached their disks at once: they connect anew to compare them");
+        return;
+    }
     connection next = view.connection;
     bool take_over = false;
     if (decide(target, facts, take_over, next) && take_over) {
@@ -266,13 +272,8 @@ bool handshake::decide(peer_volume& target, const state::peer_state_facts& facts
     state::handshake_input input;
     input.self.uuids = own.generation();
     // Compared as they were sent, so that both nodes see the same numbers. A peer that attaches its
-    // disk now gets ours after this decision; unless those of our own attach are on their way to
-    // it.
-    const bool uuids_cross = target.own.state.disk == disk::negotiating &&
-                             facts.reported.disk == disk::negotiating &&
-                             facts.reported.peer_disk < disk::negotiating;
-    const bool peer_attaches =
-        target.connected() && target.state.peer_disk == disk::diskless && !uuids_cross;
+    // disk now gets ours after this decision.
+    const bool peer_attaches = target.connected() && target.state.peer_disk == disk::diskless;
     input.self.bits = peer_attaches ? own.bits.weight() : target.last_sent_bits;
     input.self.sync_is_unbroken =
         peer_attaches ? tells_of_unbroken_sync(target) : target.last_sent_unbroken;
