@@ -108,10 +108,8 @@ peer_state_view look_at_peer_state(const peer_state_facts& facts) {
 }
 
 bool answers_later(const peer_state_facts& facts) {
-    // It may not even have heard that the disk was gone.
-    const bool has_not_heard =
-        facts.reported.peer_disk < disk::negotiating ||
-        (facts.peer_uuids_old && facts.reported.peer_disk == disk::up_to_date);
+    // It may not even have heard that the disk was gone: its answer begins with UUIDS.
+    const bool has_not_heard = facts.reported.peer_disk < disk::negotiating || facts.peer_uuids_old;
     return facts.own.disk == disk::negotiating && facts.reported.disk > disk::negotiating &&
            has_not_heard;
 }

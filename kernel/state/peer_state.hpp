@@ -51,9 +51,9 @@ struct peer_state_view {
 };
 peer_state_view look_at_peer_state(const peer_state_facts& facts);
 
-// The peer has not heard of the disk that we attach: it calls us Diskless, or UpToDate still. What
-// it has said of its own disk is old, since it marks what goes on without us; it says it anew when
-// it hears of ours.
+// The peer has not heard of the disk that we attach: it calls us Diskless, or has not sent UUIDS
+// since. What it has said of its own disk is old, since it marks what goes on without us; it says
+// it anew when it hears of ours.
 bool answers_later(const peer_state_facts& facts);
 
 // Both disks wait to be compared. What the peer has said of its own may hold no more: older words

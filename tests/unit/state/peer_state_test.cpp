@@ -190,6 +190,16 @@ void a_disk_that_the_peer_has_not_heard_of_is_settled_later(void**) {
     }
 }
 
+void nothing_is_compared_with_identifiers_from_before_the_attach(void**) {
+    peer_state_facts facts = connected();
+    facts.own.disk = disk::negotiating;
+    facts.peer_uuids_old = true;
+    for (const disk said_of_ours : {disk::diskless, disk::unknown, disk::up_to_date}) {
+        facts.reported.peer_disk = said_of_ours;
+        assert_true(answers_later(facts));
+    }
+}
+
 void the_peers_pauses_are_ours(void**) {
     peer_state_facts facts = connected();
     facts.own.connection = connection::sync_target;
@@ -299,6 +309,7 @@ int main() {
         cmocka_unit_test(a_new_connection_may_be_refused_a_later_state_may_not),
         cmocka_unit_test(a_negotiated_disk_takes_its_state_unless_it_becomes_target),
         cmocka_unit_test(a_disk_that_the_peer_has_not_heard_of_is_settled_later),
+        cmocka_unit_test(nothing_is_compared_with_identifiers_from_before_the_attach),
         cmocka_unit_test(the_peers_pauses_are_ours),
         cmocka_unit_test(a_refusal_ends_the_attach_or_the_connection),
         cmocka_unit_test(frozen_writes_do_not_go_to_a_restarted_peer),
