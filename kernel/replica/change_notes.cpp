@@ -97,7 +97,10 @@ void note_lost_disk(volume& target, const state::volume_state& before,
     if (target.disk == nullptr || after.disk <= disk::attaching || !loses_data(before, after)) {
         return;
     }
-    target.at_peer.is_out_for_lost_disk = before.peer_disk == disk::outdated &&
+    // A Primary holds on to the generation that it has presented; a Secondary takes the peer's.
+    const bool went_on = before.role != role::primary && before.disk == disk::up_to_date &&
+                         target.disk->generation().bitmap != 0 && !target.at_peer.is_idle();
+    target.at_peer.is_out_for_lost_disk = (before.peer_disk == disk::outdated || went_on) &&
                                           before.connection < connection::connected &&
                                           target.options.fencing != options::fencing::dont_care;
     const bool was_in_sync = before.disk == disk::up_to_date &&

@@ -104,8 +104,8 @@ private:
             return false;
         }
         outcome refusal = outcome_of(verdict::no_up_to_date_disk);
-        refusal.info.emplace_back(
-            "the disk that this node has lost takes the peer's for Outdated: attach it first");
+        refusal.info.emplace_back("the disk that this node has lost is ahead of the peer's, or "
+                                  "takes that for Outdated: attach it first");
         done_(refusal);
         return true;
     }

@@ -400,6 +400,30 @@ void so_does_who_has_not_heard_the_answer_of_that_peer(void**) {
     assert_false(it.primary(it.a));
 }
 
+void nobody_is_promoted_on_a_disk_that_his_own_had_gone_on_from(void**) {
+    fenced_pair it;
+    const auto detach = [&](unsigned side) {
+        it.run([&](replica::on_outcome done) {
+            it.nodes[side]->machine().detach(0, false, std::move(done));
+        });
+    };
+    it.handler_exits(it.a, "fence-disk", 4);
+    it.handler_exits(it.b, "fence-disk", 4);
+    detach(it.a);
+    it.write(it.a, 0, 0, 8, true);
+    it.wait_quiet();
+    it.nodes[it.a]->crash(true);
+    it.run_for(second);
+    detach(it.b);
+    it.nodes[it.a]->start();
+    it.expect(it.attach(it.a), "A is back with the disk that it had given up");
+    it.connect_both();
+    it.wait([&] { return it.peer_disk_of(it.b) == disk::up_to_date; }, "nothing is compared");
+    assert_false(it.primary(it.b));
+    it.expect(it.attach(it.b), "B has its disk again");
+    it.converge();
+}
+
 } // namespace
 
 int main() {
@@ -424,6 +448,7 @@ int main() {
         cmocka_unit_test(who_crashes_as_its_outdated_peer_catches_up_asks_before_a_promotion),
         cmocka_unit_test(also_if_they_compare_because_its_disk_is_attached),
         cmocka_unit_test(so_does_who_has_not_heard_the_answer_of_that_peer),
+        cmocka_unit_test(nobody_is_promoted_on_a_disk_that_his_own_had_gone_on_from),
     };
     return cmocka_run_group_tests_name("fencing_promotion", tests, nullptr, nullptr);
 }

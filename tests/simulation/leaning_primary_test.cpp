@@ -488,6 +488,29 @@ void requests_that_come_after_the_end_of_their_resync_are_answered_at_once(void*
     assert_int_equal(it.volume(it.b).at[only_peer].unacked, 0);
 }
 
+// The first volume's handshake ends the suspension, and the connection.
+void a_volume_does_not_wait_for_a_generation_when_another_one_has_given_the_peer_up(void**) {
+    using simulation::story;
+    auto settings = story::small_pair();
+    settings.volumes = 3;
+    settings.resource.on_no_data_accessible = options::on_no_data::suspend_io;
+    story it(settings);
+    it.run([&](replica::on_outcome done) {
+        it.nodes[story::a]->machine().detach(1, false, std::move(done));
+    });
+    it.net.faults.cut = true;
+    it.write(story::a, 2, 0, 8);
+    it.nodes[story::b]->crash(true);
+    it.net.faults.cut = false;
+    it.wait([&] { return it.nodes[story::a]->state().suspended_no_data; }, "frozen");
+    it.nodes[story::b]->start();
+    it.expect(it.attach(story::b), "B is back");
+    it.connect_both();
+    it.wait([&] { return !it.nodes[story::a]->state().suspended(); }, "A gives it up");
+    it.net.faults.cut = true;
+    it.wait_quiet();
+}
+
 } // namespace
 
 int main() {
@@ -513,6 +536,8 @@ int main() {
         cmocka_unit_test(a_verify_does_not_make_a_disk_good),
         cmocka_unit_test(nothing_is_left_to_a_peer_that_is_asked_to_part),
         cmocka_unit_test(requests_that_come_after_the_end_of_their_resync_are_answered_at_once),
+        cmocka_unit_test(
+            a_volume_does_not_wait_for_a_generation_when_another_one_has_given_the_peer_up),
     };
     return cmocka_run_group_tests_name("leaning_primary", tests, nullptr, nullptr);
 }

@@ -499,6 +499,9 @@ void handshake::finish_state(peer_volume& target, const state::peer_state_facts&
         }
         all_.states.change_all(state::state_change{}.with_suspended_no_data(false),
                                state::change_kind::hard);
+        if (!all_.common.suspended()) {
+            all_.generations.make_due(); // the other volumes go on as well
+        }
         // Frozen for fencing it stays so: nobody has said that the peer is out, and nothing that it
         // lacks is completed before it is back as sync target, or fenced.
         all_.states.drop_link(connection::protocol_error, "the peer has been restarted");

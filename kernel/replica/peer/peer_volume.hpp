@@ -107,8 +107,8 @@ struct peer_volume {
     // The peer lacks a write that was completed, and its generation may not show that: it has not
     // taken part in a resync since.
     bool lacks_completed = false;
-    // Our disk was lost while it said that the peer's is Outdated. When it is back it counts
-    // without a question, so nothing may be written to the peer's alone until then; or until
+    // Our disk was lost while it said that the peer's is Outdated, or had gone on without that.
+    // When it is back it counts, so nothing may be written to the peer's alone until then; or until
     // somebody has changed a role.
     bool is_out_for_lost_disk = false;
     // All that is marked comes from a command (invalidate, invalidate-remote) that a Secondary got
