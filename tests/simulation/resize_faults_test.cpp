@@ -497,6 +497,32 @@ void a_write_that_has_lost_a_conflict_does_not_wait_for_the_resize(void**) {
     }
 }
 
+// The end of a connection stores the bitmap, whose new place is the old one of the activity log.
+void a_bitmap_that_is_stored_as_the_metadata_moves_does_not_wipe_the_old_log(void**) {
+    for (std::uint64_t seed = 1; seed <= 40; ++seed) {
+        growing it(simulation::small_pair(), seed);
+        it.up_and_synced();
+        it.net.faults.cut = true;
+        it.net.break_connection();
+        it.run_for(30 * second);
+        it.write(0, 0, 64, 16, true);
+        it.expect_within([&] { return it.quiet(); }, "written alone");
+        it.run_for(simulation::millisecond);
+        auto& device = it.nodes[0]->data_disk(0);
+        it.nodes[0]->grow_device(0, near_sectors);
+        const std::uint64_t before = device.writes_ended();
+        it.begin_resize(0);
+        it.nodes[0]->peer().disconnect(true, [](const replica::outcome&) {});
+        it.expect_within([&] { return device.writes_ended() > before; }, "the first is written");
+        it.nodes[0]->crash(true);
+        it.nodes[0]->start();
+        it.expect(it.attach(0), "attached again");
+        it.net.faults.cut = false;
+        it.connect_both();
+        it.converge();
+    }
+}
+
 } // namespace
 
 int main() {
@@ -520,6 +546,7 @@ int main() {
         cmocka_unit_test(two_primaries_that_resize_at_once_do_not_wait_for_each_other),
         cmocka_unit_test(a_log_that_was_begun_anew_in_part_forgets_no_later_write),
         cmocka_unit_test(a_write_that_has_lost_a_conflict_does_not_wait_for_the_resize),
+        cmocka_unit_test(a_bitmap_that_is_stored_as_the_metadata_moves_does_not_wipe_the_old_log),
     };
     return cmocka_run_group_tests_name("simulation_resize_faults", tests, nullptr, nullptr);
 }

@@ -249,7 +249,14 @@ void local_disk::write_ahead(const format::superblock& value, on_stored done) {
     LOCKSTEP_CHECK(!super_writing_);
     super_writing_ = true;
     writing_flags_ = value.flags;
-    super_served_.push_back(std::move(done));
+    bitmap_held_ = true;
+    super_served_.push_back([this, done = std::move(done)](bool stored) {
+        done(stored);
+        bitmap_held_ = false;
+        if (!abandoned_) {
+            write_pages();
+        }
+    });
     encode_superblock(value);
     flush_before_superblock();
 }
@@ -421,7 +428,7 @@ void local_disk::data_flushed(std::uint64_t clears) {
 // Up to page_slots pages at a time: copied, then the data flushed if the copies have bits that were
 // cleared since the last flush, then written.
 void local_disk::write_pages() {
-    while (!bitmap_jobs_.empty() && pages_writing_ == 0) {
+    while (!bitmap_jobs_.empty() && pages_writing_ == 0 && !bitmap_held_) {
         bitmap_job& job = bitmap_jobs_.front();
         bool flush_first = false;
         for (page_slot& slot : slots_) {

@@ -74,7 +74,8 @@ public:
     // written: it would describe what is not there yet. What was asked for meanwhile is written
     // when it is let go.
     void hold_superblock(bool held);
-    // Writes this one in its place, held or not; none is being written.
+    // Writes this one in its place, held or not; none is being written. The bitmap waits for it:
+    // its new place may be where the superblock that counts until then has its activity log.
     void write_ahead(const format::superblock& value, on_stored done);
 
     // What it says stands for what the peer has sent till now, too: it is not written before the
@@ -196,6 +197,7 @@ private:
     bool super_due_ = false;       // waits for the peer's writes
     std::uint32_t peer_waits_ = 0; // how many generations do
     std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+    bool bitmap_held_ = false;      // see write_ahead()
     bool super_held_ = true;        // nothing is stored before it is known what stands there
     bool metadata_flushed_ = false; // their own device, once
     std::uint32_t stored_flags_ = 0;
