@@ -131,9 +131,10 @@ class PacemakerStory:
         steps.step(f"the plug of {primary.name} is pulled while it takes orders")
         self.cluster.switch.done.clear()
         pulled = time.time()
-        self.cluster.switch.pull_plug(primary)
-        say("it is off, and has told nobody")
-        self.orders.wait_for(survivor)
+        with self.cluster.slow_to_boot(primary):
+            self.cluster.switch.pull_plug(primary)
+            say("it is off, and has told nobody")
+            self.orders.wait_for(survivor)
         began, ended = self.orders.pause(pulled)
         fenced = self.cluster.switch.done
         expect(fenced == [("reboot", primary.name, "pacemaker")], f"it was fenced once: {fenced}")

@@ -25,7 +25,9 @@ def pacemakers_daemons_are_killed_one_by_one(it):
             it.until_well()
         it.kill(node, "pacemaker-execd")
         it.kill(node, "pacemaker-based")
-        it.cluster.settle(it.gamma)
+        # What it has sent to a controller that was about to end Pacemaker waits for: as long as that
+        # operation may take, and cluster-delay.
+        it.cluster.settle(it.gamma, 240 + 60 + 30)
         it.mend()
 
 
@@ -58,9 +60,10 @@ def corosync_is_killed(it):
     it.mend()
     it.step("at the active node")
     old = it.active
-    it.kill(old, "corosync")
-    it.until_fenced(old)
-    it.expect(writes(it.other(old)), seconds=60)
+    with it.cluster.slow_to_boot(old):
+        it.kill(old, "corosync")
+        it.until_fenced(old)
+        it.expect(writes(it.other(old)), seconds=60)
     it.mend()
 
 

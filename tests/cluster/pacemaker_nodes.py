@@ -16,10 +16,11 @@ prints its end. At boot a node runs corosync, then `cluster.at_boot(node)`, then
 
 import contextlib
 import subprocess
+import threading
 import xml.etree.ElementTree as ElementTree
 
 from corosync_nodes import CorosyncCluster, CorosyncNode
-from nodes import Failed, NodeIsOff, until
+from nodes import SLOWNESS, Failed, NodeIsOff, until
 from power_switch import PowerSwitch, put_agent
 
 CIB = "/var/lib/pacemaker/cib/cib.xml"
@@ -122,6 +123,7 @@ class PacemakerCluster(CorosyncCluster):
         self.device = device or {}
         self.at_boot = lambda node: None
         self.coordinator = None  # the name of the last one
+        self.may_boot = {name: threading.Lock() for name in names}
         self.switch = PowerSwitch(self, started=self._started_by_switch)
 
     def __enter__(self):
@@ -149,8 +151,16 @@ class PacemakerCluster(CorosyncCluster):
             node.start_services()
         self.until_online()
 
-    @staticmethod
-    def _started_by_switch(node):
+    @contextlib.contextmanager
+    def slow_to_boot(self, node):
+        """As a real machine is. These boot in a second, and on a busy host may be back before Pacemaker
+        has given their work to another one: it is free to leave it with them then."""
+        with self.may_boot[node.name]:
+            yield
+
+    def _started_by_switch(self, node):
+        with self.may_boot[node.name]:
+            pass
         with contextlib.suppress(Failed, OSError, subprocess.SubprocessError):  # it was turned off again
             node.start_services()
 
@@ -234,7 +244,7 @@ class PacemakerCluster(CorosyncCluster):
     def settle(self, node=None, seconds=60):
         """Until Pacemaker has nothing more to do, as a node sees it. It looks every two seconds."""
         node = node or next(each for each in self.nodes if each.is_up)
-        node.run("crm_resource", "--wait", f"--timeout={seconds}s", seconds=seconds + 10)
+        node.run("crm_resource", "--wait", f"--timeout={seconds * SLOWNESS:.0f}s", seconds=seconds + 10)
 
     def tell_all(self, lines=80):
         """For whoever looks for the cause of a failure."""

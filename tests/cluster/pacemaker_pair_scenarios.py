@@ -33,9 +33,10 @@ class Pair(WatchedService):
 def the_active_node_dies(it):
     old = it.active
     it.forbid(writes(old))
-    it.pull_plug(old)
-    it.until_fenced(old)
-    it.expect(writes(it.other(old)), seconds=60)
+    with it.cluster.slow_to_boot(old):
+        it.pull_plug(old)
+        it.until_fenced(old)
+        it.expect(writes(it.other(old)), seconds=60)
     it.step("and comes back")
     it.mend()
 

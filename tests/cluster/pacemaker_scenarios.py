@@ -263,8 +263,9 @@ def it_survives_the_death_of_its_node(it):
     new = it.other(old)
     it.write(old, "before-the-death")
     it.cluster.switch.done.clear()
-    it.cluster.switch.pull_plug(old)
-    it.until_served(new)
+    with it.cluster.slow_to_boot(old):
+        it.cluster.switch.pull_plug(old)
+        it.cluster.until_runs("address", on=new)
     new.run("test", "-e", f"{DATA}/before-the-death")
     it.write(new, "after-the-death")
     expect(("reboot", old.name, "pacemaker") in it.cluster.switch.done, it.cluster.switch.done)
