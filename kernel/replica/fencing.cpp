@@ -280,6 +280,9 @@ void fencing::fail_frozen_requests() {
         supersede();
     }
     if (superseded_) {
+        if (all_.peer.is_connected() && !all_.epochs.drained()) {
+            all_.peer.sent.connect_again("writes that the peer may lack were given up");
+        }
         all_.epochs.give_up_peer();
         all_.writes.thawed();
     }
@@ -452,6 +455,17 @@ void fencing::outdate_self() {
     }
 }
 
+// The peer's STATE, at which a generation is made otherwise, may be long in coming: it waits behind
+// the data, and refusals do not.
+void fencing::go_on_from_refused_writes() {
+    for (auto& [number, each] : all_.volumes) {
+        if (own_is_good(*each) && peer_is_good(*each) && each->disk->bits.weight() > 0 &&
+            each->disk->generation().bitmap == 0) {
+            all_.generations.make_new(*each);
+        }
+    }
+}
+
 void fencing::take_disk_answer(subject about, int exit_code) {
     const char* which = about == subject::own_disk ? "our own disk" : "the peer's disk";
     if (exit_code == 6) {
@@ -466,6 +480,9 @@ void fencing::take_disk_answer(subject about, int exit_code) {
     all_.log(log_level::notice,
              fmt::format("going on without {}: fence-peer helper returned {}", which, exit_code));
     of(about) = standing::excused;
+    if (about == subject::peer_disk) {
+        go_on_from_refused_writes();
+    }
     thaw_if_settled();
 }
 

@@ -136,6 +136,7 @@ private:
     void answered(std::uint64_t helper, int exit_code);
     void take_peer_answer(int exit_code);
     void take_peer_for(state::disk what);
+    void go_on_from_refused_writes();
     void take_disk_answer(subject about, int exit_code);
     void outdate_self();
     void not_even_consistent();

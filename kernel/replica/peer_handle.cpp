@@ -128,6 +128,9 @@ void peer_handle::invalidate_remote(volume_number number, on_outcome done) {
             target.disk->bits.set_all();
             target.disk->bits.mark_all_dirty();
             target.disk->store_bitmap([](bool) {});
+            if (there.handshake_sent && !there.lacks_it()) {
+                meant.sent.connect_again("invalidate-remote: the peer was told of fewer marks");
+            }
             done({});
             return;
         }

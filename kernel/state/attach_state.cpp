@@ -62,7 +62,9 @@ attached state_on_attach(const metadata_flags& stored, const volume_state& now,
     result.negotiate = now.connection == connection::connected;
     const bool frozen_primary = now.role == role::primary && now.suspended_no_data;
     result.crashed_primary = stored.crashed_primary || (stored.primary && !frozen_primary);
-    result.set_all_bits = stored.full_sync || (result.crashed_primary && stored.al_disabled);
+    // A frozen Primary has not crashed, but what it had marked last is lost with the disk's memory.
+    result.set_all_bits =
+        stored.full_sync || ((stored.crashed_primary || stored.primary) && stored.al_disabled);
     result.was_degraded = now.role != role::primary && stored.primary && !stored.connected;
     return result;
 }

@@ -24,6 +24,7 @@
 //   80   H1 = pC or H2 = pC                             source, full
 //   90   B = pB, not 0                                  split brain
 //  100   a history identifier of each in common         split brain, ambiguous
+//       (between our own nodes also B in pH, pB in H)
 //    -   otherwise                                      unrelated
 //
 // "In common" includes empty slots: two fresh devices with different data are a split brain, as
@@ -253,7 +254,12 @@ outcome common_history(const view& at) {
     const bool common = at.own.history1 == at.peer.history1 ||
                         at.own.history1 == at.peer.history2 ||
                         at.own.history2 == at.peer.history1 || at.own.history2 == at.peer.history2;
-    if (common) {
+    // Resyncs that were broken off push a common base into the history of one side only.
+    const auto remembers_base = [](const identifiers& one, const identifiers& other) {
+        return other.bitmap != 0 && (one.history1 == other.bitmap || one.history2 == other.bitmap);
+    };
+    const bool base_in_common = remembers_base(at.own, at.peer) || remembers_base(at.peer, at.own);
+    if (common || (at.input.peer_is_lockstep && base_in_common)) {
         return comparison{compare_split_brain_full, 100};
     }
     return std::nullopt;

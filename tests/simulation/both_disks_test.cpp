@@ -375,6 +375,64 @@ void a_write_for_the_peer_alone_is_not_complete_once_the_own_disk_is_the_source(
     assert_string_equal(it.missing_on(it.a, 0).c_str(), "");
 }
 
+// Inconsistent, it would be overwritten with the older disk of the Primary.
+void a_secondary_that_is_suspended_keeps_the_only_good_disk(void**) {
+    auto settings = simulation::fencing_settings(options::fencing::dont_care);
+    settings.disk.on_io_error = options::on_io_error::pass_on;
+    fenced_pair it(settings);
+    drop_disk(it, it.a);
+    it.write(it.a, 0, 0, 8, true);
+    it.wait_quiet();
+    it.run(
+        [&](replica::on_outcome done) { it.nodes[it.b]->machine().suspend_io(std::move(done)); });
+    it.break_writes(it.b);
+    it.write(it.a, 0, 64, 8);
+    it.run_for(second);
+    it.expect(it.disk_of(it.b) == disk::up_to_date, "it stays in use");
+}
+
+// Only marks said that the peer lacks it, and those are gone with the disk.
+void a_frozen_write_that_only_the_lost_disk_has_begins_again(void**) {
+    fenced_pair it;
+    it.handler_hangs(it.a, "fence-peer");
+    it.handler_hangs(it.a, "fence-disk");
+    const auto restart_b = [&] {
+        it.nodes[it.b]->start();
+        it.expect(it.attach(it.b), "B is back");
+        it.connect_both();
+    };
+    it.write(it.a, 0, 64, 8); // the log has the extent
+    it.run_for(second);
+    it.write(it.a, 0, 0, 8, true);
+    it.nodes[it.b]->crash(true);
+    restart_b();
+    it.wait(
+        [&] {
+            return it.peer_disk_of(it.a) == disk::consistent && it.disk_of(it.b) == disk::outdated;
+        },
+        "B is to get it");
+    drop_disk(it, it.a);
+    it.nodes[it.b]->crash(true);
+    it.handler_exits(it.a, "fence-disk", 4);
+    restart_b();
+    it.wait_quiet();
+    it.expect(it.missing_on(it.b, 0).empty(), "B has what was acknowledged");
+}
+
+// Without it the two would be alike after a crash of both, and either might be the source.
+void a_refused_write_is_completed_under_a_new_generation(void**) {
+    fenced_pair it;
+    it.handler_exits(it.a, "fence-disk", 4);
+    it.net.faults.data_cut_from[it.b] = true;
+    it.break_writes(it.b);
+    it.write(it.a, 0, 0, 8, true);
+    it.wait_quiet();
+    it.expect(it.peer_disk_of(it.a) == disk::up_to_date, "only the refusal has come");
+    it.nodes[it.a]->crash(true);
+    assert_int_not_equal(simulation::read_superblock(it.nodes[it.a]->metadata_at(0)).uuids.bitmap,
+                         0);
+}
+
 } // namespace
 
 int main() {
@@ -397,6 +455,9 @@ int main() {
         cmocka_unit_test(a_disk_that_fails_as_its_node_connects_is_asked_about_first),
         cmocka_unit_test(
             a_write_for_the_peer_alone_is_not_complete_once_the_own_disk_is_the_source),
+        cmocka_unit_test(a_secondary_that_is_suspended_keeps_the_only_good_disk),
+        cmocka_unit_test(a_frozen_write_that_only_the_lost_disk_has_begins_again),
+        cmocka_unit_test(a_refused_write_is_completed_under_a_new_generation),
     };
     return cmocka_run_group_tests_name("both disks lost", tests, nullptr, nullptr);
 }

@@ -251,6 +251,30 @@ void a_verify_does_not_report_what_lost_a_conflict(void**) {
     }
 }
 
+// It has lost, and waits for its own disk to begin again.
+void a_write_that_has_lost_outlives_its_disk(void**) {
+    for (const unsigned side : {story::a, story::b}) {
+        both_primary it;
+        it.handler_exits(it.a, "fence-disk", 4);
+        it.handler_exits(it.b, "fence-disk", 4);
+        it.clash(0, 64, 8); // both logs have the extent
+        it.run_for(second);
+        it.nodes[side]->data_disk(0).faults.hung = true;
+        it.net.faults.data_cut_from[1 - side] = true;
+        it.write(1 - side, 0, 8, 16);
+        it.write(side, 0, 0, 16);
+        it.run_for(50 * millisecond);
+        it.nodes[side]->machine().detach(0, true, [](const replica::outcome&) {});
+        it.net.faults.data_cut_from[1 - side] = false;
+        it.wait_quiet();
+        assert_int_equal(it.writes_failed, 0);
+        it.nodes[side]->data_disk(0).unhang();
+        it.run_for(second);
+        it.expect(it.attach(side), "the disk is back");
+        it.converge();
+    }
+}
+
 } // namespace
 
 int main() {
@@ -265,6 +289,7 @@ int main() {
         cmocka_unit_test(a_node_that_asks_to_detach_reads_nothing_old),
         cmocka_unit_test(one_write_goes_before_two_that_overlap_it),
         cmocka_unit_test(a_verify_does_not_report_what_lost_a_conflict),
+        cmocka_unit_test(a_write_that_has_lost_outlives_its_disk),
     };
     return cmocka_run_group_tests_name("concurrent writes", tests, nullptr, nullptr);
 }

@@ -344,6 +344,36 @@ void a_primary_that_has_not_heard_the_end_of_its_resync_does_not_go_on_unasked(v
     }
 }
 
+// It thaws when the last volume is connected, and the bitmap of the first has left by then.
+void a_frozen_write_is_told_of_behind_the_bitmap(void**) {
+    auto settings = simulation::fencing_settings(simulation::stonith);
+    settings.volumes = 2;
+    settings.disk.c_max_rate_kib = 2048;
+    fenced_pair it(settings);
+    it.handler_exits(it.a, "fence-disk", 4);
+    it.handler_hangs(it.a, "fence-peer");
+    it.run([&](replica::on_outcome done) {
+        it.nodes[it.b]->machine().invalidate(0, std::move(done));
+    });
+    it.wait(
+        [&] {
+            return it.disk_of(it.b) == state::disk::inconsistent &&
+                   it.volume(it.a).at[replica::only_peer].out_of_sync_kib < 4096;
+        },
+        "half of it is copied");
+    it.net.faults.cut = true;
+    it.write(it.a, 0, 0, 8, true);
+    it.lose_link();
+    it.run_for(30 * simulation::second); // B has given the link up, too
+    it.net.faults.cut = false;
+    it.net.faults.window_bytes = 16; // one packet after the other
+    it.wait([&] { return !it.frozen(); }, "it thaws");
+    it.net.faults = {};
+    it.wait([&] { return it.disk_of(it.b) == state::disk::up_to_date; }, "B has all");
+    it.expect(it.quiet() && it.missing_on(it.b, 0).empty(), "also the write that was frozen");
+    it.converge();
+}
+
 } // namespace
 
 int main() {
@@ -363,6 +393,7 @@ int main() {
         cmocka_unit_test(a_frozen_primary_that_was_about_to_be_a_source_has_no_changes),
         cmocka_unit_test(who_parts_while_his_disk_is_compared_is_behind_on_disk_first),
         cmocka_unit_test(a_primary_that_has_not_heard_the_end_of_its_resync_does_not_go_on_unasked),
+        cmocka_unit_test(a_frozen_write_is_told_of_behind_the_bitmap),
     };
     return cmocka_run_group_tests_name("fencing_resync", tests, nullptr, nullptr);
 }

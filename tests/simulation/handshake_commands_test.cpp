@@ -208,6 +208,69 @@ void a_disk_is_not_attached_again_before_the_peer_has_answered_to_it(void**) {
     it.converge();
 }
 
+// The marks come too late for the UUIDS of this handshake, which ends without a resync.
+void invalidate_remote_is_not_forgotten(void**) {
+    fenced_pair it;
+    it.handler_hangs(a, "fence-peer");
+    it.lose_link();
+    it.net.faults.cut = false;
+    it.net.faults.delay_max = 5 * millisecond;
+    it.net.faults.window_bytes = 64;
+    it.wait([&] { return it.nodes[a]->state().connection == connection::wf_report_params; },
+            "the two meet");
+    it.run([&](replica::on_outcome done) {
+        it.nodes[a]->peer().invalidate_remote(0, std::move(done));
+    });
+    it.net.faults = {};
+    it.wait([&] { return it.disk_of(b) == disk::inconsistent; }, "B gets everything");
+    it.converge();
+}
+
+// The STATE that tells of the full sync waits for the answer to the wish; those behind it do not.
+void a_state_that_was_put_off_does_not_bring_a_lost_disk_back(void**) {
+    for (std::uint64_t seed = 1; seed <= 30; ++seed) {
+        pair_story it(simulation::small_pair(), seed);
+        it.up_and_synced();
+        it.net.faults.delay_max = 100 * millisecond;
+        it.net.faults.cuts_anywhere = false;
+        it.nodes[b]->peer().invalidate_remote(0, [](const replica::outcome&) {});
+        it.nodes[b]->peer().pause_sync(0, [](const replica::outcome&) {});
+        it.expect_within([&] { return it.state_of(a).sync_paused_peer; },
+                         "A agrees, and answers the pause with a STATE");
+        it.nodes[a]->machine().detach(0, true, [](const replica::outcome&) {});
+        it.run_for(second);
+        it.expect(it.state_of(b).peer_disk == disk::diskless, "B knows that the disk is gone");
+    }
+}
+
+// Told that it is out as the two meet again, it stays frozen; its disk has a write that the peer
+// lacks.
+void what_a_connected_primary_gives_up_is_made_equal(void**) {
+    auto settings = simulation::fencing_settings(simulation::stonith);
+    settings.net.cram_hmac_alg = "sha1";
+    settings.net.shared_secret = "secret";
+    fenced_pair it(settings);
+    it.handler_hangs(a, "fence-peer");
+    it.net.faults.cut = true;
+    it.write(a, 0, 0, 8);
+    it.lose_link();
+    it.wait_called(a, "fence-peer");
+    bool has_met = false;
+    it.nodes[a]->on_log = [&](unsigned, std::string_view text) {
+        has_met |= text.find("Handshake successful") != std::string_view::npos;
+    };
+    it.net.faults.cut = false;
+    it.wait([&] { return has_met; }, "the two meet");
+    it.nodes[a]->end_helper(it.last_call(a).id, 6);
+    it.run_for(second);
+    it.expect(it.frozen() && it.peer_disk_of(a) == disk::up_to_date, "connected, and frozen");
+    it.run([&](replica::on_outcome done) {
+        it.nodes[a]->machine().secondary_with_errors(std::move(done));
+    });
+    it.run_for(30 * second);
+    it.converge();
+}
+
 } // namespace
 
 int main() {
@@ -219,6 +282,9 @@ int main() {
         cmocka_unit_test(a_silent_peer_holds_it_only_so_long),
         cmocka_unit_test(who_asks_to_part_and_can_not_any_more_meets_the_peer_anew),
         cmocka_unit_test(a_disk_is_not_attached_again_before_the_peer_has_answered_to_it),
+        cmocka_unit_test(invalidate_remote_is_not_forgotten),
+        cmocka_unit_test(a_state_that_was_put_off_does_not_bring_a_lost_disk_back),
+        cmocka_unit_test(what_a_connected_primary_gives_up_is_made_equal),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -147,6 +147,7 @@ void history::mend_disks(unsigned side) {
             }
             create_metadata(at(side).metadata_at(number));
             seen_.now_stale(side);
+            world_.models[number].note_empty_disk();
             world_.print(side, "HAS A NEW DISK");
         }
         if (up(side) && unused && idle) {

@@ -132,6 +132,16 @@ void model::forget_all() {
     }
 }
 
+void model::note_empty_disk() {
+    for (auto& [index, content] : chunks_) {
+        for (sector_history& history : content) {
+            if (!history.empty() && history.front() != 0) {
+                history.insert(history.begin(), 0);
+            }
+        }
+    }
+}
+
 std::vector<std::uint64_t> model::touched() const {
     std::vector<std::uint64_t> all;
     for (const auto& [index, content] : chunks_) {

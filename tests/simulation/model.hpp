@@ -53,6 +53,8 @@ public:
 
     // The only good copy had an error: whatever was ever there may be there.
     void forget_all();
+    // A disk is exchanged for an empty one: after forget_all() that may be the one in use.
+    void note_empty_disk();
     // What is under way now is promised to nobody, even if it is acknowledged yet; unless that
     // makes it durable, where such answers count.
     void doubt_open(bool durable_counts);

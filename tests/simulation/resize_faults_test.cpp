@@ -523,6 +523,37 @@ void a_bitmap_that_is_stored_as_the_metadata_moves_does_not_wipe_the_old_log(voi
     }
 }
 
+// What the peer has sent for the growth arrives as if it were the answer to the attach.
+void the_bitmap_of_a_growth_is_not_that_of_an_attach(void**) {
+    auto settings = simulation::small_pair();
+    settings.external_metadata = true;
+    settings.disk.on_io_error = options::on_io_error::pass_on;
+    growing it(settings);
+    it.up_and_synced();
+    it.nodes[0]->data_disk(0).faults.write_error_permille = 1000;
+    it.some_writes_succeed(0, 1, 0, 256);
+    it.nodes[0]->data_disk(0).faults.write_error_permille = 0;
+    it.run_for(simulation::second);
+    it.grow_devices(far_sectors);
+    it.begin_resize(1);
+    it.expect_within(
+        [&] {
+            return it.nodes[1]->peer().state_of(0).connection == state::connection::wf_bitmap_s;
+        },
+        "B sends its bitmap");
+    it.net.faults.data_cut_from[1] = true;
+    it.run(
+        [&](replica::on_outcome done) { it.nodes[0]->machine().detach(0, true, std::move(done)); });
+    it.write(0, 0, 8192, 8, true);
+    it.run_for(20 * simulation::millisecond);
+    it.nodes[0]->attach(0, [](const replica::outcome&) {});
+    it.run_for(50 * simulation::millisecond);
+    it.net.faults.data_cut_from[1] = false;
+    it.expect_within([&] { return it.state_of(0).disk == state::disk::up_to_date; }, "A has all");
+    it.expect(it.missing_on(0, 0).empty(), "also what was written without its disk");
+    it.converge();
+}
+
 } // namespace
 
 int main() {
@@ -547,6 +578,7 @@ int main() {
         cmocka_unit_test(a_log_that_was_begun_anew_in_part_forgets_no_later_write),
         cmocka_unit_test(a_write_that_has_lost_a_conflict_does_not_wait_for_the_resize),
         cmocka_unit_test(a_bitmap_that_is_stored_as_the_metadata_moves_does_not_wipe_the_old_log),
+        cmocka_unit_test(the_bitmap_of_a_growth_is_not_that_of_an_attach),
     };
     return cmocka_run_group_tests_name("simulation_resize_faults", tests, nullptr, nullptr);
 }

@@ -126,7 +126,8 @@ bool write_path::kept_nowhere(const app_request& write) const {
     const bool by_own_target = here_only && (is_target || was_target);
     const bool generation_lacks =
         write.disk_was_lost || target.unstored.current != 0 || target.new_generation_due;
-    const bool by_lost_disk = here_only && generation_lacks && !target.has_disk();
+    const bool by_lost_disk =
+        here_only && (write.is_write() || generation_lacks) && !target.has_disk();
     const bool there_only =
         write.local != local_part::done && write.at[only_peer].net == net_part::acknowledged;
     const bool not_noted = write.local == local_part::failed && !target.has_disk();

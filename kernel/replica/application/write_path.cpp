@@ -9,7 +9,6 @@ namespace lockstep::replica {
 
 using state::disk;
 using state::role;
-using wire::command;
 
 namespace {
 
@@ -322,10 +321,7 @@ void write_path::go(app_request& write) {
         all_.peer.sent.send(write);
     } else {
         all_.peer.sent.mark_out_of_sync(write);
-        if (all_.peer.link.up && sends_out_of_sync(target.at_peer.state)) {
-            all_.peer.link.send(channel::data, target.number, command::out_of_sync,
-                                wire::block_range{write.sector, write.size, 0});
-        }
+        all_.peer.sent.tell_out_of_sync(write);
     }
     if (local) {
         submit_local(write);

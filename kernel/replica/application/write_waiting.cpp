@@ -123,6 +123,8 @@ void write_path::disk_given_up(volume& target) {
             each->local = local_part::failed;
             if (each->op == io_request::operation::read) {
                 all_.reads.disk_given_up(*each);
+            } else if (each->postponed) {
+                all_.peer.conflicts.begin_behind(*each);
             } else {
                 check_complete(*each);
             }

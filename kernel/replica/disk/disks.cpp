@@ -17,7 +17,8 @@ using state::disk;
 // data when the peer comes. What could not be written the peer must not have either.
 static bool is_newest_copy(const volume& target, disk_management::failed_operation what) {
     const peer_volume& peer = target.at_peer;
-    return target.state.disk == disk::up_to_date && !target.state.suspended() &&
+    const bool is_frozen = target.state.suspended_fencing || target.state.suspended_no_data;
+    return target.state.disk == disk::up_to_date && !is_frozen &&
            target.disk->generation().bitmap != 0 && peer.state.peer_disk != disk::up_to_date &&
            (what == disk_management::failed_operation::read || !sends_data(peer.state));
 }

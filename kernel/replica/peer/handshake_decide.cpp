@@ -164,6 +164,7 @@ static bool is_older_than_resync(const peer_volume& target, const state::peer_st
 void handshake::state_received(peer_volume& target, const wire::state_word& word) {
     peer_was_heard(target); // without a disk it has no UUIDS
     target.owes_comparison = false;
+    ++target.states_received;
     if (is_sync_source(target.state.connection) &&
         state::unpack(word.bits).connection == connection::ahead) {
         peer_.resync.overtaken(target);
@@ -179,13 +180,14 @@ void handshake::state_received(peer_volume& target, const wire::state_word& word
     if (in_full_sync && all_.commands.asks_for_sync(target.own)) {
         // The peer has agreed to our wish, and its answer comes by the other channel: this is no
         // sync that we have to compare anything for.
-        all_.commands.when_answered(
-            [this, word, number = target.own.number, serial = peer_.link.serial] {
-                peer_volume* const found = peer_.find(number);
-                if (found != nullptr && peer_.link.up && peer_.link.serial == serial) {
-                    state_received(*found, word);
-                }
-            });
+        all_.commands.when_answered([this, word, number = target.own.number,
+                                     serial = peer_.link.serial, count = target.states_received] {
+            peer_volume* const found = peer_.find(number);
+            if (found != nullptr && peer_.link.up && peer_.link.serial == serial &&
+                found->states_received == count) {
+                state_received(*found, word);
+            }
+        });
         return;
     }
     if (target.state.connection == connection::wf_sync_uuid && there == connection::connected &&

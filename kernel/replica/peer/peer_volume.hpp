@@ -85,6 +85,7 @@ struct peer_volume {
     bool last_sent_stayed = false;    // and replica_record::has_stayed
     state::disk last_sent_peer_disk = state::disk::unknown; // in our last STATE
     bool consider_resync = false;                           // the peer was forced to UpToDate
+    std::uint64_t states_received = 0; // one that is put off is void when the next has come
     std::uint64_t last_size_sent = 0;
     bool resize_pending = false;
     bool size_asked = false; // by a resize of ours, and the peer has not answered

@@ -65,13 +65,21 @@ bool sent_writes::fits_link(const app_request& write) const {
 }
 
 // What is marked and was not sent is seen by the next handshake.
-void sent_writes::connect_again() {
-    all_.defer([this, serial = peer_.link.serial] {
+void sent_writes::connect_again(std::string_view why) {
+    all_.defer([this, why, serial = peer_.link.serial] {
         if (peer_.link.up && peer_.link.serial == serial) {
-            all_.states.drop_link(state::connection::network_failure,
-                                  "a write is larger than the peer's protocol version allows");
+            all_.states.drop_link(state::connection::network_failure, why);
         }
     });
+}
+
+// The bitmap may have passed its blocks already.
+void sent_writes::tell_out_of_sync(const app_request& write) {
+    if (peer_.link.up && peer_.link.rules.version >= 96 &&
+        sends_out_of_sync(peer_.of(*write.target).state)) {
+        peer_.link.send(channel::data, write.target->number, command::out_of_sync,
+                        wire::block_range{write.sector, write.size, 0});
+    }
 }
 
 wanted_ack sent_writes::wanted_ack_of(bool when_written) const {

@@ -17,12 +17,14 @@ public:
     bool peer_gets_writes(volume& target) const;
     bool needs_peer_flush(const volume& target) const;
     bool fits_link(const app_request& write) const;
-    void connect_again();
+    void connect_again(
+        std::string_view why = "a write is larger than the peer's protocol version allows");
     void send(app_request& write);
     // The last byte of a write's DATA is in the socket.
     void handed_over(app_request& write);
     // The peer does not get it, or not for certain.
     void mark_out_of_sync(app_request& write);
+    void tell_out_of_sync(const app_request& write);
     void clear_if_settled(app_request& write);
     bool safe_by_barrier_only(const app_request& write) const;
 

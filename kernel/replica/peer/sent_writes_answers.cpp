@@ -254,6 +254,7 @@ void sent_writes::send_again(app_request& write) {
         mark_out_of_sync(write); // the others were, before the handshake
         connect_again();
     }
+    tell_out_of_sync(write);
     if (write.completed) {
         all_.writes.retire(write);
         return;

@@ -72,6 +72,12 @@ void a_bitmap_that_cannot_be_believed_is_set_all(void**) {
     assert_true(attach(clean_primary | 0x08).set_all_bits);
     assert_false(attach(clean_primary | 0x100).set_all_bits);
     assert_true(attach(killed_primary | 0x100).set_all_bits);
+    // Also by a Primary that has waited for it: the last marks were in memory only.
+    volume_state waiting = attaching();
+    waiting.role = role::primary;
+    waiting.suspended_no_data = true;
+    assert_true(state_on_attach(unpack_flags(killed_primary | 0x100), waiting, fencing::dont_care)
+                    .set_all_bits);
 }
 
 void a_disk_attached_while_connected_negotiates(void**) {

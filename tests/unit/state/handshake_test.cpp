@@ -125,6 +125,17 @@ void a_primary_of_the_crashed_generation_is_source(void**) {
     assert_int_equal(compare(input).result, -100);
 }
 
+// Two resyncs were broken off, and their target was forced: the base is two steps back there.
+void a_base_in_the_history_of_the_other_is_something_in_common(void**) {
+    handshake_input input = with_rule(40);
+    input.self.uuids = {a, b, {c, d}};
+    input.peer.uuids = {e, sync_of(b), {b, f}};
+    assert_int_equal(compare(input).result, -1000);
+    input.peer_is_lockstep = true;
+    assert_int_equal(compare(input).result, -100);
+    assert_int_equal(compare(mirrored(input)).result, -100);
+}
+
 void corrections_make_both_records_agree(void**) {
     const handshake_input missed_end = with_rule(34);
     const comparison found = compare(missed_end);
@@ -504,6 +515,7 @@ int main() {
         cmocka_unit_test(crashed_primaries_of_one_generation_are_told_apart),
         cmocka_unit_test(a_crashed_primary_that_was_outdated_is_no_source_for_lockstep),
         cmocka_unit_test(a_primary_of_the_crashed_generation_is_source),
+        cmocka_unit_test(a_base_in_the_history_of_the_other_is_something_in_common),
         cmocka_unit_test(corrections_make_both_records_agree),
         cmocka_unit_test(an_inconsistent_disk_is_target_whatever_the_generations_say),
         cmocka_unit_test(two_inconsistent_disks_cannot_sync),
