@@ -115,8 +115,11 @@ bool answers_later(const peer_state_facts& facts) {
 }
 
 bool attaches_cross(const peer_state_facts& facts) {
-    return facts.own.connection >= connection::connected && facts.own.disk == disk::negotiating &&
-           facts.reported.disk == disk::negotiating;
+    const bool ended_by_older_words =
+        facts.own.disk > disk::negotiating && facts.reported.peer_disk < disk::negotiating;
+    return facts.own.connection >= connection::connected &&
+           facts.reported.disk == disk::negotiating &&
+           (facts.own.disk == disk::negotiating || ended_by_older_words);
 }
 
 refusal_consequence on_refusal(const peer_state_facts& facts, bool peer_refuses_too,

@@ -56,8 +56,9 @@ peer_state_view look_at_peer_state(const peer_state_facts& facts);
 // it anew when it hears of ours.
 bool answers_later(const peer_state_facts& facts);
 
-// Both disks wait to be compared. What the peer has said of its own may hold no more: older words
-// of ours can have ended its wait, and it may have been written to since.
+// Both disks wait to be compared, or the peer's did before it knew of ours. What it has said of its
+// own may hold no more: older words of ours can have ended its wait, and it may have been written
+// to since.
 bool attaches_cross(const peer_state_facts& facts);
 
 enum class refusal_consequence : std::uint8_t {

@@ -200,6 +200,18 @@ void nothing_is_compared_with_identifiers_from_before_the_attach(void**) {
     }
 }
 
+// Else each compares with a word that the other has gone on from, and both may wait as targets.
+void a_disk_that_was_attached_before_ours_was_known_has_crossed_it(void**) {
+    peer_state_facts facts = connected();
+    facts.own.peer_disk = disk::diskless;
+    facts.reported.disk = disk::negotiating;
+    assert_false(attaches_cross(facts));
+    facts.reported.peer_disk = disk::diskless;
+    assert_true(attaches_cross(facts));
+    facts.own.disk = disk::diskless;
+    assert_false(attaches_cross(facts));
+}
+
 void the_peers_pauses_are_ours(void**) {
     peer_state_facts facts = connected();
     facts.own.connection = connection::sync_target;
@@ -310,6 +322,7 @@ int main() {
         cmocka_unit_test(a_negotiated_disk_takes_its_state_unless_it_becomes_target),
         cmocka_unit_test(a_disk_that_the_peer_has_not_heard_of_is_settled_later),
         cmocka_unit_test(nothing_is_compared_with_identifiers_from_before_the_attach),
+        cmocka_unit_test(a_disk_that_was_attached_before_ours_was_known_has_crossed_it),
         cmocka_unit_test(the_peers_pauses_are_ours),
         cmocka_unit_test(a_refusal_ends_the_attach_or_the_connection),
         cmocka_unit_test(frozen_writes_do_not_go_to_a_restarted_peer),
