@@ -82,6 +82,7 @@ void note_who_is_behind(peer_volume& target, const state::volume_state& before,
     target.lost_writes &= !in_sync && !asks_no_more;
     target.lacks_completed &= !in_sync && !asks_no_more;
     target.left_unflushed |= loses_primary;
+    target.has_refused &= after.peer_disk == disk::up_to_date;
     target.may_cache |= before.peer_role == role::primary && after.peer_role == role::secondary;
     target.own_behind |=
         after.connection == connection::wf_bitmap_t || after.connection == connection::behind;

@@ -297,11 +297,14 @@ void fencing::end_superseded() {
 
 void fencing::write_refused(volume& target) {
     if (target.options.fencing != options::fencing::resource_and_stonith ||
-        all_.common.role != role::primary || !own_is_good(target) || !peer_is_good(target) ||
-        of(subject::peer_disk) != standing::good) {
+        all_.common.role != role::primary || !own_is_good(target) || !peer_is_good(target)) {
         return;
     }
+    target.at_peer.has_refused = true;
     disk_lost(subject::peer_disk, "write-refused");
+    if (of(subject::peer_disk) == standing::excused) {
+        go_on_from_refused_writes();
+    }
 }
 
 void fencing::disk_lost(subject about, std::string_view reason) {
@@ -459,7 +462,7 @@ void fencing::outdate_self() {
 // the data, and refusals do not.
 void fencing::go_on_from_refused_writes() {
     for (auto& [number, each] : all_.volumes) {
-        if (own_is_good(*each) && peer_is_good(*each) && each->disk->bits.weight() > 0 &&
+        if (each->at_peer.has_refused && own_is_good(*each) &&
             each->disk->generation().bitmap == 0) {
             all_.generations.make_new(*each);
         }

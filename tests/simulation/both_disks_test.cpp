@@ -433,6 +433,24 @@ void a_refused_write_is_completed_under_a_new_generation(void**) {
                          0);
 }
 
+// Else it takes that disk for Inconsistent for good, and may not attach its own beside it.
+void a_source_that_loses_its_disk_remembers_that_the_target_has_finished(void**) {
+    fenced_pair it(options::fencing::dont_care);
+    it.run([&](replica::on_outcome done) {
+        it.nodes[it.a]->machine().invalidate(0, std::move(done));
+    });
+    it.wait([&] { return it.disk_of(it.a) == disk::inconsistent; }, "A is the target");
+    it.wait([&] { return it.disk_of(it.a) == disk::up_to_date; }, "A finishes");
+    it.net.faults.cut_from[it.b] = true; // B hears of it, and waits for the answer to its PING
+    it.run_for(10 * millisecond);
+    drop_disk(it, it.b);
+    it.net.faults.cut_from[it.b] = false;
+    it.run_for(second);
+    it.expect(it.peer_disk_of(it.b) == disk::up_to_date, "B knows that A has all");
+    it.expect(it.attach(it.b), "B has its disk again");
+    it.converge();
+}
+
 } // namespace
 
 int main() {
@@ -458,6 +476,7 @@ int main() {
         cmocka_unit_test(a_secondary_that_is_suspended_keeps_the_only_good_disk),
         cmocka_unit_test(a_frozen_write_that_only_the_lost_disk_has_begins_again),
         cmocka_unit_test(a_refused_write_is_completed_under_a_new_generation),
+        cmocka_unit_test(a_source_that_loses_its_disk_remembers_that_the_target_has_finished),
     };
     return cmocka_run_group_tests_name("both disks lost", tests, nullptr, nullptr);
 }

@@ -103,6 +103,8 @@ struct peer_volume {
     // A sync target by the handshake's decision, or Behind; and not in sync since.
     bool own_behind = false;
     bool is_behind = false;
+    // Its disk has refused a write, and its STATE has not said yet what has become of that disk.
+    bool has_refused = false;
     // A Primary without a disk, or a frozen one, has connected, and not agreed yet to our data.
     bool primary_may_refuse = false;
     // The peer lacks a write that was completed, and its generation may not show that: it has not

@@ -287,6 +287,9 @@ void resync_runner::at_change(peer_volume& target, const state::volume_state& be
     const bool ends = is_syncing(before.connection) && !is_syncing(after.connection);
     // After a resize a handler runs before the connection state moves.
     const bool cut_off = target.run.helper_running && !disks_take_part(after);
+    if (ends && target.run.ended_there && after.disk < disk::inconsistent) {
+        believe_target(target);
+    }
     if (ends || cut_off) {
         abandon(target);
     }
@@ -316,6 +319,19 @@ void resync_runner::at_change(peer_volume& target, const state::volume_state& be
 }
 
 // --- the end ---
+
+// It has said that it has all, and says it no second time; our disk is lost before our own end.
+void resync_runner::believe_target(const peer_volume& target) {
+    all_.defer([this, number = target.number, serial = peer_.link.serial] {
+        peer_volume* found = peer_.find(number);
+        if (found != nullptr && peer_.link.serial == serial &&
+            found->state.connection == connection::connected &&
+            found->state.peer_disk == disk::inconsistent) {
+            all_.states.change(*found, state::state_change{}.with_peer(disk::up_to_date),
+                               state::change_kind::hard);
+        }
+    });
+}
 
 void resync_runner::check_finished(peer_volume& target) {
     if (target.state.connection != connection::sync_target || target.own.disk == nullptr ||
