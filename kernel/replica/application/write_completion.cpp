@@ -105,9 +105,9 @@ bool write_path::gate_closed(const app_request& request) const {
 // took it as sync target: a disk that is attached again may be the source, and would overwrite it
 // there; as would ours, if it has become a source meanwhile, and so stays UpToDate. Or the peer is
 // lost, and our disk is the sync target, which the peer will overwrite. Or our disk alone has it,
-// and was lost before it could say that it went on alone. Or the peer alone has it, and was lost
-// before our disk was out, or got it before it had heard of the failure: sent again, it is
-// acknowledged when a generation of the peer's says so.
+// and is lost: a write begins again, a flush counts if that disk had said that it went on alone. Or
+// the peer alone has it, and was lost before our disk was out, or got it before it had heard of the
+// failure: sent again, it is acknowledged when a generation of the peer's says so.
 bool write_path::kept_nowhere(const app_request& write) const {
     const volume& target = *write.target;
     const bool by_target = write.local == local_part::failed &&

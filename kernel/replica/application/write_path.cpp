@@ -309,7 +309,7 @@ void write_path::go(app_request& write) {
         return;
     }
     if (reaches_peer && !remote) {
-        all_.peer.sent.connect_again();
+        all_.peer.sent.connect_again(sent_writes::does_not_fit);
     }
     write.started = true;
     write.on_disk_only = false;

@@ -83,7 +83,7 @@ bool bitmap_exchange::send_one(peer_volume& target) {
 void bitmap_exchange::packet_received(peer_volume& target, command code, const_byte_span payload) {
     const bool expected = target.state.connection == connection::wf_bitmap_s ||
                           target.state.connection == connection::wf_bitmap_t;
-    if (target.state.connection == connection::wf_sync_uuid) {
+    if (target.state.connection == connection::wf_sync_uuid && !payload.empty()) {
         all_.states.drop_link(connection::network_failure,
                               "the bitmap that we took was of a resync that the peer has given up: "
                               "both compare their disks anew");

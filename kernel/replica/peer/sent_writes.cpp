@@ -65,7 +65,7 @@ bool sent_writes::fits_link(const app_request& write) const {
 }
 
 // What is marked and was not sent is seen by the next handshake.
-void sent_writes::connect_again(std::string_view why) {
+void sent_writes::connect_again(const char* why) {
     all_.defer([this, why, serial = peer_.link.serial] {
         if (peer_.link.up && peer_.link.serial == serial) {
             all_.states.drop_link(state::connection::network_failure, why);

@@ -17,8 +17,10 @@ public:
     bool peer_gets_writes(volume& target) const;
     bool needs_peer_flush(const volume& target) const;
     bool fits_link(const app_request& write) const;
-    void connect_again(
-        std::string_view why = "a write is larger than the peer's protocol version allows");
+    static constexpr const char* does_not_fit =
+        "a write is larger than the peer's protocol version allows";
+    // `why`: a literal, since it is logged later.
+    void connect_again(const char* why);
     void send(app_request& write);
     // The last byte of a write's DATA is in the socket.
     void handed_over(app_request& write);

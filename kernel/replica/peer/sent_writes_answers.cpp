@@ -252,7 +252,7 @@ void sent_writes::send_again(app_request& write) {
             return;
         }
         mark_out_of_sync(write); // the others were, before the handshake
-        connect_again();
+        connect_again(does_not_fit);
     }
     tell_out_of_sync(write);
     if (write.completed) {
