@@ -71,6 +71,10 @@ void note_who_is_behind(peer_volume& target, const state::volume_state& before,
     const bool is_forced = before.role != after.role && before.disk < disk::consistent &&
                            after.disk == disk::up_to_date;
     target.own.peer_is_ahead &= !in_sync && !is_forced;
+    // A disk that hangs, or fails, may never have stored that it is behind.
+    target.own.peer_is_ahead |= target.own_behind && before.disk >= disk::inconsistent &&
+                                after.disk < disk::inconsistent &&
+                                (target.own.detach_forced || target.own.io_error_seen);
     // What a Primary has not flushed itself nobody is told: its successor takes it for unflushed. A
     // Secondary that is connected asks for no more than the peer has.
     const bool loses_primary = before.connection >= connection::connected &&

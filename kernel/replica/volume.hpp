@@ -107,7 +107,8 @@ struct volume {
     // since.
     bool is_unconfirmed = false;
     bool was_only_consistent = false; // before that
-    // Only the peer has some of what was completed; not in sync since.
+    // Only the peer has some of what was completed, or our disk was lost as its target; not in sync
+    // since.
     bool peer_is_ahead = false;
     // Some of what was completed may be in no copy any more: the next flush says so.
     bool writes_lost = false;

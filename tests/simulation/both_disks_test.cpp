@@ -451,6 +451,31 @@ void a_source_that_loses_its_disk_remembers_that_the_target_has_finished(void**)
     it.converge();
 }
 
+// By its metadata it is as good as that of the peer, which had crashed with more.
+void a_target_that_hung_before_it_could_say_so_is_not_current(void**) {
+    auto settings = simulation::fencing_settings(options::fencing::dont_care);
+    settings.external_metadata = true;
+    fenced_pair it(settings);
+    it.write(it.a, 0, 0, 8, true);
+    it.wait_quiet();
+    for (const unsigned side : {it.a, it.b}) {
+        it.nodes[side]->crash(false);
+        it.nodes[side]->start();
+    }
+    it.expect(it.attach(it.a) && it.attach(it.b), "both are back");
+    it.nodes[it.b]->metadata_disk(0).faults.hung = true;
+    it.connect_both();
+    it.wait([&] { return it.disk_of(it.b) < disk::up_to_date; }, "B is behind");
+    drop_disk(it, it.b);
+    it.nodes[it.a]->crash(true);
+    it.nodes[it.b]->metadata_disk(0).faults.dead = true;
+    it.nodes[it.b]->metadata_disk(0).unhang();
+    it.run_for(second);
+    it.nodes[it.b]->metadata_disk(0).faults = {};
+    it.expect(it.attach(it.b), "B has its disk again");
+    it.expect(it.disk_of(it.b) < disk::consistent, "it is still behind");
+}
+
 } // namespace
 
 int main() {
@@ -477,6 +502,7 @@ int main() {
         cmocka_unit_test(a_frozen_write_that_only_the_lost_disk_has_begins_again),
         cmocka_unit_test(a_refused_write_is_completed_under_a_new_generation),
         cmocka_unit_test(a_source_that_loses_its_disk_remembers_that_the_target_has_finished),
+        cmocka_unit_test(a_target_that_hung_before_it_could_say_so_is_not_current),
     };
     return cmocka_run_group_tests_name("both disks lost", tests, nullptr, nullptr);
 }
