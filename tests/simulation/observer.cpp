@@ -196,9 +196,12 @@ void observer::look() {
             continue; // nothing is written that this one could miss
         }
         const bool has_caught_up = up_to_date_by_its_word(side);
+        // Not one that has booted since, of which the Primary has noticed nothing yet.
+        const bool is_linked =
+            at(side).alive() && at(side).state().connection >= connection::wf_report_params;
         if ((goes_on_alone(other) && !has_caught_up) || misses_writes(side)) {
             stale_[side] = true;
-        } else if (has_caught_up || (reaches_good_peer(other) && at(side).alive())) {
+        } else if (has_caught_up || (reaches_good_peer(other) && is_linked)) {
             stale_[side] = false;
         }
     }
