@@ -44,10 +44,8 @@ void history::wake_up() {
         resize_as_configured(side);
         connect(side);
     }
-    const auto connected = [this] {
-        return at(0).state().connection >= connection::connected &&
-               at(1).state().connection >= connection::connected;
-    };
+    // All volumes: the first may connect each time before another one is refused.
+    const auto connected = [this] { return seen_.connected(0) && seen_.connected(1); };
     if (!world_.run_until(connected, 10 * second) && going_on()) {
         settle_split_brain();
         world_.run_until(connected, 10 * second);

@@ -55,6 +55,7 @@ public:
     void all_is_doubtful();
 
     bool is_primary(unsigned side) const;
+    bool connected(unsigned side) const;
     bool in_sync(unsigned side) const;
     // Reads and writes of this node reach good data of the peer.
     bool reaches_good_peer(unsigned side) const;
@@ -77,7 +78,6 @@ private:
     bool own_disks_good(unsigned side) const;
     bool has_own_data(unsigned side) const; // of any volume
     bool stored_as_primary(unsigned side) const;
-    bool connected(unsigned side) const;
     void look_for_errors();
     void look_for_lost_flushes();
     void look_at_moving(unsigned side, volume_number number);
