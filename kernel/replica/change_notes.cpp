@@ -72,7 +72,9 @@ void note_who_is_behind(peer_volume& target, const state::volume_state& before,
                            after.disk == disk::up_to_date;
     target.own.peer_is_ahead &= !in_sync && !is_forced;
     // A disk that hangs, or fails, may never have stored that it is behind.
-    target.own.peer_is_ahead |= target.own_behind && before.disk >= disk::inconsistent &&
+    const bool was_behind =
+        target.own_behind || (before.role != role::primary && before.disk < disk::consistent);
+    target.own.peer_is_ahead |= was_behind && before.disk >= disk::inconsistent &&
                                 after.disk < disk::inconsistent &&
                                 (target.own.detach_forced || target.own.io_error_seen);
     // What a Primary has not flushed itself nobody is told: its successor takes it for unflushed. A

@@ -452,7 +452,7 @@ void a_source_that_loses_its_disk_remembers_that_the_target_has_finished(void**)
 }
 
 // By its metadata it is as good as that of the peer, which had crashed with more.
-void a_target_that_hung_before_it_could_say_so_is_not_current(void**) {
+void target_hangs_before_it_can_say_so(bool link_is_lost_first) {
     auto settings = simulation::fencing_settings(options::fencing::dont_care);
     settings.external_metadata = true;
     fenced_pair it(settings);
@@ -466,14 +466,28 @@ void a_target_that_hung_before_it_could_say_so_is_not_current(void**) {
     it.nodes[it.b]->metadata_disk(0).faults.hung = true;
     it.connect_both();
     it.wait([&] { return it.disk_of(it.b) < disk::up_to_date; }, "B is behind");
-    drop_disk(it, it.b);
+    if (!link_is_lost_first) {
+        drop_disk(it, it.b);
+    }
     it.nodes[it.a]->crash(true);
+    if (link_is_lost_first) {
+        it.run_for(second);
+        drop_disk(it, it.b);
+    }
     it.nodes[it.b]->metadata_disk(0).faults.dead = true;
     it.nodes[it.b]->metadata_disk(0).unhang();
     it.run_for(second);
     it.nodes[it.b]->metadata_disk(0).faults = {};
     it.expect(it.attach(it.b), "B has its disk again");
     it.expect(it.disk_of(it.b) < disk::consistent, "it is still behind");
+}
+
+void a_target_that_hung_before_it_could_say_so_is_not_current(void**) {
+    target_hangs_before_it_can_say_so(false);
+}
+
+void a_target_that_hung_is_not_current_after_its_source_has_gone(void**) {
+    target_hangs_before_it_can_say_so(true);
 }
 
 } // namespace
@@ -503,6 +517,7 @@ int main() {
         cmocka_unit_test(a_refused_write_is_completed_under_a_new_generation),
         cmocka_unit_test(a_source_that_loses_its_disk_remembers_that_the_target_has_finished),
         cmocka_unit_test(a_target_that_hung_before_it_could_say_so_is_not_current),
+        cmocka_unit_test(a_target_that_hung_is_not_current_after_its_source_has_gone),
     };
     return cmocka_run_group_tests_name("both disks lost", tests, nullptr, nullptr);
 }

@@ -101,6 +101,8 @@ private:
     void wake_up();
     void help(unsigned side);
     void settle_split_brain();
+    bool are_unrelated(volume_number volume);
+    void create_anew(unsigned side, volume_number volume);
     void choose_good_data();
     void give_up_refused_disk();
     void resync_what_stayed_marked();

@@ -1,11 +1,13 @@
 // The end of a history: the faults are over, an administrator does what the states ask for, and
 // everything that was begun has to end.
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include <fmt/format.h>
 
 #include "history.hpp"
+#include "kernel/state/generation.hpp"
 
 namespace lockstep::simulation {
 
@@ -86,8 +88,43 @@ void history::settle_split_brain() {
     for (unsigned side = 0; side < 2; ++side) {
         ask([&](replica::on_outcome done) { at(side).peer().disconnect(true, std::move(done)); });
     }
+    for (volume_number number = 0; number < settings_.node.volumes && going_on(); ++number) {
+        if (seen_.was_overruled() && are_unrelated(number)) {
+            create_anew(victim, number);
+        }
+    }
     connect(victim, true);
     connect(1 - victim);
+}
+
+// An empty disk that was made Primary by force has begun data of its own.
+bool history::are_unrelated(volume_number volume) {
+    const auto known = [&](unsigned side) {
+        const auto stored = read_superblock(at(side).metadata_at(volume)).uuids;
+        std::set<std::uint64_t> all;
+        for (const auto each :
+             {stored.current, stored.bitmap, stored.history[0], stored.history[1]}) {
+            all.insert(state::identity(each));
+        }
+        all.erase(0);
+        return all;
+    };
+    const auto [a, b] = std::pair{known(0), known(1)};
+    return !is_blank(0, volume) && !is_blank(1, volume) &&
+           a.contains(state::uuid_just_created) != b.contains(state::uuid_just_created) &&
+           std::ranges::none_of(a, [&b = b](std::uint64_t each) { return b.contains(each); });
+}
+
+// What the refusal of unrelated data says to do.
+void history::create_anew(unsigned side, volume_number volume) {
+    world_.run([&](replica::on_outcome done) {
+        at(side).machine().detach(volume, false, std::move(done));
+    });
+    if (at(side).state(volume).disk == state::disk::diskless) {
+        create_metadata(at(side).metadata_at(volume));
+        world_.print(side, "HAS NEW METADATA");
+        world_.run([&](replica::on_outcome done) { at(side).attach(volume, std::move(done)); });
+    }
 }
 
 void history::help(unsigned side) {
