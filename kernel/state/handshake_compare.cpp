@@ -25,6 +25,8 @@
 //   90   B = pB, not 0                                  split brain
 //  100   a history identifier of each in common         split brain, ambiguous
 //       (between our own nodes also B in pH, pB in H)
+//   60   between our own nodes: pH2 was derived from C  target, full
+//   80   between our own nodes: H2 was derived from pC  source, full
 //    -   otherwise                                      unrelated
 //
 // "In common" includes empty slots: two fresh devices with different data are a split brain, as
@@ -265,12 +267,29 @@ outcome common_history(const view& at) {
     return std::nullopt;
 }
 
+// Each start of a resync derives its identifier from the one before. A target whose disk was too
+// slow to store any of them comes back with one that has left the source's history since.
+outcome older_by_derivation(const view& at) {
+    const auto descends = [](const identifiers& source, const identifiers& target) {
+        const auto distance = static_cast<std::int64_t>(source.history2 - target.current);
+        return source.history2 != 0 && target.bitmap == 0 && distance > 0 &&
+               static_cast<std::uint64_t>(distance) % uuid_sync_offset == 0;
+    };
+    if (at.input.peer_is_lockstep && descends(at.peer, at.own)) {
+        return comparison{-compare_full, 60};
+    }
+    if (at.input.peer_is_lockstep && descends(at.own, at.peer)) {
+        return comparison{compare_full, 80};
+    }
+    return std::nullopt;
+}
+
 using rule = outcome (*)(const view&);
 
-constexpr std::array<rule, 14> rules = {
+constexpr std::array<rule, 15> rules = {
     both_fresh,      own_fresh,    peer_fresh,     same_but_own_base, same_but_peer_base,
     same_generation, peer_went_on, peer_sync_lost, own_older,         own_went_on,
-    own_sync_lost,   peer_older,   both_went_on,   common_history,
+    own_sync_lost,   peer_older,   both_went_on,   common_history,    older_by_derivation,
 };
 
 struct rule_line {

@@ -375,6 +375,33 @@ void a_target_that_misses_start_after_start_stays_related(void**) {
     it.converge();
 }
 
+// Each start pushes the one before into the history, which has two places.
+void a_target_that_stored_no_start_of_a_resync_is_still_known(void**) {
+    auto settings = story::small_pair();
+    settings.external_metadata = true;
+    story it(settings);
+    it.disconnect(it.b);
+    it.write(it.a, 0, 0, 8, true);
+    it.wait_quiet();
+    it.connect_both();
+    it.wait([&] { return it.disk_of(it.b) == state::disk::outdated; }, "B is behind");
+    it.nodes[it.b]->metadata_disk(0).faults.hung = true;
+    const auto is_target = [&] {
+        return it.volume(it.b).at[only_peer].state.connection == connection::sync_target;
+    };
+    for (int start = 0; start < 4; ++start) {
+        it.net.break_connection();
+        it.wait([&] { return !is_target(); }, "the link is lost");
+        it.wait(is_target, "a resync begins");
+    }
+    it.nodes[it.b]->crash(true);
+    it.nodes[it.b]->metadata_disk(0).faults = {};
+    it.nodes[it.b]->start();
+    it.expect(it.attach(it.b), "B is back");
+    it.connect_both();
+    it.converge();
+}
+
 } // namespace
 
 int main() {
@@ -396,6 +423,7 @@ int main() {
             a_source_whose_disk_hung_at_the_end_of_the_resync_has_no_changes_of_its_own),
         cmocka_unit_test(a_disk_that_has_leave_to_go_does_not_count_again),
         cmocka_unit_test(a_target_that_misses_start_after_start_stays_related),
+        cmocka_unit_test(a_target_that_stored_no_start_of_a_resync_is_still_known),
     };
     return cmocka_run_group_tests_name("generation", tests, nullptr, nullptr);
 }
