@@ -273,9 +273,12 @@ run_result history::run() {
     const auto rounds = choices_.between(1, 3);
     for (std::uint64_t round = 0; round < rounds && going_on(); ++round) {
         world_.run_until([this] { return world_.is_in_sync(); }, 5 * second);
-        const std::uint64_t steps = given_.steps != 0 ? given_.steps : choices_.between(20, 120);
-        const auto fault_percent = static_cast<unsigned>(choices_.below(12));
-        const auto command_percent = static_cast<unsigned>(choices_.below(8));
+        // What needs several faults in a row comes with a power of how often they do.
+        const unsigned more = given_.dense ? 1 : 0;
+        const std::uint64_t steps =
+            given_.steps != 0 ? given_.steps : choices_.between(20, 120) + 100 * more;
+        const auto fault_percent = static_cast<unsigned>(choices_.below(12)) + 9 * more;
+        const auto command_percent = static_cast<unsigned>(choices_.below(8)) + 6 * more;
         for (std::uint64_t step_number = 0; step_number < steps && going_on(); ++step_number) {
             step(fault_percent, command_percent);
         }

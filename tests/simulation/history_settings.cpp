@@ -9,11 +9,11 @@ namespace {
 
 constexpr std::uint64_t sectors_per_mib = 2048;
 
-void draw_devices(random_source& random, history_settings& drawn, bool wide) {
+void draw_devices(random_source& random, history_settings& drawn, const run_options& given) {
     auto& node = drawn.node;
     // After each crash 268 MiB are resynced there: it takes as long as thirty others.
-    drawn.wide = random.percent(1) || wide;
-    const auto size = random.below(10);
+    drawn.wide = (random.percent(1) && !given.dense) || given.wide;
+    const auto size = given.dense && random.percent(80) ? 0 : random.below(10);
     node.device_sectors = drawn.wide ? std::uint64_t{680} * format::al_extent_sectors
                           : size < 7 ? sectors_per_mib * random.between(1, 2) + 8 * random.below(16)
                                      : sectors_per_mib * random.between(5, 10);
@@ -90,12 +90,12 @@ void draw_dialect(random_source& random, history_settings& drawn) {
     }
 }
 
-void draw_themes(random_source& random, history_settings& drawn) {
+void draw_themes(random_source& random, history_settings& drawn, bool dense) {
     auto& node = drawn.node;
-    drawn.disk_errors = random.percent(30);
-    drawn.administration = !drawn.wide && random.percent(20);
+    drawn.disk_errors = random.percent(dense ? 80 : 30);
+    drawn.administration = !drawn.wide && random.percent(dense ? 30 : 20);
     drawn.grows = !drawn.wide && random.percent(8);
-    if (random.percent(35)) {
+    if (random.percent(dense ? 50 : 35)) {
         node.disk.fencing = random.percent(25) ? options::fencing::resource_only
                                                : options::fencing::resource_and_stonith;
         if (drawn.freezes()) {
@@ -125,11 +125,11 @@ void draw_congestion(random_source& random, history_settings& drawn) {
 
 history_settings draw_settings(random_source& random, const run_options& given) {
     history_settings drawn;
-    draw_devices(random, drawn, given.wide);
+    draw_devices(random, drawn, given);
     draw_net(random, drawn);
     draw_disk(random, drawn);
     draw_dialect(random, drawn);
-    draw_themes(random, drawn);
+    draw_themes(random, drawn, given.dense);
     // Drawn apart, so that all other histories stay as they were.
     random_source apart(~given.seed);
     drawn.devices_grow = !drawn.wide && apart.percent(given.growing ? 100 : 8);

@@ -18,6 +18,7 @@ struct run_options {
     bool commands = false;
     bool recovering = false;
     bool edges = false;        // faults and commands come just after a state has changed
+    bool dense = false;        // more faults and commands, on small devices
     bool congested = false;    // protocol A, and a Primary that does not wait for a slow link
     bool v09 = false;          // the metadata are of DRBD 9
     std::string story;         // "resync", "demote", ..., "takeover"; empty: any or none
@@ -35,8 +36,8 @@ struct run_result {
 };
 
 run_result run_random(const run_options& options);
-// Of a cluster, with its daemons; of the options only the seed, `verbose`, `wide`, `growing` and
-// `recovering` have a meaning there.
+// Of a cluster, with its daemons; of the options only the seed, `verbose`, `wide`, `growing`,
+// `recovering`, `edges` and `dense` have a meaning there.
 run_result run_cluster(const run_options& options);
 
 } // namespace lockstep::simulation

@@ -47,13 +47,14 @@ void say_seed(int signal) {
 
 // What repeats one of them.
 std::string command_of(const run_options& options, const std::string& program, bool cluster) {
-    const std::array<std::pair<bool, std::string_view>, 10> flags = {{
+    const std::array<std::pair<bool, std::string_view>, 11> flags = {{
         {cluster, "--cluster"},
         {options.wide, "--wide"},
         {options.growing, "--growing"},
         {options.commands, "--commands"},
         {options.recovering, "--recovering"},
         {options.edges, "--edges"},
+        {options.dense, "--dense"},
         {options.congested, "--congested"},
         {options.v09, "--v09"},
         {options.ignore_flush, "--ignore-flush"},
@@ -97,6 +98,7 @@ int main(int argc, char** argv) try {
     app.add_flag("--recovering", options.recovering, "engines are replaced under their clients");
     app.add_flag("--edges", options.edges,
                  "faults and commands come just after a state has changed");
+    app.add_flag("--dense", options.dense, "more faults and commands, on small devices");
     app.add_flag("--congested", options.congested, "on-congestion is pull-ahead or disconnect")
         ->excludes("--cluster");
     app.add_flag("--v09", options.v09, "the metadata of a pair are of DRBD 9")

@@ -27,7 +27,8 @@ cluster_history::drawn_settings cluster_history::draw(random_source& random,
     drawn.pair.devices_grow = given.growing;
     drawn.pair.recovering = given.recovering;
     drawn.edges = given.edges;
-    drawn.pair.disk_errors = random.percent(25);
+    drawn.dense = given.dense;
+    drawn.pair.disk_errors = random.percent(given.dense ? 60 : 25);
     drawn.all.node = node;
     drawn.all.nodes = static_cast<node_id>(random.percent(60) ? 3 : random.between(4, 5));
     drawn.all.daemon.places = random.percent(50);
@@ -284,8 +285,9 @@ run_result cluster_history::run() {
     cluster_.at(any_with_disk()).ask_to_promote(true);
     const auto rounds = choices_.between(1, 2);
     for (std::uint64_t round = 0; round < rounds && going_on(); ++round) {
-        const std::uint64_t steps = choices_.between(50, 400);
-        const auto fault_percent = static_cast<unsigned>(choices_.between(1, 8));
+        const unsigned more = settings_.dense ? 1 : 0;
+        const std::uint64_t steps = choices_.between(50, 400) + 150 * more;
+        const auto fault_percent = static_cast<unsigned>(choices_.between(1, 8)) + 6 * more;
         pause(2 * second);
         for (std::uint64_t count = 0; count < steps && going_on(); ++count) {
             step(fault_percent);

@@ -25,6 +25,7 @@ private:
         history_settings pair;
         cluster_settings all;
         bool edges = false;
+        bool dense = false;
         std::string text() const;
     };
     static drawn_settings draw(random_source& random, const run_options& given);
