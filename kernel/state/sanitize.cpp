@@ -70,8 +70,12 @@ void forget_peer_without_connection(const volume_state& before, volume_state& at
                          (context.fence_disks && context.target_has_all);
     const bool answer_is_lost =
         context.peer_may_have_caught_up && at.connection < connection::wf_report_params;
-    if (answer_is_lost || at.peer_disk > disk::unknown || at.peer_disk < disk::inconsistent ||
-        (at.peer_disk == disk::inconsistent && is_open)) {
+    // Outdated by our conclusion, see remember_unfinished_sync(): it may have refused to be the
+    // target.
+    const bool was_concluded =
+        context.peer_behind && before.disk < disk::inconsistent && at.peer_disk == disk::outdated;
+    if (answer_is_lost || was_concluded || at.peer_disk > disk::unknown ||
+        at.peer_disk < disk::inconsistent || (at.peer_disk == disk::inconsistent && is_open)) {
         at.peer_disk = disk::unknown;
     }
 }

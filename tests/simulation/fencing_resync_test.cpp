@@ -374,6 +374,26 @@ void a_frozen_write_is_told_of_behind_the_bitmap(void**) {
     it.converge();
 }
 
+// It has not heard that it is behind: its disk says that it is current.
+void a_source_that_loses_its_disk_in_the_handshake_asks_about_its_peer(void**) {
+    fenced_pair it;
+    it.handler_exits(it.a, "fence-peer", 7);
+    it.lose_link();
+    it.write(it.a, 0, 0, 8, true);
+    it.wait_quiet();
+    it.expect(it.secondary(it.a), "A is demoted");
+    it.net.faults.cut = false;
+    it.net.faults.delay_max = 20'000'000;
+    const auto connection_of_a = [&] { return it.volume(it.a).at[only_peer].state.connection; };
+    it.wait([&] { return connection_of_a() == state::connection::wf_bitmap_s; }, "A is the source");
+    it.net.faults.cut = true;
+    it.run([&](replica::on_outcome done) {
+        it.nodes[it.a]->machine().detach(0, true, std::move(done));
+    });
+    it.lose_link();
+    it.expect(it.peer_disk_of(it.a) == state::disk::unknown, "nothing is known of B's disk");
+}
+
 } // namespace
 
 int main() {
@@ -394,6 +414,7 @@ int main() {
         cmocka_unit_test(who_parts_while_his_disk_is_compared_is_behind_on_disk_first),
         cmocka_unit_test(a_primary_that_has_not_heard_the_end_of_its_resync_does_not_go_on_unasked),
         cmocka_unit_test(a_frozen_write_is_told_of_behind_the_bitmap),
+        cmocka_unit_test(a_source_that_loses_its_disk_in_the_handshake_asks_about_its_peer),
     };
     return cmocka_run_group_tests_name("fencing_resync", tests, nullptr, nullptr);
 }

@@ -415,10 +415,11 @@ void observer::crashes(unsigned side) {
                                !excluded_[other] && !has_failed;
     crashed_[side] |= other_has_all;
     // Under A and B the flushes of a Primary are about its own disk where that is good, also while
-    // it needs this one for another volume: then no node has all, and this one may be promoted.
+    // it needs, or has needed, this one for another volume: then no node has all, and this one may
+    // be promoted.
     for (volume_number number = 0; number < settings_.node.volumes; ++number) {
         if (settings_.node.net.protocol != options::protocol::c && is_primary(other) &&
-            leans_on_peer(other) && at(other).state(number).disk == state::disk::up_to_date) {
+            stale_[other] && at(other).state(number).disk == state::disk::up_to_date) {
             flushed_elsewhere_[side].insert(number);
         }
     }
