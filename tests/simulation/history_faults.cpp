@@ -138,8 +138,8 @@ void history::mend_disks(unsigned side) {
         }
         const bool unused = !up(side) || at(side).state(number).disk == state::disk::diskless;
         const bool idle = data.under_way() + metadata.under_way() == 0;
-        const bool spared =
-            was_dead && seen_.has_all(1 - side) && !settings_.wide && !is_blank(1 - side, number);
+        const bool spared = was_dead && seen_.has_all(1 - side, number) && !settings_.wide &&
+                            !is_blank(1 - side, number);
         if (unused && idle && spared && choices_.percent(50)) {
             data.replace();
             if (&metadata != &data) {

@@ -20,6 +20,10 @@ public:
     void look();
     // The node may be promoted: nothing that was acknowledged is missing there.
     bool has_all(unsigned side) const { return !stale_[side] && !crashed_[side]; }
+    // Nor anything of that volume that was flushed on the peer's disk only.
+    bool has_all(unsigned side, volume_number volume) const {
+        return has_all(side) && !flushed_elsewhere_[side].contains(volume);
+    }
     // Of no use before it has been resynced, for a reason that its own states do not tell.
     void now_stale(unsigned side) { stale_[side] = true; }
     // The node loses power; looked at before it does.

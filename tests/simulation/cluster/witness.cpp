@@ -24,6 +24,7 @@ witness::witness(cluster& of, const history_settings& settings)
         look_at_record();
         seen_.crashes(id - 1);
         cache_lost_.at(id - 1) = true;
+        was_leaving_.at(2 - id) = of_.at(3 - id).is_leaving();
     };
     of_.engines.on_acknowledged = [this](unsigned side, const client_request& request) {
         acknowledged(side, request);
@@ -48,9 +49,20 @@ void witness::look() {
 void witness::look_at_record() {
     const node_set& good = of_.record().in_sync;
     for (unsigned side = 0; side < 2; ++side) {
+        look_at_departure(side);
         seen_.now_replaced(side, is_replaced(side));
         seen_.now_excluded(side, !good.empty() && !good.contains(side + 1));
     }
+}
+
+// A departure takes its time, and counts from when the peer has last answered: one that loses its
+// power meanwhile is alone already.
+void witness::look_at_departure(unsigned side) {
+    const bool has_left = !of_.record().in_sync.contains(side + 1);
+    if (was_leaving_.at(side) && has_left) {
+        of_.engines.models[0].forget_unflushed();
+    }
+    was_leaving_.at(side) &= !has_left && !of_.engines.nodes[1 - side]->alive();
 }
 
 void witness::promoted(unsigned side) {

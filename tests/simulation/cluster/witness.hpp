@@ -23,6 +23,7 @@ public:
 private:
     void look();
     void look_at_record();
+    void look_at_departure(unsigned side);
     void promoted(unsigned side);
     void acknowledged(unsigned side, const client_request& request);
     bool is_replaced(unsigned side) const;
@@ -32,7 +33,8 @@ private:
     cluster& of_;
     observer seen_;
     std::array<bool, 2> was_primary_{};
-    std::array<bool, 2> cache_lost_{}; // and not in sync since
+    std::array<bool, 2> cache_lost_{};  // and not in sync since
+    std::array<bool, 2> was_leaving_{}; // when its peer lost power, which is off since
     std::optional<unsigned> last_promoted_;
     std::uint64_t promotions_ = 0;
 };
