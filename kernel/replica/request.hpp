@@ -100,8 +100,12 @@ struct peer_request : list_hook<in_waiting>, list_hook<in_volume> {
         verify_reply,   // VerifyT: read to answer OV_REQUEST
     };
 
+    // The bits that were set for a write of a Primary without a disk.
+    enum class own_mark : std::uint8_t { none, in_memory, storing, stored };
+
     peer_volume* target = nullptr;
     kind what = kind::write;
+    own_mark mark = own_mark::none;
     disk_request::operation op = disk_request::operation::write;
     std::uint64_t sector = 0;
     std::uint32_t size = 0; // bytes

@@ -75,6 +75,7 @@ bool bitmap::resize(std::uint64_t device_sectors, fill new_bits) {
     }
     const std::uint64_t shared = std::min(pages_, next.pages_);
     next.clears_ = clears_;
+    next.sets_ += sets_;
     for (std::uint64_t page = 0; page < shared; ++page) {
         next.cleared_at_[page] = cleared_at_[page];
         if (page_counts_[page] != 0) {
@@ -135,7 +136,9 @@ std::uint64_t bitmap::change_in_page(std::uint64_t first, std::uint64_t end) {
         }
     }
     if (changed != 0) {
-        if (!Set) {
+        if (Set) {
+            ++sets_;
+        } else {
             cleared_at_[page] = ++clears_;
         }
         recount(page, static_cast<std::uint32_t>(Set ? before + changed : before - changed));

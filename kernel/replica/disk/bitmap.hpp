@@ -106,6 +106,8 @@ public:
     // Counts the changes that cleared bits. A page may be stored once the data device was flushed
     // after the last of them: what the cleared bits vouch for is durable then.
     std::uint64_t clears() const { return clears_; }
+    // Rises whenever a bit is set that was clear.
+    std::uint64_t sets() const { return sets_; }
     std::uint64_t page_cleared_at(std::uint64_t page) const { return cleared_at_[page]; }
     void mark_all_dirty();
 
@@ -143,6 +145,7 @@ private:
     std::uint64_t dirty_count_ = 0;
     std::uint64_t writing_count_ = 0;
     std::uint64_t clears_ = 0;
+    std::uint64_t sets_ = 0;
     zeroed_array<std::uint64_t> words_;       // pages_ * 512
     zeroed_array<std::uint32_t> page_counts_; // set bits of each page
     zeroed_array<std::uint64_t> any_;         // a bit for each page: has a set bit

@@ -24,6 +24,7 @@ void peer_request::reset() {
     LOCKSTEP_CHECK(!interval.linked() && !extent_held);
     target = nullptr;
     what = kind::write;
+    mark = own_mark::none;
     op = disk_request::operation::write;
     block_id = 0;
     sequence = 0;

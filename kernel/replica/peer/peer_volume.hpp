@@ -37,6 +37,8 @@ struct sync_run {
     std::uint64_t out_of_sync_bits = 0;            // verify: found
     std::uint32_t in_flight = 0;                   // requests
     std::uint64_t in_flight_sectors = 0;
+    std::uint64_t stored_sets = 0; // target: bitmap::sets() when its marks were last stored
+    bool stores_marks = false;
     bool unannounced = false; // begun while Connected, after a growth: nothing was exchanged for it
     bool use_checksums = false;
     bool helper_running = false; // before-resync-*: the run begins when it has ended

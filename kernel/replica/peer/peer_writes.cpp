@@ -209,6 +209,28 @@ bool peer_writes::for_diskless_primary(const peer_volume& target) {
 void peer_writes::note_for_diskless_primary(peer_request& write) {
     write.target->own.disk->bits.set(write.sector, write.sectors());
     write.flags &= ~data_flag::may_set_in_sync;
+    write.mark = std::max(write.mark, peer_request::own_mark::in_memory);
+}
+
+// It is in nobody's activity log: the bitmap alone can say after a crash that the disks may differ.
+void peer_writes::submit_behind_mark(peer_request& write) {
+    using own_mark = peer_request::own_mark;
+    volume& target = write.target->own;
+    if (write.mark == own_mark::none || write.mark == own_mark::stored || !target.has_disk()) {
+        submit(write);
+        return;
+    }
+    wait_for_metadata(write);
+    if (std::exchange(write.mark, own_mark::storing) == own_mark::storing) {
+        return;
+    }
+    target.disk->store_bitmap([this, &target, arrival = write.arrival](bool stored) {
+        for (peer_request* each = target.peer_waiting_log.front(); each != nullptr && stored;
+             each = target.peer_waiting_log.after(*each)) {
+            each->mark = each->arrival == arrival ? own_mark::stored : each->mark;
+        }
+        retry_log(target);
+    });
 }
 
 // After a crash nobody would ask the log, or know of the generation.
@@ -226,12 +248,12 @@ void peer_writes::wait_for_metadata(peer_request& write) {
 void peer_writes::enter_log(peer_request& write) {
     peer_volume& target = *write.target;
     if (!for_diskless_primary(target)) {
-        submit(write);
+        submit_behind_mark(write); // the Primary may have got its disk back meanwhile
         return;
     }
     note_for_diskless_primary(write);
     if (write.arrival <= target.own.generation_covers) {
-        submit(write); // the generation waits for it
+        submit_behind_mark(write); // the generation waits for it
         return;
     }
     // The log that a move of the metadata leaves behind would forget it.

@@ -58,6 +58,7 @@ private:
     static void note_for_diskless_primary(peer_request& write);
     static bool awaits_generation(const peer_request& write);
     static void wait_for_metadata(peer_request& write);
+    void submit_behind_mark(peer_request& write);
     void enter_log(peer_request& write);
     void begin_flush(peer_request& flush);
     void submit(peer_request& write);

@@ -247,6 +247,7 @@ void resync_runner::start_target(peer_volume& target, std::uint64_t sync_uuid) {
     target.run.helper_running = true;
     // The source forgets a bit when it is told that the block is written, which is not yet durable:
     // until it is, our own bitmap has to know, so what the exchange has marked is stored first.
+    target.run.stored_sets = target.own.disk->bits.sets();
     target.own.disk->store_bitmap([this, run](bool) {
         if (peer_volume* found = still(run)) {
             found->own.disk->store_superblock([this, run](bool) {

@@ -20,7 +20,7 @@ void resync_runner::tick(peer_volume& target) {
     const instant now = all_.now();
     target.marks.advance(now, target.own.disk->bits.weight());
     std::uint32_t allowed = target.pace.blocks_now(now, target.run.in_flight_sectors);
-    while (allowed > 0) {
+    while (allowed > 0 && has_stored_marks(target)) {
         std::uint32_t blocks = 0;
         if (!request_next(target, allowed, blocks)) {
             break;
@@ -30,6 +30,25 @@ void resync_runner::tick(peer_volume& target) {
     }
     target.resync_timer.arm(target.pace.next_at(now));
     check_finished(target);
+}
+
+// As at the start of the resync: what was marked since, for a write that has failed, is asked for
+// only when a crash would not make both nodes forget it.
+bool resync_runner::has_stored_marks(peer_volume& target) {
+    const std::uint64_t sets = target.own.disk->bits.sets();
+    if (sets == target.run.stored_sets) {
+        return true;
+    }
+    if (!std::exchange(target.run.stores_marks, true)) {
+        target.own.disk->store_bitmap([this, run = this_run(target), sets](bool stored) {
+            peer_volume* const found = still(run);
+            if (found != nullptr && std::exchange(found->run.stores_marks, false) && stored) {
+                found->run.stored_sets = sets;
+                found->resync_timer.arm(all_.now());
+            }
+        });
+    }
+    return false;
 }
 
 // rs-discard-granularity in blocks, as a multiple of what the disk frees at a time; 0: zeroes are
