@@ -309,6 +309,38 @@ void a_source_that_has_an_error_as_its_resync_ends_is_inconsistent_then(void**) 
     assert_true(it.peer_disk_of(story::b) == disk::inconsistent);
 }
 
+// Refusals go by the other channel than the states and bitmaps that begin the next resync.
+void a_late_refusal_of_an_earlier_resync_does_not_leave_the_source_waiting(void**) {
+    auto settings = story::small_pair();
+    settings.external_metadata = true;
+    settings.net.csums_alg = "crc32c"; // block by block: both resyncs ask for the same
+    syncing_pair it(settings);
+    auto& source = *it.nodes[it.a];
+    bool is_slow = true;
+    std::vector<std::byte> late;
+    it.net.tamper = [&](unsigned from, replica::channel which, std::vector<std::byte>& bytes) {
+        if (from == it.a && which == replica::channel::meta) {
+            late.insert(late.end(), bytes.begin(), bytes.end());
+            bytes = is_slow ? std::vector<std::byte>() : std::exchange(late, {});
+        }
+    };
+    it.net.faults.data_cut_from[it.b] = true;
+    it.run_for(20 * simulation::millisecond);
+    it.run([&](replica::on_outcome done) { source.machine().detach(0, true, std::move(done)); });
+    it.net.faults.data_cut_from[it.b] = false;
+    it.wait([&] { return !late.empty(); }, "A refuses");
+    it.expect(it.attach(it.a), "A has its disk again");
+    it.wait([&] { return it.nodes[it.b]->state().connection == connection::sync_target; }, "anew");
+    source.data_disk(0).faults.hung = true;
+    it.run_for(20 * simulation::millisecond);
+    is_slow = false;
+    it.nodes[it.b]->peer().check_peer(
+        [](const replica::outcome&) {}); // the answer takes them along
+    it.run_for(20 * simulation::millisecond);
+    source.data_disk(0).unhang();
+    it.converge();
+}
+
 } // namespace
 
 int main() {
@@ -329,6 +361,7 @@ int main() {
         cmocka_unit_test(a_target_that_crashed_as_primary_keeps_what_only_it_had_flushed),
         cmocka_unit_test(a_write_that_a_source_fails_again_and_again_is_an_error),
         cmocka_unit_test(a_source_that_has_an_error_as_its_resync_ends_is_inconsistent_then),
+        cmocka_unit_test(a_late_refusal_of_an_earlier_resync_does_not_leave_the_source_waiting),
     };
     return cmocka_run_group_tests_name("the end of a resync", tests, nullptr, nullptr);
 }

@@ -212,9 +212,9 @@ void handshake::state_received(peer_volume& target, const wire::state_word& word
         ++target.run.failed_bits;
         peer_.resync.finish(target);
     }
-    if (is_sync_source(target.state.connection) && target.run.failed_bits > 0 &&
-        there == connection::connected && facts.reported.disk == disk::inconsistent) {
-        peer_.resync.finish(target); // it has all the blocks that could be copied
+    if (is_sync_source(target.state.connection) && there == connection::connected &&
+        facts.reported.disk == disk::inconsistent) {
+        peer_.resync.target_gave_up(target);
     }
     if (is_older_than_resync(target, facts)) {
         facts.reported.connection = connection::wf_sync_uuid;

@@ -44,6 +44,7 @@ struct sync_run {
     bool helper_running = false; // before-resync-*: the run begins when it has ended
     bool finishing = false;      // the last PING is under way
     bool own_error = false;      // of a source with pass_on, when the target had finished
+    bool was_asked = false;      // source: the target has taken up this run
     bool ended_there = false;    // says the target; here some block may not be settled yet
 };
 

@@ -381,13 +381,27 @@ void resync_runner::finish_if_settled(peer_volume& target) {
     }
     if (write == nullptr) {
         all_.generations.note_broken_sync(target.own);
-        all_.defer([this, run = this_run(target)] {
-            if (still(run) != nullptr) {
-                all_.states.drop_link(connection::network_failure,
-                                      "the peer has ended the resync, and still lacks some blocks");
-            }
-        });
+        connect_anew(target);
     }
+}
+
+// If we know of no block that has failed, it has taken a late refusal of an earlier run for an
+// answer.
+void resync_runner::target_gave_up(peer_volume& target) {
+    if (target.run.failed_bits > 0) {
+        finish(target); // it has all the blocks that could be copied
+    } else if (target.run.was_asked) {
+        connect_anew(target);
+    }
+}
+
+void resync_runner::connect_anew(peer_volume& target) {
+    all_.defer([this, run = this_run(target)] {
+        if (still(run) != nullptr) {
+            all_.states.drop_link(connection::network_failure,
+                                  "the peer has ended the resync, and still lacks some blocks");
+        }
+    });
 }
 
 void resync_runner::overtaken(peer_volume& target) {

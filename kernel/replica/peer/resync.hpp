@@ -43,6 +43,8 @@ public:
     void finish(peer_volume& target);
     // The target has ended it: so does its source, when nothing is marked any more.
     void finish_if_settled(peer_volume& target);
+    // The target says that it is Connected, and Inconsistent.
+    void target_gave_up(peer_volume& target);
     // The target has ended it, and is Ahead already: there is no time for a PING.
     void overtaken(peer_volume& target);
     // It has ended, or can't go on: a disk fails, the connection is gone.
@@ -88,6 +90,7 @@ private:
     void start_target(peer_volume& target, std::uint64_t sync_uuid);
     void started(peer_volume& target);
     std::uint64_t thin_blocks(const peer_volume& target) const;
+    void connect_anew(peer_volume& target);
     bool has_stored_marks(peer_volume& target);
     bool request_next(peer_volume& target, std::uint32_t blocks_max, std::uint32_t& blocks);
     void send_request(peer_volume& target, std::uint64_t sector, std::uint32_t size);

@@ -36,6 +36,7 @@ void resync_runner::serve_request(peer_volume& target, const wire::digest_reques
         return;
     }
     target.lacks_completed = false; // who asks has the generation of this resync
+    target.run.was_asked = true;
     read->op = disk_request::operation::read;
     read->sector = request.block.sector;
     read->size = request.block.size_bytes;

@@ -207,11 +207,14 @@ void cluster_history::settle_split_brain() {
         return;
     }
     const node_set& good = cluster_.record().in_sync;
-    if (!settings_.pair.disk_errors || good.size() != 1) {
+    const bool both_failed =
+        engine(1).data_disk(0).errors() > 0 && engine(2).data_disk(0).errors() > 0;
+    if (!settings_.pair.disk_errors || (good.size() != 1 && !both_failed)) {
         cluster_.engines.fail_with("a split brain that no error of a disk explains");
         return;
     }
-    const node_id kept = *good.begin();
+    // With both in the record nothing was acknowledged under either generation.
+    const node_id kept = good.size() == 1 ? *good.begin() : witness_.engines().has_all(0) ? 1 : 2;
     const node_id other = 3 - kept;
     const auto ignored = [](const replica::outcome&) {};
     engine(other).peer().disconnect(true, ignored);
