@@ -136,10 +136,13 @@ bool observer::leans_on_peer(unsigned side) const {
 bool observer::goes_on_alone(unsigned side) const {
     for (volume_number number = 0; number < settings_.node.volumes; ++number) {
         const auto now = at(side).state(number);
-        // suspend-io holds what is under way only until the disk has a base for its marks.
-        const bool is_held =
-            now.suspended() && (now.suspended_fencing ||
-                                read_superblock(at(side).metadata_at(number)).uuids.bitmap == 0);
+        // suspend-io holds what is under way only while a generation is due: until the disk has a
+        // base for its marks, or the peer is back to be resynced.
+        const auto is_due = [&] {
+            return now.connection < connection::connected &&
+                   read_superblock(at(side).metadata_at(number)).uuids.bitmap == 0;
+        };
+        const bool is_held = now.suspended() && (now.suspended_fencing || is_due());
         // Without a good disk of its own nothing is acknowledged.
         if (!has_good_peer(side, number) && !is_held && now.disk == state::disk::up_to_date) {
             return true;
