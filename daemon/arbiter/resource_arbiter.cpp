@@ -21,6 +21,7 @@ void resource_arbiter::engine(const engine_facts& now) {
         peer_disk_expected_until_ = ports_.now() + settings_.outdate_limit;
     }
     const bool same = engine_ && now.running && engine_->started == now.started;
+    had_good_disk_ = (same && had_good_disk_) || now.up_to_date;
     if (!same || now.primary) {
         demoted_by_hand_ = false;
     } else if (engine_->primary && !demoting_) {
@@ -301,9 +302,10 @@ bool resource_arbiter::give_way(const resource_record& record) {
     const bool replaced =
         record.primary && record.primary != self && !record.in_sync.contains(self);
     // Frozen until it is demoted, whatever the record says; or it has no good data, will meet
-    // nobody who has, and whoever reads or writes gets errors already.
-    const bool fails_all =
-        !holds && engine_->stands_alone && !engine_->up_to_date && engine_->suspended.empty();
+    // nobody who has, and whoever reads or writes gets errors already, or waits for a disk that is
+    // back and becomes UpToDate only by a promotion.
+    const bool fails_all = !holds && engine_->stands_alone && !engine_->up_to_date &&
+                           (engine_->suspended.empty() || engine_->consistent);
     const bool stuck = engine_->superseded || questions_.is_refused() || fails_all;
     if (!engine_->primary || !(without || replaced || stuck)) {
         return false;
@@ -373,9 +375,10 @@ bool resource_arbiter::keep_set(const resource_record& record) {
         return true;
     }
     // Only who has everything himself can say that somebody else has; or a Primary that has written
-    // nothing since its disk failed, for it waits until the record is without it.
-    const bool knows =
-        engine_->up_to_date || (holds && engine_->primary && questions_.about_own_disk());
+    // nothing since its disk failed, for it waits until the record is without it. An engine that
+    // never had that disk has compared the peer's with nothing.
+    const bool knows = engine_->up_to_date ||
+                       (holds && engine_->primary && had_good_disk_ && questions_.about_own_disk());
     // An engine that is being told that the peer is out must not hear it when that is over.
     const bool may_add =
         member && knows && (holds || !record.primary) && !commanded_ && !noting_peer_;

@@ -40,7 +40,8 @@ struct engine_facts {
     bool up_to_date = false; // the disks of all volumes
     // Or they may be: they were attached anew, and not compared with the peer's yet.
     bool maybe_up_to_date = false;
-    // And no peer is there to compare them with, since this node has started anew.
+    // No peer is there to compare them with, since this node has started anew; or since a Primary
+    // has got them back.
     bool consistent = false;
     bool connected = false;
     bool stands_alone = false;    // it does not try to connect

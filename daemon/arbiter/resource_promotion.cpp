@@ -35,7 +35,7 @@ resource_arbiter::reason resource_arbiter::obstacle(const resource_record& recor
 // with its power, and the peer may have it still, whatever the record says of that: until it has
 // lost its power as well.
 bool resource_arbiter::is_without_the_peer() const {
-    return engine_->consistent && !engine_->connected;
+    return engine_->consistent && !engine_->connected && !engine_->primary;
 }
 
 bool resource_arbiter::has_data() const {

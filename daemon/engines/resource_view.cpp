@@ -255,9 +255,9 @@ engine_facts resource_view::state_of(const engine& known_engine) {
         !now.up_to_date && !now.primary && some_and_all(known_engine.disks, [](const auto& each) {
             return each.second.up_to_date || each.second.maybe_up_to_date;
         });
-    now.consistent = now.maybe_up_to_date && some_and_all(known_engine.disks, [](const auto& each) {
-                         return each.second.up_to_date || each.second.consistent;
-                     });
+    now.consistent = !now.up_to_date && some_and_all(known_engine.disks, [](const auto& each) {
+        return each.second.up_to_date || each.second.consistent;
+    });
     now.connected = is_connected(known_engine);
     now.stands_alone = std::all_of(known_engine.peers.begin(), known_engine.peers.end(),
                                    [](const auto& each) { return each.second.stands_alone; });

@@ -203,6 +203,32 @@ void a_question_about_the_own_disk_that_comes_too_late_keeps_nobody_out(void**) 
     assert_string_equal(here.commit().c_str(), "join 1");
 }
 
+// Promoted by hand after a boot, on the word of a peer that has compared its disk with none.
+void an_engine_that_never_had_its_disk_vouches_for_no_other(void**) {
+    node here;
+    here.kept.primary = self;
+    here.kept.in_sync = {self};
+    here.engine([](engine_facts& its) {
+        its.running = its.primary = its.connected = its.peer_up_to_date = true;
+    });
+    here.arbiter.fence_asked(1, own_disk);
+    here.clock += 2 * outdate_limit;
+    here.arbiter.timer();
+    assert_string_equal(here.commit().c_str(), "");
+    assert_true(here.answers.empty());
+}
+
+// No answer of the handler makes that disk UpToDate; a promotion does.
+void a_primary_by_hand_that_is_frozen_alone_on_a_consistent_disk_is_demoted(void**) {
+    node here;
+    here.kept.in_sync = {self};
+    here.engine([](engine_facts& its) {
+        its.running = its.primary = its.stands_alone = its.consistent = true;
+        its.suspended = "fencing";
+    });
+    assert_true(here.commands == command_list{engine_command::demote_with_errors});
+}
+
 } // namespace
 
 int main() {
@@ -219,6 +245,8 @@ int main() {
         cmocka_unit_test(who_is_put_into_the_set_waits_for_the_word_of_the_own_engine),
         cmocka_unit_test(what_changes_otherwise_ends_the_question_about_the_own_disk),
         cmocka_unit_test(a_question_about_the_own_disk_that_comes_too_late_keeps_nobody_out),
+        cmocka_unit_test(an_engine_that_never_had_its_disk_vouches_for_no_other),
+        cmocka_unit_test(a_primary_by_hand_that_is_frozen_alone_on_a_consistent_disk_is_demoted),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }
