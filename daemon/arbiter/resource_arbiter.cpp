@@ -306,7 +306,10 @@ bool resource_arbiter::give_way(const resource_record& record) {
     // back and becomes UpToDate only by a promotion.
     const bool fails_all = !holds && engine_->stands_alone && !engine_->up_to_date &&
                            (engine_->suspended.empty() || engine_->consistent);
-    const bool stuck = engine_->superseded || questions_.is_refused() || fails_all;
+    // Or it waits for leave to go on with a disk for which nobody can vouch: see keep_set().
+    const bool is_unbacked =
+        holds && !had_good_disk_ && questions_.about_own_disk() && record.in_sync == node_set{self};
+    const bool stuck = engine_->superseded || questions_.is_refused() || fails_all || is_unbacked;
     if (!engine_->primary || !(without || replaced || stuck)) {
         return false;
     }

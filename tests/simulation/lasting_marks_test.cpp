@@ -109,6 +109,33 @@ void what_a_target_marks_for_a_failed_write_outlasts_its_cache(void**) {
     it.converge();
 }
 
+// A sync target has completed a write on its source's word, and that loses its cache.
+void a_frozen_target_is_not_resynced_before_it_has_sent_again_what_it_kept(void**) {
+    marking_pair it(0, 2);
+    auto& primary = it.nodes[it.a]->machine();
+    auto source = it.nodes[it.b]->peer();
+    it.a_loses_its_disk();
+    it.run([&](replica::on_outcome done) { source.pause_sync(0, std::move(done)); });
+    it.run([&](replica::on_outcome done) { primary.invalidate(0, std::move(done)); });
+    it.run_for(second);
+    it.nodes[it.b]->data_disk(0).faults.flush_latency = 60 * second;
+    it.write(it.a, 0, 0, 512);
+    it.wait_quiet();
+    it.nodes[it.b]->crash(true);
+    it.nodes[it.b]->data_disk(0).faults = {};
+    it.nodes[it.b]->start();
+    const auto attach = [&](unsigned side, simulation::volume_number number) {
+        it.run([&](replica::on_outcome done) { it.nodes[side]->attach(number, std::move(done)); });
+    };
+    attach(it.b, 0);
+    it.connect_both();
+    it.run_for(5 * second);
+    attach(it.b, 1);
+    it.run_for(second);
+    attach(it.a, 1);
+    it.converge();
+}
+
 } // namespace
 
 int main() {
@@ -116,6 +143,7 @@ int main() {
         cmocka_unit_test(a_write_that_comes_before_the_generation_is_marked_first),
         cmocka_unit_test(a_write_that_waits_until_its_primary_has_a_disk_again_is_marked_first),
         cmocka_unit_test(what_a_target_marks_for_a_failed_write_outlasts_its_cache),
+        cmocka_unit_test(a_frozen_target_is_not_resynced_before_it_has_sent_again_what_it_kept),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -260,6 +260,23 @@ void call_pri_lost_after_sb_calls_the_handler_of_a_primary_in_use(void**) {
     assert_int_equal(it.nodes[0]->helpers_called["pri-lost-after-sb"], 1);
 }
 
+// Else the one that attaches would wait for a resync, and the other one refuse it.
+void discard_my_data_says_nothing_of_a_disk_that_is_attached_later(void**) {
+    parted_pair it(settings_with(asb::disconnect, asb::disconnect));
+    it.both_write();
+    assert_true(it.secondary(0) && it.secondary(1));
+    it.nodes[0]->crash(true);
+    it.nodes[0]->start();
+    it.disconnect(1);
+    it.meet(false, true);
+    const auto disk = [&] { return it.nodes[0]->state().disk; };
+    assert_true(
+        it.run_until([&] { return it.nodes[0]->state().connection == connection::connected; }));
+    it.nodes[0]->attach(0, [](const replica::outcome&) {});
+    assert_true(it.run_until([&] { return disk() == state::disk::negotiating; }));
+    assert_true(it.run_until([&] { return disk() == state::disk::diskless; }));
+}
+
 } // namespace
 
 int main() {
@@ -273,6 +290,7 @@ int main() {
         cmocka_unit_test(after_sb_1pri_consensus_never_discards_the_primary),
         cmocka_unit_test(call_pri_lost_after_sb_demotes_a_primary_that_nobody_uses),
         cmocka_unit_test(call_pri_lost_after_sb_calls_the_handler_of_a_primary_in_use),
+        cmocka_unit_test(discard_my_data_says_nothing_of_a_disk_that_is_attached_later),
     };
     return cmocka_run_group_tests_name("split brain", tests, nullptr, nullptr);
 }

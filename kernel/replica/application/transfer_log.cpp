@@ -319,6 +319,20 @@ void transfer_log::mark_what_peer_lacks() {
     }
 }
 
+bool transfer_log::owes_peer(const volume& target) const {
+    for (epoch* each = epochs_.front();
+         each != nullptr && each->link_serial != all_.peer.link.serial;
+         each = epochs_.after(*each)) {
+        for (app_request* write = each->requests.front(); write != nullptr;
+             write = each->requests.after(*write)) {
+            if (write->target == &target && write->kept) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
 void transfer_log::send_again() {
     // Each volume that is connected may ask for it: the peer answers for what it gets once.
     epoch* first = epochs_.front();

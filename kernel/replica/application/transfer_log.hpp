@@ -84,6 +84,9 @@ public:
     // Frozen, and the peer is back as sync target of this volume: what it gets so is not sent
     // again.
     void leave_to_resync(volume& target);
+    // Writes that were kept for it, and are not sent again yet: its disk may lack what was
+    // completed.
+    bool owes_peer(const volume& target) const;
     // The peer is back, and is about to hear of our bitmap.
     void mark_what_peer_lacks();
     // The peer is back, and I/O was frozen meanwhile: what it has not acknowledged goes out again.

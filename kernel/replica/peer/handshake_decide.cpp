@@ -563,7 +563,9 @@ void handshake::finish_state(peer_volume& target, const state::peer_state_facts&
     }
     if (!comparing()) {
         deadline_.cancel();
+        // Either's word was for this comparison, not for that of a disk which comes later.
         discard_my_data_ = false;
+        peer_discards_ = false;
     }
     if (target.own.disk != nullptr && target.own.disk->superblock_dirty()) {
         target.own.disk->store_superblock([](bool) {});

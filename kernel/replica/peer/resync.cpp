@@ -336,7 +336,8 @@ void resync_runner::believe_target(const peer_volume& target) {
 
 void resync_runner::check_finished(peer_volume& target) {
     if (target.state.connection != connection::sync_target || target.own.disk == nullptr ||
-        target.run.in_flight > 0 || target.run.helper_running) {
+        target.run.in_flight > 0 || target.run.helper_running ||
+        all_.epochs.owes_peer(target.own)) {
         return;
     }
     if (target.own.disk->bits.weight() > target.run.failed_bits) {

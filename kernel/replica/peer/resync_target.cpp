@@ -20,7 +20,8 @@ void resync_runner::tick(peer_volume& target) {
     const instant now = all_.now();
     target.marks.advance(now, target.own.disk->bits.weight());
     std::uint32_t allowed = target.pace.blocks_now(now, target.run.in_flight_sectors);
-    while (allowed > 0 && has_stored_marks(target)) {
+    // Frozen for another volume: the source gets back first what it may have lost with its cache.
+    while (allowed > 0 && !all_.epochs.owes_peer(target.own) && has_stored_marks(target)) {
         std::uint32_t blocks = 0;
         if (!request_next(target, allowed, blocks)) {
             break;

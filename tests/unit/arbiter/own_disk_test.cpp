@@ -216,6 +216,7 @@ void an_engine_that_never_had_its_disk_vouches_for_no_other(void**) {
     here.arbiter.timer();
     assert_string_equal(here.commit().c_str(), "");
     assert_true(here.answers.empty());
+    assert_true(here.commands == command_list{engine_command::demote_with_errors});
 }
 
 // No answer of the handler makes that disk UpToDate; a promotion does.
