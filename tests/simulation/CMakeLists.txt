@@ -91,6 +91,11 @@ add_test(NAME simulation_edges COMMAND simulate --edges --seed 1 --count 200)
 add_test(NAME simulation_edges_cluster COMMAND simulate --cluster --edges --seed 1 --count 300)
 set_tests_properties(simulation_edges simulation_edges_cluster PROPERTIES LABELS simulation TIMEOUT 300)
 
+# More of them in a row.
+add_test(NAME simulation_dense COMMAND simulate --dense --seed 1 --count 200)
+add_test(NAME simulation_dense_cluster COMMAND simulate --cluster --dense --seed 1 --count 300)
+set_tests_properties(simulation_dense simulation_dense_cluster PROPERTIES LABELS simulation TIMEOUT 300)
+
 # A Primary that does not wait for a slow peer.
 add_test(NAME simulation_congested COMMAND simulate --congested --seed 1 --count 200)
 set_tests_properties(simulation_congested PROPERTIES LABELS simulation TIMEOUT 300)
