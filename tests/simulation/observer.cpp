@@ -286,7 +286,7 @@ void observer::judge_promotion(unsigned side) {
             world_.models[number].forget_unsettled();
         }
     }
-    if (forced_[side] && !reaches_good_data(side)) {
+    if (forced_[side] && (!reaches_good_data(side) || would_use_old_data(side))) {
         all_is_doubtful(); // it may have lost the peer since that was asked for
     }
     if (overruled_ || reaches_good_data(side)) {
