@@ -189,7 +189,9 @@ void observer::look() {
         stale_[1 - side] |= demoted_with_more(side);
     }
     for (unsigned side = 0; side < 2; ++side) {
-        judge_promotion(side);
+        judge_promotion(side); // by what was known before it
+    }
+    for (unsigned side = 0; side < 2; ++side) {
         look_at_crashed_primary(side);
         kept_for_peer_[side] |= keeps_for_peer(side);
         const unsigned other = 1 - side;
