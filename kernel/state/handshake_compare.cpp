@@ -25,8 +25,8 @@
 //   90   B = pB, not 0                                  split brain
 //  100   a history identifier of each in common         split brain, ambiguous
 //       (between our own nodes also B in pH, pB in H)
-//   60   between our own nodes: pH2 was derived from C  target, full
-//   80   between our own nodes: H2 was derived from pC  source, full
+//   60   between our own nodes: pH derived from C       target, full
+//   80   between our own nodes: H derived from pC       source, full
 //    -   otherwise                                      unrelated
 //
 // "In common" includes empty slots: two fresh devices with different data are a split brain, as
@@ -272,8 +272,8 @@ outcome common_history(const view& at) {
 outcome older_by_derivation(const view& at) {
     const auto descends = [](const identifiers& source, const identifiers& target) {
         const auto distance = static_cast<std::int64_t>(source.history2 - target.current);
-        return source.history2 != 0 && target.bitmap == 0 && distance > 0 &&
-               static_cast<std::uint64_t>(distance) % uuid_sync_offset == 0;
+        return source.history1 == source.history2 + uuid_sync_offset && target.bitmap == 0 &&
+               distance > 0 && static_cast<std::uint64_t>(distance) % uuid_sync_offset == 0;
     };
     if (at.input.peer_is_lockstep && descends(at.peer, at.own)) {
         return comparison{-compare_full, 60};
