@@ -504,6 +504,24 @@ void a_negotiating_disk_is_judged_by_its_flag(void**) {
     assert_int_equal(real_peer_disk(disk::up_to_date, true), disk::up_to_date);
 }
 
+void a_target_is_known_by_the_identifiers_that_were_derived_from_its_own(void**) {
+    constexpr std::uint64_t base = 0x1234'5678'9abc'def0;
+    const auto start = [](std::uint64_t count) { return base + count * uuid_sync_offset; };
+    handshake_input input = with_rule(70);
+    input.peer_is_lockstep = true;
+    input.self.uuids = {0x50, start(3), {start(2), start(1)}};
+    input.peer.uuids = {base, 0, {0x60, 0x70}};
+    assert_int_equal(compare(input).result, compare_full);
+    std::swap(input.self, input.peer);
+    assert_int_equal(compare(input).result, -compare_full);
+    input.peer_is_lockstep = false;
+    assert_int_equal(compare(input).result, compare_unrelated);
+    // Round numbers that somebody has set by hand.
+    input.peer_is_lockstep = true;
+    input.peer.uuids.history = {start(0x2222), start(0x1111)};
+    assert_int_equal(compare(input).result, compare_unrelated);
+}
+
 } // namespace
 
 int main() {
@@ -538,6 +556,7 @@ int main() {
         cmocka_unit_test(such_a_divergence_two_generations_ago_needs_a_full_sync),
         cmocka_unit_test(a_negotiating_disk_counts_alike_on_both_sides),
         cmocka_unit_test(a_negotiating_disk_is_judged_by_its_flag),
+        cmocka_unit_test(a_target_is_known_by_the_identifiers_that_were_derived_from_its_own),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }
