@@ -28,6 +28,7 @@ struct volume;
 // A resync or an online verify.
 struct sync_run {
     std::uint64_t total_bits = 0;
+    std::uint64_t device_bits = 0; // when it began
     std::uint64_t failed_bits = 0;
     std::uint64_t same_checksum_bits = 0;
     std::uint64_t position = 0;  // next bit to look at (target), next to verify (VerifyS)

@@ -263,6 +263,7 @@ void resync_runner::start_target(peer_volume& target, std::uint64_t sync_uuid) {
 void resync_runner::started(peer_volume& target) {
     target.run = {};
     target.run.total_bits = target.own.disk->bits.weight();
+    target.run.device_bits = target.own.disk->bits.bits();
     target.run.use_checksums = !peer_.net.csums_alg.empty() &&
                                peer_.link.rules.has_checksum_resync() &&
                                (!peer_.net.csums_after_crash_only || target.own.crashed_primary);
@@ -420,6 +421,11 @@ void resync_runner::finished(peer_volume& target) {
         target.run.failed_bits = 0;
     }
     local_disk& own = *target.own.disk;
+    if (target.run.ended_there && own.bits.bits() > target.run.device_bits &&
+        own.bits.weight() > target.run.failed_bits) {
+        finish_if_settled(target); // the device has grown since, and the peer waits for that part
+        return;
+    }
     if (was_target && own.bits.weight() > target.run.failed_bits) {
         tick(target); // a write has failed here meanwhile: its blocks are fetched, too
         return;
