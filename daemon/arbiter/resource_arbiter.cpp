@@ -306,7 +306,8 @@ bool resource_arbiter::give_way(const resource_record& record) {
     // back and becomes UpToDate only by a promotion.
     const bool fails_all = !holds && engine_->stands_alone && !engine_->up_to_date &&
                            (engine_->suspended.empty() || engine_->consistent);
-    // Or it waits for leave to go on with a disk for which nobody can vouch: see keep_set().
+    // Or it waits for leave to go on with a disk for which nobody can vouch: an engine that never
+    // had the only one in sync has compared the peer's with nothing.
     const bool is_unbacked =
         holds && !had_good_disk_ && questions_.about_own_disk() && record.in_sync == node_set{self};
     const bool stuck = engine_->superseded || questions_.is_refused() || fails_all || is_unbacked;
@@ -378,10 +379,10 @@ bool resource_arbiter::keep_set(const resource_record& record) {
         return true;
     }
     // Only who has everything himself can say that somebody else has; or a Primary that has written
-    // nothing since its disk failed, for it waits until the record is without it. An engine that
-    // never had that disk has compared the peer's with nothing.
-    const bool knows = engine_->up_to_date ||
-                       (holds && engine_->primary && had_good_disk_ && questions_.about_own_disk());
+    // nothing since its disk failed, for it waits until the record is without it. (One that never
+    // had that disk has given way.)
+    const bool knows =
+        engine_->up_to_date || (holds && engine_->primary && questions_.about_own_disk());
     // An engine that is being told that the peer is out must not hear it when that is over.
     const bool may_add =
         member && knows && (holds || !record.primary) && !commanded_ && !noting_peer_;

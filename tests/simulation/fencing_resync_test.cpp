@@ -375,7 +375,7 @@ void a_frozen_write_is_told_of_behind_the_bitmap(void**) {
 }
 
 // It has not heard that it is behind: its disk says that it is current.
-void a_source_that_loses_its_disk_in_the_handshake_asks_about_its_peer(void**) {
+void a_source_that_loses_its_disk_in_the_handshake_knows_nothing_of_the_peers(void**) {
     fenced_pair it;
     it.handler_exits(it.a, "fence-peer", 7);
     it.lose_link();
@@ -414,7 +414,7 @@ int main() {
         cmocka_unit_test(who_parts_while_his_disk_is_compared_is_behind_on_disk_first),
         cmocka_unit_test(a_primary_that_has_not_heard_the_end_of_its_resync_does_not_go_on_unasked),
         cmocka_unit_test(a_frozen_write_is_told_of_behind_the_bitmap),
-        cmocka_unit_test(a_source_that_loses_its_disk_in_the_handshake_asks_about_its_peer),
+        cmocka_unit_test(a_source_that_loses_its_disk_in_the_handshake_knows_nothing_of_the_peers),
     };
     return cmocka_run_group_tests_name("fencing_resync", tests, nullptr, nullptr);
 }
