@@ -127,6 +127,12 @@ public:
         });
     }
 
+    // Also answers what is still on its way to it.
+    void recover() {
+        stuck_ = false;
+        answer_stuck();
+    }
+
 private:
     std::string name_of_resource() const { return look().resource; }
 

@@ -108,7 +108,7 @@ void a_role_is_changed_on_several_minors_at_once(void**) {
     second.volumes[0].minor = test_minor + 1;
     fake_engine slow(runtime, resource());
     const fake_engine other(runtime, second, [&](const control::request&, control::snapshot&) {
-        slow.answer_stuck(); // which is asked first
+        slow.recover(); // which is asked first
         return state_refusal(-2);
     });
     slow.stick();
