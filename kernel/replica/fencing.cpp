@@ -70,6 +70,11 @@ bool fencing::peer_is_out() const {
     });
 }
 
+// A question about a disk ends with the connection; what it has frozen does not.
+bool fencing::needs_answer() const {
+    return !peer_is_out() || all_.common.suspended_fencing;
+}
+
 bool fencing::asking() const {
     return std::ranges::any_of(questions_, [this](const question& each) {
         return each.condition == conditions_[static_cast<std::size_t>(each.about)];
@@ -88,7 +93,7 @@ void fencing::engine_replaced() {
 
 // If a link that is being made comes to nothing, its loss asks.
 void fencing::ask_if_still_lost() {
-    if (all_.common.role == role::primary && !all_.peer.link.up && !peer_is_out()) {
+    if (all_.common.role == role::primary && !all_.peer.link.up && needs_answer()) {
         peer_lost();
     }
 }
@@ -426,7 +431,11 @@ void fencing::take_peer_answer(int exit_code) {
     if (exit_code == 7 && policy() != options::fencing::resource_and_stonith) {
         all_.log(log_level::error, "fence-peer() = 7 && fencing != Stonith !!!");
     }
+    const bool is_no_news = peer_is_out(); // no change of state follows, which would thaw
     take_peer_for(exit_code == 3 ? disk::inconsistent : disk::outdated);
+    if (is_no_news && all_.common.suspended_fencing && !superseded_) {
+        all_.states.thaw_alone();
+    }
 }
 
 void fencing::take_peer_for(disk what) {

@@ -59,6 +59,8 @@ class fencing {
 public:
     explicit fencing(machinery& all);
 
+    // Whether a Primary without a connection has something to ask.
+    bool needs_answer() const;
     // A Primary has lost the peer.
     void peer_lost();
     // It has lost it with its engine. That is no reason to turn the peer off: frozen, it gives it

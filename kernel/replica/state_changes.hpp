@@ -47,6 +47,8 @@ public:
     void start_connecting();
     // The peer said good-bye by an agreed state change (TearDown).
     void peer_left();
+    // The peer is out: what was frozen for it goes on, with a generation of our own.
+    void thaw_alone();
 
     // It stands, and the peer has turned out not to have some of our volumes.
     void peer_lacks_volumes();

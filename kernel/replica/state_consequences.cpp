@@ -92,17 +92,19 @@ void state_changes::after_thaw(const state::volume_state& before,
                 return entry.second->at_peer.state.peer_disk <= disk::outdated;
             });
         if (peer_settled) {
-            // The peer is out: go on alone, with a generation of our own.
-            all_.generations.make_due();
-            all_.epochs.give_up_peer();
-            change_all(state::state_change{}.with_suspended_fencing(false),
-                       state::change_kind::hard);
-            all_.writes.thawed();
+            thaw_alone();
         }
     }
     if (before.suspended() && !after.suspended()) {
         all_.writes.thawed();
     }
+}
+
+void state_changes::thaw_alone() {
+    all_.generations.make_due();
+    all_.epochs.give_up_peer();
+    change_all(state::state_change{}.with_suspended_fencing(false), state::change_kind::hard);
+    all_.writes.thawed();
 }
 
 // All volumes are connected, or the peer has turned out not to have them: we go on alone with
@@ -308,16 +310,9 @@ void state_changes::drop_link(connection why, std::string_view reason) {
         set_connection(why);
     }
     clean_up_link();
-    const bool peer_unknown = [&] {
-        for (const auto& [number, each] : all_.volumes) {
-            if (each->at_peer.state.peer_disk >= disk::unknown) {
-                return true;
-            }
-        }
-        return false;
-    }();
+    const bool asks = was_primary && all_.fencing.needs_answer();
     set_connection(connection::unconnected);
-    if (was_primary && peer_unknown) {
+    if (asks) {
         all_.fencing.peer_lost();
     }
     cleaning_up_ = false;
@@ -342,15 +337,7 @@ void state_changes::disconnect_at_once(std::string_view reason, parting how) {
         set_connection(connection::disconnecting);
     }
     clean_up_link();
-    const bool ask = [&] {
-        for (const auto& [number, each] : all_.volumes) {
-            if (was_primary && each->at_peer.state.peer_disk >= disk::unknown) {
-                return true;
-            }
-        }
-        return false;
-    }();
-    if (ask) {
+    if (was_primary && all_.fencing.needs_answer()) {
         all_.fencing.peer_lost();
     }
     set_connection(connection::standalone);

@@ -394,6 +394,31 @@ void a_source_that_loses_its_disk_in_the_handshake_knows_nothing_of_the_peers(vo
     it.expect(it.peer_disk_of(it.a) == state::disk::unknown, "nothing is known of B's disk");
 }
 
+// The answer about its disk comes too late to count.
+void a_target_that_leaves_before_the_answer_is_asked_about_again(void**) {
+    unsigned asked = 0;
+    for (unsigned timing = 0; timing < 100; ++timing) {
+        slow_pair it;
+        it.handler_hangs(it.a, "fence-disk");
+        it.handler_exits(it.a, "fence-peer", 4);
+        for (auto& each : it.nodes) {
+            each->grow_device(0, each->data_disk(0).sectors() + 64);
+        }
+        it.nodes[it.a]->machine().resize(0, it.nodes[it.a]->properties_now(0), {},
+                                         [](const auto&) {});
+        it.run_for(timing * second / 1000);
+        it.nodes[it.b]->peer().disconnect(false, [](const auto&) {});
+        it.run_for(5 * second);
+        it.write(it.a, 0, 0, 8);
+        it.wait_quiet();
+        it.expect(!it.frozen(), "it goes on alone");
+        asked += it.called(it.a, "fence-disk") > 0 && it.disk_of(it.b) == disk::outdated ? 1U : 0U;
+        it.connect_both();
+        it.converge();
+    }
+    assert_true(asked > 0);
+}
+
 } // namespace
 
 int main() {
@@ -415,6 +440,7 @@ int main() {
         cmocka_unit_test(a_primary_that_has_not_heard_the_end_of_its_resync_does_not_go_on_unasked),
         cmocka_unit_test(a_frozen_write_is_told_of_behind_the_bitmap),
         cmocka_unit_test(a_source_that_loses_its_disk_in_the_handshake_knows_nothing_of_the_peers),
+        cmocka_unit_test(a_target_that_leaves_before_the_answer_is_asked_about_again),
     };
     return cmocka_run_group_tests_name("fencing_resync", tests, nullptr, nullptr);
 }
