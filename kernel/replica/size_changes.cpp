@@ -16,6 +16,11 @@ using state::role;
 
 namespace {
 
+// One that fails, or is still being attached, has no say in the size and stores none.
+bool has_disk(const volume& own) {
+    return own.disk != nullptr && own.state.disk >= disk::negotiating;
+}
+
 // What is frozen holds the activity log until the peer has it: before the two are connected neither
 // the device nor its metadata can change.
 bool is_held(const peer_volume& target) {
@@ -27,7 +32,7 @@ bool is_held(const peer_volume& target) {
 state::size_facts facts_of(const peer_volume& target) {
     state::size_facts facts;
     const local_disk* const own = target.own.disk.get();
-    if (own != nullptr && target.own.state.disk >= disk::negotiating) {
+    if (has_disk(target.own)) {
         facts.own_disk = is_held(target) ? target.own.size_sectors : own->layout.data_sectors_max;
         facts.last_agreed = own->super.la_size_sectors;
     }
@@ -110,9 +115,8 @@ void size_changes::received(peer_volume& target, const wire::sizes& sizes) {
         all_.moves.stop_reading(target.own);
         return;
     }
-    const bool has_disk = target.own.disk != nullptr && target.own.state.disk >= disk::negotiating;
-    const auto measured =
-        has_disk ? all_.world.measure_disk(target.number) : std::optional<disk_properties>();
+    const auto measured = has_disk(target.own) ? all_.world.measure_disk(target.number)
+                                               : std::optional<disk_properties>();
     if (!measured) {
         agree_with_peer(target, sizes, false);
         return;
@@ -186,8 +190,9 @@ void size_changes::agree_with_peer(peer_volume& target, const wire::sizes& sizes
     }
     if (target.own.disk == nullptr) {
         agree_on_block(target, role::primary, target.state.connection);
-        target.own.before_peer = {target.own.size_sectors, target.own.options.size_sectors};
     }
+    target.own.before_peer = {has_disk(target.own) ? 0 : target.own.size_sectors,
+                              target.own.options.size_sectors};
     target.own.options.size_sectors = decision.user;
     if (decision.device == target.own.size_sectors) {
         answer_peer(target, decision, no_resync);
@@ -224,7 +229,7 @@ void size_changes::agree_with_peer(peer_volume& target, const wire::sizes& sizes
 }
 
 void size_changes::peer_is_refused(volume& target) {
-    if (target.disk != nullptr || target.before_peer.device == 0) {
+    if (has_disk(target) || target.before_peer.device == 0) {
         return;
     }
     target.options.size_sectors = target.before_peer.asked;
@@ -318,7 +323,7 @@ void size_changes::announce(volume& target, std::uint64_t sectors) {
 
 void size_changes::change(volume& target, std::uint64_t sectors, bool clean,
                           std::function<void(bool)> done) {
-    if (target.disk == nullptr || target.state.disk < disk::negotiating) {
+    if (!has_disk(target)) {
         announce(target, sectors);
         done(true);
         return;
