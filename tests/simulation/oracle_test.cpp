@@ -333,6 +333,52 @@ void what_is_under_way_may_take_effect_after_a_crash_of_the_peer(void**) {
     assert_false(known.check(0, zeroes.data(), known.now()).empty());
 }
 
+// Its marks have a base since the resync began: what is under way is completed without the target.
+void who_was_the_target_of_a_suspended_source_may_lack_something(void**) {
+    observed pair;
+    pair.disconnect(story::b);
+    pair.write_blocks(story::a, 1);
+    pair.nodes[story::a]->machine().suspend_io([](const replica::outcome&) {});
+    pair.connect_both();
+    pair.wait([&] { return pair.disk_of(story::b) == state::disk::inconsistent; }, "a target");
+    pair.wait([&] { return pair.disk_of(story::b) == state::disk::up_to_date; }, "it finishes");
+    assert_true(pair.seen.has_all(story::b));
+    pair.net.faults.cut = true;
+    pair.run_for(20 * second);
+    assert_int_not_equal(pair.peer_disk_of(story::a), state::disk::up_to_date);
+    assert_false(pair.seen.has_all(story::b));
+}
+
+// Protocol A: A has needed B's disk for volume 1, and has flushed volume 0 on its own.
+void who_lost_power_lacks_what_its_primary_has_flushed_elsewhere(void**) {
+    auto settings = observed::small_pair();
+    settings.net.protocol = options::protocol::a;
+    settings.volumes = 2;
+    observed pair(settings);
+    pair.run([&](replica::on_outcome done) {
+        pair.nodes[story::a]->machine().detach(1, false, std::move(done));
+    });
+    pair.write_blocks(story::a, 1);
+    pair.lose_power(story::b);
+    assert_false(pair.seen.has_all(story::b, 0));
+    assert_true(pair.seen.has_all(story::b, 1));
+}
+
+// B's own disk is gone with what only that had; A has lost its cache.
+void force_onto_a_stale_peer_gives_up_what_was_written(void**) {
+    for (const bool is_forced : {true, false}) {
+        observed pair;
+        pair.expect(pair.secondary(story::a), "nobody is Primary");
+        pair.run([&](replica::on_outcome done) {
+            pair.nodes[story::b]->machine().detach(0, false, std::move(done));
+        });
+        pair.seen.now_stale(story::a);
+        pair.seen.now_forced(story::b, is_forced);
+        pair.expect(pair.primary(story::b), "B works with A's disk");
+        assert_int_equal(pair.seen.was_overruled(), is_forced);
+    }
+}
+
 } // namespace
 
 int main() {
@@ -353,6 +399,9 @@ int main() {
         cmocka_unit_test(who_was_allowed_to_detach_may_lack_something_before_he_knows),
         cmocka_unit_test(a_primary_that_has_finished_its_resync_has_all),
         cmocka_unit_test(what_is_under_way_may_take_effect_after_a_crash_of_the_peer),
+        cmocka_unit_test(who_was_the_target_of_a_suspended_source_may_lack_something),
+        cmocka_unit_test(who_lost_power_lacks_what_its_primary_has_flushed_elsewhere),
+        cmocka_unit_test(force_onto_a_stale_peer_gives_up_what_was_written),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -1,0 +1,74 @@
+// A device grows at the moment at which something else ends: a resync, or a disk.
+#include "growing_pair.hpp"
+
+namespace {
+
+using namespace lockstep;
+using simulation::far_sectors;
+using simulation::growing;
+using simulation::millisecond;
+using simulation::second;
+using state::connection;
+
+constexpr unsigned timings = 20; // of disks and network
+
+// The target resizes as soon as it has finished; the last PING of its source is slow.
+void a_source_whose_device_grows_as_its_resync_ends_syncs_the_new_part(void**) {
+    for (unsigned timing = 0; timing < timings; ++timing) {
+        growing it(simulation::small_pair(), timing);
+        it.up_and_synced();
+        it.nodes[1]->machine().invalidate(0, [](const replica::outcome&) {});
+        it.expect_within([&] { return it.state_of(1).connection == connection::sync_target; },
+                         "a resync");
+        it.grow_devices(far_sectors);
+        it.expect_within([&] { return it.state_of(1).connection == connection::connected; },
+                         "the target has finished");
+        it.net.faults.cut_from[0] = true;
+        it.begin_resize(1);
+        it.run_for(timing * 5 * millisecond);
+        it.net.faults.cut_from[0] = false;
+        it.grown_to(far_sectors);
+        it.converge();
+    }
+}
+
+// The peer is larger and older. The disk is on its way out when the peer's size arrives.
+void a_failing_disk_does_not_keep_the_size_of_a_peer_that_is_refused(void**) {
+    auto settings = simulation::small_pair();
+    settings.disk.on_io_error = options::on_io_error::call_local_io_error;
+    growing it(settings);
+    it.up_and_synced();
+    const std::uint64_t size = it.size_of(0);
+    it.disconnect(1);
+    it.some_writes_succeed(0, 5);
+    it.flush(0, 0);
+    it.all_requests_end();
+    it.nodes[1]->grow_device(0, far_sectors);
+    it.expect(it.resize(1, {.assume_peer_has_space = true}).ok && it.size_of(1) > size,
+              "the peer grows alone");
+
+    it.nodes[0]->helper_answers["local-io-error"] = {0, 5 * second, false};
+    it.nodes[0]->data_disk(0).faults.dead = true;
+    it.write(0, 0, 0, 8);
+    it.expect_within([&] { return it.state_of(0).disk == state::disk::failed; }, "it goes");
+    it.connect_both();
+    it.expect_within([&] { return it.state_of(0).connection == connection::wf_report_params; },
+                     "they meet");
+    it.expect_within([&] { return it.state_of(0).connection == connection::standalone; },
+                     "the peer is refused");
+    it.expect(it.state_of(0).disk == state::disk::failed, "before the disk is gone");
+    assert_int_equal(it.size_of(0), size);
+    it.expect_within([&] { return it.state_of(0).disk == state::disk::diskless; }, "it is gone");
+    it.nodes[0]->data_disk(0).faults.dead = false;
+    it.expect(it.attach(0), "the only good disk is taken again");
+}
+
+} // namespace
+
+int main() {
+    const CMUnitTest tests[] = {
+        cmocka_unit_test(a_source_whose_device_grows_as_its_resync_ends_syncs_the_new_part),
+        cmocka_unit_test(a_failing_disk_does_not_keep_the_size_of_a_peer_that_is_refused),
+    };
+    return cmocka_run_group_tests_name("resize_races", tests, nullptr, nullptr);
+}
