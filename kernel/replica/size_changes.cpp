@@ -58,6 +58,7 @@ state::sizes_decision decision_on(const peer_volume& target, const wire::sizes& 
     at.device = target.own.size_sectors;
     at.backing_changed = backing_changed;
     at.resize_pending = target.resize_pending;
+    at.has_asked = target.size_asked;
     at.last_sent = target.last_size_sent;
     at.last_received = target.sizes ? target.sizes->current : 0;
     state::sizes_report report;

@@ -13,6 +13,11 @@ std::uint64_t smaller_known(std::uint64_t a, std::uint64_t b) {
     return std::min(a, b);
 }
 
+// Of two options size, where 0 sets no limit.
+std::uint64_t wider(std::uint64_t a, std::uint64_t b) {
+    return a == 0 || b == 0 ? 0 : std::max(a, b);
+}
+
 std::uint64_t first_known(std::uint64_t a, std::uint64_t b, std::uint64_t c) {
     if (a != 0) {
         return a;
@@ -45,7 +50,10 @@ void decide_with_disk(sizes_decision& decision, const sizes_situation& at,
     // Once connected the peer's word counts: that is how `resize` takes an option size back. One
     // without a disk has no options to speak of. (The in-kernel DRBD forgets its own then.)
     const bool is_told = !connecting(at) && report.disk != 0;
-    facts.user = is_told ? report.user : smaller_known(at.own.user, report.user);
+    // If its word has crossed ours, each would take the other's, again and again: both keep the one
+    // that takes nothing from the users of the device.
+    const std::uint64_t told = at.has_asked ? wider(at.own.user, report.user) : report.user;
+    facts.user = is_told ? told : smaller_known(at.own.user, report.user);
     facts.assume_peer_has_space = false;
     const bool has_usable_data = at.now.disk >= disk::outdated;
     const bool first_look =

@@ -67,6 +67,7 @@ struct sizes_situation {
     std::uint64_t device = 0;     // the size that the device has now
     bool backing_changed = false; // our backing device has another size than when last looked at
     bool resize_pending = false;  // a resize of ours waits for this answer
+    bool has_asked = false;       // by a resize of ours, and nothing was heard since
     // The current sizes last sent and last received on this connection; 0: none yet.
     std::uint64_t last_sent = 0;
     std::uint64_t last_received = 0;

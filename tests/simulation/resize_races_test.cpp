@@ -1,4 +1,5 @@
-// A device grows at the moment at which something else ends: a resync, or a disk.
+// A device grows at the moment at which a resync ends, a disk fails, or the peer is resized as
+// well.
 #include "growing_pair.hpp"
 
 namespace {
@@ -63,12 +64,32 @@ void a_failing_disk_does_not_keep_the_size_of_a_peer_that_is_refused(void**) {
     it.expect(it.attach(0), "the only good disk is taken again");
 }
 
+void of_two_sizes_that_are_asked_for_at_once_the_larger_one_holds(void**) {
+    for (unsigned timing = 0; timing < 2 * timings; ++timing) {
+        auto settings = simulation::small_pair();
+        settings.disk.size_sectors = 8000;
+        growing it(settings, timing);
+        it.up_and_synced();
+        it.net.faults.data_cut_from = {true, true};
+        for (unsigned side = 0; side < 2; ++side) {
+            const std::uint64_t size = side == timing % 2 ? 9000 : 12000;
+            it.expect(it.resize(side, {.size_sectors = size}).ok, "resized");
+        }
+        it.net.faults.data_cut_from = {};
+        it.run_for(10 * second);
+        it.expect(it.both_have(12000), "both have the larger size");
+        it.converge();
+        it.data_areas_are_equal();
+    }
+}
+
 } // namespace
 
 int main() {
     const CMUnitTest tests[] = {
         cmocka_unit_test(a_source_whose_device_grows_as_its_resync_ends_syncs_the_new_part),
         cmocka_unit_test(a_failing_disk_does_not_keep_the_size_of_a_peer_that_is_refused),
+        cmocka_unit_test(of_two_sizes_that_are_asked_for_at_once_the_larger_one_holds),
     };
     return cmocka_run_group_tests_name("resize_races", tests, nullptr, nullptr);
 }
