@@ -246,8 +246,21 @@ void handshake::enter_parameters() {
     all_.epochs.mark_what_peer_lacks();
     peer_.each_volume([this](peer_volume& each) {
         each.lost_writes |= each.left_unflushed && peer_was_restarted(each);
+        if (needs_generation_for_marks(each)) {
+            all_.generations.make_new(each.own);
+        }
         send_volume(each);
     });
+}
+
+// Suspended by hand we have put the generation off, and send nothing again. Between two of the same
+// generation the in-kernel DRBD begins no resync, whatever is marked.
+bool handshake::needs_generation_for_marks(const peer_volume& target) const {
+    const volume& own = target.own;
+    const bool keeps_writes = all_.common.suspended_fencing || all_.common.suspended_no_data;
+    return !peer_is_lockstep_ && own.new_generation_due && !keeps_writes &&
+           own.has_disk(state::disk::up_to_date) &&
+           (own.disk->bits.weight() > 0 || all_.sizes.may_grow(target));
 }
 
 void handshake::send_volume(peer_volume& target) {

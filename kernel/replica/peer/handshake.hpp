@@ -90,6 +90,7 @@ private:
     bool authenticates() const { return phase_ == phase::challenge || phase_ == phase::response; }
     void enter_parameters();
     void store_before_generation(peer_volume& target);
+    bool needs_generation_for_marks(const peer_volume& target) const;
     void note_missing(const state::volume_state& reported);
     bool peer_was_restarted(const peer_volume& target) const;
     bool settings_fit(const wire::connection_settings& settings);
