@@ -100,6 +100,12 @@ set_tests_properties(simulation_dense simulation_dense_cluster PROPERTIES LABELS
 add_test(NAME simulation_congested COMMAND simulate --congested --seed 1 --count 200)
 set_tests_properties(simulation_congested PROPERTIES LABELS simulation TIMEOUT 300)
 
+# Without all that only a Lockstep peer does.
+add_test(NAME simulation_foreign COMMAND simulate --foreign --seed 1 --count 300)
+# A disk lies about one flush.
+add_test(NAME simulation_lie COMMAND simulate --story lie --seed 1 --count 100)
+set_tests_properties(simulation_foreign simulation_lie PROPERTIES LABELS simulation TIMEOUT 300)
+
 # Each rule undone in a copy of the code, and found out. It takes the longest, and so begins first.
 add_test(NAME simulation_sabotage
          COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/sabotage.py ${CMAKE_BINARY_DIR})

@@ -4,6 +4,7 @@
 #include <bit>
 #include <cerrno>
 #include <cstring>
+#include <utility>
 
 #include <fmt/format.h>
 
@@ -197,7 +198,7 @@ void disk::finish(std::uint64_t id) {
         }
     } else if (request.op == operation::flush) {
         ++flushes;
-        if (!fails && !sabotage.ignore_flush) {
+        if (!fails && !sabotage.ignore_flush && !std::exchange(faults.lies, false)) {
             harden(ended.stamp);
         }
     } else {

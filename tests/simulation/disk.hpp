@@ -30,6 +30,7 @@ struct disk_faults {
     unsigned flush_error_permille = 0;
     bool dead = false; // every request fails
     bool hung = false; // no request ends
+    bool lies = false; // the next flush ends well, and makes nothing certain
     instant latency_max = 2'000'000;
     instant flush_latency = 0; // besides the latency that all requests have
 

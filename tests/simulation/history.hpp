@@ -64,6 +64,8 @@ private:
     void write_alone_and_kill();
     void forget_and_kill();
     void lose_disk_and_kill();
+    void lie_and_kill();
+    void verify_all(unsigned side);
 
     // --- a Primary that lives and is replaced (history_takeover.cpp) ---
     void replace_primary();

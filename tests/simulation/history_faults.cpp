@@ -160,13 +160,14 @@ void history::mend_disks(unsigned side) {
 
 void history::story() {
     using course = void (history::*)();
-    constexpr std::array<std::pair<std::string_view, course>, 6> stories = {{
+    constexpr std::array<std::pair<std::string_view, course>, 7> stories = {{
         {"resync", &history::kill_in_resync},
         {"demote", &history::demote_and_kill},
         {"alone", &history::write_alone_and_kill},
         {"forget", &history::forget_and_kill},
         {"detach", &history::lose_disk_and_kill}, // the last ones only where they are asked for
         {"takeover", &history::replace_primary},
+        {"lie", &history::lie_and_kill},
     }};
     constexpr std::size_t by_chance = 4;
     const std::string_view chosen =
@@ -311,6 +312,49 @@ void history::lose_disk_and_kill() {
     crash_node(1 - side, choices_.percent(50));
     if (choices_.percent(50)) {
         crash_node(side, true);
+    }
+}
+
+// A disk of the Secondary lies about one flush, and loses its cache. No bitmap can know of that:
+// the Primary has everything, and a verify has to find each block that differs.
+void history::lie_and_kill() {
+    if (settings_.wide || settings_.node.net.verify_alg.empty()) {
+        return; // a verify would take minutes, or be refused
+    }
+    finish();
+    promote_someone();
+    world_.run_until([this] { return !promoting_; }, 10 * second);
+    const unsigned honest = seen_.is_primary(0) ? 0 : 1;
+    const unsigned liar = 1 - honest;
+    if (!going_on() || !seen_.is_primary(honest) || seen_.is_primary(liar)) {
+        return;
+    }
+    const volume_number volume = any_volume();
+    disk& lying =
+        choices_.percent(80) ? at(liar).data_disk(volume) : at(liar).metadata_disk(volume);
+    for (auto left = choices_.between(4, 20); left > 0; --left) {
+        lying.faults.lies |= left == 3;
+        client_step(honest);
+        pause(millisecond);
+    }
+    world_.flush(honest, volume);
+    world_.run_until([this] { return world_.quiet(); }, 10 * second);
+    pause(20 * millisecond);
+    crash_node(liar, choices_.percent(50));
+    lying.faults.lies = false;
+    make_peace();
+    verify_all(honest);
+    world_.net.break_connection(); // what was found is resynced when they meet again
+    world_.run_for(second);
+}
+
+void history::verify_all(unsigned side) {
+    for (volume_number number = 0; number < settings_.node.volumes && going_on(); ++number) {
+        world_.run([&](replica::on_outcome done) {
+            at(side).peer().verify(number, 0, at(side).device_size(number), std::move(done));
+        });
+        world_.run_until([&] { return at(side).state(number).connection == connection::connected; },
+                         600 * second);
     }
 }
 

@@ -2,7 +2,7 @@
 """Random histories by the hundred thousand, on all processors.
 
     tests/simulation/long_run.py [--cluster] [--wide] [--growing] [--commands] [--recovering] [--v09] [--edges]
-        [--dense] [--congested] [--count N] [--simulate PROGRAM]
+        [--dense] [--congested] [--foreign] [--count N] [--simulate PROGRAM]
 
 What is found is sorted by its kind: the sentence without its numbers, how often it came, the first
 seeds, and the command that repeats one. It says every half minute how far it is. What is done and
@@ -292,6 +292,8 @@ def main() -> int:
     parser.add_argument("--edges", action="store_true", help="faults come just after a state has changed")
     parser.add_argument("--dense", action="store_true", help="more faults and commands, on small devices")
     parser.add_argument("--congested", action="store_true", help="on-congestion is pull-ahead or disconnect")
+    parser.add_argument("--foreign", action="store_true",
+                        help="each node takes the other for the in-kernel DRBD")
     parser.add_argument("--count", type=int, default=1_000_000, help="seeds (1000000)")
     parser.add_argument("--from", dest="first", metavar="SEED",
                         help="the first seed; or `random`, as where there is no file yet")
@@ -314,7 +316,8 @@ def main() -> int:
         signal.signal(number, lambda *_: runner.stop())
     if options.once_failed:
         return once_failed(runner, options.jobs)
-    kinds = ("cluster", "wide", "growing", "commands", "recovering", "v09", "edges", "dense", "congested")
+    kinds = ("cluster", "wide", "growing", "commands", "recovering", "v09", "edges", "dense", "congested",
+             "foreign")
     kind = [f"--{name}" for name in kinds if getattr(options, name)]
     return run(options, kind, runner)
 

@@ -20,8 +20,9 @@ struct run_options {
     bool edges = false;        // faults and commands come just after a state has changed
     bool dense = false;        // more faults and commands, on small devices
     bool congested = false;    // protocol A, and a Primary that does not wait for a slow link
+    bool foreign = false;      // each node takes the other for the in-kernel DRBD
     bool v09 = false;          // the metadata are of DRBD 9
-    std::string story;         // "resync", "demote", ..., "takeover"; empty: any or none
+    std::string story;         // "resync", "demote", ..., "lie"; empty: any or none
     bool ignore_flush = false; // sabotage of every disk: flushes do nothing
     bool ignore_fua = false;
 };

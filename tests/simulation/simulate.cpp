@@ -47,7 +47,7 @@ void say_seed(int signal) {
 
 // What repeats one of them.
 std::string command_of(const run_options& options, const std::string& program, bool cluster) {
-    const std::array<std::pair<bool, std::string_view>, 11> flags = {{
+    const std::array<std::pair<bool, std::string_view>, 12> flags = {{
         {cluster, "--cluster"},
         {options.wide, "--wide"},
         {options.growing, "--growing"},
@@ -56,6 +56,7 @@ std::string command_of(const run_options& options, const std::string& program, b
         {options.edges, "--edges"},
         {options.dense, "--dense"},
         {options.congested, "--congested"},
+        {options.foreign, "--foreign"},
         {options.v09, "--v09"},
         {options.ignore_flush, "--ignore-flush"},
         {options.ignore_fua, "--ignore-fua"},
@@ -101,10 +102,13 @@ int main(int argc, char** argv) try {
     app.add_flag("--dense", options.dense, "more faults and commands, on small devices");
     app.add_flag("--congested", options.congested, "on-congestion is pull-ahead or disconnect")
         ->excludes("--cluster");
+    app.add_flag("--foreign", options.foreign, "each node takes the other for the in-kernel DRBD")
+        ->excludes("--cluster");
     app.add_flag("--v09", options.v09, "the metadata of a pair are of DRBD 9")
         ->excludes("--cluster");
     app.add_option("--story", options.story, "how each round ends")
-        ->check(CLI::IsMember({"resync", "demote", "alone", "forget", "detach", "takeover"}));
+        ->check(
+            CLI::IsMember({"resync", "demote", "alone", "forget", "detach", "takeover", "lie"}));
     app.add_flag("--verbose", options.verbose, "print the logs of both nodes");
     app.add_flag("--ignore-flush", options.ignore_flush, "sabotage: disks do not flush");
     app.add_flag("--ignore-fua", options.ignore_fua, "sabotage: disks do not honour FUA");

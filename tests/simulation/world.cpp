@@ -339,7 +339,9 @@ void world::check_converged() {
     for (volume_number number = 0; number < settings_.volumes && failure_.empty(); ++number) {
         for (const auto& each : nodes) {
             const auto status = each->status().volumes[number];
-            if (status.at[only_peer].out_of_sync_kib != 0) {
+            // The in-kernel DRBD leaves the marks of two disks of one generation: of a growth, or
+            // of a command that was broken off. The blocks that were written have to be equal.
+            if (status.at[only_peer].out_of_sync_kib != 0 && net.dialect.marked) {
                 fail_with(fmt::format("node {}: {} KiB out of sync though all is UpToDate",
                                       each->side() == 0 ? 'A' : 'B',
                                       status.at[only_peer].out_of_sync_kib));
