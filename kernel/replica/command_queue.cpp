@@ -52,6 +52,14 @@ bool compares_disk(const machinery& all) {
            });
 }
 
+// Our demotion is not on disk yet. If both lost power now, we would be a Primary that crashed as
+// well, and could become the source. Only with protocol C do we have all that the other has
+// flushed.
+bool overtakes_demotion(const machinery& all, const state::state_change& wanted) {
+    return names_role(wanted) && all.unstored_demotions > 0 &&
+           all.peer.net.protocol != options::protocol::c;
+}
+
 // A Primary would refuse that itself if it had heard already what has become of our disk.
 bool peer_gives_up_last_disk(const state::volume_state& now, const state::state_change& wanted) {
     return now.peer_role == state::role::primary && now.disk < state::disk::up_to_date &&
@@ -353,13 +361,14 @@ void command_queue::answer(volume_number number, bool is_connection, verdict res
 }
 
 // The peer writes alone as soon as it hears that we are Outdated: our disk says so before that.
-void command_queue::answer_when_stored(volume_number number, bool is_connection, verdict result) {
+void command_queue::answer_when_stored(volume_number number, bool is_connection, verdict result,
+                                       bool after_demotion) {
     const bool falls_behind = std::ranges::any_of(all_.volumes, [](const auto& entry) {
         const volume& each = *entry.second;
         return each.disk != nullptr && each.state.disk == state::disk::outdated &&
                each.disk->superblock_dirty();
     });
-    if (result < verdict::success || !falls_behind) {
+    if (result < verdict::success || !(falls_behind || after_demotion)) {
         answer(number, is_connection, result);
         return;
     }
@@ -407,9 +416,10 @@ void command_queue::request_received(volume& target, const wire::state_request& 
     // Below 100 the connection is asked for this way too.
     const auto after = state::apply(target.at_peer.whole_state(), *wanted);
     const bool leaves = after.connection < connection::connected && names_connection(*wanted);
+    const bool after_demotion = overtakes_demotion(all_, *wanted);
     const verdict result = leaves ? all_.states.change_all(*wanted, state::change_kind::soft)
                                   : all_.states.change(target, *wanted, state::change_kind::soft);
-    answer_when_stored(target.number, false, result);
+    answer_when_stored(target.number, false, result, after_demotion);
     if (target.disk != nullptr) {
         target.disk->store_superblock([](bool) {});
     }
@@ -446,7 +456,7 @@ void command_queue::connection_request_received(const wire::state_request& reque
         all_.peer.common.connection = connection::tear_down;
         result = verdict::success;
     }
-    answer_when_stored(0, true, result);
+    answer_when_stored(0, true, result, false);
 }
 
 } // namespace lockstep::replica

@@ -68,7 +68,8 @@ private:
     static bool peer_removes(const volume& target, const state::state_change& wanted);
     std::optional<state::state_change> wish_of_peer(const wire::state_request& request) const;
     void answer(volume_number number, bool connection, state::verdict result);
-    void answer_when_stored(volume_number number, bool connection, state::verdict result);
+    void answer_when_stored(volume_number number, bool connection, state::verdict result,
+                            bool after_demotion);
 
     machinery& all_;
     std::deque<job> jobs_;

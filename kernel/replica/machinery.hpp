@@ -95,6 +95,8 @@ public:
     bool demoting = false;
     // That demotion does not wait for what is frozen, whenever it comes to that.
     bool demotion_is_forced = false;
+    // The role is Secondary already, and the superblocks are being written.
+    unsigned unstored_demotions = 0;
     // Commands that ask a Primary to let this node go as Outdated. While there is one, no disk
     // stores that it is current: the Primary may have agreed, and write alone.
     unsigned leaving_outdated = 0;

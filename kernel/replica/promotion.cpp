@@ -361,7 +361,11 @@ static void become_secondary(machinery& all, const on_outcome& done) {
                 // The peer was not asked, so it has to be told.
                 all.states.send_state(each->at_peer);
             }
-            promotion::store_all(all, done);
+            ++all.unstored_demotions;
+            promotion::store_all(all, [&all, done](outcome stored) {
+                --all.unstored_demotions;
+                done(std::move(stored));
+            });
         });
 }
 

@@ -402,6 +402,38 @@ void a_target_that_stored_no_start_of_a_resync_is_still_known(void**) {
     it.converge();
 }
 
+// Else both have crashed as Primaries of one generation, and either may become the source.
+void the_peer_is_promoted_only_when_the_demotion_is_stored(void**) {
+    auto settings = simulation::story::small_pair();
+    settings.net.protocol = options::protocol::a;
+    simulation::story it(settings);
+    it.write(it.a, 0, 0, 8);
+    it.wait_quiet();
+    it.nodes[it.a]->metadata_disk(0).faults.flush_latency = simulation::second;
+    bool is_stored = false;
+    it.nodes[it.a]->machine().secondary([&](const replica::outcome&) { is_stored = true; });
+    it.wait([&] { return it.nodes[it.b]->state().peer_role == state::role::secondary; }, "told");
+    it.expect(!is_stored, "before its disk says so");
+    it.expect(it.primary(it.b), "B is promoted");
+    assert_true(is_stored);
+}
+
+// The write is marked when the link is lost, and completed after resume-io.
+void a_primary_that_is_suspended_by_hand_resyncs_an_in_kernel_peer(void**) {
+    simulation::story it(simulation::story::small_pair());
+    it.net.dialect.marked = false;
+    it.net.faults.cut = true;
+    it.write(it.a, 0, 0, 8);
+    it.nodes[it.a]->machine().suspend_io([](const replica::outcome&) {});
+    it.wait([&] { return it.nodes[it.a]->state().connection < state::connection::connected; },
+            "the link is lost");
+    it.net.faults.cut = false;
+    it.run_for(30 * simulation::second);
+    it.nodes[it.a]->machine().resume_io([](const replica::outcome&) {});
+    it.wait_quiet();
+    it.converge();
+}
+
 } // namespace
 
 int main() {
@@ -424,6 +456,8 @@ int main() {
         cmocka_unit_test(a_disk_that_has_leave_to_go_does_not_count_again),
         cmocka_unit_test(a_target_that_misses_start_after_start_stays_related),
         cmocka_unit_test(a_target_that_stored_no_start_of_a_resync_is_still_known),
+        cmocka_unit_test(the_peer_is_promoted_only_when_the_demotion_is_stored),
+        cmocka_unit_test(a_primary_that_is_suspended_by_hand_resyncs_an_in_kernel_peer),
     };
     return cmocka_run_group_tests_name("generation", tests, nullptr, nullptr);
 }
