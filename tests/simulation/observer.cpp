@@ -193,6 +193,7 @@ void observer::look() {
     }
     for (unsigned side = 0; side < 2; ++side) {
         look_at_crashed_primary(side);
+        look_at_full_sync(side);
         kept_for_peer_[side] |= keeps_for_peer(side);
         const unsigned other = 1 - side;
         stale_[side] |= is_primary(side) && leans_on_peer(side);
@@ -353,6 +354,25 @@ void observer::look_at_crashed_primary(unsigned side) {
     }
     crashed_[side] = false;
     stale_[other] = true;
+}
+
+// A person has given this node's data up, and it hears of that when the source has lost its power
+// already: that was the only copy, and keeps what was flushed there.
+void observer::look_at_full_sync(unsigned side) {
+    if (!crashed_[1 - side] || !at(side).alive()) {
+        return;
+    }
+    for (volume_number number = 0; number < settings_.node.volumes; ++number) {
+        if (at(side).state(number).connection != connection::starting_sync_t) {
+            continue;
+        }
+        model& known = world_.models[number];
+        if (settings_.node.net.protocol == options::protocol::c) {
+            known.forget_unflushed();
+        } else {
+            known.forget_all();
+        }
+    }
 }
 
 // It has agreed to take the peer's data. (Who is to be the source knows it first, and may be alone

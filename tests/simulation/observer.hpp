@@ -89,6 +89,7 @@ private:
     bool keeps_for_peer(unsigned side) const;
     void judge_promotion(unsigned side);
     void look_at_crashed_primary(unsigned side);
+    void look_at_full_sync(unsigned side);
     bool is_target(unsigned side) const;
     bool has_good_peer(unsigned side, volume_number number) const;
     std::string missing_writes(unsigned side) const;

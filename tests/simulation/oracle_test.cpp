@@ -379,6 +379,24 @@ void force_onto_a_stale_peer_gives_up_what_was_written(void**) {
     }
 }
 
+// B types invalidate-remote and loses power; A hears of the one before the other, or never.
+void a_full_sync_from_a_node_that_lost_power_gives_up_its_cache(void**) {
+    for (const bool arrives : {true, false}) {
+        observed pair;
+        pair.write_blocks(story::a, 1);
+        pair.net.faults.cut_from[story::b] = true;
+        pair.nodes[story::b]->peer().invalidate_remote(0, [](const replica::outcome&) {});
+        pair.run_for(10 * millisecond);
+        pair.lose_power(story::b, false);
+        pair.net.faults.cut_from[story::b] = !arrives;
+        pair.run_for(second);
+        assert_int_equal(pair.disk_of(story::a) != state::disk::up_to_date, arrives);
+        const simulation::sector before{};
+        simulation::model& known = pair.models[0];
+        assert_int_equal(known.check(0, before.data(), known.now()).empty(), arrives);
+    }
+}
+
 } // namespace
 
 int main() {
@@ -402,6 +420,7 @@ int main() {
         cmocka_unit_test(who_was_the_target_of_a_suspended_source_may_lack_something),
         cmocka_unit_test(who_lost_power_lacks_what_its_primary_has_flushed_elsewhere),
         cmocka_unit_test(force_onto_a_stale_peer_gives_up_what_was_written),
+        cmocka_unit_test(a_full_sync_from_a_node_that_lost_power_gives_up_its_cache),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }
