@@ -341,6 +341,12 @@ static bool marks_say_enough(const machinery& all, const volume& target) {
            (target.crashed_primary || all.peer.lease.peer_was_lockstep());
 }
 
+// Suspended by hand it has marked what the peer lacks when that was lost.
+static bool peer_lacks_nothing(const machinery& all, const volume& target) {
+    return !all.common.suspended_fencing && !all.common.suspended_no_data &&
+           target.disk->bits.weight() == 0;
+}
+
 static void become_secondary(machinery& all, const on_outcome& done) {
     all.commands.change_resource(
         state::state_change{}.with(role::secondary), [&all, done](outcome result) {
@@ -351,7 +357,8 @@ static void become_secondary(machinery& all, const on_outcome& done) {
             }
             for (auto& [number, each] : all.volumes) {
                 if (each->disk != nullptr && each->state.disk >= disk::inconsistent) {
-                    each->new_generation_due &= !marks_say_enough(all, *each);
+                    each->new_generation_due &=
+                        !marks_say_enough(all, *each) && !peer_lacks_nothing(all, *each);
                     if (keeps_more_than_peer(all, *each)) {
                         all.generations.make_new(*each);
                     }

@@ -434,6 +434,31 @@ void a_primary_that_is_suspended_by_hand_resyncs_an_in_kernel_peer(void**) {
     it.converge();
 }
 
+// The peer may have lost what it had not flushed, and nobody asks it that before it is promoted.
+void who_is_demoted_while_suspended_by_hand_has_a_generation_only_for_marks(void**) {
+    for (const bool has_written : {true, false}) {
+        story it(story::small_pair());
+        auto& a = *it.nodes[it.a];
+        if (has_written) {
+            it.nodes[it.b]->data_disk(0).faults.flush_latency = simulation::second;
+            it.write(it.a, 0, 0, 8);
+            it.wait_quiet();
+        }
+        a.machine().suspend_io([](const replica::outcome&) {});
+        it.run([&](replica::on_outcome done) { a.peer().disconnect(true, std::move(done)); });
+        assert_int_equal(it.volume(it.a).at[only_peer].out_of_sync_kib != 0, has_written);
+        it.expect(it.secondary(it.a), "A is demoted");
+        it.run([&](replica::on_outcome done) { a.machine().resume_io(std::move(done)); });
+        it.run_for(5 * simulation::second);
+        a.metadata_disk(0).write_back();
+        assert_int_equal(simulation::read_superblock(a.metadata_at(0)).uuids.bitmap != 0,
+                         has_written);
+        it.expect(has_written || it.primary(it.b), "B is promoted if it has all");
+        it.connect_both();
+        it.converge();
+    }
+}
+
 } // namespace
 
 int main() {
@@ -458,6 +483,7 @@ int main() {
         cmocka_unit_test(a_target_that_stored_no_start_of_a_resync_is_still_known),
         cmocka_unit_test(the_peer_is_promoted_only_when_the_demotion_is_stored),
         cmocka_unit_test(a_primary_that_is_suspended_by_hand_resyncs_an_in_kernel_peer),
+        cmocka_unit_test(who_is_demoted_while_suspended_by_hand_has_a_generation_only_for_marks),
     };
     return cmocka_run_group_tests_name("generation", tests, nullptr, nullptr);
 }

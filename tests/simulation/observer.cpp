@@ -1,5 +1,6 @@
 #include "observer.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include <fmt/format.h>
@@ -152,11 +153,18 @@ bool observer::goes_on_alone(unsigned side) const {
 }
 
 // A suspended Primary acknowledges nothing that the peer lacks. Under protocol A it may have done
-// so before the link was lost; once it is demoted it does not send that again.
+// so before the link was lost; once it is demoted it does not send that again. And where no handler
+// vouches for the peer, what that has not flushed counts as missing there.
 bool observer::demoted_with_more(unsigned side) const {
-    return settings_.node.net.protocol == options::protocol::a && was_primary_[side] &&
-           at(side).alive() && !is_primary(side) && !connected(side) && has_all(side) &&
-           own_disks_good(side);
+    if (!was_primary_[side] || !at(side).alive() || is_primary(side) || connected(side) ||
+        !has_all(side) || !own_disks_good(side)) {
+        return false;
+    }
+    const bool has_marks = std::ranges::any_of(at(side).status().volumes, [](const auto& each) {
+        return each.at[replica::only_peer].out_of_sync_kib != 0;
+    });
+    return settings_.node.net.protocol == options::protocol::a ||
+           (has_marks && !settings_.freezes());
 }
 
 // The end of a resync is seen by its target first. The end of a disk is not: the peer may have
