@@ -418,15 +418,16 @@ void the_peer_is_promoted_only_when_the_demotion_is_stored(void**) {
     assert_true(is_stored);
 }
 
-// The write is marked when the link is lost, and completed after resume-io.
+// The write is marked when the link is lost, and completed when the two have met again.
 void a_primary_that_is_suspended_by_hand_resyncs_an_in_kernel_peer(void**) {
     simulation::story it(simulation::story::small_pair());
     it.net.dialect.marked = false;
     it.net.faults.cut = true;
     it.write(it.a, 0, 0, 8);
+    it.run_for(simulation::second);
     it.nodes[it.a]->machine().suspend_io([](const replica::outcome&) {});
-    it.wait([&] { return it.nodes[it.a]->state().connection < state::connection::connected; },
-            "the link is lost");
+    it.wait([&] { return it.nodes[it.b]->state().connection < state::connection::connected; },
+            "the link is lost, for the idle peer too");
     it.net.faults.cut = false;
     it.run_for(30 * simulation::second);
     it.nodes[it.a]->machine().resume_io([](const replica::outcome&) {});
