@@ -31,10 +31,10 @@ bool is_held(const peer_volume& target) {
 
 state::size_facts facts_of(const peer_volume& target) {
     state::size_facts facts;
-    const local_disk* const own = target.own.disk.get();
     if (has_disk(target.own)) {
-        facts.own_disk = is_held(target) ? target.own.size_sectors : own->layout.data_sectors_max;
-        facts.last_agreed = own->super.la_size_sectors;
+        const local_disk& own = *target.own.disk;
+        facts.own_disk = is_held(target) ? target.own.size_sectors : own.layout.data_sectors_max;
+        facts.last_agreed = own.super.la_size_sectors;
     }
     facts.peer_disk = target.sizes ? target.sizes->disk : 0;
     facts.user = target.own.options.size_sectors;
