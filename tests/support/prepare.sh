@@ -100,6 +100,7 @@ prepare_build() {
 # The compiler goes by a profile, which is made once: what has changed since is compiled as usual.
 prepare_histories() {
     local kind
+    test_packages=libgoogle-perftools-dev prepare_packages test || return # a quicker malloc
     if [ ! -e build/histories/profiled ]; then
         build_options=-DCMAKE_CXX_FLAGS=-fprofile-generate prepare_build histories simulate || return
         for kind in --cluster --growing --edges ''; do
