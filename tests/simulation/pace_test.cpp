@@ -197,6 +197,20 @@ void scattered_blocks_do_not_fill_the_room_for_their_answers(void**) {
     expect_good(it);
 }
 
+void the_requests_of_a_long_resync_stay_large(void**) {
+    constexpr std::uint64_t device_kib = 1U << 20U;
+    node_settings settings = settings_of(options::protocol::c);
+    settings.device_sectors = 2 * device_kib;
+    settings.disk.c_max_rate_kib = 1U << 20U;
+    pair it(settings);
+    assert_true(it.run([&](replica::on_outcome done) {
+                      it.nodes[1]->machine().invalidate(0, std::move(done));
+                  }).ok);
+    assert_true(it.run_until([&] { return !it.is_in_sync(); }));
+    expect_good(it);
+    assert_in_range(device_kib / it.nodes[1]->data_disk(0).counters.writes, 128, 1024);
+}
+
 } // namespace
 
 int main() {
@@ -212,6 +226,7 @@ int main() {
         cmocka_unit_test(under_protocol_b_nothing_overtakes_a_barrier),
         cmocka_unit_test(what_drbd_sends_does_not_overtake_its_barrier),
         cmocka_unit_test(scattered_blocks_do_not_fill_the_room_for_their_answers),
+        cmocka_unit_test(the_requests_of_a_long_resync_stay_large),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -92,6 +92,7 @@ private:
     std::uint64_t thin_blocks(const peer_volume& target) const;
     void connect_anew(peer_volume& target);
     bool has_stored_marks(peer_volume& target);
+    std::uint64_t adjacent_blocks(const peer_volume& target, std::uint64_t first) const;
     bool request_next(peer_volume& target, std::uint32_t blocks_max, std::uint32_t& blocks);
     void send_request(peer_volume& target, std::uint64_t sector, std::uint32_t size);
     void checksum_read_done(peer_request& request, int error);

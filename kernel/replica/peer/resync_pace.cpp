@@ -148,6 +148,11 @@ std::uint32_t resync_pace::blocks_now(instant now, std::uint64_t in_flight_secto
     return room < block ? 0 : static_cast<std::uint32_t>(room / block);
 }
 
+std::uint64_t resync_pace::blocks_in_window(std::uint64_t in_flight_sectors) const {
+    const auto window = static_cast<std::uint64_t>(window_);
+    return (window - std::min(window, in_flight_sectors)) / sectors_per_block;
+}
+
 void resync_pace::requested(instant now, std::uint32_t blocks) {
     const std::int64_t sectors = blocks * block;
     advance_slots(now);

@@ -53,6 +53,8 @@ public:
     // How many blocks of 4 KiB may be requested now, with so much still in flight. Ask after each
     // reply and at next_at().
     std::uint32_t blocks_now(instant now, std::uint64_t in_flight_sectors);
+    // How many the window alone has room for.
+    std::uint64_t blocks_in_window(std::uint64_t in_flight_sectors) const;
     // So many were requested, at most what blocks_now() said just before.
     void requested(instant now, std::uint32_t blocks);
     // When blocks_now() may say more even if nothing arrives.

@@ -1,4 +1,7 @@
 // The target of a resync: it asks for what it lacks, writes what comes, and says so.
+#include <algorithm>
+#include <bit>
+
 #include "kernel/replica/digests.hpp"
 #include "kernel/replica/machinery.hpp"
 #include "kernel/replica/peer/resync.hpp"
@@ -6,6 +9,13 @@
 namespace lockstep::replica {
 
 using state::connection;
+
+namespace {
+
+// With so many under way neither the link nor a disk is idle.
+constexpr std::uint32_t requests_of_busy_link = 16;
+
+} // namespace
 
 void resync_runner::tick(peer_volume& target) {
     if (is_sync_source(target.state.connection)) {
@@ -64,6 +74,23 @@ std::uint64_t resync_runner::thin_blocks(const peer_volume& target) const {
     return (wanted + unit - 1) / unit * unit / 4096;
 }
 
+// Marked blocks go together: naturally aligned, as many as the link and a buffer carry, and so not
+// across a border of 16 MiB.
+std::uint64_t resync_runner::adjacent_blocks(const peer_volume& target, std::uint64_t first) const {
+    if (target.run.use_checksums) {
+        return 1;
+    }
+    const bitmap& bits = target.own.disk->bits;
+    const std::uint64_t run = std::min(bits.find_next_clear(first), bits.bits()) - first;
+    const std::uint64_t most = std::min<std::uint64_t>(run, peer_.link.rules.data_bytes() / 4096);
+    const std::uint64_t thin = thin_blocks(target);
+    std::uint64_t count = 1;
+    while (count * 2 <= most && first % (count * 2) == 0 && (thin == 0 || count < thin)) {
+        count *= 2;
+    }
+    return count;
+}
+
 bool resync_runner::request_next(peer_volume& target, std::uint32_t blocks_max,
                                  std::uint32_t& blocks) {
     const bitmap& bits = target.own.disk->bits;
@@ -81,22 +108,16 @@ bool resync_runner::request_next(peer_volume& target, std::uint32_t blocks_max,
         target.run.position = 0;
         return false;
     }
-    // Adjacent bits go together: naturally aligned, as large as the link and a buffer carry, and
-    // not across a border of 16 MiB.
+    const std::uint64_t adjacent = adjacent_blocks(target, first);
+    // Each answer makes room for its own size: cut to fit that, requests would only ever shrink.
+    if (target.run.in_flight >= requests_of_busy_link &&
+        adjacent > target.pace.blocks_in_window(target.run.in_flight_sectors)) {
+        return false;
+    }
     // Zeroes are found only in a request as large as rs-discard-granularity, so that may be a
     // little more than what is left of this step.
-    std::uint64_t count = 1;
-    const std::uint64_t thin = thin_blocks(target);
-    const std::uint64_t most = std::min<std::uint64_t>(std::max<std::uint64_t>(blocks_max, thin),
-                                                       peer_.link.rules.data_bytes() / 4096);
-    if (!target.run.use_checksums || most == 1) {
-        const std::uint64_t clear = bits.find_next_clear(first);
-        const std::uint64_t run = (clear == bitmap::none ? bits.bits() : clear) - first;
-        while (count * 2 <= most && count * 2 <= run && first % (count * 2) == 0 &&
-               (thin == 0 || count < thin)) {
-            count *= 2;
-        }
-    }
+    const std::uint64_t allowed = std::max<std::uint64_t>(blocks_max, thin_blocks(target));
+    const std::uint64_t count = std::min(adjacent, std::bit_floor(allowed));
     std::uint32_t size = static_cast<std::uint32_t>(count) * 4096;
     const std::uint64_t sector = first * bitmap::sectors_per_bit;
     // The last block of an odd-sized device is shorter.
