@@ -70,6 +70,18 @@ state::sizes_decision decision_on(const peer_volume& target, const wire::sizes& 
     return state::on_sizes(at, report);
 }
 
+// The node that has decided first is followed: a demotion asks nobody, so that by the roles each
+// could wait for the other.
+bool is_source_of_new_part(const peer_volume& target) {
+    return (target.sizes && (target.sizes->flags & wire::size_flag::awaits_resync) != 0) ||
+           state::is_source_after_grow(target.whole_state(), target.peer.link.resolve_conflicts);
+}
+
+bool becomes_target_of_new_part(const peer_volume& target) {
+    return target.state.connection == connection::connected &&
+           !state::one_disk_is_behind(target.whole_state()) && !is_source_of_new_part(target);
+}
+
 } // namespace
 
 void size_changes::send(peer_volume& target, std::uint64_t current_sectors, std::uint16_t flags) {
@@ -246,7 +258,11 @@ void size_changes::answer_peer(peer_volume& target, const state::sizes_decision&
         all_.writes.state_moved(target.own);
     }
     if (decision.reply) {
-        send(target, target.own.size_sectors, no_resync ? wire::size_flag::no_resync : 0);
+        const bool awaits = decision.resync_new_part && target.peer.handshake.peer_is_lockstep() &&
+                            becomes_target_of_new_part(target);
+        std::uint16_t flags = no_resync ? wire::size_flag::no_resync : 0;
+        flags |= awaits ? wire::size_flag::awaits_resync : 0;
+        send(target, target.own.size_sectors, flags);
     }
     if (decision.resync_new_part) {
         resync_new_part(target);
@@ -403,7 +419,7 @@ void size_changes::resync_new_part(peer_volume& target) {
         resync_what_is_behind(target);
         return;
     }
-    if (state::is_source_after_grow(target.whole_state(), target.peer.link.resolve_conflicts)) {
+    if (is_source_of_new_part(target)) {
         target.peer.resync.start_source(target);
     } else {
         all_.states.change(target, state::state_change{}.with(connection::wf_sync_uuid),

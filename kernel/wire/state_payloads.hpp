@@ -46,6 +46,8 @@ struct sync_uuid {
 namespace size_flag {
 inline constexpr std::uint16_t forced = 1;
 inline constexpr std::uint16_t no_resync = 2; // of the part that is new
+// Only between Lockstep nodes: the sender is the target of that resync.
+inline constexpr std::uint16_t awaits_resync = 0x8000;
 } // namespace size_flag
 
 // The limits of the sender's queue, in bytes.

@@ -83,6 +83,31 @@ void of_two_sizes_that_are_asked_for_at_once_the_larger_one_holds(void**) {
     }
 }
 
+// B asks, and its own disk grows before the answer comes: so B is the first to take the new size,
+// and A knows of no resize when it is demoted.
+void a_demotion_as_the_device_grows_leaves_the_new_part_a_source(void**) {
+    for (unsigned timing = 0; timing < timings; ++timing) {
+        auto settings = simulation::small_pair();
+        settings.net.allow_two_primaries = true;
+        growing it(settings, timing);
+        it.up_and_synced();
+        it.expect(timing % 2 == 0 || it.primary(1), "one Primary, or two");
+        const std::uint64_t size = it.size_of(0);
+        it.nodes[0]->grow_device(0, far_sectors);
+        it.net.faults.data_cut_from = {true, false};
+        it.expect(it.resize(1).ok, "B asks");
+        it.run_for(100 * millisecond);
+        it.nodes[1]->grow_device(0, far_sectors);
+        it.net.faults.data_cut_from = {false, true};
+        it.expect_within([&] { return it.size_of(1) > size; }, "B has grown");
+        it.expect(it.secondary(0) && it.size_of(0) == size, "A is demoted before it hears of that");
+        it.net.faults.data_cut_from = {};
+        it.expect_within([&] { return it.size_of(0) > size; }, "A has grown");
+        it.converge();
+        it.data_areas_are_equal();
+    }
+}
+
 } // namespace
 
 int main() {
@@ -90,6 +115,7 @@ int main() {
         cmocka_unit_test(a_source_whose_device_grows_as_its_resync_ends_syncs_the_new_part),
         cmocka_unit_test(a_failing_disk_does_not_keep_the_size_of_a_peer_that_is_refused),
         cmocka_unit_test(of_two_sizes_that_are_asked_for_at_once_the_larger_one_holds),
+        cmocka_unit_test(a_demotion_as_the_device_grows_leaves_the_new_part_a_source),
     };
     return cmocka_run_group_tests_name("resize_races", tests, nullptr, nullptr);
 }
