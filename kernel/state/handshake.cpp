@@ -164,6 +164,15 @@ bool hides_changes(const replica_record& older) {
     return older.uuids.bitmap != 0 && older.bits != 0;
 }
 
+// It had no base until it began a resync, and has completed nothing alone since. The other one
+// never took that resync up, and has written: so it is merely older, as it was before.
+bool has_only_begun_sync(const replica_record& older, const replica_record& newer) {
+    const bool had_base =
+        identity(older.uuids.bitmap) == identity(older.uuids.history[0] + uuid_sync_offset);
+    return older.sync_is_unbroken && !had_base && !newer.is_idle &&
+           identity(older.uuids.current) == identity(newer.uuids.bitmap);
+}
+
 // Frozen from the loss of the peer on, it has completed nothing: only the other one was allowed to
 // go on alone, as one of the two disks says.
 bool was_left_out(const handshake_input& input, const replica_record& older,
@@ -180,7 +189,8 @@ int hidden_split_brain(const handshake_input& input, const comparison& found) {
     const bool went_on = directed && found.rule >= 50 && found.rule <= 80;
     const replica_record& older = found.result < 0 ? input.self : input.peer;
     const replica_record& newer = found.result < 0 ? input.peer : input.self;
-    if (!went_on || !hides_changes(older) || was_left_out(input, older, newer)) {
+    if (!went_on || !hides_changes(older) || has_only_begun_sync(older, newer) ||
+        was_left_out(input, older, newer)) {
         return 0;
     }
     return std::abs(found.result) == compare_full ? compare_split_brain_full : compare_split_brain;

@@ -108,6 +108,32 @@ void a_demotion_as_the_device_grows_leaves_the_new_part_a_source(void**) {
     }
 }
 
+// A is the source of the new part, and demoted. B hears of neither size nor resync.
+void a_resync_of_a_new_part_that_never_arrived_is_no_change(void**) {
+    for (const bool crashes : {false, true}) {
+        growing it;
+        it.up_and_synced();
+        it.grow_devices(far_sectors);
+        it.net.faults.data_cut_from[0] = true;
+        it.expect(it.resize(1).ok, "B asks");
+        it.expect_within([&] { return it.state_of(0).connection == connection::sync_source; },
+                         "A has begun");
+        it.expect(it.secondary(0), "A is demoted");
+        it.net.faults.cut = true;
+        it.net.break_connection();
+        it.run_for(second);
+        if (crashes) {
+            it.nodes[0]->crash(false);
+            it.restart(0);
+        }
+        it.expect(it.primary(1), "B goes on alone");
+        it.some_writes_succeed(1, 5);
+        it.net.faults = {};
+        it.converge();
+        it.data_areas_are_equal();
+    }
+}
+
 } // namespace
 
 int main() {
@@ -116,6 +142,7 @@ int main() {
         cmocka_unit_test(a_failing_disk_does_not_keep_the_size_of_a_peer_that_is_refused),
         cmocka_unit_test(of_two_sizes_that_are_asked_for_at_once_the_larger_one_holds),
         cmocka_unit_test(a_demotion_as_the_device_grows_leaves_the_new_part_a_source),
+        cmocka_unit_test(a_resync_of_a_new_part_that_never_arrived_is_no_change),
     };
     return cmocka_run_group_tests_name("resize_races", tests, nullptr, nullptr);
 }
