@@ -10,8 +10,9 @@ using state::connection;
 using state::role;
 
 history::history(const run_options& given)
-    : choices_(given.seed), settings_(draw_settings(choices_, given)),
-      world_(choices_.next(), settings_.node), given_(given), seen_(world_, settings_) {
+    : choices_(given.seed), swarm_(choices_, given.swarm),
+      settings_(draw_settings(choices_, given)), world_(choices_.next(), settings_.node),
+      given_(given), seen_(world_, settings_) {
     world_.verbose = given.verbose;
     world_.net.dialect = settings_.dialect;
     world_.net.faults.delay_max = choices_.between(20'000, 3 * millisecond);
@@ -233,8 +234,22 @@ void history::strike_at_edges() {
     }
 }
 
-void history::step(unsigned fault_percent, unsigned command_percent) {
-    if (settings_.devices_grow && choices_.percent(4)) {
+history::mix history::draw_mix() {
+    const auto below = [this](unsigned limit) {
+        return static_cast<unsigned>(choices_.below(limit));
+    };
+    if (given_.swarm) {
+        return {given_.steps != 0 ? given_.steps : choices_.between(10, 80), below(35), below(35),
+                below(25), below(30)};
+    }
+    // What needs several faults in a row comes with a power of how often they do.
+    const unsigned more = given_.dense ? 1 : 0;
+    return {given_.steps != 0 ? given_.steps : choices_.between(20, 120) + 100 * more,
+            below(12) + 9 * more, below(8) + 6 * more};
+}
+
+void history::step(const mix& shares) {
+    if (settings_.devices_grow && choices_.percent(shares.growths)) {
         grow_devices();
     }
     if (settings_.recovering && choices_.percent(4)) {
@@ -245,9 +260,9 @@ void history::step(unsigned fault_percent, unsigned command_percent) {
     if (given_.edges && choices_.percent(8)) {
         strike_at_edges();
     }
-    if (dice < fault_percent) {
+    if (dice < shares.faults) {
         fault_step();
-    } else if (dice < fault_percent + command_percent) {
+    } else if (dice < shares.faults + shares.commands) {
         command_step();
     } else if (seen_.is_primary(side) && settings_.wide && choices_.percent(4)) {
         burst(side);
@@ -259,7 +274,7 @@ void history::step(unsigned fault_percent, unsigned command_percent) {
         client_step(1 - side);
     }
     if (choices_.percent(60)) {
-        pause(choices_.percent(10) ? 200 * millisecond : 3 * millisecond);
+        pause(choices_.percent(shares.long_pauses) ? 200 * millisecond : 3 * millisecond);
     }
 }
 
@@ -273,14 +288,9 @@ run_result history::run() {
     const auto rounds = choices_.between(1, 3);
     for (std::uint64_t round = 0; round < rounds && going_on(); ++round) {
         world_.run_until([this] { return world_.is_in_sync(); }, 5 * second);
-        // What needs several faults in a row comes with a power of how often they do.
-        const unsigned more = given_.dense ? 1 : 0;
-        const std::uint64_t steps =
-            given_.steps != 0 ? given_.steps : choices_.between(20, 120) + 100 * more;
-        const auto fault_percent = static_cast<unsigned>(choices_.below(12)) + 9 * more;
-        const auto command_percent = static_cast<unsigned>(choices_.below(8)) + 6 * more;
-        for (std::uint64_t step_number = 0; step_number < steps && going_on(); ++step_number) {
-            step(fault_percent, command_percent);
+        const mix shares = draw_mix();
+        for (std::uint64_t count = 0; count < shares.steps && going_on(); ++count) {
+            step(shares);
         }
         if ((choices_.percent(50) || !given_.story.empty()) && going_on()) {
             story();

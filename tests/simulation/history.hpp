@@ -10,6 +10,7 @@
 #include "history_settings.hpp"
 #include "observer.hpp"
 #include "random_run.hpp"
+#include "swarm.hpp"
 #include "world.hpp"
 
 namespace lockstep::simulation {
@@ -34,7 +35,16 @@ private:
     // --- clients ---
     void await_edge();
     void strike_at_edges();
-    void step(unsigned fault_percent, unsigned command_percent);
+    // Of one round: how many steps, and how many of a hundred are what.
+    struct mix {
+        std::uint64_t steps = 0;
+        unsigned faults = 0;
+        unsigned commands = 0;
+        unsigned growths = 4;
+        unsigned long_pauses = 10; // of all pauses
+    };
+    mix draw_mix();
+    void step(const mix& shares);
     void client_step(unsigned side);
     // Many small writes to as many places, more than the activity log has room for.
     void burst(unsigned side);
@@ -113,6 +123,7 @@ private:
     bool settled();
 
     random_source choices_;
+    swarm swarm_;
     history_settings settings_;
     world world_;
     run_options given_;

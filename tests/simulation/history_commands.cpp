@@ -15,7 +15,7 @@ void history::command_step() {
     }
     auto& machine = at(side).machine();
     const volume_number volume = any_volume();
-    switch (choices_.below(12)) {
+    switch (swarm_.pick(choice::command, 12)) {
     case 0:
     case 1:
         ask([&](replica::on_outcome done) {
@@ -188,7 +188,7 @@ void history::outdate(unsigned side, volume_number volume) {
 
 void history::administrate(unsigned side) {
     const volume_number volume = any_volume();
-    switch (choices_.below(4)) {
+    switch (swarm_.pick(choice::administration, 4)) {
     case 0:
         invalidate(side, volume);
         break;

@@ -20,7 +20,7 @@ bool syncing(const state::volume_state& now) {
 } // namespace
 
 void history::fault_step() {
-    const auto dice = choices_.below(settings_.disk_errors ? 12 : 9);
+    const auto dice = swarm_.pick(choice::fault, settings_.disk_errors ? 12 : 9);
     if (dice < 4) {
         network_fault();
     } else if (dice < 8) {
@@ -34,7 +34,7 @@ void history::fault_step() {
 
 void history::network_fault() {
     auto& net = world_.net;
-    switch (choices_.below(5)) {
+    switch (swarm_.pick(choice::network, 5)) {
     case 0:
     case 1:
         ++result_.reconnects;
@@ -56,7 +56,7 @@ void history::network_fault() {
 
 void history::crash_fault() {
     const unsigned side = any_side();
-    switch (choices_.below(5)) {
+    switch (swarm_.pick(choice::node, 5)) {
     case 0:
     case 1:
         crash_node(side, choices_.percent(70));
@@ -78,7 +78,7 @@ void history::crash_fault() {
 void history::disk_fault() {
     const unsigned side = any_side();
     auto& data = at(side).data_disk(any_volume());
-    switch (choices_.below(6)) {
+    switch (swarm_.pick(choice::disk, 6)) {
     case 0:
         data.faults.latency_max = any_latency();
         break;

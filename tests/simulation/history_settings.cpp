@@ -11,9 +11,10 @@ constexpr std::uint64_t sectors_per_mib = 2048;
 
 void draw_devices(random_source& random, history_settings& drawn, const run_options& given) {
     auto& node = drawn.node;
+    const bool is_small = given.dense || given.swarm;
     // After each crash 268 MiB are resynced there: it takes as long as thirty others.
-    drawn.wide = (random.percent(1) && !given.dense) || given.wide;
-    const auto size = given.dense && random.percent(80) ? 0 : random.below(10);
+    drawn.wide = (random.percent(1) && !is_small) || given.wide;
+    const auto size = is_small && random.percent(80) ? 0 : random.below(10);
     node.device_sectors = drawn.wide ? std::uint64_t{680} * format::al_extent_sectors
                           : size < 7 ? sectors_per_mib * random.between(1, 2) + 8 * random.below(16)
                                      : sectors_per_mib * random.between(5, 10);
@@ -129,7 +130,7 @@ history_settings draw_settings(random_source& random, const run_options& given) 
     draw_net(random, drawn);
     draw_disk(random, drawn);
     draw_dialect(random, drawn);
-    draw_themes(random, drawn, given.dense);
+    draw_themes(random, drawn, given.dense || given.swarm);
     // Drawn apart, so that all other histories stay as they were.
     random_source apart(~given.seed);
     drawn.devices_grow = !drawn.wide && apart.percent(given.growing ? 100 : 8);

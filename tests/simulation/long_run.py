@@ -2,7 +2,7 @@
 """Random histories by the hundred thousand, on all processors.
 
     tests/simulation/long_run.py [--cluster] [--wide] [--growing] [--commands] [--recovering] [--v09] [--edges]
-        [--dense] [--congested] [--foreign] [--count N] [--simulate PROGRAM]
+        [--dense] [--swarm] [--congested] [--foreign] [--count N] [--simulate PROGRAM]
 
 What is found is sorted by its kind: the sentence without its numbers, how often it came, the first
 seeds, and the command that repeats one. It says every half minute how far it is. What is done and
@@ -291,6 +291,7 @@ def main() -> int:
     parser.add_argument("--v09", action="store_true", help="the metadata of a pair are of DRBD 9")
     parser.add_argument("--edges", action="store_true", help="faults come just after a state has changed")
     parser.add_argument("--dense", action="store_true", help="more faults and commands, on small devices")
+    parser.add_argument("--swarm", action="store_true", help="few kinds of faults and commands in each history")
     parser.add_argument("--congested", action="store_true", help="on-congestion is pull-ahead or disconnect")
     parser.add_argument("--foreign", action="store_true",
                         help="each node takes the other for the in-kernel DRBD")
@@ -317,7 +318,7 @@ def main() -> int:
     if options.once_failed:
         return once_failed(runner, options.jobs)
     kinds = ("cluster", "wide", "growing", "commands", "recovering", "v09", "edges", "dense", "congested",
-             "foreign")
+             "foreign", "swarm")
     kind = [f"--{name}" for name in kinds if getattr(options, name)]
     return run(options, kind, runner)
 

@@ -19,6 +19,7 @@ struct run_options {
     bool recovering = false;
     bool edges = false;        // faults and commands come just after a state has changed
     bool dense = false;        // more faults and commands, on small devices
+    bool swarm = false;        // few kinds of them in each history, and these often
     bool congested = false;    // protocol A, and a Primary that does not wait for a slow link
     bool foreign = false;      // each node takes the other for the in-kernel DRBD
     bool v09 = false;          // the metadata are of DRBD 9
@@ -38,7 +39,7 @@ struct run_result {
 
 run_result run_random(const run_options& options);
 // Of a cluster, with its daemons; of the options only the seed, `verbose`, `wide`, `growing`,
-// `recovering`, `edges` and `dense` have a meaning there.
+// `recovering`, `edges`, `dense` and `swarm` have a meaning there.
 run_result run_cluster(const run_options& options);
 
 } // namespace lockstep::simulation

@@ -47,7 +47,7 @@ void say_seed(int signal) {
 
 // What repeats one of them.
 std::string command_of(const run_options& options, const std::string& program, bool cluster) {
-    const std::array<std::pair<bool, std::string_view>, 12> flags = {{
+    const std::array<std::pair<bool, std::string_view>, 13> flags = {{
         {cluster, "--cluster"},
         {options.wide, "--wide"},
         {options.growing, "--growing"},
@@ -55,6 +55,7 @@ std::string command_of(const run_options& options, const std::string& program, b
         {options.recovering, "--recovering"},
         {options.edges, "--edges"},
         {options.dense, "--dense"},
+        {options.swarm, "--swarm"},
         {options.congested, "--congested"},
         {options.foreign, "--foreign"},
         {options.v09, "--v09"},
@@ -100,6 +101,7 @@ int main(int argc, char** argv) try {
     app.add_flag("--edges", options.edges,
                  "faults and commands come just after a state has changed");
     app.add_flag("--dense", options.dense, "more faults and commands, on small devices");
+    app.add_flag("--swarm", options.swarm, "few kinds of faults and commands in each history");
     app.add_flag("--congested", options.congested, "on-congestion is pull-ahead or disconnect")
         ->excludes("--cluster");
     app.add_flag("--foreign", options.foreign, "each node takes the other for the in-kernel DRBD")

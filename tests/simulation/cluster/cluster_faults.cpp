@@ -6,7 +6,7 @@
 namespace lockstep::simulation {
 
 void cluster_history::fault_step() {
-    switch (choices_.below(10)) {
+    switch (swarm_.pick(choice::fault, 10)) {
     case 0:
     case 1:
         link_fault();
@@ -38,7 +38,7 @@ void cluster_history::fault_step() {
 
 void cluster_history::link_fault() {
     network& net = cluster_.engines.net;
-    switch (choices_.below(4)) {
+    switch (swarm_.pick(choice::network, 4)) {
     case 0:
         ++result_.reconnects;
         net.break_connection();
@@ -56,7 +56,7 @@ void cluster_history::link_fault() {
 
 void cluster_history::group_fault() {
     std::map<node_id, unsigned> parts;
-    switch (choices_.below(4)) {
+    switch (swarm_.pick(choice::group, 4)) {
     case 0: // any parts
         for (node_id id = 1; id <= cluster_.size(); ++id) {
             parts[id] = static_cast<unsigned>(choices_.below(2));
@@ -81,7 +81,7 @@ void cluster_history::group_fault() {
 
 void cluster_history::node_fault() {
     const node_id id = any_node();
-    switch (choices_.below(8)) {
+    switch (swarm_.pick(choice::node, 8)) {
     case 0: // all at once, or nearly so
         for (node_id each = 1; each <= cluster_.size(); ++each) {
             cluster_.power_off(each);

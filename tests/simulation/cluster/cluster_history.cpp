@@ -28,7 +28,8 @@ cluster_history::drawn_settings cluster_history::draw(random_source& random,
     drawn.pair.recovering = given.recovering;
     drawn.edges = given.edges;
     drawn.dense = given.dense;
-    drawn.pair.disk_errors = random.percent(given.dense ? 60 : 25);
+    drawn.swarm = given.swarm;
+    drawn.pair.disk_errors = random.percent(given.dense || given.swarm ? 60 : 25);
     drawn.all.node = node;
     drawn.all.nodes = static_cast<node_id>(random.percent(60) ? 3 : random.between(4, 5));
     drawn.all.daemon.places = random.percent(50);
@@ -47,7 +48,7 @@ std::string cluster_history::drawn_settings::text() const {
 }
 
 cluster_history::cluster_history(const run_options& given)
-    : choices_(given.seed), settings_(draw(choices_, given)),
+    : choices_(given.seed), swarm_(choices_, given.swarm), settings_(draw(choices_, given)),
       cluster_(choices_.next(), settings_.all), witness_(cluster_, settings_.pair) {
     // Who wakes reads at once: before its timers have run.
     cluster_.on_waking = [this](node_id id) {
@@ -105,7 +106,7 @@ void cluster_history::command_step() {
         return;
     }
     daemon_process& daemon = cluster_.at(id);
-    switch (choices_.below(8)) {
+    switch (swarm_.pick(choice::command, 8)) {
     case 0:
         if (cluster_.is_primary(id)) {
             engine(id).machine().secondary(ignored);
@@ -134,7 +135,7 @@ void cluster_history::command_step() {
     }
 }
 
-void cluster_history::step(unsigned fault_percent) {
+void cluster_history::step(unsigned fault_percent, unsigned command_percent) {
     if (settings_.edges && choices_.percent(3)) {
         strike_at_edges();
     }
@@ -146,7 +147,7 @@ void cluster_history::step(unsigned fault_percent) {
         cluster_.replace_engine(any_with_disk());
     } else if (dice < fault_percent) {
         fault_step();
-    } else if (dice < fault_percent + 2 || (!has_primary && choices_.percent(10))) {
+    } else if (dice < fault_percent + command_percent || (!has_primary && choices_.percent(10))) {
         command_step();
     } else {
         clients();
@@ -290,10 +291,13 @@ run_result cluster_history::run() {
     for (std::uint64_t round = 0; round < rounds && going_on(); ++round) {
         const unsigned more = settings_.dense ? 1 : 0;
         const std::uint64_t steps = choices_.between(50, 400) + 150 * more;
-        const auto fault_percent = static_cast<unsigned>(choices_.between(1, 8)) + 6 * more;
+        const auto fault_percent =
+            static_cast<unsigned>(choices_.between(1, settings_.swarm ? 20 : 8)) + 6 * more;
+        const auto command_percent =
+            settings_.swarm ? static_cast<unsigned>(choices_.below(15)) : 2;
         pause(2 * second);
         for (std::uint64_t count = 0; count < steps && going_on(); ++count) {
-            step(fault_percent);
+            step(fault_percent, command_percent);
         }
         come_to_rest();
         if (going_on() && settings_.pair.devices_grow) {

@@ -12,6 +12,7 @@
 #include "simulation/cluster/witness.hpp"
 #include "simulation/history_settings.hpp"
 #include "simulation/random_run.hpp"
+#include "simulation/swarm.hpp"
 
 namespace lockstep::simulation {
 
@@ -26,6 +27,7 @@ private:
         cluster_settings all;
         bool edges = false;
         bool dense = false;
+        bool swarm = false;
         std::string text() const;
     };
     static drawn_settings draw(random_source& random, const run_options& given);
@@ -36,7 +38,7 @@ private:
     node_id any_with_disk() { return static_cast<node_id>(choices_.between(1, 2)); }
     node& engine(node_id id) { return *cluster_.engines.nodes[id - 1]; }
 
-    void step(unsigned fault_percent);
+    void step(unsigned fault_percent, unsigned command_percent);
     void clients();
     void client_step(node_id id);
     void command_step();
@@ -75,6 +77,7 @@ private:
     bool stays_at_rest();
 
     random_source choices_;
+    swarm swarm_;
     drawn_settings settings_;
     cluster cluster_;
     witness witness_;
