@@ -47,6 +47,12 @@ history::history(const run_options& given)
     }
 }
 
+// In a swarm one disk may be far slower than the other, and than the network.
+instant history::any_latency() {
+    const bool is_slow = given_.swarm && choices_.percent(25);
+    return choices_.between(50'000, (is_slow ? 40 : 4) * millisecond);
+}
+
 // Starts a command and does not wait for it: others may come in between.
 void history::ask(const std::function<void(replica::on_outcome)>& command) {
     command([](const replica::outcome&) {});
@@ -191,6 +197,23 @@ void history::promote(unsigned side) {
     pause(20 * millisecond);
 }
 
+// Whatever a promise rests on has to be stored when it is given, not a moment later.
+void history::await_answer() {
+    const unsigned first = any_side();
+    const unsigned side = seen_.is_primary(first) ? first : 1 - first;
+    const volume_number volume = any_volume();
+    if (!seen_.is_primary(side) || at(side).device_size(volume) < 1024 ||
+        at(side).awake_at() > world_.events.now()) {
+        return;
+    }
+    if (choices_.percent(70)) {
+        world_.write(side, volume, 8 * choices_.below(128), 8, true);
+    } else {
+        world_.flush(side, volume);
+    }
+    world_.run_until([&] { return at(side).requests_open() == 0; }, 300 * millisecond);
+}
+
 // Races are where one node has moved on and the other does not know yet: milliseconds that a step
 // at any time seldom meets.
 void history::await_edge() {
@@ -239,8 +262,12 @@ history::mix history::draw_mix() {
         return static_cast<unsigned>(choices_.below(limit));
     };
     if (given_.swarm) {
-        return {given_.steps != 0 ? given_.steps : choices_.between(10, 80), below(35), below(35),
-                below(25), below(30)};
+        return {given_.steps != 0 ? given_.steps : choices_.between(10, 80),
+                below(35),
+                below(35),
+                below(25),
+                below(30),
+                below(100)};
     }
     // What needs several faults in a row comes with a power of how often they do.
     const unsigned more = given_.dense ? 1 : 0;
@@ -261,6 +288,9 @@ void history::step(const mix& shares) {
         strike_at_edges();
     }
     if (dice < shares.faults) {
+        if (shares.at_answer > 0 && choices_.percent(shares.at_answer)) {
+            await_answer();
+        }
         fault_step();
     } else if (dice < shares.faults + shares.commands) {
         command_step();

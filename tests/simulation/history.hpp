@@ -27,12 +27,13 @@ private:
     volume_number any_volume() {
         return static_cast<volume_number>(choices_.below(settings_.node.volumes));
     }
-    instant any_latency() { return choices_.between(50'000, 4 * millisecond); }
+    instant any_latency();
     void ask(const std::function<void(replica::on_outcome)>& command);
     void pause(instant most) { world_.run_for(choices_.below(most + 1)); }
     bool going_on() const { return world_.failure().empty(); }
 
     // --- clients ---
+    void await_answer();
     void await_edge();
     void strike_at_edges();
     // Of one round: how many steps, and how many of a hundred are what.
@@ -42,6 +43,7 @@ private:
         unsigned commands = 0;
         unsigned growths = 4;
         unsigned long_pauses = 10; // of all pauses
+        unsigned at_answer = 0;    // of the faults: the moment that a client has its answer
     };
     mix draw_mix();
     void step(const mix& shares);
