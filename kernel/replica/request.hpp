@@ -66,6 +66,7 @@ struct app_request : list_hook<in_waiting>, list_hook<in_epoch>, list_hook<in_vo
     per_peer<peer_half> at;
     bool disk_was_lost = false; // before its bits were set because the peer lacks it
     std::uint8_t failures = 0;  // of our disk, while that has stayed UpToDate
+    bool disk_is_gone = false;  // that of which `local` speaks; another may be attached since
     bool postponed = false;     // lost against the other Primary's write: begins again behind it
     bool on_disk_only = false;  // as a postponed one our disk has it, and the peer does not
     bool started = false;       // past all waiting: on its way to disk and peer

@@ -85,7 +85,7 @@ struct volume {
     // Frozen since the current one, or its base, was made; or it was made for a Primary over
     // there. And the peer has neither read nor written here since.
     bool generation_is_idle = false;
-    // Writes that the peer lacks are not completed before this store is done.
+    // Writes that one of the disks lacks are not completed before this store is done.
     std::uint32_t generation_stores = 0;
 
     // It stands for the peer's writes up to this arrival, and is stored after them.

@@ -206,7 +206,7 @@ void network::arrive(connection& link, unsigned side, std::size_t which) {
     if (!link.held[1 - side]) {
         return;
     }
-    if (vanishes(side) || (which == 0 && faults.data_cut_from[side])) {
+    if (vanishes(side) || (which == 0 ? faults.data_cut_from : faults.meta_cut_from)[side]) {
         // Sent again later. Whichever event finds the way open takes the oldest bytes.
         const instant again = events_.now() + random_.between(20'000'000, 200'000'000);
         out.last_arrival = std::max(out.last_arrival, again);

@@ -28,6 +28,8 @@ struct network_faults {
     std::array<bool, 2> cut_from{};
     // The same for the data channel alone: answers overtake it.
     std::array<bool, 2> data_cut_from{};
+    // And for the answers alone.
+    std::array<bool, 2> meta_cut_from{};
     instant delay_max = 200'000;
     bool cuts_anywhere = true; // packets arrive in parts, too
     std::size_t window_bytes = 256 * 1024;

@@ -97,7 +97,11 @@ bool write_path::gate_closed(const app_request& request) const {
     // counts; what the peer lacks, not before our generation says so. (What neither has is an
     // error. It waits for no generation: with the disk the one that was due may be gone as well.)
     const bool only_here = peer_lacks && request.local == local_part::done;
-    return (only_here && (target.generation_stores > 0 || target.new_generation_due)) ||
+    // What our disk has failed, not before that says that it is Inconsistent: after a crash it
+    // would be the source.
+    const bool failed_here = !is_read && request.local == local_part::failed && target.has_disk();
+    return ((only_here || failed_here) && target.generation_stores > 0) ||
+           (only_here && target.new_generation_due) ||
            ((peer_lacks || we_lack) && target.state.suspended_fencing);
 }
 

@@ -31,6 +31,7 @@ void app_request::reset() {
     at = {};
     disk_was_lost = false;
     failures = 0;
+    disk_is_gone = false;
     postponed = false;
     on_disk_only = false;
     started = false;
@@ -316,6 +317,7 @@ void write_path::go(app_request& write) {
     target.counters.written_sectors += write.sectors();
     if (local) {
         write.local = local_part::pending;
+        write.disk_is_gone = false;
     }
     if (remote) {
         all_.peer.sent.send(write);

@@ -119,6 +119,7 @@ void write_path::disk_given_up(volume& target) {
     for (app_request* each = target.application_requests.front(); each != nullptr;) {
         app_request* following = target.application_requests.after(*each);
         each->extent_held = false;
+        each->disk_is_gone = true;
         if (each->on_disk && each->local == local_part::pending && target.detach_forced) {
             each->local = local_part::failed;
             if (each->op == io_request::operation::read) {

@@ -51,6 +51,9 @@ void disk_management::io_error(volume& target, failed_operation what, std::uint6
                 what != failed_operation::flush && target.state.disk == disk::up_to_date;
             all_.states.change(target, state::state_change{}.with(disk::inconsistent),
                                state::change_kind::hard);
+            if (target.state.disk == disk::inconsistent) {
+                all_.generations.store(target, [](bool) {});
+            }
         }
         return;
     }

@@ -51,10 +51,10 @@ void sent_writes::clear_if_settled(app_request& write) {
         !std::exchange(write.at[peer_.id].settles_block, false)) {
         return;
     }
-    if (write.local == local_part::done) {
-        write.target->disk->bits.clear(write.sector, write.sectors());
-    } else {
+    if (write.local == local_part::failed) {
         write.target->disk->bits.set(write.sector, write.sectors());
+    } else if (!write.disk_is_gone) {
+        write.target->disk->bits.clear(write.sector, write.sectors());
     }
     peer_.resync.finish_if_settled(peer_.of(*write.target));
 }

@@ -1,0 +1,85 @@
+// A write is under way when the disk of its Primary fails, or is exchanged.
+#include "pair_story.hpp"
+
+namespace {
+
+using namespace lockstep;
+using simulation::millisecond;
+using simulation::pair_story;
+using simulation::second;
+using state::connection;
+
+constexpr unsigned timings = 20; // of disks and network
+
+simulation::node_settings passing_on(options::protocol protocol) {
+    auto settings = simulation::small_pair();
+    settings.disk.on_io_error = options::on_io_error::pass_on;
+    settings.net.protocol = protocol;
+    settings.external_metadata = true;
+    return settings;
+}
+
+// Only B gets it. Returns as soon as the application hears that it is done.
+void write_that_fails_on_a(pair_story& it) {
+    it.write(0, 0, 8, 8); // the activity log has the place
+    it.run_for(second);
+    it.nodes[0]->data_disk(0).faults.write_error_permille = 1000;
+    it.nodes[0]->metadata_disk(0).faults.latency_max = 100 * millisecond;
+    it.write(0, 0, 0, 8, true);
+    it.all_requests_end();
+    it.expect(it.writes_failed == 0, "the peer has it");
+    it.nodes[0]->data_disk(0).faults = {};
+}
+
+void a_write_that_only_the_peer_has_outlives_a_power_failure_of_both(void**) {
+    for (unsigned timing = 0; timing < timings; ++timing) {
+        pair_story it(passing_on(options::protocol::c), timing);
+        it.up_and_synced();
+        write_that_fails_on_a(it);
+        it.nodes[0]->crash(false);
+        it.nodes[1]->crash(false);
+        it.models[0].forget_unflushed();
+        it.restart(0);
+        it.restart(1);
+        it.converge();
+    }
+}
+
+// During a verify the peer calls the blocks of each write in sync.
+void a_late_answer_settles_no_block_of_a_new_disk(void**) {
+    auto settings = simulation::small_pair();
+    settings.net.verify_alg = "crc32c";
+    settings.net.ping_timeout_ds = 50;
+    settings.disk.c_max_rate_kib = 250;
+    for (unsigned timing = 0; timing < timings; ++timing) {
+        pair_story it(settings, timing);
+        it.up_and_synced();
+        simulation::node& a = *it.nodes[0];
+        a.peer().verify(0, 0, it.size_of(0), [](const replica::outcome&) {});
+        it.expect_within([&] { return it.state_of(0).connection == connection::verify_s; },
+                         "a verify");
+        it.net.faults.meta_cut_from[1] = true;
+        it.write(0, 0, 8000, 8);
+        it.run_for(100 * millisecond);
+        it.run([&](replica::on_outcome done) { a.machine().detach(0, true, std::move(done)); });
+        it.run_for(100 * millisecond);
+        a.data_disk(0).replace();
+        create_metadata(a.metadata_at(0));
+        it.expect(it.attach(0), "an empty disk");
+        it.expect_within([&] { return it.state_of(0).connection == connection::sync_target; },
+                         "it is synced");
+        it.expect(!it.quiet(), "the answer is still to come");
+        it.net.faults.meta_cut_from[1] = false;
+        it.converge();
+    }
+}
+
+} // namespace
+
+int main() {
+    const CMUnitTest tests[] = {
+        cmocka_unit_test(a_write_that_only_the_peer_has_outlives_a_power_failure_of_both),
+        cmocka_unit_test(a_late_answer_settles_no_block_of_a_new_disk),
+    };
+    return cmocka_run_group_tests_name("failed_write", tests, nullptr, nullptr);
+}
