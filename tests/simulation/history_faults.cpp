@@ -34,7 +34,7 @@ void history::fault_step() {
 
 void history::network_fault() {
     auto& net = world_.net;
-    switch (swarm_.pick(choice::network, 5)) {
+    switch (swarm_.pick(choice::network, given_.swarm ? 7 : 5)) {
     case 0:
     case 1:
         ++result_.reconnects;
@@ -48,8 +48,11 @@ void history::network_fault() {
         net.faults.cut_from[side] = !net.faults.cut_from[side];
         break;
     }
-    default:
+    case 4:
         net.faults.delay_max = choices_.between(20'000, 30 * millisecond);
+        break;
+    default:
+        net.hold_up_one_channel(choices_);
         break;
     }
 }

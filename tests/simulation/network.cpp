@@ -127,6 +127,13 @@ void network::break_connection() {
     }
 }
 
+void network::hold_up_one_channel(random_source& choices) {
+    auto& sides = choices.percent(50) ? faults.data_cut_from : faults.meta_cut_from;
+    bool& is_cut = sides.at(choices.below(2));
+    is_cut = true;
+    events_.after(choices.below(200'000'000), [&is_cut] { is_cut = false; });
+}
+
 void network::want_send(unsigned side, channel which) {
     connection* const link = of_[side];
     const auto index = static_cast<std::size_t>(which);

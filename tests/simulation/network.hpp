@@ -66,6 +66,8 @@ public:
 
     // Both ends hear of an error, sooner or later.
     void break_connection();
+    // One direction of one socket stands still for a moment, as after a lost segment.
+    void hold_up_one_channel(random_source& choices);
     bool connected() const { return current_ != nullptr; }
 
 protected:

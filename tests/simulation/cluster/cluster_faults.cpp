@@ -38,7 +38,7 @@ void cluster_history::fault_step() {
 
 void cluster_history::link_fault() {
     network& net = cluster_.engines.net;
-    switch (swarm_.pick(choice::network, 4)) {
+    switch (swarm_.pick(choice::network, settings_.swarm ? 6 : 4)) {
     case 0:
         ++result_.reconnects;
         net.break_connection();
@@ -48,8 +48,12 @@ void cluster_history::link_fault() {
         net.faults.cut_from.at(side) = !net.faults.cut_from.at(side);
         break;
     }
-    default:
+    case 2:
+    case 3:
         net.faults.cut = !net.faults.cut;
+        break;
+    default:
+        net.hold_up_one_channel(choices_);
         break;
     }
 }

@@ -59,6 +59,9 @@ cluster_history::cluster_history(const run_options& given)
     cluster_.engines.verbose = given.verbose;
     cluster_.engines.models[0].zeroes_before(engine(1).data_sectors(0));
     cluster_.engines.net.faults.delay_max = choices_.between(20'000, 3 * millisecond);
+    if (given.swarm && choices_.percent(50)) {
+        engine(any_with_disk()).data_disk(0).faults.latency_max = choices_.below(60 * millisecond);
+    }
 }
 
 // --- clients and commands ---
