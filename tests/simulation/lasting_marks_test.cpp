@@ -136,6 +136,35 @@ void a_frozen_target_is_not_resynced_before_it_has_sent_again_what_it_kept(void*
     it.converge();
 }
 
+// The bitmap of the first demotion is still on its way when the second one comes.
+void what_is_written_between_two_demotions_stays_marked(void**) {
+    for (unsigned timing = 0; timing < timings; ++timing) {
+        marking_pair it(timing);
+        simulation::node& a = *it.nodes[story::a];
+        it.disconnect(story::a);
+        it.write(story::a, 0, 0, 8, true);
+        it.wait_quiet();
+        a.metadata_disk(0).faults.hung = true;
+        a.machine().secondary([](const replica::outcome&) {});
+        it.run_for(second);
+        a.machine().primary(false, [](const replica::outcome&) {});
+        it.run_for(second);
+        it.write(story::a, 0, 64, 8, true);
+        it.wait_quiet();
+        a.machine().secondary([](const replica::outcome&) {});
+        a.metadata_disk(0).faults.latency_max = second;
+        a.metadata_disk(0).unhang();
+        it.wait(
+            [&] { return !read_superblock(a.metadata_at(0)).has(format::md_flag::primary_ind); },
+            "a demotion is stored");
+        a.crash(false);
+        a.start();
+        it.expect(it.attach(story::a), "attached again");
+        it.connect_both();
+        it.converge();
+    }
+}
+
 } // namespace
 
 int main() {
@@ -144,6 +173,7 @@ int main() {
         cmocka_unit_test(a_write_that_waits_until_its_primary_has_a_disk_again_is_marked_first),
         cmocka_unit_test(what_a_target_marks_for_a_failed_write_outlasts_its_cache),
         cmocka_unit_test(a_frozen_target_is_not_resynced_before_it_has_sent_again_what_it_kept),
+        cmocka_unit_test(what_is_written_between_two_demotions_stays_marked),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -341,6 +341,40 @@ void a_late_refusal_of_an_earlier_resync_does_not_leave_the_source_waiting(void*
     it.converge();
 }
 
+// B's new generation reaches A before the answer to the PING with which A ends the resync.
+void detach_as_the_resync_ends(bool ping_first) {
+    auto settings = story::small_pair();
+    settings.disk.c_max_rate_kib = 250;
+    settings.net.ping_timeout_ds = 30;
+    syncing_pair it(settings);
+    const auto detach = [&](unsigned side) {
+        it.nodes[side]->machine().detach(0, false, [](const replica::outcome&) {});
+        it.run_for(second);
+    };
+    it.expect(it.secondary(story::a) && it.primary(story::b), "the target is Primary");
+    it.wait([&] { return it.disk_of(story::b) == disk::up_to_date; }, "B finishes");
+    it.net.faults.meta_cut_from[story::b] = true;
+    it.run_for(ping_first ? second / 10 : 0);
+    detach(story::a);
+    it.expect(it.nodes[story::a]->state().connection == connection::sync_source, "A has not");
+    it.net.faults.meta_cut_from = {};
+    it.wait([&] { return it.disk_of(story::a) == disk::diskless; }, "A is detached");
+    it.write(story::b, 0, 8192, 8, true);
+    it.wait_quiet();
+    it.expect(it.secondary(story::b), "B is demoted");
+    detach(story::b);
+    it.expect(it.attach(story::a), "the old disk is back");
+    it.run_for(second);
+    it.expect(!it.primary(story::a), "nobody is promoted on it");
+    it.expect(it.attach(story::b), "the current one is back");
+    it.converge();
+}
+
+void a_source_that_detaches_as_its_resync_ends_knows_that_the_peer_went_on(void**) {
+    detach_as_the_resync_ends(true);
+    detach_as_the_resync_ends(false);
+}
+
 } // namespace
 
 int main() {
@@ -362,6 +396,7 @@ int main() {
         cmocka_unit_test(a_write_that_a_source_fails_again_and_again_is_an_error),
         cmocka_unit_test(a_source_that_has_an_error_as_its_resync_ends_is_inconsistent_then),
         cmocka_unit_test(a_late_refusal_of_an_earlier_resync_does_not_leave_the_source_waiting),
+        cmocka_unit_test(a_source_that_detaches_as_its_resync_ends_knows_that_the_peer_went_on),
     };
     return cmocka_run_group_tests_name("the end of a resync", tests, nullptr, nullptr);
 }

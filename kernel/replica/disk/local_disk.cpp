@@ -51,6 +51,7 @@ void local_disk::set_generation(const state::generation& value) {
 
 void local_disk::set_flags(std::uint32_t flags) {
     if (flags != super.flags) {
+        demoted_meanwhile_ |= (super.flags & ~flags & format::md_flag::primary_ind) != 0;
         super.flags = flags;
         mark_superblock();
     }
@@ -263,6 +264,7 @@ void local_disk::write_ahead(const format::superblock& value, on_stored done) {
 
 void local_disk::write_superblock() {
     super_writing_ = true;
+    demoted_meanwhile_ = false;
     const bool log_ends = (stored_flags_ & format::md_flag::primary_ind) != 0 &&
                           !super.has(format::md_flag::primary_ind);
     if (!log_ends || bits.dirty_pages() + bits.writing_pages() == 0) {
@@ -294,6 +296,10 @@ void local_disk::store_after_peer_writes() {
 void local_disk::write_superblock_now() {
     if (peer_waits_ > 0) {
         super_due_ = true;
+        return;
+    }
+    if (demoted_meanwhile_) {
+        write_superblock(); // what was marked until then is stored first
         return;
     }
     super_dirty_ = false;

@@ -194,8 +194,9 @@ private:
     format::pair_superblock on_disk_;
     bool super_dirty_ = false;
     bool super_writing_ = false;
-    bool super_due_ = false;       // waits for the peer's writes
-    std::uint32_t peer_waits_ = 0; // how many generations do
+    bool demoted_meanwhile_ = false; // since write_superblock() has looked at the bitmap
+    bool super_due_ = false;         // waits for the peer's writes
+    std::uint32_t peer_waits_ = 0;   // how many generations do
     std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
     bool bitmap_held_ = false;      // see write_ahead()
     bool super_held_ = true;        // nothing is stored before it is known what stands there

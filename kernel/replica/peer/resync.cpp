@@ -28,6 +28,12 @@ bool disks_take_part(const state::volume_state& at) {
     return at.disk >= disk::inconsistent && at.peer_disk >= disk::inconsistent;
 }
 
+// The peer has ended this resync before us, and made a generation since.
+bool goes_on_from(const wire::uuids& peer, const state::generation& ended) {
+    return state::identity(peer.bitmap) == state::identity(ended.current) &&
+           state::identity(peer.history1) == state::identity(ended.history[0]);
+}
+
 } // namespace
 
 bool is_sync_source(connection value) {
@@ -323,7 +329,12 @@ void resync_runner::at_change(peer_volume& target, const state::volume_state& be
 // --- the end ---
 
 // It has said that it has all, and says it no second time; our disk is lost before our own end.
-void resync_runner::believe_target(const peer_volume& target) {
+void resync_runner::believe_target(peer_volume& target) {
+    if (target.uuids && target.own.disk != nullptr &&
+        target.own.state.role != state::role::primary &&
+        goes_on_from(*target.uuids, state::finish_sync_source(target.own.disk->generation()))) {
+        target.own.effective_generation = target.uuids->current;
+    }
     all_.defer([this, number = target.number, serial = peer_.link.serial] {
         peer_volume* found = peer_.find(number);
         if (found != nullptr && peer_.link.serial == serial &&
@@ -459,7 +470,7 @@ void resync_runner::finished(peer_volume& target) {
         } else if (!was_target) {
             own.set_generation(state::finish_sync_source(own.generation()));
         }
-        if (target.uuids) {
+        if (target.uuids && !goes_on_from(*target.uuids, own.generation())) {
             const auto now_equal = own.generation();
             target.uuids->current = now_equal.current;
             target.uuids->bitmap = now_equal.bitmap;

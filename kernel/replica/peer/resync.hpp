@@ -103,7 +103,7 @@ private:
     bool give_back_asked(peer_volume& target, std::uint64_t sector, std::uint32_t size);
     void left_flight(peer_volume& target, std::uint32_t size);
     void check_finished(peer_volume& target);
-    void believe_target(const peer_volume& target);
+    void believe_target(peer_volume& target);
     void finished(peer_volume& target);
     void serve_request(peer_volume& target, const wire::digest_request& request, bool thin);
     void serve(peer_request& request);
