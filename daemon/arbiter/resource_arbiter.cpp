@@ -21,7 +21,7 @@ void resource_arbiter::engine(const engine_facts& now) {
         peer_disk_expected_until_ = ports_.now() + settings_.outdate_limit;
     }
     const bool same = engine_ && now.running && engine_->started == now.started;
-    had_good_disk_ = (same && had_good_disk_) || now.up_to_date;
+    had_good_disk_ = (same && had_good_disk_ && now.primary) || now.up_to_date;
     if (!same || now.primary) {
         demoted_by_hand_ = false;
     } else if (engine_->primary && !demoting_) {
@@ -306,11 +306,14 @@ bool resource_arbiter::give_way(const resource_record& record) {
     // back and becomes UpToDate only by a promotion.
     const bool fails_all = !holds && engine_->stands_alone && !engine_->up_to_date &&
                            (engine_->suspended.empty() || engine_->consistent);
-    // Or it waits for leave to go on with a disk for which nobody can vouch: an engine that never
-    // had the only one in sync has compared the peer's with nothing.
+    // Or all fails, and it has refused the peer's data: as Primary it may refuse its own disk, too.
+    const bool refuses_all = engine_->gave_up && !engine_->up_to_date && engine_->suspended.empty();
+    // Or it waits for leave to go on with a disk for which nobody can vouch: an engine that was
+    // promoted without the only one in sync has compared the peer's with nothing.
     const bool is_unbacked =
         holds && !had_good_disk_ && questions_.about_own_disk() && record.in_sync == node_set{self};
-    const bool stuck = engine_->superseded || questions_.is_refused() || fails_all || is_unbacked;
+    const bool stuck =
+        engine_->superseded || questions_.is_refused() || fails_all || refuses_all || is_unbacked;
     if (!engine_->primary || !(without || replaced || stuck)) {
         return false;
     }
@@ -379,8 +382,8 @@ bool resource_arbiter::keep_set(const resource_record& record) {
         return true;
     }
     // Only who has everything himself can say that somebody else has; or a Primary that has written
-    // nothing since its disk failed, for it waits until the record is without it. (One that never
-    // had that disk has given way.)
+    // nothing since its disk failed, for it waits until the record is without it. (One that was
+    // promoted without that disk has given way.)
     const bool knows =
         engine_->up_to_date || (holds && engine_->primary && questions_.about_own_disk());
     // An engine that is being told that the peer is out must not hear it when that is over.

@@ -144,7 +144,7 @@ private:
     bool demoting_ = false;            // or not to be
     instant demotion_seen_by_ = never; // or it is Primary again
     bool demoted_by_hand_ = false;
-    bool had_good_disk_ = false;     // this engine, as far as this daemon has seen
+    bool had_good_disk_ = false;     // since its promotion, as far as this daemon has seen
     bool parting_ = false;           // from the peer
     instant parts_until_ = 0;        // without a majority it is not waited for
     bool outdate_commanded_ = false; // and outdated() comes

@@ -1,5 +1,6 @@
 #include "kernel/replica/change_notes.hpp"
 
+#include "kernel/replica/peer/resync.hpp"
 #include "kernel/replica/volume.hpp"
 #include "kernel/state/attach_state.hpp"
 #include "kernel/state/peer_state.hpp"
@@ -70,7 +71,7 @@ void note_who_is_behind(peer_volume& target, const state::volume_state& before,
     }
     const bool is_forced = before.role != after.role && before.disk < disk::consistent &&
                            after.disk == disk::up_to_date;
-    target.own.peer_is_ahead &= !in_sync && !is_forced;
+    target.own.peer_is_ahead &= !in_sync && !is_forced && !is_sync_source(after.connection);
     // A disk that hangs, or fails, may never have stored that it is behind.
     const bool was_behind =
         target.own_behind || (before.role != role::primary && before.disk < disk::consistent);

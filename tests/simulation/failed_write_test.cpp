@@ -1,4 +1,4 @@
-// A write is under way when the disk of its Primary fails, or is exchanged.
+// A disk fails a write, or is exchanged while one is under way.
 #include "pair_story.hpp"
 
 namespace {
@@ -74,12 +74,43 @@ void a_late_answer_settles_no_block_of_a_new_disk(void**) {
     }
 }
 
+// B could not store that it is Outdated, and is the source after all.
+void a_disk_that_has_become_the_source_is_not_behind_any_more(void**) {
+    auto settings = simulation::small_pair();
+    settings.disk.c_max_rate_kib = 250;
+    pair_story it(settings);
+    it.up_and_synced();
+    simulation::node& b = *it.nodes[1];
+    const auto drop_disk_of_b = [&] {
+        it.run([&](replica::on_outcome done) { b.machine().detach(0, true, std::move(done)); });
+        b.data_disk(0).faults = {};
+        it.run_for(second);
+    };
+    it.expect(it.secondary(0), "nobody writes");
+    it.disconnect(1);
+    it.run_for(second);
+    b.data_disk(0).faults.dead = true;
+    it.run([&](replica::on_outcome done) { b.machine().outdate(0, std::move(done)); });
+    drop_disk_of_b();
+    it.run(
+        [&](replica::on_outcome done) { it.nodes[0]->machine().invalidate(0, std::move(done)); });
+    it.expect(it.attach(1), "B has its disk again");
+    it.connect_both();
+    it.expect_within([&] { return it.state_of(1).connection == connection::sync_source; },
+                     "B is the source");
+    it.expect(it.primary(1), "and Primary");
+    drop_disk_of_b();
+    it.expect(it.attach(1), "the only good disk is taken again");
+    it.converge();
+}
+
 } // namespace
 
 int main() {
     const CMUnitTest tests[] = {
         cmocka_unit_test(a_write_that_only_the_peer_has_outlives_a_power_failure_of_both),
         cmocka_unit_test(a_late_answer_settles_no_block_of_a_new_disk),
+        cmocka_unit_test(a_disk_that_has_become_the_source_is_not_behind_any_more),
     };
     return cmocka_run_group_tests_name("failed_write", tests, nullptr, nullptr);
 }

@@ -230,6 +230,32 @@ void a_primary_by_hand_that_is_frozen_alone_on_a_consistent_disk_is_demoted(void
     assert_true(here.commands == command_list{engine_command::demote_with_errors});
 }
 
+// What it has written alone is on that disk, and the peer's was compared with none.
+void who_is_promoted_after_the_loss_of_his_disk_vouches_for_no_other(void**) {
+    node here;
+    here.kept.in_sync = {self};
+    here.engine([](engine_facts& its) { its.running = its.connected = its.up_to_date = true; });
+    here.engine([](engine_facts& its) { its.up_to_date = false; });
+    here.kept.primary = self;
+    here.engine([](engine_facts& its) { its.primary = its.peer_up_to_date = true; });
+    here.arbiter.fence_asked(1, own_disk);
+    here.clock += 2 * outdate_limit;
+    here.arbiter.timer();
+    assert_string_equal(here.commit().c_str(), "");
+    assert_true(here.commands == command_list{engine_command::demote_with_errors});
+}
+
+// As Primary it may refuse its own disk as well, for good.
+void a_primary_without_a_disk_that_has_refused_its_peer_is_demoted(void**) {
+    node here;
+    here.kept.primary = self;
+    here.kept.in_sync = {self};
+    here.engine([](engine_facts& its) { its.running = its.primary = true; });
+    assert_true(here.commands.empty());
+    here.engine([](engine_facts& its) { its.stands_alone = its.gave_up = true; });
+    assert_true(here.commands == command_list{engine_command::demote_with_errors});
+}
+
 } // namespace
 
 int main() {
@@ -248,6 +274,8 @@ int main() {
         cmocka_unit_test(a_question_about_the_own_disk_that_comes_too_late_keeps_nobody_out),
         cmocka_unit_test(an_engine_that_never_had_its_disk_vouches_for_no_other),
         cmocka_unit_test(a_primary_by_hand_that_is_frozen_alone_on_a_consistent_disk_is_demoted),
+        cmocka_unit_test(who_is_promoted_after_the_loss_of_his_disk_vouches_for_no_other),
+        cmocka_unit_test(a_primary_without_a_disk_that_has_refused_its_peer_is_demoted),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }
