@@ -419,8 +419,13 @@ void observer::look_for_errors() {
 void observer::now_without_disk(unsigned side) {
     const unsigned other = 1 - side;
     if (!at(other).alive() || !has_all(other) || !own_disks_good(other)) {
-        all_is_doubtful();
+        overruled_ = true;
         for (auto& each : world_.models) {
+            if (settings_.keeps_record) {
+                each.forget_unflushed();
+            } else {
+                each.forget_all();
+            }
             each.doubt_open(settings_.node.net.protocol == options::protocol::c);
         }
     }
