@@ -8,6 +8,25 @@
 
 namespace lockstep::simulation {
 
+namespace {
+
+// Options that other histories of a cluster leave as they are. Drawn apart from all else.
+void vary(node_settings& node, std::uint64_t seed) {
+    random_source apart(~seed);
+    node.external_metadata = apart.percent(25);
+    if (apart.percent(20)) {
+        node.disk.on_io_error = options::on_io_error::call_local_io_error;
+    }
+    if (apart.percent(20)) {
+        node.disk.c_max_rate_kib = 1000;
+    }
+    if (apart.percent(20)) {
+        node.disk.read_balancing = options::read_balancing::round_robin;
+    }
+}
+
+} // namespace
+
 cluster_history::drawn_settings cluster_history::draw(random_source& random,
                                                       const run_options& given) {
     drawn_settings drawn;
@@ -31,6 +50,9 @@ cluster_history::drawn_settings cluster_history::draw(random_source& random,
     drawn.dense = given.dense;
     drawn.swarm = given.swarm;
     drawn.pair.disk_errors = random.percent(given.dense || given.swarm ? 60 : 25);
+    if (given.swarm) {
+        vary(node, given.seed);
+    }
     drawn.all.node = node;
     drawn.all.nodes = static_cast<node_id>(random.percent(60) ? 3 : random.between(4, 5));
     drawn.all.daemon.places = random.percent(50);
