@@ -397,6 +397,11 @@ handshake_decision decide(const handshake_input& input) {
     return decision;
 }
 
+bool marks_need_generation(const handshake_input& input, const handshake_decision& decision) {
+    return !input.peer_is_lockstep && decision.kept_bits > 0 && input.self.role == role::primary &&
+           input.peer.role != role::primary && input.disk_in_state >= disk::consistent;
+}
+
 connection handshake_decision::next_connection() const {
     if (refused()) {
         return connection::standalone;

@@ -184,4 +184,8 @@ std::optional<replica_record> after_missed_end_of_sync(const replica_record& sou
 
 handshake_decision decide(const handshake_input& input);
 
+// A Primary that was frozen has marks and no generation for them. The in-kernel DRBD begins no
+// resync then, and would call its disk UpToDate without these blocks.
+bool marks_need_generation(const handshake_input& input, const handshake_decision& decision);
+
 } // namespace lockstep::state

@@ -104,6 +104,28 @@ void a_disk_that_has_become_the_source_is_not_behind_any_more(void**) {
     it.converge();
 }
 
+void a_disk_that_could_not_store_its_error_is_not_the_source(void**) {
+    pair_story it(passing_on(options::protocol::b));
+    it.up_and_synced();
+    simulation::node& a = *it.nodes[0];
+    it.write(0, 0, 8, 8);
+    it.run_for(second);
+    a.data_disk(0).faults.write_error_permille = 1000;
+    a.metadata_disk(0).faults.hung = true;
+    it.write(0, 0, 0, 8, true);
+    a.machine().secondary([](const replica::outcome&) {});
+    it.run_for(second);
+    a.metadata_disk(0).faults.dead = true;
+    a.metadata_disk(0).unhang();
+    it.run_for(second);
+    it.expect(it.quiet() && it.writes_failed == 0, "the peer has the write");
+    it.nodes[1]->crash(true);
+    it.restart(1);
+    a.data_disk(0).faults = a.metadata_disk(0).faults = {};
+    it.expect(it.attach(0), "the disk works again");
+    it.converge();
+}
+
 } // namespace
 
 int main() {
@@ -111,6 +133,7 @@ int main() {
         cmocka_unit_test(a_write_that_only_the_peer_has_outlives_a_power_failure_of_both),
         cmocka_unit_test(a_late_answer_settles_no_block_of_a_new_disk),
         cmocka_unit_test(a_disk_that_has_become_the_source_is_not_behind_any_more),
+        cmocka_unit_test(a_disk_that_could_not_store_its_error_is_not_the_source),
     };
     return cmocka_run_group_tests_name("failed_write", tests, nullptr, nullptr);
 }

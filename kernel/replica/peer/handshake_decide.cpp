@@ -382,6 +382,13 @@ bool handshake::decide(peer_volume& target, const state::peer_state_facts& facts
             return false;
         }
     }
+    if (state::marks_need_generation(input, decision) && !target.connected()) {
+        all_.generations.make_new(target.own);
+        all_.states.drop_link(
+            connection::network_failure,
+            "the peer may lack what is marked here: they connect anew to resync it");
+        return false;
+    }
     if (missed_end) {
         own.set_generation(state::finish_sync_source(own.generation()));
     }
