@@ -398,8 +398,9 @@ handshake_decision decide(const handshake_input& input) {
 }
 
 bool marks_need_generation(const handshake_input& input, const handshake_decision& decision) {
-    return !input.peer_is_lockstep && decision.kept_bits > 0 && input.self.role == role::primary &&
-           input.peer.role != role::primary && input.disk_in_state >= disk::consistent;
+    const bool counts = input.self.role == role::primary || input.peer.disk == disk::outdated;
+    return !input.peer_is_lockstep && decision.kept_bits > 0 && counts &&
+           input.peer.role != role::primary && input.self.disk >= disk::consistent;
 }
 
 connection handshake_decision::next_connection() const {

@@ -184,8 +184,9 @@ std::optional<replica_record> after_missed_end_of_sync(const replica_record& sou
 
 handshake_decision decide(const handshake_input& input);
 
-// A Primary that was frozen has marks and no generation for them. The in-kernel DRBD begins no
-// resync then, and would call its disk UpToDate without these blocks.
+// We have marks and no generation for them, as after a freeze, and our data count: we are the only
+// Primary, or the peer is Outdated. The in-kernel DRBD begins no resync then, and would call its
+// disk UpToDate without these blocks.
 bool marks_need_generation(const handshake_input& input, const handshake_decision& decision);
 
 } // namespace lockstep::state

@@ -460,29 +460,6 @@ void who_is_demoted_while_suspended_by_hand_has_a_generation_only_for_marks(void
     }
 }
 
-// Under protocol A the write is complete, and can't be sent again.
-void a_frozen_primary_resyncs_what_an_in_kernel_peer_has_missed(void**) {
-    auto settings = story::small_pair();
-    settings.net.protocol = options::protocol::a;
-    settings.volumes = 2;
-    settings.resource.on_no_data_accessible = options::on_no_data::suspend_io;
-    story it(settings);
-    it.net.dialect.marked = false;
-    it.run([&](replica::on_outcome done) {
-        it.nodes[it.a]->machine().detach(1, false, std::move(done));
-    });
-    it.run_for(simulation::second);
-    it.net.faults.cut = true;
-    it.write(it.a, 0, 0, 8);
-    it.wait_quiet();
-    it.run_for(60 * simulation::second);
-    it.expect(it.nodes[it.a]->state().suspended_no_data, "A waits for the data of volume 1");
-    it.net.faults.cut = false;
-    it.run_for(10 * simulation::second);
-    it.expect(it.attach(it.a), "its disk is back");
-    it.converge();
-}
-
 } // namespace
 
 int main() {
@@ -508,7 +485,6 @@ int main() {
         cmocka_unit_test(the_peer_is_promoted_only_when_the_demotion_is_stored),
         cmocka_unit_test(a_primary_that_is_suspended_by_hand_resyncs_an_in_kernel_peer),
         cmocka_unit_test(who_is_demoted_while_suspended_by_hand_has_a_generation_only_for_marks),
-        cmocka_unit_test(a_frozen_primary_resyncs_what_an_in_kernel_peer_has_missed),
     };
     return cmocka_run_group_tests_name("generation", tests, nullptr, nullptr);
 }

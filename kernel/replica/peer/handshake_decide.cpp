@@ -382,7 +382,7 @@ bool handshake::decide(peer_volume& target, const state::peer_state_facts& facts
             return false;
         }
     }
-    if (state::marks_need_generation(input, decision) && !target.connected()) {
+    if (state::marks_need_generation(input, decision) && !target.own.peer_is_ahead) {
         all_.generations.make_new(target.own);
         all_.states.drop_link(
             connection::network_failure,

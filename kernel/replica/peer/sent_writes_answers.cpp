@@ -206,7 +206,10 @@ void sent_writes::mark_if_peer_lacks(app_request& write) {
     // the peer what had arrived.
     const bool never_arrived =
         write.completed && (half.net != net_part::acknowledged || half.ack == wanted_ack::receive);
-    if (!write.kept && (never_arrived || write_path::may_be_lost(write))) {
+    // An in-kernel peer may have lost its cache: only with fencing does its disk show a restart.
+    const bool may_be_forgotten = write.completed && !peer_.handshake.peer_is_lockstep() &&
+                                  write.target->options.fencing == options::fencing::dont_care;
+    if (!write.kept && (never_arrived || may_be_forgotten || write_path::may_be_lost(write))) {
         mark_out_of_sync(write);
     }
 }
