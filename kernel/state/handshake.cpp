@@ -398,9 +398,11 @@ handshake_decision decide(const handshake_input& input) {
 }
 
 bool marks_need_generation(const handshake_input& input, const handshake_decision& decision) {
-    const bool counts = input.self.role == role::primary || input.peer.disk == disk::outdated;
+    const bool counts = input.self.role == role::primary
+                            ? input.self.disk >= disk::outdated
+                            : input.self.disk > disk::outdated && input.peer.disk == disk::outdated;
     return !input.peer_is_lockstep && decision.kept_bits > 0 && counts &&
-           input.peer.role != role::primary && input.self.disk >= disk::consistent;
+           input.peer.role != role::primary;
 }
 
 connection handshake_decision::next_connection() const {

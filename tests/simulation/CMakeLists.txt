@@ -96,6 +96,11 @@ add_test(NAME simulation_dense COMMAND simulate --dense --seed 1 --count 200)
 add_test(NAME simulation_dense_cluster COMMAND simulate --cluster --dense --seed 1 --count 300)
 set_tests_properties(simulation_dense simulation_dense_cluster PROPERTIES LABELS simulation TIMEOUT 300)
 
+# Few kinds of them in each history.
+add_test(NAME simulation_swarm COMMAND simulate --swarm --seed 1 --count 500)
+add_test(NAME simulation_swarm_cluster COMMAND simulate --cluster --swarm --seed 1 --count 300)
+set_tests_properties(simulation_swarm simulation_swarm_cluster PROPERTIES LABELS simulation TIMEOUT 300)
+
 # A Primary that does not wait for a slow peer.
 add_test(NAME simulation_congested COMMAND simulate --congested --seed 1 --count 200)
 set_tests_properties(simulation_congested PROPERTIES LABELS simulation TIMEOUT 300)

@@ -167,7 +167,8 @@ void history::choose_good_data() {
 }
 
 // A disk whose data went their own way is refused for as long as the node works with the other
-// one's, or is connected to it: it is attached alone, and its changes are given up.
+// one's, or is connected to it: it is attached alone, and its changes are given up; unless only it
+// has all.
 void history::give_up_refused_disk() {
     for (unsigned side = 0; side < 2 && going_on(); ++side) {
         bool refused = false;
@@ -179,14 +180,15 @@ void history::give_up_refused_disk() {
         }
         world_.run(
             [&](replica::on_outcome done) { at(side).machine().secondary(std::move(done)); });
+        const unsigned victim = seen_.has_all(side) && !seen_.has_all(1 - side) ? 1 - side : side;
         world_.disconnect(1 - side);
         world_.disconnect(side);
         for (volume_number number = 0; number < settings_.node.volumes; ++number) {
             attach(side, number);
         }
         world_.run_for(second);
-        connect(side, true);
-        connect(1 - side);
+        connect(victim, true);
+        connect(1 - victim);
         return;
     }
 }
