@@ -1,4 +1,4 @@
-// A disk fails a write, or is exchanged while one is under way.
+// A disk fails a write or is dropped, and what it is worth when it is back.
 #include "pair_story.hpp"
 
 namespace {
@@ -121,9 +121,27 @@ void a_disk_that_could_not_store_its_error_is_not_the_source(void**) {
     it.expect(it.quiet() && it.writes_failed == 0, "the peer has the write");
     it.nodes[1]->crash(true);
     it.restart(1);
+    it.expect_within([&] { return it.both(connection::connected); }, "connected");
     a.data_disk(0).faults = a.metadata_disk(0).faults = {};
     it.expect(it.attach(0), "the disk works again");
     it.converge();
+}
+
+// The peer may have been promoted meanwhile.
+void nothing_is_read_from_a_disk_that_has_come_back_as_consistent(void**) {
+    auto settings = simulation::small_pair();
+    settings.disk.fencing = options::fencing::resource_only;
+    pair_story it(settings);
+    it.up_and_synced();
+    simulation::node& a = *it.nodes[0];
+    it.run_for(second); // the end of the first sync is stored
+    it.net.faults.cut = true;
+    it.run([&](replica::on_outcome done) { a.machine().detach(0, true, std::move(done)); });
+    it.run_for(60 * second);
+    it.expect(it.attach(0) && it.state_of(0).disk == state::disk::consistent, "the disk is back");
+    it.read(0, 0, 0, 8);
+    it.all_requests_end();
+    assert_int_equal(it.reads_failed, 1);
 }
 
 } // namespace
@@ -134,6 +152,7 @@ int main() {
         cmocka_unit_test(a_late_answer_settles_no_block_of_a_new_disk),
         cmocka_unit_test(a_disk_that_has_become_the_source_is_not_behind_any_more),
         cmocka_unit_test(a_disk_that_could_not_store_its_error_is_not_the_source),
+        cmocka_unit_test(nothing_is_read_from_a_disk_that_has_come_back_as_consistent),
     };
     return cmocka_run_group_tests_name("failed_write", tests, nullptr, nullptr);
 }

@@ -63,7 +63,7 @@ private:
 
 void a_write_error_of_the_primary(void**) {
     for (const auto policy : policies) {
-        failing_pair it(policy);
+        failing_pair it(policy, policy == on_io_error::pass_on); // it stays if its metadata work
         it.break_writes(it.a);
         it.write(it.a, 0, 8, 8);
         it.wait_quiet();

@@ -375,6 +375,45 @@ void a_source_that_detaches_as_its_resync_ends_knows_that_the_peer_went_on(void*
     detach_as_the_resync_ends(false);
 }
 
+// B never takes up the resync that A begins, and is promoted by force.
+void b_is_forced_before_it_is_a_target(story& it) {
+    it.connect_both();
+    it.run_for(5 * second);
+    it.expect(it.nodes[it.a]->state().connection == connection::sync_source, "A has begun");
+    it.disconnect(it.b);
+    it.expect(it.primary(it.b, true), "B is promoted");
+    it.write(it.b, 0, 8192, 8, true);
+    it.wait_quiet();
+    it.connect_both();
+}
+
+void what_a_command_has_marked_is_no_change_after_a_second_start(void**) {
+    story it(story::small_pair());
+    it.expect(it.secondary(it.a), "nobody writes");
+    it.handler_hangs(it.b, "before-resync-target");
+    it.nodes[it.a]->peer().invalidate_remote(0, [](const replica::outcome&) {});
+    it.wait_called(it.b, "before-resync-target");
+    it.net.break_connection();
+    b_is_forced_before_it_is_a_target(it);
+    it.converge();
+}
+
+// A has missed the end of a resync, and so writes alone under the generation that B has.
+void what_was_written_alone_stays_a_change_when_its_resync_has_begun(void**) {
+    syncing_pair it;
+    it.target_finishes();
+    it.wait_alone(it.a);
+    it.wait_alone(it.b);
+    it.write(it.a, 0, 6000, 8, true);
+    it.wait_quiet();
+    it.expect(it.secondary(it.a), "A is demoted");
+    it.handler_hangs(it.b, "before-resync-target");
+    it.net.faults.cut = false;
+    b_is_forced_before_it_is_a_target(it);
+    it.wait([&] { return it.called(it.a, "split-brain") + it.called(it.b, "split-brain") > 0; },
+            "a split brain");
+}
+
 } // namespace
 
 int main() {
@@ -397,6 +436,8 @@ int main() {
         cmocka_unit_test(a_source_that_has_an_error_as_its_resync_ends_is_inconsistent_then),
         cmocka_unit_test(a_late_refusal_of_an_earlier_resync_does_not_leave_the_source_waiting),
         cmocka_unit_test(a_source_that_detaches_as_its_resync_ends_knows_that_the_peer_went_on),
+        cmocka_unit_test(what_a_command_has_marked_is_no_change_after_a_second_start),
+        cmocka_unit_test(what_was_written_alone_stays_a_change_when_its_resync_has_begun),
     };
     return cmocka_run_group_tests_name("the end of a resync", tests, nullptr, nullptr);
 }
