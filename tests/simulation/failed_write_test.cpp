@@ -104,8 +104,9 @@ void a_disk_that_has_become_the_source_is_not_behind_any_more(void**) {
     it.converge();
 }
 
-void a_disk_that_could_not_store_its_error_is_not_the_source(void**) {
-    pair_story it(passing_on(options::protocol::b));
+// A superblock whose write has failed may be on the disk all the same: the timing decides.
+void fail_write_and_superblock(unsigned timing) {
+    pair_story it(passing_on(options::protocol::b), timing);
     it.up_and_synced();
     simulation::node& a = *it.nodes[0];
     it.write(0, 0, 8, 8);
@@ -125,6 +126,12 @@ void a_disk_that_could_not_store_its_error_is_not_the_source(void**) {
     a.data_disk(0).faults = a.metadata_disk(0).faults = {};
     it.expect(it.attach(0), "the disk works again");
     it.converge();
+}
+
+void a_disk_that_could_not_store_its_error_is_not_the_source(void**) {
+    for (unsigned timing = 0; timing < timings; ++timing) {
+        fail_write_and_superblock(timing);
+    }
 }
 
 // The peer may have been promoted meanwhile.
