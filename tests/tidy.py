@@ -56,6 +56,7 @@ FUZZERS = {
     "kernel/host/socket_address.hpp": "host/socket_address_fuzz.cpp",
     "kernel/state/peer_state.hpp": "state/peer_fuzz.cpp",
     "kernel/state/size_agreement.hpp": "state/peer_fuzz.cpp",
+    "kernel/wire/numbered_payloads.hpp": "wire/payload_fuzz.cpp",
     "kernel/wire/payloads.hpp": "wire/payload_fuzz.cpp",
     "kernel/wire/run_length.hpp": "wire/run_length_fuzz.cpp",
     "kernel/wire/stream.hpp": "wire/stream_fuzz.cpp",

@@ -255,23 +255,25 @@ constexpr option_row only_default(option_row row, std::string_view preset,
 constexpr std::string_view no_quorum = "an engine counts no votes; lockstepd does, or use fencing";
 constexpr std::string_view no_auto_promote =
     "opening a device promotes nobody; drbdadm primary does";
-constexpr std::string_view as_8_4 = "a pair speaks the protocol of 8.4, which has no such thing";
+constexpr std::string_view acks_at_once = "a peer ack follows each epoch at once";
+constexpr std::string_view no_vote_limit =
+    "a pair waits for a vote as long as the peer answers pings";
 
 constexpr std::array resource_rows_of_9{
     only_default(boolean_row(R, "auto-promote", {}, "Become Primary when a device is opened."),
                  "no", no_auto_promote),
     meaningless(number_row(R, "peer-ack-window", "4096s", 2048, 204800, 's', "bytes",
                            "Data between two peer acks."),
-                as_8_4),
+                acks_at_once),
     meaningless(number_row(R, "peer-ack-delay", "100", 1, 10000, '1', "milliseconds",
                            "Time between two peer acks."),
-                as_8_4),
+                acks_at_once),
     meaningless(number_row(R, "twopc-timeout", "300", 50, 600, '1', tenths,
                            "How long a two-phase commit may take."),
-                as_8_4),
+                no_vote_limit),
     meaningless(number_row(R, "twopc-retry-timeout", "1", 1, 50, '1', tenths,
                            "Pause before it is tried again."),
-                as_8_4),
+                "that is a random time of up to 0.2 seconds"),
     meaningless(number_row(R, "auto-promote-timeout", "20", 0, 600, '1', tenths,
                            "How long opening waits for that."),
                 no_auto_promote),

@@ -20,6 +20,8 @@ lockstep_room(kernel/replica
           peer/resync.cpp peer/resync_pace.cpp peer/resync_source.cpp peer/resync_target.cpp
           peer/resync_throttle.cpp peer/sent_writes.cpp peer/sent_writes_answers.cpp
           peer/write_conflicts.cpp
+          peer/connect_commit.cpp peer/handshake_input.cpp peer/numbered_reports.cpp peer/offer.cpp
+          peer/peer_acks.cpp peer/peer_proposals.cpp peer/resize_commit.cpp peer/two_phase_commit.cpp
   DEPENDS kernel/base kernel/options kernel/format kernel/wire kernel/state
   LIBRARIES fmt::fmt
   PRIVATE OpenSSL::Crypto)

@@ -77,6 +77,19 @@ bool is_removal(const state::state_change& wanted) {
     return wanted == state::state_change{}.with(connection::wf_report_params);
 }
 
+verdict verdict_of(vote given) {
+    const verdict refusal =
+        given == vote::no ? verdict::refused_by_peer : verdict::concurrent_change;
+    return given == vote::yes ? verdict::success : refusal;
+}
+
+vote vote_of(verdict result) {
+    if (result == verdict::concurrent_change || result == verdict::in_transient_state) {
+        return vote::retry;
+    }
+    return result >= verdict::success ? vote::yes : vote::no;
+}
+
 } // namespace
 
 outcome outcome_of(verdict result) {
@@ -118,7 +131,7 @@ void command_queue::next() {
 }
 
 bool command_queue::needs_peer(const job& current) const {
-    if (!all_.peer.link.up || !all_.peer.is_connected()) {
+    if (!all_.peer.link.up || !all_.peer.is_connected() || all_.peer.connecting.is_open()) {
         return false;
     }
     if (!current.whole_resource) {
@@ -154,8 +167,7 @@ void command_queue::begin(job& current) {
         return;
     }
     // What we would refuse ourselves the peer is not bothered with.
-    const verdict own = current.whole_resource ? all_.states.try_change_all(current.wanted)
-                                               : all_.states.try_change(*target, current.wanted);
+    const verdict own = judge(current);
     if (own == verdict::in_transient_state && !std::exchange(current.waited, true)) {
         all_.peer.handshake.when_over([this] { all_.defer([this] { begin(jobs_.front()); }); });
         return;
@@ -170,6 +182,10 @@ void command_queue::begin(job& current) {
     }
     if (!needs_peer(current)) {
         finish(apply(current));
+        return;
+    }
+    if (all_.peer.is_numbered()) {
+        propose(current);
         return;
     }
     current.sent = true;
@@ -191,6 +207,38 @@ void command_queue::begin(job& current) {
                             known == all_.volumes.end() ? volume_number{0} : known->first,
                             command::state_chg_req, request);
     }
+}
+
+verdict command_queue::judge(const job& current) const {
+    if (current.whole_resource) {
+        return all_.states.try_change_all(current.wanted);
+    }
+    const volume* target = all_.find(current.number);
+    return target == nullptr ? verdict::unknown_error
+                             : all_.states.try_change(*target, current.wanted);
+}
+
+void command_queue::propose(job& current) {
+    two_phase_commit& commits = all_.peer.commits;
+    if (!commits.is_free()) {
+        commits.when_free([this] { begin(jobs_.front()); });
+        return;
+    }
+    current.sent = true;
+    // DRBD 9 compares the volumes whose disks are declared good together with the role.
+    const bool is_for_all = current.whole_resource || (names_role(current.wanted) &&
+                                                       all_.common.role != state::role::primary);
+    commits.prepare(is_for_all ? wire::whole_resource : current.number, current.wanted,
+                    [this, &commits](vote given, const wire::twopc_reply&) {
+                        const job& asked = jobs_.front();
+                        const bool stands = given == vote::yes &&
+                                            judge(asked) >= verdict::success &&
+                                            !disturbs_attach(all_.find(asked.number), asked.wanted);
+                        stands ? commits.commit() : commits.abort();
+                        if (asked.sent) {
+                            reply_received(static_cast<std::int32_t>(verdict_of(given)));
+                        }
+                    });
 }
 
 // A verify or a full sync: while both nodes are Connected for the sync of a new part to begin. And
@@ -319,11 +367,19 @@ void command_queue::reply_received(std::int32_t code) {
         all_.states.drop_link(
             connection::network_failure,
             "the peer has agreed to a full sync, whose source has had an error since");
+    } else if (all_.peer.is_numbered() && leaves_peer(current)) {
+        current.is_committed = true;
+        all_.peer.commits.await_close(
+            [this] { all_.states.disconnect_at_once({}, parting::by_command); });
+        return;
     }
     finish(own);
 }
 
 void command_queue::link_lost() {
+    if (active_ && std::exchange(jobs_.front().is_committed, false)) {
+        all_.defer([this] { finish(verdict::success); });
+    }
     if (!active_ || !jobs_.front().sent) {
         return;
     }
@@ -351,7 +407,9 @@ void command_queue::answer(volume_number number, bool is_connection, verdict res
                                                 "({})",
                                                 state::text(result), static_cast<int>(result)));
     }
-    if (is_connection && all_.peer.link.rules.has_ack_flags()) {
+    if (all_.peer.is_numbered()) {
+        all_.peer.commits.answer(vote_of(result));
+    } else if (is_connection && all_.peer.link.rules.has_ack_flags()) {
         all_.peer.link.send(channel::meta, 0, command::conn_st_chg_reply,
                             wire::state_reply{static_cast<std::int32_t>(result)});
     } else {
@@ -438,6 +496,45 @@ void command_queue::request_for_missing(volume_number number, const wire::state_
     const auto disks = state::state_change{}.with(state::disk::up_to_date).mask;
     answer(number, false,
            (request.mask & ~disks) == 0 ? verdict::success : verdict::need_connection);
+}
+
+void command_queue::proposal_received(volume_number about, const state::state_change& asked) {
+    const state::state_change on_wire = state::to_drbd_9(asked);
+    const wire::state_request request{on_wire.mask, on_wire.value};
+    if (volume* const target = all_.find(about)) {
+        request_received(*target, request);
+        return;
+    }
+    const auto wanted = state::to_peer_view(asked);
+    if (about != wire::whole_resource || !wanted) {
+        answer(about, false, verdict::not_supported);
+    } else if (names_connection(asked)) {
+        connection_request_received(request);
+    } else if (disturbs_resize(nullptr, *wanted)) {
+        answer(about, false, verdict::concurrent_change);
+    } else {
+        const bool after_demotion = overtakes_demotion(all_, *wanted);
+        answer_when_stored(about, false, grant_role(*wanted), after_demotion);
+        all_.generations.store_all([](bool) {});
+    }
+}
+
+// By force it says UpToDate of all its disks, and means those that need it.
+verdict command_queue::grant_role(const state::state_change& wanted) {
+    const auto needs_force = [](const volume& each) {
+        const state::disk there = each.at_peer.state.peer_disk;
+        return there >= state::disk::inconsistent && there < state::disk::up_to_date &&
+               each.state.disk < state::disk::up_to_date;
+    };
+    volume* meant = nullptr;
+    for (auto& [number, each] : all_.volumes) {
+        if (each->at_peer.connected() &&
+            (meant == nullptr || (!needs_force(*meant) && needs_force(*each)))) {
+            meant = each.get();
+        }
+    }
+    return meant != nullptr ? all_.states.change(*meant, wanted, state::change_kind::soft)
+                            : all_.states.change_all(wanted, state::change_kind::soft);
 }
 
 void command_queue::connection_request_received(const wire::state_request& request) {

@@ -31,6 +31,8 @@ public:
     // For a volume that we do not have.
     void request_for_missing(volume_number number, const wire::state_request& request);
     void connection_request_received(const wire::state_request& request);
+    // The same by TWOPC_PREPARE, as its sender sees it. `about`: or wire::whole_resource.
+    void proposal_received(volume_number about, const state::state_change& asked);
     void reply_received(std::int32_t code);
     void link_lost();
     // A change of ours waits for the peer's answer.
@@ -52,12 +54,15 @@ private:
         on_outcome done;
         bool sent = false;
         std::uint32_t tries = 0;
-        bool waited = false; // for the end of a handshake
+        bool waited = false;       // for the end of a handshake
+        bool is_committed = false; // a disconnect, which ends with the connection
     };
 
     void next();
     void heard();
     void begin(job& current);
+    void propose(job& current);
+    state::verdict judge(const job& current) const;
     void finish(state::verdict result);
     void try_later(job& current);
     bool asks_about(const volume& target) const;
@@ -65,6 +70,7 @@ private:
     state::verdict apply(const job& current);
     bool leaves_peer(const job& current) const;
     bool needs_peer(const job& current) const;
+    state::verdict grant_role(const state::state_change& wanted);
     static bool peer_removes(const volume& target, const state::state_change& wanted);
     std::optional<state::state_change> wish_of_peer(const wire::state_request& request) const;
     void answer(volume_number number, bool connection, state::verdict result);

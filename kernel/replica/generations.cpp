@@ -98,8 +98,9 @@ void generations::set_flags(volume& target, const state::volume_state& after) co
 void generations::go_on(volume& target, const state::volume_state& before,
                         const state::volume_state& after, bool peer_was_out) {
     state::volume_state known = after;
-    if (target.at_peer.lacks_it()) {
-        known.peer_role = role::unknown; // it is not in this volume that it writes
+    // It is not in this volume that it writes; or it makes the generations for that itself.
+    if (target.at_peer.lacks_it() || all_.peer.is_numbered()) {
+        known.peer_role = role::unknown;
     }
     switch (state::generation_after(before, known, target.disk->generation())) {
     case state::new_generation::now:
@@ -155,14 +156,18 @@ void generations::make_new(volume& target) {
         target.state.disk == disk::failed) {
         return;
     }
+    begin(target, state::new_current(target.disk->generation(), all_.world.random_number(),
+                                     target.state.role));
+}
+
+void generations::begin(volume& target, const state::generation& next) {
     target.new_generation_due = false;
     target.generation_is_idle = false;
     local_disk& own = *target.disk;
     if (target.unstored.current == 0) {
         target.unstored.before = own.generation();
     }
-    own.set_generation(
-        state::new_current(own.generation(), all_.world.random_number(), target.state.role));
+    own.set_generation(next);
     own.store_after_peer_writes();
     all_.peer.writes.generation_made(target);
     target.effective_generation = own.super.uuids.current;

@@ -5,6 +5,7 @@
 
 #include <functional>
 
+#include "kernel/state/generation.hpp"
 #include "kernel/state/types.hpp"
 
 namespace lockstep::replica {
@@ -22,6 +23,8 @@ public:
 
     // Makes a new current generation now; writes that the peer lacks wait until it is stored.
     void make_new(volume& target);
+    // The same with one that is given.
+    void begin(volume& target, const state::generation& next);
     // Makes those that were put off while I/O was suspended.
     void make_due();
     // Stores the generation that has been set: the same writes wait until that is done.

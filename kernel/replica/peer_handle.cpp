@@ -27,6 +27,13 @@ void peer_handle::link_established(bool resolve_conflicts) {
 
 void peer_handle::link_lost(channel, int error) {
     machinery& all = peer_.all;
+    const bool was_up = peer_.link.up;
+    peer_.commits.peer_closed();
+    peer_.connecting.peer_closed();
+    if (was_up && !peer_.link.up) {
+        all.settle(); // it was waited for
+        return;
+    }
     if (peer_.common.connection == connection::disconnecting) {
         all.states.disconnect_at_once({}, parting::by_command);
     } else if (peer_.common.connection == connection::tear_down) {
@@ -80,6 +87,7 @@ outcome peer_handle::connect(const connect_arguments& arguments) {
     }
     peer_.handshake.set_discard_my_data(arguments.discard_my_data);
     peer_.handshake.set_tentative(arguments.tentative);
+    peer_.node_ids = arguments.node_ids;
     outcome begun = begin_connecting(all, arguments.net);
     if (begun.ok) {
         all.settle();

@@ -3,11 +3,13 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <span>
 
 #include "kernel/base/bytes.hpp"
 #include "kernel/options/options.hpp"
 #include "kernel/replica/outcome.hpp"
+#include "kernel/replica/peer_id.hpp"
 #include "kernel/replica/ports.hpp"
 
 namespace lockstep::replica {
@@ -19,6 +21,7 @@ struct connect_arguments {
     options::net_options net;
     bool discard_my_data = false;
     bool tentative = false;
+    std::optional<pair_ids> node_ids; // with them the language of DRBD 9 is offered, too
 };
 
 // One segment to send; valid until sent() or close_link().

@@ -14,6 +14,12 @@ constexpr std::size_t peers_max = 1;
 // Said by whatever counts on a resource being a pair, as the rules and the tools of DRBD 8.4 do.
 constexpr peer_id only_peer{0};
 
+// The node-id of this node and of a peer, as DRBD 9 configures them: different, and below 32.
+struct pair_ids {
+    std::uint32_t own = 0;
+    std::uint32_t peer = 0;
+};
+
 // One value for each peer, without an allocation.
 template <class Value>
 struct per_peer {

@@ -288,6 +288,10 @@ private:
                 all_.states.send_uuids(each->at_peer);
             }
             all_.states.send_state(each->at_peer);
+            if (was_primary_ && all_.peer.is_numbered()) {
+                all_.peer.sent.connect_again("DRBD 9 syncs a disk that is declared good only at a "
+                                             "promotion, or when it connects");
+            }
         }
         store_all(all_, done_);
     }

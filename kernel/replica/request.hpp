@@ -45,6 +45,7 @@ struct peer_half {
     bool settles_block = false;     // the peer has it, in a resync, and our disk not yet
     bool counted_in_flight = false; // see congestion
     instant sent_at = 0;
+    std::uint64_t position = 0; // see peer_acks
 
     bool under_way() const { return net == net_part::queued || net == net_part::sent; }
 };

@@ -73,6 +73,10 @@ state::sizes_decision decision_on(const peer_volume& target, const wire::sizes& 
 // The node that has decided first is followed: a demotion asks nobody, so that by the roles each
 // could wait for the other.
 bool is_source_of_new_part(const peer_volume& target) {
+    if (target.peer.is_numbered()) {
+        return target.numbered.is_source_of_new_part.value_or(state::is_source_after_grow(
+            target.whole_state(), target.peer.connecting.is_initiator()));
+    }
     return (target.sizes && (target.sizes->flags & wire::size_flag::awaits_resync) != 0) ||
            state::is_source_after_grow(target.whole_state(), target.peer.link.resolve_conflicts);
 }
@@ -80,6 +84,11 @@ bool is_source_of_new_part(const peer_volume& target) {
 bool becomes_target_of_new_part(const peer_volume& target) {
     return target.state.connection == connection::connected &&
            !state::one_disk_is_behind(target.whole_state()) && !is_source_of_new_part(target);
+}
+
+std::uint16_t flags_of(const resize_arguments& arguments) {
+    return (arguments.assume_clean ? wire::size_flag::no_resync : 0) |
+           (arguments.assume_peer_has_space ? wire::size_flag::forced : 0);
 }
 
 } // namespace
@@ -445,13 +454,14 @@ void size_changes::resize(volume& target, const disk_properties& properties,
         if (volume* found = all_.find(number)) {
             found->resizing = false;
         }
+        all_.peer.resizes.end(number);
         done(std::move(result));
     };
     if (!target.at_peer.connected()) {
         resize_now(target, properties, arguments, ended);
         return;
     }
-    all_.peer.keepalive.ping([this, number = target.number, properties, arguments, ended](bool) {
+    const auto go_on = [this, number = target.number, properties, arguments, ended] {
         all_.defer([this, number, properties, arguments, ended] {
             if (volume* found = all_.find(number)) {
                 // The disk may have grown again meanwhile, and its metadata have followed.
@@ -461,7 +471,22 @@ void size_changes::resize(volume& target, const disk_properties& properties,
                 ended(refused(busy, "the volume is gone", {}));
             }
         });
-    });
+    };
+    if (!all_.peer.is_numbered()) {
+        all_.peer.keepalive.ping([go_on](bool) { go_on(); });
+        return;
+    }
+    all_.peer.resizes.ask(target.number, arguments.size_sectors, flags_of(arguments),
+                          [this, go_on, ended](bool agreed) {
+                              if (agreed) {
+                                  go_on();
+                                  return;
+                              }
+                              all_.defer([ended] {
+                                  ended(refused(busy, "the peer has not agreed to a resize",
+                                                "wait until both are connected and in sync"));
+                              });
+                          });
 }
 
 void size_changes::resize_now(volume& target, const disk_properties& properties,
@@ -561,11 +586,18 @@ void size_changes::tell_peer(peer_volume& target, const resize_arguments& argume
     if (!target.connected()) {
         return;
     }
+    if (target.peer.is_numbered()) {
+        if (!target.peer.resizes.commit(target)) {
+            target.peer.sent.connect_again("the size has changed while the two connected");
+        } else if (grew && !arguments.assume_clean &&
+                   target.state.peer_disk >= disk::inconsistent) {
+            resync_new_part(target);
+        }
+        return;
+    }
     target.resize_pending |= grew; // or by one before, which is not answered yet
     target.size_asked = true;
-    std::uint16_t flags = arguments.assume_clean ? wire::size_flag::no_resync : 0;
-    flags |= arguments.assume_peer_has_space ? wire::size_flag::forced : 0;
-    send(target, 0, flags);
+    send(target, 0, flags_of(arguments));
 }
 
 } // namespace lockstep::replica

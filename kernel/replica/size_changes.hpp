@@ -34,6 +34,7 @@ public:
     void peer_is_refused(volume& target);
     // The device may become larger than it is when the peer has said what its disk can carry.
     bool may_grow(const peer_volume& target) const;
+    std::uint64_t capacity_now(const volume& target) const;
     // The part that was added is synced from the Primary (or the node that resolves conflicts).
     void resync_new_part(peer_volume& target);
     // The same if the device has grown while a disk was Negotiating, and that is over.
@@ -50,7 +51,6 @@ private:
     // Takes a size that is not smaller than usable data; new bits are set unless `clean`. `done`
     // when it is stored. With a disk only while its requests are held.
     void change(volume& target, std::uint64_t sectors, bool clean, std::function<void(bool)> done);
-    std::uint64_t capacity_now(const volume& target) const;
     void announce(volume& target, std::uint64_t sectors);
     bool may_be_in_use(const volume& target) const;
     std::uint32_t block_of_peer(const peer_volume& target) const;

@@ -306,11 +306,22 @@ void state_changes::at_change(volume& target, const state::volume_state& before,
     if (sends_data(before) != sends_data(after) ||
         sends_out_of_sync(before) != sends_out_of_sync(after)) {
         all_.epochs.close_current();
+        all_.peer.acks.lose_count();
     }
     note_change(target, before, after);
     all_.generations.at_change(target, before, after);
     all_.peer.resync.at_change(target.at_peer, before, after);
     all_.peer.verify.at_change(target.at_peer, before, after);
+    if (all_.peer.is_numbered()) {
+        all_.peer.reports.at_change(target.at_peer, before, after);
+    }
+}
+
+void state_changes::ask_for_comparison(peer_volume& target) {
+    target.owes_comparison = true;
+    all_.sizes.send(target, 0, 0);
+    send_uuids(target);
+    send_state(target);
 }
 
 // A disk that is being attached is none yet: the in-kernel DRBD answers with its UUIDS when a disk
@@ -320,12 +331,14 @@ void state_changes::send_state(peer_volume& target) {
     const bool follows_uuids = target.handshake_due || target.hears_first;
     if (target.peer.link.up && !target.peer.handshake.before_parameters() && !follows_uuids) {
         state::volume_state told = target.whole_state();
-        if (told.disk == disk::attaching) {
+        if (told.disk == disk::attaching || target.numbered.disk_is_untold) {
             told.disk = disk::diskless;
         }
         target.last_sent_peer_disk = told.peer_disk;
         target.peer.link.send(channel::data, target.number, wire::command::state,
-                              wire::state_word{state::pack(told)});
+                              wire::state_word{target.peer.is_numbered()
+                                                   ? state::pack_numbered(told)
+                                                   : state::pack(told)});
     }
 }
 
@@ -365,7 +378,11 @@ void state_changes::send_uuids(peer_volume& target, std::uint64_t extra_flags) {
             : target.own.state.disk == disk::inconsistent) {
         out.flags |= wire::uuid_flag::inconsistent;
     }
-    target.peer.link.send(channel::data, target.number, wire::command::uuids, out);
+    if (target.peer.is_numbered()) {
+        target.peer.reports.send_uuids(target, out);
+    } else {
+        target.peer.link.send(channel::data, target.number, wire::command::uuids, out);
+    }
 }
 
 } // namespace lockstep::replica

@@ -57,6 +57,8 @@ public:
 
     // Sends what the peer must know.
     void send_state(peer_volume& target);
+    // All that the peer needs for a disk of ours that is Negotiating.
+    void ask_for_comparison(peer_volume& target);
     void send_uuids(peer_volume& target, std::uint64_t extra_flags = 0);
 
 private:

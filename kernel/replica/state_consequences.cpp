@@ -152,9 +152,12 @@ void state_changes::peer_lacks_volumes() {
 
 void state_changes::after_connection(volume& target, const state::volume_state& before,
                                      const state::volume_state& after) {
+    if (all_.peer.is_numbered()) {
+        all_.peer.reports.after_change(target.at_peer, before, after);
+    }
     // The sync UUID goes out before any STATE of the sync.
     if (!is_sync_source(before.connection) && is_sync_source(after.connection) &&
-        all_.peer.link.rules.version >= 96) {
+        all_.peer.link.rules.version >= 96 && !all_.peer.link.rules.has_node_ids()) {
         all_.peer.resync.send_sync_uuid(target.at_peer);
     }
     // The peer has attached a disk: it compares its generation with ours, which it has not heard
@@ -181,14 +184,12 @@ void state_changes::after_connection(volume& target, const state::volume_state& 
     const bool begins_negotiation =
         after.connection >= connection::connected && after.disk == disk::negotiating &&
         (before.disk == disk::attaching || before.connection < connection::connected);
-    // DRBD 9 hears of the disk when we connect anew: see meet_again().
+    // DRBD 9 hears of the disk when we connect anew (meet_again), or by a transaction.
     const bool is_told_later =
-        all_.peer.link.rules.peer_is_drbd_9 && before.connection >= connection::connected;
+        all_.peer.is_numbered() ||
+        (all_.peer.link.rules.peer_is_drbd_9 && before.connection >= connection::connected);
     if (begins_negotiation && !is_told_later) {
-        target.at_peer.owes_comparison = true;
-        all_.sizes.send(target.at_peer, 0, 0);
-        send_uuids(target.at_peer);
-        send_state(target.at_peer);
+        ask_for_comparison(target.at_peer);
     }
     const bool pause_changed = before.sync_paused_after != after.sync_paused_after ||
                                before.sync_paused_user != after.sync_paused_user;
@@ -264,6 +265,7 @@ void state_changes::forget_peer_of(peer_volume& target) {
     target.resize_pending = false;
     target.size_asked = false;
     target.owes_comparison = false;
+    target.numbered.forget_connection();
     if (!target.own.state.suspended()) {
         target.uuids.reset();
     }
@@ -275,6 +277,10 @@ void state_changes::clean_up_link() {
     all_.peer.keepalive.stop();
     all_.peer.receiver.stop();
     all_.peer.handshake.stop();
+    all_.peer.commits.link_lost();
+    all_.peer.connecting.link_lost();
+    all_.peer.resizes.link_lost();
+    all_.peer.acks.link_lost();
     all_.commands.link_lost();
     all_.epochs.link_lost();
     all_.peer.writes.link_lost();

@@ -154,16 +154,6 @@ comparison compare_both_ways(const handshake_input& input) {
     return found;
 }
 
-// A source that missed the end of a resync keeps its base, and makes no new generation when it goes
-// on alone. If the peer, which had finished, went on too, the identifiers call the first one merely
-// older. Its set bits betray it: a node in sync with the generation that the other went on from
-// has no base and nothing marked. Bits that are only left over from the resync, or from a crash,
-// look the same. Unless the disk says that they are (after_missed_end_of_sync), we choose a
-// rare false alarm over silently discarded writes. The in-kernel DRBD does not look.
-bool hides_changes(const replica_record& older) {
-    return older.uuids.bitmap != 0 && older.bits != 0;
-}
-
 // It had no base until it began a resync, and has completed nothing alone since. The other one
 // never took that resync up, and has written: so it is merely older, as it was before.
 bool has_only_begun_sync(const replica_record& older, const replica_record& newer) {
@@ -291,22 +281,6 @@ void solve_split_brain(handshake_decision& decision, const handshake_input& inpu
     solve_by_hand(decision, input);
 }
 
-// A source needs usable data. A Primary never becomes target, whatever rr-conflict says: the data
-// would change under those who use it. The in-kernel DRBD lets it happen for "violently".
-void check_direction(handshake_decision& decision, const handshake_input& input) {
-    if (decision.sync == sync_role::source && input.self.disk <= disk::inconsistent) {
-        decision.refusal = refusal::source_inconsistent;
-        return;
-    }
-    const bool primary = input.self.role == role::primary && !decision.demote_first &&
-                         input.disk_in_state >= disk::consistent;
-    if (decision.sync != sync_role::target || !primary) {
-        return;
-    }
-    decision.handlers.pri_lost = input.rr_conflict == rr_conflict::call_pri_lost;
-    decision.refusal = refusal::target_is_primary;
-}
-
 void choose_direction(handshake_decision& decision, const handshake_input& input) {
     const int hidden = hidden_split_brain(input, decision.compared);
     const int result = hidden != 0 ? hidden : decision.compared.result;
@@ -373,6 +347,38 @@ std::optional<replica_record> after_missed_end_of_sync(const replica_record& sou
     ended.peer_is_out &= settings.freezes_alone;
     ended.crashed_primary &= !target_was_ahead; // that crash the resync has settled
     return ended;
+}
+
+// A source that missed the end of a resync keeps its base, and makes no new generation when it goes
+// on alone. If the peer, which had finished, went on too, the identifiers call the first one merely
+// older. Its set bits betray it: a node in sync with the generation that the other went on from
+// has no base and nothing marked. Bits that are only left over from the resync, or from a crash,
+// look the same. Unless the disk says that they are (after_missed_end_of_sync), we choose a
+// rare false alarm over silently discarded writes. The in-kernel DRBD does not look.
+bool hides_changes(const replica_record& older) {
+    return older.uuids.bitmap != 0 && older.bits != 0;
+}
+
+// A source needs usable data. A Primary never becomes target, whatever rr-conflict says: the data
+// would change under those who use it. The in-kernel DRBD lets it happen for "violently".
+void check_direction(handshake_decision& decision, const handshake_input& input) {
+    if (decision.sync == sync_role::source && input.self.disk <= disk::inconsistent) {
+        decision.refusal = refusal::source_inconsistent;
+        return;
+    }
+    const bool primary = input.self.role == role::primary && !decision.demote_first &&
+                         input.disk_in_state >= disk::consistent;
+    if (decision.sync != sync_role::target || !primary) {
+        return;
+    }
+    decision.handlers.pri_lost = input.rr_conflict == rr_conflict::call_pri_lost;
+    decision.refusal = refusal::target_is_primary;
+}
+
+handshake_decision decide_split_brain(const handshake_input& input, bool ambiguous) {
+    handshake_decision decision;
+    solve_split_brain(decision, input, ambiguous);
+    return decision;
 }
 
 handshake_decision decide(const handshake_input& input) {

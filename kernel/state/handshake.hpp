@@ -184,6 +184,11 @@ std::optional<replica_record> after_missed_end_of_sync(const replica_record& sou
 
 handshake_decision decide(const handshake_input& input);
 
+// Steps of that which are the same among nodes with numbers (numbered_handshake.hpp).
+handshake_decision decide_split_brain(const handshake_input& input, bool ambiguous);
+void check_direction(handshake_decision& decision, const handshake_input& input);
+bool hides_changes(const replica_record& older);
+
 // We have marks and no generation for them, as after a freeze, and our data count: we are the only
 // Primary, or the peer is Outdated. The in-kernel DRBD begins no resync then, and would call its
 // disk UpToDate without these blocks.

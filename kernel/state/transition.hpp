@@ -124,6 +124,11 @@ volume_state apply(const volume_state& now, const state_change& wanted);
 // CONN_ST_CHG_REQ: neither in what it asks nor in what it understands.
 state_change to_drbd_9(const state_change& wanted);
 state_change from_drbd_9(const state_change& asked);
+// The word of STATE among nodes with numbers has those of the disks, too, and says whether its
+// sender has quorum: we always have.
+inline constexpr std::uint32_t quorum_bit = 1U << 23U;
+std::uint32_t pack_numbered(const volume_state& value);
+volume_state unpack_numbered(std::uint32_t bits);
 
 // The change that makes `wanted` of any state: every field is named.
 state_change whole(const volume_state& wanted);

@@ -168,6 +168,14 @@ state_change from_drbd_9(const state_change& asked) {
                       [](std::uint32_t disk) { return disk > detaching_of_9 ? disk - 1 : disk; });
 }
 
+std::uint32_t pack_numbered(const volume_state& value) {
+    return to_drbd_9(whole(value)).value | quorum_bit;
+}
+
+volume_state unpack_numbered(std::uint32_t bits) {
+    return unpack(from_drbd_9({~0U, bits}).value);
+}
+
 volume_state apply(const volume_state& now, const state_change& wanted) {
     return unpack((pack(now) & ~wanted.mask) | (wanted.value & wanted.mask));
 }

@@ -94,7 +94,9 @@ void encode(byte_writer& to, const connection_features& value, const protocol&) 
     to.put(value.version_min);
     to.put(value.features);
     to.put(value.version_max);
-    to.put_zeros(60);
+    to.put(value.sender);
+    to.put(value.receiver);
+    to.put_zeros(52);
 }
 
 void encode(byte_writer& to, const auth_challenge& value, const protocol&) {
@@ -137,7 +139,7 @@ void encode(byte_writer& to, const sync_settings& value, const protocol& rules) 
     }
 }
 
-// The words after the versions are reserved: zero today, and not looked at, so that a later
+// The words after the node ids are reserved: zero today, and not looked at, so that a later
 // version may use them.
 template <>
 result<connection_features> decode(command code, const_byte_span payload, const protocol& rules) {
@@ -149,6 +151,8 @@ result<connection_features> decode(command code, const_byte_span payload, const 
     out.version_min = from.take<std::uint32_t>();
     out.features = from.take<std::uint32_t>();
     out.version_max = from.take<std::uint32_t>();
+    out.sender = from.take<std::uint32_t>();
+    out.receiver = from.take<std::uint32_t>();
     LOCKSTEP_CHECK(from.ok());
     if (out.version_max != 0 && out.version_max < out.version_min) {
         return fail(fmt::format("{}: version max {} is below version min {}", name(code),

@@ -1,7 +1,7 @@
 // Payloads that two nodes exchange before, or about, their settings: features, authentication,
 // PROTOCOL, SYNC_PARAM.
 //
-//   features      0 min u32   4 flags u32   8 max u32   12 zero u32   16 zero 7 x u64       (72)
+//   features      0 min u32   4 flags u32   8 max u32   12 sender u32   16 receiver u32     (72)
 //   PROTOCOL      0 protocol   4 after-sb-0pri   8 -1pri   12 -2pri   16 flags   20 two primaries,
 //                 each u32; from version 87 on 24 integrity-alg with its NUL
 //   SYNC_PARAM    0 rate u32; in version 88 4 verify-alg with its NUL

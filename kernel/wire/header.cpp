@@ -60,6 +60,14 @@ result<header> decode_header(const_byte_span bytes, const protocol& rules) {
                                                      : decode_short(bytes, rules);
 }
 
+bool begins_long_features(const_byte_span bytes) {
+    byte_reader from(bytes);
+    const auto magic = from.take<std::uint32_t>();
+    const auto volume_and_code = from.take<std::uint32_t>();
+    return magic == magic_100 &&
+           command{static_cast<std::uint16_t>(volume_and_code)} == command::connection_features;
+}
+
 void encode_header(byte_writer& to, const header& value) {
     const auto code = static_cast<std::uint16_t>(value.code);
     switch (value.kind) {

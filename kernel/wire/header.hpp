@@ -27,6 +27,9 @@ struct header {
 // suits it is not looked at: see check_packet().
 result<header> decode_header(const_byte_span bytes, const protocol& rules);
 
+// Whether these eight bytes begin CONNECTION_FEATURES under h100.
+bool begins_long_features(const_byte_span bytes);
+
 // Writes value.bytes() bytes.
 void encode_header(byte_writer& to, const header& value);
 

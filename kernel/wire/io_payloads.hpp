@@ -16,6 +16,7 @@ namespace lockstep::wire {
 
 // A block id is the requester's private handle, echoed byte for byte. These have a meaning:
 inline constexpr std::uint64_t block_id_resync = ~std::uint64_t{0}; // all resync traffic
+inline constexpr std::uint64_t block_id_skipped = 4710;             // OV_RESULT of DRBD 9
 inline constexpr std::uint64_t block_id_in_sync = 4711;             // OV_RESULT
 inline constexpr std::uint64_t block_id_out_of_sync = 4712;         // OV_RESULT
 

@@ -25,6 +25,7 @@ enum class tail : std::uint8_t {
     verify,       // algorithm name with NUL in version 88
     queue_limits, // 24 bytes with feature::write_same
     controller,   // 16 bytes from version 95 on
+    identifiers,  // u64 each, up to 32 of records and 32 of history
     unused,       // never sent by 8.4, refused
 };
 
@@ -53,13 +54,13 @@ constexpr std::array rows{
     row{c::rs_data_request, "RS_DATA_REQUEST", place::data, 24},
     row{c::sync_param, "SYNC_PARAM", place::data, 4, tail::verify, 0, 88},
     row{c::protocol, "PROTOCOL", place::data, 24, tail::integrity},
-    row{c::uuids, "UUIDS", place::data, 48},
+    row{c::uuids, "UUIDS", place::data, 48, tail::none, 0, 101},
     row{c::sizes, "SIZES", place::data, 32, tail::queue_limits},
     row{c::state, "STATE", place::data, 4},
-    row{c::sync_uuid, "SYNC_UUID", place::data, 8},
+    row{c::sync_uuid, "SYNC_UUID", place::data, 8, tail::none, 0, 101},
     row{c::auth_challenge, "AUTH_CHALLENGE", place::data, 0, tail::challenge},
     row{c::auth_response, "AUTH_RESPONSE", place::data, 0, tail::digest},
-    row{c::state_chg_req, "STATE_CHG_REQ", place::data, 8},
+    row{c::state_chg_req, "STATE_CHG_REQ", place::data, 8, tail::none, 0, 101},
     row{c::ping, "PING", place::meta, 0},
     row{c::ping_ack, "PING_ACK", place::meta, 0},
     row{c::recv_ack, "RECV_ACK", place::meta, 24},
@@ -70,7 +71,7 @@ constexpr std::array rows{
     row{c::neg_dreply, "NEG_DREPLY", place::meta, 24},
     row{c::neg_rs_dreply, "NEG_RS_DREPLY", place::meta, 24},
     row{c::barrier_ack, "BARRIER_ACK", place::meta, 8},
-    row{c::state_chg_reply, "STATE_CHG_REPLY", place::meta, 4},
+    row{c::state_chg_reply, "STATE_CHG_REPLY", place::meta, 4, tail::none, 0, 101},
     row{c::ov_request, "OV_REQUEST", place::data, 24, tail::none, 88},
     row{c::ov_reply, "OV_REPLY", place::data, 24, tail::digest, 88},
     row{c::ov_result, "OV_RESULT", place::meta, 24, tail::none, 88},
@@ -81,8 +82,8 @@ constexpr std::array rows{
     row{c::delay_probe, "DELAY_PROBE", place::both, 8},
     row{c::out_of_sync, "OUT_OF_SYNC", place::data, 16, tail::none, 95},
     row{c::rs_cancel, "RS_CANCEL", place::meta, 24, tail::none, 95},
-    row{c::conn_st_chg_req, "CONN_ST_CHG_REQ", place::data, 8, tail::none, 100},
-    row{c::conn_st_chg_reply, "CONN_ST_CHG_REPLY", place::meta, 4, tail::none, 100},
+    row{c::conn_st_chg_req, "CONN_ST_CHG_REQ", place::data, 8, tail::none, 100, 101},
+    row{c::conn_st_chg_reply, "CONN_ST_CHG_REPLY", place::meta, 4, tail::none, 100, 101},
     row{c::retry_write, "RETRY_WRITE", place::meta, 24, tail::none, 100},
     row{c::protocol_update, "PROTOCOL_UPDATE", place::data, 24, tail::integrity, 100},
     row{c::trim, "TRIM", place::data, 28},
@@ -90,6 +91,22 @@ constexpr std::array rows{
     row{c::rs_deallocated, "RS_DEALLOCATED", place::data, 16},
     row{c::write_same, "WSAME", place::data, 28, tail::unused},
     row{c::zeroes, "ZEROES", place::data, 28},
+    row{c::twopc_prepare, "TWOPC_PREPARE", place::data, 36, tail::none, 118},
+    row{c::twopc_prepare_resize, "TWOPC_PREP_RSZ", place::data, 36, tail::none, 118},
+    row{c::twopc_commit, "TWOPC_COMMIT", place::data, 36, tail::none, 118},
+    row{c::twopc_abort, "TWOPC_ABORT", place::data, 36, tail::none, 118},
+    row{c::twopc_yes, "TWOPC_YES", place::meta, 32, tail::none, 118},
+    row{c::twopc_no, "TWOPC_NO", place::meta, 32, tail::none, 118},
+    row{c::twopc_retry, "TWOPC_RETRY", place::meta, 32, tail::none, 118},
+    row{c::disconnect, "DISCONNECT", place::data, 0, tail::none, 118},
+    row{c::uuids110, "UUIDS110", place::data, 40, tail::identifiers, 118},
+    row{c::current_uuid, "CURRENT_UUID", place::data, 16, tail::none, 118},
+    row{c::dagtag, "DAGTAG", place::data, 8, tail::none, 118},
+    row{c::peer_ack, "PEER_ACK", place::meta, 16, tail::none, 118},
+    row{c::confirm_stable, "CONFIRM_STABLE", place::meta, 24, tail::none, 118},
+    row{c::peers_in_sync, "PEERS_IN_SYNC", place::meta, 24, tail::none, 118},
+    row{c::peer_dagtag, "PEER_DAGTAG", place::data, 12, tail::none, 118},
+    row{c::rs_cancel_ahead, "RS_CANCEL_AHEAD", place::meta, 24, tail::none, 118},
     row{c::enable_replication, "ENABLE_REPLICATION", place::data, 4, tail::none, 100},
     row{c::initial_meta, "INITIAL_META", place::fresh, 0},
     row{c::initial_data, "INITIAL_DATA", place::fresh, 0},
@@ -99,8 +116,8 @@ constexpr std::array rows{
 constexpr std::uint8_t no_row = 255;
 
 // Row of each small code: the check of every packet that arrives starts here.
-constexpr std::array<std::uint8_t, 64> index_of_rows() {
-    std::array<std::uint8_t, 64> out{};
+constexpr std::array<std::uint8_t, 96> index_of_rows() {
+    std::array<std::uint8_t, 96> out{};
     out.fill(no_row);
     for (std::size_t i = 0; i < rows.size(); ++i) {
         const auto value = static_cast<std::size_t>(rows[i].code);
@@ -155,6 +172,8 @@ length_range tail_lengths(const row& r, const protocol& rules) {
         return {1, digest};
     case tail::challenge:
         return {64, 128};
+    case tail::identifiers:
+        return {0, 64 * 8};
     case tail::words:
         return {0, static_cast<std::uint32_t>(rules.bitmap_bytes())};
     case tail::code:
@@ -235,7 +254,8 @@ length_range lengths(command code, const protocol& rules) {
 result<> check_command(command code, socket_kind socket, const protocol& rules) {
     const auto* const r = find(code);
     if (r == nullptr) {
-        return fail(fmt::format("{}: no such command in DRBD 8.4", unknown(code)));
+        return fail(fmt::format("{}: no such command in {}", unknown(code),
+                                rules.has_node_ids() ? "the agreed version" : "DRBD 8.4"));
     }
     if (r->rest == tail::unused) {
         return fail(fmt::format("{}: command is not in use", r->name));

@@ -2,7 +2,7 @@
 // can judge a header before it takes a single byte of the payload.
 //
 // Source: Linux 6.1 drivers/block/drbd/drbd_protocol.h (enum drbd_packet) and the command tables
-// of drbd_receiver.c.
+// of drbd_receiver.c; the same of drbd 9.3.3.
 #pragma once
 
 #include <string_view>
@@ -56,11 +56,27 @@ enum class command : std::uint16_t {
     conn_st_chg_reply = 0x2b,
     retry_write = 0x2c,
     protocol_update = 0x2d,
+    twopc_prepare = 0x2e,
+    twopc_abort = 0x2f,
+    dagtag = 0x30,
     trim = 0x31,
     rs_thin_req = 0x32,
     rs_deallocated = 0x33,
     write_same = 0x34,
+    twopc_prepare_resize = 0x35,
     zeroes = 0x36,
+    peer_ack = 0x40,
+    peers_in_sync = 0x41,
+    uuids110 = 0x42,
+    peer_dagtag = 0x43,
+    current_uuid = 0x44,
+    twopc_yes = 0x45,
+    twopc_no = 0x46,
+    twopc_commit = 0x47,
+    twopc_retry = 0x48,
+    confirm_stable = 0x49,
+    rs_cancel_ahead = 0x4a,
+    disconnect = 0x4b,
     // DRBD 9 sends it to a peer of 8.4, too: from now on it takes writes during the resync. That is
     // how 8.4 has always done it.
     enable_replication = 0x59,
@@ -76,7 +92,7 @@ enum class socket_kind : std::uint8_t { data, meta, fresh };
 // "data" and "meta", as logs call them.
 std::string_view name(socket_kind socket);
 
-// DRBD's name: "DATA", "RS_WRITE_ACK". "unknown packet" for a code that 8.4 does not have.
+// DRBD's name: "DATA", "RS_WRITE_ACK". "unknown packet" for a code that is not among them.
 std::string_view name(command code);
 bool is_known(command code);
 bool belongs_on(command code, socket_kind socket);

@@ -22,8 +22,8 @@ namespace lockstep::wire {
 template <class X>
 result<X> decode(command code, const_byte_span payload, const protocol& rules);
 
-// Enough for the header and the payload of every packet except bitmaps and data: the longest is
-// SYNC_PARAM89 behind h100.
+// Enough for the header and the payload of every packet except bitmaps, UUIDS110 and data: the
+// longest is SYNC_PARAM89 behind h100.
 inline constexpr std::size_t small_packet_bytes_max = 164;
 
 // Digest of data or response of an authentication: as many bytes as the algorithm gives.

@@ -11,6 +11,9 @@ namespace lockstep::wire {
 
 inline constexpr std::uint32_t version_min = 86;
 inline constexpr std::uint32_t version_max = 101;
+// The language of DRBD 9, whose nodes have numbers. Nobody speaks what lies between any more.
+inline constexpr std::uint32_t numbered_version_min = 118;
+inline constexpr std::uint32_t numbered_version_max = 121;
 
 // Before CONNECTION_FEATURES have crossed, packets have the form of the oldest version.
 inline constexpr std::uint32_t version_unagreed = 80;
@@ -20,7 +23,10 @@ inline constexpr std::uint32_t trim = 1;         // TRIM may be sent
 inline constexpr std::uint32_t thin_resync = 2;  // RS_THIN_REQ, RS_DEALLOCATED
 inline constexpr std::uint32_t write_same = 4;   // SIZES has queue limits; trims up to 128 MiB
 inline constexpr std::uint32_t write_zeroes = 8; // ZEROES may be sent
-inline constexpr std::uint32_t all = 15;
+inline constexpr std::uint32_t all = 15;         // of 8.4
+inline constexpr std::uint32_t twopc_v2 = 32;    // see twopc_request
+inline constexpr std::uint32_t skip_uuid = 64;   // a node without a disk hears of a skipped sync
+inline constexpr std::uint32_t numbered = all | twopc_v2 | skip_uuid;
 } // namespace feature
 
 enum class header_kind : std::uint8_t { h80, h95, h100 };
@@ -47,7 +53,7 @@ inline constexpr std::uint32_t trim_bytes_max = 128U << 20;
 struct protocol {
     std::uint32_t version = version_unagreed;
     std::uint32_t features = 0; // feature::*, those of both sides
-    // DRBD 9, which speaks the language of 8.4 but for some slips; see state::to_drbd_9().
+    // In whichever language. That of 8.4 it speaks with some slips; see state::to_drbd_9().
     bool peer_is_drbd_9 = false;
 
     bool operator==(const protocol&) const = default;
@@ -71,6 +77,9 @@ struct protocol {
     // DATA says itself which acknowledgement it wants; CONN_ST_CHG_REQ, RETRY_WRITE and
     // PROTOCOL_UPDATE exist.
     bool has_ack_flags() const { return version >= 100; }
+    // With them come two-phase commits, UUIDS110 and peer acks; SYNC_UUID is gone.
+    bool has_node_ids() const { return version >= numbered_version_min; }
+    bool has_twopc_v2() const { return (features & feature::twopc_v2) != 0; }
 
     // The header that a packet with this payload length is sent with.
     header_kind header_for(std::uint32_t payload_bytes) const;
@@ -91,6 +100,9 @@ struct connection_features {
     std::uint32_t version_min = wire::version_min;
     std::uint32_t version_max = wire::version_max; // 0 stands for version_min
     std::uint32_t features = feature::all;
+    // Node ids, which mean something from version 110 on.
+    std::uint32_t sender = 0;
+    std::uint32_t receiver = 0;
 };
 
 // The version that both know, and the features of both. An error, which means StandAlone and not

@@ -57,11 +57,18 @@ result<packet_stream::step> packet_stream::take(const_byte_span& bytes) {
 }
 
 result<packet_stream::step> packet_stream::take_header(const_byte_span& bytes) {
-    const auto wanted = rules_.header_bytes();
-    if (!collect(header_buffer_, buffered_header_, wanted, bytes)) {
+    protocol form = rules_;
+    if (!collect(header_buffer_, buffered_header_, form.header_bytes(), bytes)) {
         return step::more;
     }
-    auto head = decode_header(const_byte_span(header_buffer_).first(wanted), rules_);
+    // CONNECTION_FEATURES has the header of the lowest version that its sender speaks.
+    if (form.version == version_unagreed && begins_long_features(header_buffer_)) {
+        form.version = version_max;
+        if (!collect(header_buffer_, buffered_header_, form.header_bytes(), bytes)) {
+            return step::more;
+        }
+    }
+    auto head = decode_header(header_buffer_, form);
     if (!head) {
         return stop(std::move(head.error()));
     }

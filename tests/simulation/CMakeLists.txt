@@ -24,11 +24,17 @@ lockstep_test(simulation SOURCES scenario_test.cpp DEPENDS kernel/replica
 
 include(${CMAKE_SOURCE_DIR}/tests/support/fixtures.cmake)
 lockstep_unpack_fixtures(wire9 captures.tar.xz)
-lockstep_test(simulation_drbd_9_recordings
-              SOURCES drbd_9_recordings_test.cpp recorded_peer.cpp ../support/drbd_capture.cpp
-                      ../support/tcp_capture.cpp
-              DEPENDS kernel/replica LIBRARIES simulation_world fmt::fmt LABELS simulation)
-lockstep_use_fixtures(simulation_drbd_9_recordings)
+add_library(simulation_recorded_peer STATIC recorded_peer.cpp ../support/drbd_capture.cpp
+            ../support/tcp_capture.cpp)
+target_include_directories(simulation_recorded_peer PRIVATE ${CMAKE_SOURCE_DIR}/tests)
+target_link_libraries(simulation_recorded_peer PUBLIC simulation_world fmt::fmt)
+foreach(subject IN ITEMS drbd_9_recordings numbered_recordings versions)
+  lockstep_test(simulation_${subject} SOURCES ${subject}_test.cpp DEPENDS kernel/replica
+                LIBRARIES simulation_recorded_peer LABELS simulation)
+  lockstep_use_fixtures(simulation_${subject})
+endforeach()
+target_compile_definitions(simulation_versions PRIVATE
+  LOCKSTEP_COMPATIBILITY_PAGE="${CMAKE_SOURCE_DIR}/doc/compatibility.md")
 lockstep_test(simulation_allocation
               SOURCES allocation_test.cpp ../support/allocation_count.cpp DEPENDS kernel/replica
               LIBRARIES simulation_world LABELS simulation)
@@ -111,6 +117,13 @@ add_test(NAME simulation_foreign COMMAND simulate --foreign --seed 1 --count 300
 add_test(NAME simulation_lie COMMAND simulate --story lie --seed 1 --count 100)
 set_tests_properties(simulation_foreign simulation_lie PROPERTIES LABELS simulation TIMEOUT 300)
 
+# In the language of DRBD 9.
+add_test(NAME simulation_numbered COMMAND simulate --numbered --seed 1 --count 500)
+add_test(NAME simulation_numbered_swarm COMMAND simulate --numbered --swarm --seed 1 --count 1500)
+add_test(NAME simulation_numbered_growing COMMAND simulate --numbered --growing --seed 1 --count 100)
+set_tests_properties(simulation_numbered simulation_numbered_swarm simulation_numbered_growing
+                     PROPERTIES LABELS simulation TIMEOUT 300)
+
 # Each rule undone in a copy of the code, and found out. It takes the longest, and so begins first.
 add_test(NAME simulation_sabotage
          COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/sabotage.py ${CMAKE_BINARY_DIR})
@@ -118,9 +131,10 @@ set_tests_properties(simulation_sabotage PROPERTIES LABELS simulation TIMEOUT 60
 
 # All but those that draw fresh seeds.
 get_property(histories DIRECTORY PROPERTY TESTS)
-list(FILTER histories EXCLUDE REGEX "^simulation_(fresh|sabotage|once_failed|drbd_9_recordings)")
+list(FILTER histories EXCLUDE REGEX "^simulation_(fresh|sabotage|once_failed|.*_recordings|versions)")
 lockstep_same_each_time(TESTS ${histories})
-lockstep_same_each_time(TESTS simulation_drbd_9_recordings READS ${CMAKE_BINARY_DIR}/fixtures/wire9)
+lockstep_same_each_time(TESTS simulation_drbd_9_recordings simulation_numbered_recordings
+                        READS ${CMAKE_BINARY_DIR}/fixtures/wire9)
 lockstep_same_each_time(TESTS simulation_once_failed READS ${CMAKE_CURRENT_SOURCE_DIR})
 # What it compiles is in the tree.
 lockstep_same_each_time(TESTS simulation_sabotage

@@ -223,6 +223,34 @@ void a_resync_whose_begin_was_missed_is_taken_part_in(void**) {
     it.check(!it.logged(b, "by rule 71"), "B has nothing to correct");
 }
 
+// It would wait for a digest behind ZEROES, until the connection is given up.
+void with_data_integrity_zeroes_reach_it_as_data(void**) {
+    nine_story it;
+    it.up_without_sync();
+    it.check(it.primary(a), "promoted");
+    unsigned packets = 0;
+    it.net.tamper = [&](unsigned, replica::channel, std::vector<std::byte>& bytes) {
+        for (std::size_t at = 0; at + header <= bytes.size(); ++at) {
+            packets += load_big<std::uint64_t>(&bytes[at]) == (std::uint64_t{magic} << 32U | 0x36U)
+                           ? 1
+                           : 0;
+        }
+    };
+    for (const char* algorithm : {"", "crc32c"}) {
+        auto net = small_pair().net;
+        net.data_integrity_alg = algorithm;
+        for (auto& each : it.nodes) {
+            it.check(each->peer().change_net_options(net).ok, "net-options");
+        }
+        it.run_for(second);
+        it.write_one(a, 0);
+        it.write_zeroes(a, 0, 0, 4096);
+        it.run_for(second);
+        assert_int_equal(packets, 1);
+        it.converge();
+    }
+}
+
 } // namespace
 
 int main() {
@@ -235,6 +263,7 @@ int main() {
         cmocka_unit_test(a_primary_attaches_no_disk_that_is_not_compared),
         cmocka_unit_test(a_generation_that_begins_with_us_in_it_is_ours),
         cmocka_unit_test(a_resync_whose_begin_was_missed_is_taken_part_in),
+        cmocka_unit_test(with_data_integrity_zeroes_reach_it_as_data),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

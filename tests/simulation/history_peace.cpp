@@ -227,7 +227,7 @@ void history::make_peace() {
         if (round == 3) {
             // A disk that is refused while they are connected is attached first, and what an old
             // version can't do takes an upgrade.
-            net.dialect = {};
+            net.dialect = net.dialect.is_numbered() ? net.dialect : network_dialect{};
             for (auto& each : world_.nodes) {
                 ask([&](replica::on_outcome done) {
                     each->peer().disconnect(true, std::move(done));

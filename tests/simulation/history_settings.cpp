@@ -122,6 +122,15 @@ void draw_congestion(random_source& random, history_settings& drawn) {
     }
 }
 
+void draw_numbered(random_source& random, history_settings& drawn) {
+    drawn.node.v09_bitmaps = std::max(drawn.node.v09_bitmaps, 1U);
+    drawn.node.node_id = static_cast<std::uint32_t>(random.below(format::peers_max));
+    drawn.dialect = {121, 0x6f, false};
+    if (random.percent(25)) {
+        drawn.dialect = {static_cast<std::uint32_t>(random.between(118, 121)), 0xf, false};
+    }
+}
+
 } // namespace
 
 history_settings draw_settings(random_source& random, const run_options& given) {
@@ -144,6 +153,9 @@ history_settings draw_settings(random_source& random, const run_options& given) 
         if (apart.percent(70)) {
             drawn.node.node_id = static_cast<std::uint32_t>(apart.below(format::peers_max));
         }
+    }
+    if (given.numbered) {
+        draw_numbered(apart, drawn);
     }
     if (given.congested) {
         draw_congestion(apart, drawn);

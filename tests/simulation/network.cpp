@@ -193,15 +193,19 @@ void network::pump(connection& link, unsigned side, std::size_t which) {
 }
 
 // The first packet of the data channel is CONNECTION_FEATURES under a header of 8 bytes: lowest
-// version, features, highest version, then zeros, of which a Lockstep node uses bytes 16 to 23.
+// version, features, highest version, node ids. A Lockstep node has its mark in the bytes 48 to 55,
+// and, where it offers no node ids, in 16 to 23.
 void network::speak_dialect(std::uint64_t position, std::vector<std::byte>& bytes) const {
     constexpr std::uint64_t header = 8;
-    std::array<std::byte, 24> wanted{};
+    std::array<std::byte, 56> wanted{};
+    if (position >= header + wanted.size()) {
+        return;
+    }
     store_big(wanted.data() + 4, dialect.features);
     store_big(wanted.data() + 8, dialect.version_max);
     for (std::uint64_t at = header + 4; at < header + wanted.size(); ++at) {
         const bool in_words = at < header + 12;
-        const bool in_mark = at >= header + 16 && !dialect.marked;
+        const bool in_mark = at >= header + 20 && !dialect.marked;
         if ((in_words || in_mark) && at >= position && at - position < bytes.size()) {
             bytes[at - position] = wanted[at - header];
         }

@@ -41,6 +41,8 @@ struct network_dialect {
     std::uint32_t version_max = 101;
     std::uint32_t features = 15;
     bool marked = true; // as a Lockstep node
+
+    bool is_numbered() const { return version_max >= 118 && !marked; }
 };
 
 class network {

@@ -182,6 +182,9 @@ replica::outcome node::connect(bool discard_my_data) {
     replica::connect_arguments arguments;
     arguments.net = settings_.net;
     arguments.discard_my_data = discard_my_data;
+    if (settings_.node_id) {
+        arguments.node_ids = {*settings_.node_id + side_, *settings_.node_id + 1 - side_};
+    }
     return peer().connect(arguments);
 }
 

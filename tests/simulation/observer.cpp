@@ -30,7 +30,9 @@ bool observer::stored_as_primary(unsigned side) const {
 bool observer::left_marks(unsigned side) const {
     for (volume_number number = 0; number < settings_.node.volumes; ++number) {
         const auto stored = read_superblock(at(side).metadata_at(number));
-        if (fell_[side] && stored.uuids.bitmap != 0 &&
+        // Nodes with numbers can't tell each other that a disk has only failed to store an end.
+        const bool may_have_failed = settings_.dialect.is_numbered() && settings_.disk_errors;
+        if ((fell_[side] || may_have_failed) && stored.uuids.bitmap != 0 &&
             stored.uuids.bitmap != stored.unbroken_sync) {
             return true;
         }

@@ -21,6 +21,7 @@ struct run_options {
     bool dense = false;        // more faults and commands, on small devices
     bool swarm = false;        // few kinds of them in each history, and these often
     bool congested = false;    // protocol A, and a Primary that does not wait for a slow link
+    bool numbered = false;     // each node takes the other for DRBD 9, and speaks its language
     bool foreign = false;      // each node takes the other for the in-kernel DRBD
     bool v09 = false;          // the metadata are of DRBD 9
     std::string story;         // "resync", "demote", ..., "lie"; empty: any or none

@@ -27,7 +27,19 @@ bool matters(const support::drbd_packet& packet) {
     case command::rs_data_reply:
     case command::rs_write_ack:
     case command::write_ack:
+    case command::twopc_prepare:
+    case command::twopc_commit:
+    case command::twopc_yes:
+    case command::peer_ack:
         return true;
+    case command::data:
+    case command::barrier:
+        return packet.rules.has_node_ids();
+    case command::uuids110: {
+        const auto said =
+            wire::decode<wire::uuids110>(packet.head.code, packet.payload, packet.rules);
+        return said && (said->flags & wire::uuid_flag::skip_initial_sync) != 0;
+    }
     case command::uuids: {
         const auto said = wire::decode<wire::uuids>(command::uuids, packet.payload, packet.rules);
         return said && (said->flags & wire::uuid_flag::skip_initial_sync) != 0;
@@ -65,7 +77,7 @@ void recorded_peer::start() {
     ++connections;
     directions_ = {};
     of(channel::meta).from_engine.restart(wire::socket_kind::meta);
-    of(channel::meta).from_engine.set_rules({wire::version_max, wire::feature::all});
+    of(channel::meta).from_engine.set_rules(said_.back().rules);
     of_side(0)->link_established(true);
     go_on();
 }
@@ -101,7 +113,10 @@ void recorded_peer::go_on() {
 }
 
 void recorded_peer::say_next() {
-    const support::drbd_packet& packet = said_[next_++];
+    support::drbd_packet packet = said_[next_++];
+    if (adapt) {
+        adapt(packet);
+    }
     // The host has dealt with the first ones, and PING is answered when it comes.
     if (packet.head.code == command::initial_data || packet.head.code == command::initial_meta ||
         packet.head.code == command::ping_ack) {
@@ -176,7 +191,7 @@ void recorded_peer::hear(channel which, const_byte_span bytes) {
 void recorded_peer::hear_packet(channel which, const wire::packet_stream& packets) {
     const command code = packets.head().code;
     if (code == command::connection_features) {
-        of(which).from_engine.set_rules({wire::version_max, wire::feature::all});
+        of(which).from_engine.set_rules(said_.back().rules);
     }
     if (code == command::ping) {
         std::array<std::byte, wire::header_bytes_max> header{};

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <array>
+#include <functional>
 #include <map>
 #include <optional>
 #include <vector>
@@ -23,6 +24,8 @@ public:
 
     // All that the engine has sent but for PING_ACK.
     std::vector<support::drbd_packet> heard;
+    // May change a packet before it is said.
+    std::function<void(support::drbd_packet&)> adapt;
     unsigned connections = 0;
     bool is_over() const { return next_ == said_.size(); }
     // What the engine has to say before the recording goes on.

@@ -47,7 +47,7 @@ void say_seed(int signal) {
 
 // What repeats one of them.
 std::string command_of(const run_options& options, const std::string& program, bool cluster) {
-    const std::array<std::pair<bool, std::string_view>, 13> flags = {{
+    const std::array<std::pair<bool, std::string_view>, 14> flags = {{
         {cluster, "--cluster"},
         {options.wide, "--wide"},
         {options.growing, "--growing"},
@@ -58,6 +58,7 @@ std::string command_of(const run_options& options, const std::string& program, b
         {options.swarm, "--swarm"},
         {options.congested, "--congested"},
         {options.foreign, "--foreign"},
+        {options.numbered, "--numbered"},
         {options.v09, "--v09"},
         {options.ignore_flush, "--ignore-flush"},
         {options.ignore_fua, "--ignore-fua"},
@@ -105,6 +106,8 @@ int main(int argc, char** argv) try {
     app.add_flag("--congested", options.congested, "on-congestion is pull-ahead or disconnect")
         ->excludes("--cluster");
     app.add_flag("--foreign", options.foreign, "each node takes the other for the in-kernel DRBD")
+        ->excludes("--cluster");
+    app.add_flag("--numbered", options.numbered, "for DRBD 9: protocol versions 118 to 121")
         ->excludes("--cluster");
     app.add_flag("--v09", options.v09, "the metadata of a pair are of DRBD 9")
         ->excludes("--cluster");

@@ -74,6 +74,18 @@ inline constexpr wire::command all_commands[] = {
     wire::command::connection_features,
 };
 
+// What the versions 118 to 121 add.
+inline constexpr wire::command numbered_commands[] = {
+    wire::command::twopc_prepare,   wire::command::twopc_abort,
+    wire::command::dagtag,          wire::command::twopc_prepare_resize,
+    wire::command::peer_ack,        wire::command::peers_in_sync,
+    wire::command::uuids110,        wire::command::peer_dagtag,
+    wire::command::current_uuid,    wire::command::twopc_yes,
+    wire::command::twopc_no,        wire::command::twopc_commit,
+    wire::command::twopc_retry,     wire::command::confirm_stable,
+    wire::command::rs_cancel_ahead, wire::command::disconnect,
+};
+
 // Calls visit(payload_type<X>{}) with the structure of a known command.
 template <class Visitor>
 auto with_payload_type(wire::command code, Visitor&& visit) {
@@ -104,6 +116,7 @@ auto with_payload_type(wire::command code, Visitor&& visit) {
     case ov_result:
     case rs_is_in_sync:
     case rs_cancel:
+    case rs_cancel_ahead:
     case retry_write:
         return visit(payload_type<wire::block_ack>{});
     case out_of_sync:
@@ -141,6 +154,25 @@ auto with_payload_type(wire::command code, Visitor&& visit) {
         return visit(payload_type<wire::state_reply>{});
     case wire::command::connection_features:
         return visit(payload_type<wire::connection_features>{});
+    case twopc_prepare:
+    case twopc_prepare_resize:
+    case twopc_commit:
+    case twopc_abort:
+        return visit(payload_type<wire::twopc_request>{});
+    case twopc_yes:
+    case twopc_no:
+    case twopc_retry:
+        return visit(payload_type<wire::twopc_reply>{});
+    case wire::command::uuids110:
+        return visit(payload_type<wire::uuids110>{});
+    case wire::command::current_uuid:
+        return visit(payload_type<wire::current_uuid>{});
+    case wire::command::dagtag:
+        return visit(payload_type<wire::dagtag>{});
+    case wire::command::peer_ack:
+        return visit(payload_type<wire::peer_ack>{});
+    case wire::command::confirm_stable:
+        return visit(payload_type<wire::confirm_stable>{});
     case bitmap:
     case compressed_bitmap:
         return visit(payload_type<bitmap_payload>{});
@@ -148,8 +180,11 @@ auto with_payload_type(wire::command code, Visitor&& visit) {
     case become_sync_source:
     case write_same:
     case enable_replication:
+    case peers_in_sync:
+    case peer_dagtag:
         return visit(payload_type<unused_payload>{});
     case unplug_remote:
+    case disconnect:
     case ping:
     case ping_ack:
     case initial_meta:

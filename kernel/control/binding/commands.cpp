@@ -378,6 +378,9 @@ void resource_target::commands::connect(const request& what, const on_reply& don
     arguments.net = *options;
     arguments.discard_my_data = what.discard_my_data;
     arguments.tentative = what.tentative;
+    if (what.node_id && what.peer_node_id) {
+        arguments.node_ids = {*what.node_id, *what.peer_node_id};
+    }
     const replica::outcome end = resource_.peer(replica::only_peer).connect(arguments);
     if (!end.ok) {
         around_.clear_addresses();

@@ -252,6 +252,8 @@ result<numbered_target::plan> numbered_target::connect(const request& what,
     }
     request made = what;
     made.what = command::connect;
+    made.node_id = node_->node_id;
+    made.peer_node_id = peer.node_id;
     made.local_address = peer.local_address;
     made.peer_address = peer.peer_address;
     add_settings(made, options::section::net, object::connection, peer.settings);

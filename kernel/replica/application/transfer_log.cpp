@@ -20,6 +20,7 @@ constexpr instant barrier_put_off_max = milliseconds(10);
 void epoch::reset() {
     number = 0;
     writes = 0;
+    confirmed = 0;
     closed = false;
     barrier_sent = false;
     hurried = false;
@@ -232,7 +233,7 @@ void transfer_log::barrier_acknowledged(const wire::barrier_ack& ack) {
         oldest = epochs_.front();
     }
     if (oldest == nullptr || !oldest->barrier_sent || oldest->number != number ||
-        oldest->writes != ack.set_size) {
+        oldest->writes - oldest->confirmed != ack.set_size) {
         all_.states.drop_link(
             state::connection::protocol_error,
             fmt::format("BARRIER_ACK {} for {} writes does not fit barrier {} for {} writes",
@@ -241,11 +242,13 @@ void transfer_log::barrier_acknowledged(const wire::barrier_ack& ack) {
         return;
     }
     retire(*oldest);
+    all_.peer.acks.send_noted();
 }
 
 void transfer_log::retire(epoch& which) {
     while (app_request* write = which.requests.pop_front()) {
         write->of = nullptr;
+        all_.peer.acks.note_stable(*write);
         all_.peer.sent.covered_by_barrier(*write);
     }
     while (app_request* flush = which.flushes.pop_front()) {

@@ -33,6 +33,7 @@ struct in_log {};
 struct epoch : list_hook<in_log> {
     std::uint32_t number = 0;
     std::uint32_t writes = 0;      // DATA, TRIM and ZEROES packets of it
+    std::uint32_t confirmed = 0;   // of these by CONFIRM_STABLE, and so not by BARRIER_ACK
     std::uint64_t link_serial = 0; // of the connection that it is for
     bool closed = false;
     bool barrier_sent = false;

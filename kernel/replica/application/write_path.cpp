@@ -134,7 +134,7 @@ bool write_path::cut_part(volume& target, io_request& from) {
         const bool has_data =
             from.op == io_request::operation::read || from.op == io_request::operation::write;
         const bool zeroes_as_data = from.op == io_request::operation::write_zeroes &&
-                                    all_.peer.link.up && !all_.peer.link.rules.has_write_zeroes();
+                                    all_.peer.link.up && !all_.peer.sent.peer_takes_zeroes();
         if (has_data || zeroes_as_data) {
             // Without a link as the last peer took it: it may come back before this is written.
             size = std::min({size, max_io_bytes,

@@ -37,7 +37,8 @@ format::placement placement_of(const disk_properties& properties) {
 // A Secondary connects anew for it (meet_again). A Primary can't, and all that it writes would wait
 // for the comparison.
 bool is_never_compared(const machinery& all) {
-    return all.peer.link.rules.peer_is_drbd_9 && all.common.role == state::role::primary;
+    return all.peer.link.rules.peer_is_drbd_9 && !all.peer.is_numbered() &&
+           all.common.role == state::role::primary;
 }
 
 error never_compared() {
@@ -450,7 +451,8 @@ void disk_management::finish_attach(volume& target) {
     all_.continuity.disk_attached();
     job->done({});
     let_waiting_begin(*job);
-    if (target.at_peer.connected() && all_.peer.link.rules.peer_is_drbd_9) {
+    if (target.at_peer.connected() && all_.peer.link.rules.peer_is_drbd_9 &&
+        !all_.peer.is_numbered()) {
         all_.defer([this] { meet_again(all_); });
     }
 }

@@ -16,14 +16,18 @@ using wire::command;
 
 namespace {
 
-// A word in the part of CONNECTION_FEATURES that 8.4 sends as zeros and does not read
-// (drbd_receiver.c, drbd_do_features): tells two Lockstep nodes from an in-kernel peer.
-constexpr std::uint64_t lockstep_mark = 0x4c4f434b53544550; // "LOCKSTEP"
-constexpr std::size_t mark_offset = 16;
-constexpr std::size_t incarnation_offset = 24; // 0, or of the sender's engine
-constexpr std::size_t lease_offset = 32;       // of the sender's reads, in ms; 0: none
-constexpr std::size_t rules_offset = 40; // what it knows of rules that were added later, as bits
-constexpr std::size_t features_bytes = 72;
+// Among nodes with numbers it covers the id of the one that answers.
+wire::digest response_to(const wire::auth_challenge& challenge, const peer& with,
+                         std::uint32_t pair_ids::*who) {
+    std::array<std::byte, sizeof challenge.bytes + 4> text{};
+    byte_writer to(text);
+    to.put_bytes(challenge.view());
+    if (with.is_numbered()) {
+        to.put((*with.node_ids).*who);
+    }
+    return hmac_of(with.net.cram_hmac_alg, with.net.shared_secret,
+                   const_byte_span(text).first(to.written()));
+}
 
 } // namespace
 
@@ -78,6 +82,7 @@ void handshake::stop() {
     peer_discards_ = false;
     peer_tentative_ = false;
     integrity_.clear();
+    early_settings_.reset();
     peer_.each_volume([](peer_volume& each) {
         each.handshake_sent = false;
         each.presence = peer_presence::unknown;
@@ -88,18 +93,10 @@ void handshake::link_established(bool resolve_conflicts) {
     peer_.link.start(resolve_conflicts);
     phase_ = phase::features;
     deadline_.arm(all_.now() + patience());
-    std::array<std::byte, wire::header_bytes_max + features_bytes> packet{};
-    const std::size_t size = wire::encode_packet(
-        packet, peer_.link.rules, 0, command::connection_features, wire::connection_features{});
-    std::byte* const features = packet.data() + size - features_bytes;
-    store_big(features + mark_offset, lockstep_mark);
-    store_big(features + incarnation_offset, all_.incarnation);
-    store_big(features + lease_offset, std::uint64_t{peer_.lease.offered_ms()});
     told_stayed_ = all_.continuity.unbroken();
-    store_big(features + rules_offset, rule_survivor_counts | rule_unbroken_sync |
-                                           rule_stayed_disk | (told_stayed_ ? has_stayed : 0));
-    peer_.link.send_bytes(channel::data, 0, command::connection_features,
-                          const_byte_span(packet).subspan(size - features_bytes, features_bytes));
+    peer_.offer.send({all_.incarnation, peer_.lease.offered_ms(),
+                      rule_survivor_counts | rule_unbroken_sync | rule_stayed_disk |
+                          (told_stayed_ ? has_stayed : 0)});
 }
 
 void handshake::unexpected(command code) {
@@ -145,37 +142,36 @@ void handshake::features_received(const wire::connection_features& features,
         unexpected(command::connection_features);
         return;
     }
-    const auto agreed = wire::agree({}, features);
-    if (!agreed) {
-        all_.states.disconnect_at_once(agreed.error().text());
+    const auto agreement = peer_.offer.received(features, payload);
+    if (!agreement) {
         return;
     }
+    const wire::protocol& agreed = agreement->rules;
     const bool only_the_first =
         std::ranges::all_of(all_.volumes, [](const auto& entry) { return entry.first == 0; });
-    if (!agreed->has_volumes() && !only_the_first) {
+    if (!agreed.has_volumes() && !only_the_first) {
         all_.states.disconnect_at_once(fmt::format(
             "the peer speaks protocol version {} at most, which carries volume 0 only: split the "
             "volumes into resources of their own, or upgrade the peer",
-            agreed->version));
+            agreed.version));
         return;
     }
-    peer_is_lockstep_ = payload.size() == features_bytes &&
-                        load_big<std::uint64_t>(payload.data() + mark_offset) == lockstep_mark;
-    peer_incarnation_ =
-        peer_is_lockstep_ ? load_big<std::uint64_t>(payload.data() + incarnation_offset) : 0;
-    peer_lease_ms_ = peer_is_lockstep_ ? load_big<std::uint64_t>(payload.data() + lease_offset) : 0;
-    peer_rules_ = peer_is_lockstep_ ? load_big<std::uint64_t>(payload.data() + rules_offset) : 0;
-    peer_.link.rules = *agreed;
-    peer_.link.last_data_bytes = std::min(agreed->data_bytes(), max_io_bytes);
-    peer_.link.input(channel::data).set_rules(*agreed);
-    peer_.link.input(channel::meta).set_rules(*agreed);
+    const lockstep_words words = agreement->lockstep.value_or(lockstep_words{});
+    peer_is_lockstep_ = agreement->lockstep.has_value();
+    peer_incarnation_ = words.incarnation;
+    peer_lease_ms_ = words.lease_ms;
+    peer_rules_ = words.rules;
+    peer_.link.rules = agreed;
+    peer_.link.last_data_bytes = std::min(agreed.data_bytes(), max_io_bytes);
+    peer_.link.input(channel::data).set_rules(agreed);
+    peer_.link.input(channel::meta).set_rules(agreed);
     all_.log(log_level::info,
              fmt::format("Handshake successful: Agreed network protocol version {}{}",
-                         agreed->version, peer_is_lockstep_ ? " (Lockstep)" : ""));
+                         agreed.version, peer_is_lockstep_ ? " (Lockstep)" : ""));
     all_.log(log_level::info,
-             fmt::format("Feature flags enabled on protocol level: {:#x}", agreed->features));
+             fmt::format("Feature flags enabled on protocol level: {:#x}", agreed.features));
     if (peer_.net.cram_hmac_alg.empty()) {
-        enter_parameters();
+        authenticated();
         return;
     }
     phase_ = phase::challenge;
@@ -197,7 +193,7 @@ void handshake::challenge_received(const wire::auth_challenge& challenge) {
     }
     phase_ = phase::response;
     wire::auth_response response;
-    response.hmac = hmac_of(peer_.net.cram_hmac_alg, peer_.net.shared_secret, challenge.view());
+    response.hmac = response_to(challenge, peer_, &pair_ids::own);
     peer_.link.send(channel::data, 0, command::auth_response, response);
 }
 
@@ -206,8 +202,7 @@ void handshake::response_received(const wire::auth_response& response) {
         unexpected(command::auth_response);
         return;
     }
-    const auto right =
-        hmac_of(peer_.net.cram_hmac_alg, peer_.net.shared_secret, own_challenge_.view());
+    const auto right = response_to(own_challenge_, peer_, &pair_ids::peer);
     if (!(response.hmac == right)) {
         const std::string differs =
             response.hmac.size != right.size
@@ -223,10 +218,20 @@ void handshake::response_received(const wire::auth_response& response) {
         return;
     }
     all_.log(log_level::info, fmt::format("Peer authenticated using {} bytes HMAC", right.size));
-    enter_parameters();
+    authenticated();
 }
 
-void handshake::enter_parameters() {
+void handshake::authenticated() {
+    if (!peer_.is_numbered()) {
+        enter_parameters();
+        return;
+    }
+    phase_ = phase::proposal;
+    deadline_.cancel();
+    peer_.connecting.begin();
+}
+
+void handshake::enter_parameters(const std::function<void()>& before_volumes) {
     phase_ = phase::parameters;
     peer_.lease.peer_met(peer_is_lockstep_, peer_lease_ms_);
     peer_.link.resume_receiving();
@@ -243,6 +248,15 @@ void handshake::enter_parameters() {
     }
     peer_.keepalive.start();
     send_protocol(command::protocol);
+    if (early_settings_) {
+        protocol_received(*std::exchange(early_settings_, std::nullopt));
+    }
+    if (!peer_.link.up) {
+        return;
+    }
+    if (before_volumes) {
+        before_volumes();
+    }
     all_.epochs.mark_what_peer_lacks();
     peer_.each_volume([this](peer_volume& each) {
         each.lost_writes |= each.left_unflushed && peer_was_restarted(each);
@@ -270,7 +284,9 @@ void handshake::send_volume(peer_volume& target) {
     all_.sizes.send(target, target.own.size_sectors, 0);
     // Blocks that are marked because the device grows now are to be in our UUIDS.
     target.handshake_due = all_.sizes.may_grow(target) && !target.sizes;
-    target.hears_first = peer_.link.rules.peer_is_drbd_9;
+    target.hears_first = peer_.is_numbered()
+                             ? peer_.connecting.is_open() && !peer_.connecting.is_initiator()
+                             : peer_.link.rules.peer_is_drbd_9;
     if (target.may_catch_up()) {
         store_before_generation(target);
     }
@@ -282,6 +298,10 @@ void handshake::send_volume(peer_volume& target) {
 // Our UUIDS follow the peer's SIZES, which are read when the superblock is stored.
 void handshake::store_before_generation(peer_volume& target) {
     target.handshake_due = true;
+    read_on_when_stored(target);
+}
+
+void handshake::read_on_when_stored(peer_volume& target) {
     peer_.link.pause_data(target.number);
     target.own.disk->store_superblock(
         [this, number = target.number, serial = peer_.link.serial](bool) {
@@ -351,6 +371,9 @@ void handshake::send_generation(peer_volume& target) {
     target.handshake_due = false;
     if (target.hears_first) {
         return;
+    }
+    if (peer_.is_numbered() && !target.own.has_disk()) {
+        peer_.reports.send_presented(target);
     }
     all_.states.send_uuids(target);
     target.handshake_sent = true;
@@ -422,6 +445,10 @@ bool handshake::settings_fit(const wire::connection_settings& settings) {
 }
 
 void handshake::protocol_received(const wire::connection_settings& settings) {
+    if (awaits_proposal()) {
+        early_settings_ = settings;
+        return;
+    }
     if (!settings_fit(settings)) {
         return;
     }
@@ -481,6 +508,9 @@ void handshake::sync_settings_received(peer_volume& target, const wire::sync_set
         if (digest_size(settings.checksum.view())) {
             peer_.net.csums_alg = settings.checksum.view();
         }
+    }
+    if (rules.has_node_ids()) {
+        return; // each node has rates of its own
     }
     target.own.options.resync_rate_kib = settings.rate_kib;
     if (rules.has_resync_controller()) {

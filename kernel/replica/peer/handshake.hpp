@@ -9,16 +9,20 @@
 //     parameters   PROTOCOL; per volume SYNC_PARAM,       PROTOCOL; per volume SYNC_PARAM, SIZES,
 //                  SIZES, UUIDS, STATE                    UUIDS, STATE
 //
+// Nodes with numbers have the phase `proposal` before `parameters`: see connect_commit.hpp.
 // Anything else before `parameters` drops the connection.
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "kernel/replica/peer/two_phase_commit.hpp"
 #include "kernel/replica/timers.hpp"
 #include "kernel/state/handshake.hpp"
+#include "kernel/state/numbered_handshake.hpp"
 #include "kernel/state/peer_state.hpp"
 #include "kernel/wire/payloads.hpp"
 
@@ -81,20 +85,37 @@ public:
     void peer_removes(peer_volume& target);
     // UUIDS and STATE: with SIZES, or when the peer's SIZES have been taken.
     void send_generation(peer_volume& target);
+    void peer_was_heard(peer_volume& target);
+    // The peer's next packet waits for our superblock.
+    void read_on_when_stored(peer_volume& target);
+
+    // --- for the two-phase commit by which nodes with numbers connect ---
+    bool awaits_proposal() const { return phase_ == phase::proposal; }
+    void enter_parameters(const std::function<void()>& before_volumes = {});
+    // What state_received() would come to. It ends the connection unless that is yes.
+    vote vote_on(const peer_volume& target, const wire::state_word& word) const;
+    bool is_dry_run() const { return tentative_ || peer_tentative_; }
+    instant patience() const;
 
 private:
-    enum class phase : std::uint8_t { idle, features, challenge, response, parameters };
+    enum class phase : std::uint8_t { idle, features, challenge, response, proposal, parameters };
 
-    instant patience() const;
     void let_waiting_go();
     bool authenticates() const { return phase_ == phase::challenge || phase_ == phase::response; }
-    void enter_parameters();
+    void authenticated();
     void store_before_generation(peer_volume& target);
     bool needs_generation_for_marks(const peer_volume& target) const;
     void note_missing(const state::volume_state& reported);
     bool peer_was_restarted(const peer_volume& target) const;
     bool settings_fit(const wire::connection_settings& settings);
     void adopt_settings(const wire::connection_settings& settings);
+    state::peer_state_facts facts_of(const peer_volume& target, const wire::state_word& word) const;
+    state::handshake_input input_of(const peer_volume& target,
+                                    const state::peer_state_facts& facts) const;
+    // By the table of the language that is spoken.
+    state::numbered_decision decision_on(const peer_volume& target,
+                                         const state::handshake_input& input) const;
+    bool presents_other_data(const peer_volume& target, const state::volume_state& reported) const;
     bool decide(peer_volume& target, const state::peer_state_facts& facts, bool& take_over,
                 state::connection& next);
     void mark_all(peer_volume& target, const state::peer_state_facts& facts,
@@ -102,7 +123,6 @@ private:
     bool demote_victim();
     void call_handlers(peer_volume& target, const state::handshake_decision& decision);
     void follow_generation(peer_volume& target, const wire::uuids& uuids);
-    void peer_was_heard(peer_volume& target);
     void take_missed_start(peer_volume& target);
     void skip_initial_sync(peer_volume& target, const wire::uuids& uuids);
     bool has_all_that_was_sent(const peer_volume& target) const;
@@ -117,6 +137,7 @@ private:
     std::vector<std::function<void()>> waiting_;
     wire::auth_challenge own_challenge_;
     std::string integrity_;
+    std::optional<wire::connection_settings> early_settings_; // came before the proposal
     bool peer_is_lockstep_ = false;
     std::uint64_t peer_incarnation_ = 0; // of its engine; 0: not known
     std::uint64_t peer_lease_ms_ = 0;

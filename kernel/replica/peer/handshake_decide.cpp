@@ -58,7 +58,7 @@ void handshake::uuids_received(peer_volume& target, const wire::uuids& uuids) {
         skip_initial_sync(target, uuids);
     }
     follow_generation(target, uuids);
-    if (target.hears_first && target.own.disk != nullptr &&
+    if (target.hears_first && !peer_.is_numbered() && target.own.disk != nullptr &&
         target.own.state.disk >= disk::negotiating) {
         take_missed_start(target);
     }
@@ -90,7 +90,8 @@ void handshake::follow_generation(peer_volume& target, const wire::uuids& uuids)
     const bool both_have_all = now.connection == connection::connected &&
                                now.disk == disk::up_to_date && now.peer_disk == disk::up_to_date &&
                                now.role == role::secondary && now.peer_role == role::primary;
-    if (!peer_.link.rules.peer_is_drbd_9 || !both_have_all || target.own.disk == nullptr) {
+    if (!peer_.link.rules.peer_is_drbd_9 || peer_.is_numbered() || !both_have_all ||
+        target.own.disk == nullptr) {
         return;
     }
     const auto own = target.own.disk->generation();
@@ -169,9 +170,13 @@ void handshake::state_received(peer_volume& target, const wire::state_word& word
         state::unpack(word.bits).connection == connection::ahead) {
         peer_.resync.overtaken(target);
     }
-    state::peer_state_facts facts;
-    facts.own = target.whole_state();
-    facts.reported = state::unpack(word.bits);
+    state::peer_state_facts facts = facts_of(target, word);
+    if (presents_other_data(target, facts.reported)) {
+        all_.states.drop_link(connection::network_failure,
+                              "the Primary has no disk, and has named another generation than the "
+                              "Secondary has. If that stays so, attach its disk, or demote it");
+        return;
+    }
     // A full sync needs no bitmaps; where they are exchanged the peer has compared something.
     const connection there = facts.reported.connection;
     const bool in_full_sync =
@@ -198,14 +203,6 @@ void handshake::state_received(peer_volume& target, const wire::state_word& word
         return;
     }
     note_missing(facts.reported);
-    facts.peer_uuids_known = target.uuids.has_value();
-    facts.peer_uuids_old = target.uuids_are_old;
-    facts.peer_inconsistent =
-        target.uuids && (target.uuids->flags & wire::uuid_flag::inconsistent) != 0;
-    facts.consider_resync = target.consider_resync;
-    facts.peer_restarted = peer_was_restarted(target);
-    facts.bits_left = target.own.disk != nullptr ? target.own.disk->bits.weight() : 0;
-    facts.bits_failed = target.run.failed_bits;
     if (target.run.ended_there && facts.reported.disk == disk::inconsistent) {
         // It has had an error since, and our end of the resync must not call it UpToDate.
         target.run.ended_there = false;
@@ -247,6 +244,9 @@ void handshake::state_received(peer_volume& target, const wire::state_word& word
         return;
     case state::peer_state_meaning::take:
         finish_state(target, facts, view, view.connection);
+        if (peer_.is_numbered()) {
+            peer_.reports.follow_resync(target, there);
+        }
         return;
     case state::peer_state_meaning::handshake:
         break;
@@ -271,51 +271,7 @@ void handshake::state_received(peer_volume& target, const wire::state_word& word
 bool handshake::decide(peer_volume& target, const state::peer_state_facts& facts, bool& take_over,
                        connection& next) {
     local_disk& own = *target.own.disk;
-    state::handshake_input input;
-    input.self.uuids = own.generation();
-    // Compared as they were sent, so that both nodes see the same numbers. A peer that attaches its
-    // disk now gets ours after this decision.
-    const bool peer_attaches = target.connected() && target.state.peer_disk == disk::diskless;
-    input.self.bits = peer_attaches ? own.bits.weight() : target.last_sent_bits;
-    input.self.sync_is_unbroken =
-        peer_attaches ? tells_of_unbroken_sync(target) : target.last_sent_unbroken;
-    input.self.discard_my_data = discard_my_data_;
-    input.self.crashed_primary = target.own.crashed_primary;
-    input.self.disk = target.own.state.disk == disk::negotiating ? target.own.negotiated_disk
-                                                                 : target.own.state.disk;
-    // As it was sent: a demotion by the policy may have come in between, for another volume.
-    input.self.role = demoted_in_link_ == peer_.link.serial ? role::primary : target.own.state.role;
-    input.self.peer_is_out = target.last_sent_peer_disk == disk::outdated;
-    input.self.has_stayed =
-        told_stayed_ || (peer_attaches ? tells_of_staying(target) : target.last_sent_stayed);
-    input.self.is_idle = target.is_idle();
-    const wire::uuids& peer = *target.uuids;
-    input.peer.uuids = {peer.current, peer.bitmap, {peer.history1, peer.history2}};
-    input.peer.bits = peer.bits_set;
-    input.peer.discard_my_data =
-        (peer.flags & wire::uuid_flag::discard_my_data) != 0 || peer_discards_;
-    input.peer.crashed_primary = (peer.flags & wire::uuid_flag::crashed_primary) != 0;
-    input.peer.disk = state::real_peer_disk(facts.reported.disk, facts.peer_inconsistent);
-    input.peer.role = facts.reported.role;
-    input.peer.peer_is_out = facts.reported.peer_disk == disk::outdated;
-    input.peer.has_stayed =
-        (peer_rules_ & has_stayed) != 0 || (peer.flags & wire::uuid_flag::stayed) != 0;
-    input.peer.is_idle = (peer.flags & wire::uuid_flag::idle) != 0;
-    input.peer.sync_is_unbroken = (peer.flags & wire::uuid_flag::unbroken_sync) != 0;
-    input.disk_in_state = target.own.state.disk;
-    input.protocol_version = peer_.link.rules.version;
-    input.features = peer_.link.rules.features;
-    input.resolve_conflicts = peer_.link.resolve_conflicts;
-    input.peer_is_lockstep = peer_is_lockstep_;
-    input.survivor_counts = (peer_rules_ & rule_survivor_counts) != 0;
-    input.freezes_alone = target.own.options.fencing == options::fencing::resource_and_stonith;
-    input.is_asynchronous = peer_.net.protocol != options::protocol::c;
-    input.after_sb_0pri = peer_.net.after_sb_0pri;
-    input.after_sb_1pri = peer_.net.after_sb_1pri;
-    input.after_sb_2pri = peer_.net.after_sb_2pri;
-    input.always_asbp = peer_.net.always_asbp;
-    input.rr_conflict = peer_.net.rr_conflict;
-    input.dry_run = tentative_ || peer_tentative_;
+    state::handshake_input input = input_of(target, facts);
     const auto missed_end = state::after_missed_end_of_sync(input.self, input.peer, input);
     if (missed_end) {
         input.self = *missed_end;
@@ -323,7 +279,7 @@ bool handshake::decide(peer_volume& target, const state::peer_state_facts& facts
         input.peer =
             state::after_missed_end_of_sync(input.peer, input.self, input).value_or(input.peer);
     }
-    auto decision = state::decide(input);
+    auto decision = decision_on(target, input);
     // A refusal may be all the answer that an older version gives.
     if (!decision.refused() && state::answers_later(facts)) {
         auto view = state::look_at_peer_state(facts);
@@ -337,14 +293,22 @@ bool handshake::decide(peer_volume& target, const state::peer_state_facts& facts
                          input.self.bits, input.self.discard_my_data ? 1 : 0));
     all_.log(log_level::info, target,
              fmt::format("peer {} bits:{} flags:{}", state::text(input.peer.uuids).view(),
-                         input.peer.bits, peer.flags));
+                         input.peer.bits, target.uuids->flags));
     if (decision.demote_first && !demote_victim()) {
         input.demotion_refused = true;
-        decision = state::decide(input);
+        decision = decision_on(target, input);
     }
     all_.log(log_level::info, target,
              fmt::format("uuid_compare()={} by rule {}: {}", decision.compared.result,
-                         decision.compared.rule, decision.text()));
+                         decision.rule.empty() ? std::to_string(decision.compared.rule)
+                                               : std::string(decision.rule),
+                         decision.text()));
+    if (decision.amendment != state::amendment::none) {
+        peer_.reports.amend(target, decision.amendment);
+        all_.states.drop_link(connection::network_failure,
+                              "the generations do not say who has more: they connect anew");
+        return false;
+    }
     if (decision.kept_bits > 0) {
         all_.log(log_level::info, target,
                  fmt::format("No resync, but {} bits in bitmap!", decision.kept_bits));
@@ -416,6 +380,11 @@ void handshake::mark_all(peer_volume& target, const state::peer_state_facts& fac
     local_disk& own = *target.own.disk;
     all_.log(log_level::notice, target,
              "Writing the whole bitmap, full sync required after drbd_sync_handshake.");
+    if (peer_.is_numbered() && state::identity(target.uuids->current) == state::uuid_just_created) {
+        // The target takes that for its generation.
+        own.set_generation(state::ahead_of_peer(state::finish_sync_source(own.generation()),
+                                                all_.world.random_number()));
+    }
     own.set_flags(own.super.flags | format::md_flag::full_sync);
     own.bits.set_all();
     own.bits.mark_all_dirty();
@@ -557,7 +526,7 @@ void handshake::finish_state(peer_volume& target, const state::peer_state_facts&
             fmt::format("the peer's state can't be taken: {}", state::text(verdict)));
         return;
     }
-    if (agrees && target.own.disk != nullptr &&
+    if (agrees && target.own.disk != nullptr && !peer_.is_numbered() &&
         state::peer_begins_to_write(target.whole_state(), target.own.disk->generation())) {
         all_.generations.make_new(target.own);
     }

@@ -246,7 +246,11 @@ bool online_verify::refused(peer_volume& target, const wire::block_ack& ack, boo
     if (target.state.connection != connection::verify_s) {
         return true;
     }
-    if (cancelled) {
+    if (cancelled && peer_.link.rules.peer_is_drbd_9) {
+        ++target.run.skipped_bits; // and it waits for no result
+        compared(target, ack.sector, size, true);
+        tick(target);
+    } else if (cancelled) {
         conclude(target, ack.sector, size, true); // a write is going to make it so
     } else {
         // Not known to be equal counts as out of sync.
@@ -281,7 +285,10 @@ void online_verify::result_received(peer_volume& target, const wire::block_ack& 
     if (target.state.connection != connection::verify_t) {
         return;
     }
-    compared(target, ack.sector, ack.size_bytes, ack.block_id == wire::block_id_in_sync);
+    const bool is_skipped = ack.block_id == wire::block_id_skipped;
+    target.run.skipped_bits += is_skipped ? 1 : 0;
+    compared(target, ack.sector, ack.size_bytes,
+             is_skipped || ack.block_id == wire::block_id_in_sync);
     target.marks.advance(all_.now(), target.run.left_bits);
     if (target.run.left_bits == 0) {
         finish(target);
@@ -318,6 +325,12 @@ void online_verify::end(peer_volume& target) {
     const std::uint64_t found = target.run.out_of_sync_bits;
     all_.log(log_level::info, target,
              fmt::format("Online verify done: {} block(s) of 4 KiB out of sync", found));
+    if (target.run.skipped_bits > 0) {
+        all_.log(log_level::notice, target,
+                 fmt::format("{} block(s) were not compared: the peer leaves out what lies near "
+                             "a write. Verify again when less is written",
+                             target.run.skipped_bits));
+    }
     target.run = {};
     all_.states.change(target, state::state_change{}.with(connection::connected),
                        state::change_kind::hard);

@@ -6,15 +6,20 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 
 #include "kernel/base/check.hpp"
 #include "kernel/options/options.hpp"
 #include "kernel/replica/peer/bitmap_exchange.hpp"
 #include "kernel/replica/peer/congestion.hpp"
+#include "kernel/replica/peer/connect_commit.hpp"
 #include "kernel/replica/peer/handshake.hpp"
 #include "kernel/replica/peer/keepalive.hpp"
 #include "kernel/replica/peer/link.hpp"
+#include "kernel/replica/peer/numbered_reports.hpp"
+#include "kernel/replica/peer/offer.hpp"
 #include "kernel/replica/peer/online_verify.hpp"
+#include "kernel/replica/peer/peer_acks.hpp"
 #include "kernel/replica/peer/peer_epochs.hpp"
 #include "kernel/replica/peer/peer_reads.hpp"
 #include "kernel/replica/peer/peer_requests.hpp"
@@ -22,8 +27,10 @@
 #include "kernel/replica/peer/peer_writes.hpp"
 #include "kernel/replica/peer/read_lease.hpp"
 #include "kernel/replica/peer/receiver.hpp"
+#include "kernel/replica/peer/resize_commit.hpp"
 #include "kernel/replica/peer/resync.hpp"
 #include "kernel/replica/peer/sent_writes.hpp"
+#include "kernel/replica/peer/two_phase_commit.hpp"
 #include "kernel/replica/peer/write_conflicts.hpp"
 #include "kernel/replica/status.hpp"
 #include "kernel/replica/volume.hpp"
@@ -42,6 +49,7 @@ public:
     const peer_id id;
     link_ports& sockets;
     options::net_options net;
+    std::optional<pair_ids> node_ids;
     bool has_net = false;                 // from `connect` on, until it stands alone
     parting parted = parting::by_command; // the last time
 
@@ -67,6 +75,14 @@ public:
     resync_runner resync;
     online_verify verify;
     replica::congestion congestion;
+    replica::offer offer;
+    // These have work only in the language of DRBD 9.
+    two_phase_commit commits;
+    connect_commit connecting;
+    resize_commit resizes;
+    numbered_reports reports;
+    peer_acks acks;
+    bool is_numbered() const { return link.up && link.rules.has_node_ids(); }
 
     // The volume as this peer has it.
     peer_volume& of(volume& own) const {

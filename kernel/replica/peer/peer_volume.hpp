@@ -16,6 +16,7 @@
 #include "kernel/replica/ports.hpp"
 #include "kernel/replica/request.hpp"
 #include "kernel/replica/timers.hpp"
+#include "kernel/state/numbered_handshake.hpp"
 #include "kernel/state/types.hpp"
 #include "kernel/wire/bitmap_transfer.hpp"
 #include "kernel/wire/payloads.hpp"
@@ -36,6 +37,7 @@ struct sync_run {
     std::uint64_t stop_sector = ~std::uint64_t{0}; // verify
     std::uint64_t start_sector = 0;                // verify
     std::uint64_t out_of_sync_bits = 0;            // verify: found
+    std::uint64_t skipped_bits = 0;                // verify: not compared by DRBD 9
     std::uint32_t in_flight = 0;                   // requests
     std::uint64_t in_flight_sectors = 0;
     std::uint64_t stored_sets = 0; // target: bitmap::sets() when its marks were last stored
@@ -61,6 +63,24 @@ struct peer_counters {
 // peer may speak of it at any moment.
 enum class peer_presence : std::uint8_t { unknown, silent, missing, there };
 
+// What only the language of DRBD 9 needs.
+struct numbered_facts {
+    state::numbered_record record;     // the rest of its last UUIDS110
+    state::claims claimed;             // in our last one
+    std::uint64_t presented = 0;       // in our last CURRENT_UUID
+    std::uint64_t presented_there = 0; // in its last one
+    bool insists = false;              // until the two are connected: state::claims_of()
+    bool disk_is_untold = false;       // it is Negotiating, and the peer has not agreed to that yet
+    bool holds_data = false;           // see resync_runner::hold_requests()
+    std::optional<bool> is_source_of_new_part; // by the COMMIT of a resize
+
+    void forget_connection() {
+        presented = presented_there = 0;
+        disk_is_untold = false;
+        is_source_of_new_part.reset();
+    }
+};
+
 struct peer_volume {
     peer_volume(volume& here, replica::peer& with, timers& clock, volume_number which,
                 std::function<void()> on_resync_tick)
@@ -76,6 +96,7 @@ struct peer_volume {
     peer_presence presence = peer_presence::unknown;
     std::optional<wire::uuids> uuids;
     std::optional<wire::sizes> sizes;
+    numbered_facts numbered;
     // What its disk is to become when Negotiating ends without a resync (or the link breaks).
     state::disk negotiated_peer_disk = state::disk::unknown;
     bool uuids_are_old = false;       // they were sent before our disk was attached

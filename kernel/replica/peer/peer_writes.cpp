@@ -137,6 +137,9 @@ void peer_writes::out_of_sync_received(peer_volume& target, const wire::block_ra
     if (target.own.disk != nullptr) {
         target.own.disk->bits.set(range.sector, range.size_bytes / 512);
     }
+    if (peer_.is_numbered()) {
+        peer_.reports.were_left_out(target);
+    }
 }
 
 // --- to the disk ---

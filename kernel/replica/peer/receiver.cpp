@@ -130,8 +130,26 @@ void receiver::packet(channel which, const wire::header& head, const_byte_span p
         meta_channel(head, payload);
     } else if (peer_.handshake.before_parameters()) {
         during_handshake(head, payload);
-    } else {
+    } else if (!transaction_packet(head, payload)) {
         data_channel(head, payload);
+    }
+}
+
+bool receiver::transaction_packet(const wire::header& head, const_byte_span payload) {
+    switch (head.code) {
+    case command::twopc_prepare:
+    case command::twopc_prepare_resize:
+    case command::twopc_commit:
+    case command::twopc_abort:
+        with<wire::twopc_request>(head, payload, [&](const auto& request) {
+            peer_.commits.request_received(head, request);
+        });
+        return true;
+    case command::disconnect:
+        peer_.connecting.disconnect_received();
+        return true;
+    default:
+        return false;
     }
 }
 
@@ -153,7 +171,14 @@ void receiver::during_handshake(const wire::header& head, const_byte_span payloa
         });
         return;
     default:
+        break;
+    }
+    if (!peer_.handshake.awaits_proposal()) {
         peer_.handshake.unexpected(head.code);
+    } else if (head.code == command::protocol) {
+        data_channel(head, payload);
+    } else {
+        transaction_packet(head, payload); // all else is said again within it
     }
 }
 
@@ -183,7 +208,16 @@ void receiver::data_channel(const wire::header& head, const_byte_span payload) {
         return;
     case command::delay_probe:
     case command::enable_replication:
+    case command::dagtag: // these two are for those who have a third node to think of
+    case command::peer_dagtag:
         return;
+    case command::state:
+        if (peer_.is_numbered() && head.volume == wire::whole_resource) {
+            with<wire::state_word>(
+                head, payload, [&](const auto& word) { peer_.reports.role_received(word.bits); });
+            return;
+        }
+        break;
     case command::connection_features:
     case command::auth_challenge:
     case command::auth_response:
@@ -220,6 +254,11 @@ void receiver::packet_for_missing(const wire::header& head, const_byte_span payl
         with<wire::state_request>(head, payload, [&](const auto& request) {
             all_.commands.request_for_missing(head.volume, request);
         });
+        return;
+    case command::state:
+        if (peer_.connecting.is_open()) {
+            peer_.connecting.volume_is_missing(head.volume);
+        }
         return;
     default:
         return;
@@ -259,8 +298,19 @@ bool receiver::volume_packet(const wire::header& head, peer_volume& target,
         });
         return true;
     case command::state:
-        with<wire::state_word>(
-            head, payload, [&](const auto& word) { peer_.handshake.state_received(target, word); });
+        with<wire::state_word>(head, payload, [&](const auto& word) {
+            peer_.is_numbered() ? peer_.reports.state_received(target, word.bits)
+                                : peer_.handshake.state_received(target, word);
+        });
+        return true;
+    case command::uuids110:
+        with<wire::uuids110>(
+            head, payload, [&](const auto& uuids) { peer_.reports.uuids_received(target, uuids); });
+        return true;
+    case command::current_uuid:
+        with<wire::current_uuid>(head, payload, [&](const auto& uuid) {
+            peer_.reports.current_uuid_received(target, uuid);
+        });
         return true;
     case command::sync_uuid:
         with<wire::sync_uuid>(head, payload, [&](const auto& uuid) {
@@ -331,6 +381,19 @@ void receiver::meta_channel(const wire::header& head, const_byte_span payload) {
         peer_.keepalive.ping_answered();
         return;
     case command::delay_probe:
+    case command::peer_ack: // these two tell of a third node
+    case command::peers_in_sync:
+        return;
+    case command::twopc_yes:
+    case command::twopc_no:
+    case command::twopc_retry:
+        with<wire::twopc_reply>(head, payload, [&](const auto& reply) {
+            peer_.commits.reply_received(head.code, reply);
+        });
+        return;
+    case command::confirm_stable:
+        with<wire::confirm_stable>(head, payload,
+                                   [&](const auto& writes) { peer_.acks.confirmed(writes); });
         return;
     case command::barrier_ack:
         with<wire::barrier_ack>(head, payload,
@@ -376,7 +439,8 @@ void receiver::acknowledgement(const wire::header& head, peer_volume& target,
         return;
     case command::neg_rs_dreply:
     case command::rs_cancel:
-        peer_.resync.refused(target, ack, head.code == command::rs_cancel);
+    case command::rs_cancel_ahead:
+        peer_.resync.refused(target, ack, head.code != command::neg_rs_dreply);
         return;
     case command::rs_is_in_sync:
         peer_.resync.in_sync_received(target, ack);

@@ -64,6 +64,14 @@ peer_volume* resync_runner::still(const run_id& run) const {
 
 // --- beginning ---
 
+// A target of DRBD 9 does not wait for its source: it could have ended before we have begun.
+void resync_runner::hold_requests(peer_volume& target, bool holds) {
+    holds &= peer_.is_numbered();
+    if (std::exchange(target.numbered.holds_data, holds) != holds) {
+        holds ? peer_.link.hold_data() : peer_.link.release_data();
+    }
+}
+
 void resync_runner::prepare_full_sync(peer_volume& target, bool as_source) {
     if (target.own.disk == nullptr) {
         return;
@@ -106,6 +114,7 @@ void resync_runner::start_source(peer_volume& target) {
     target.run = {};
     target.run.helper_running = true;
     const run_id run = this_run(target);
+    hold_requests(target, target.state.connection != connection::ahead);
     all_.helpers.call_for_volume("before-resync-source", target.own, [this, run](int code) {
         all_.commands.when_answered([this, run, code] { begin_source(run, code); });
     });
@@ -146,6 +155,11 @@ void resync_runner::begin_source(const run_id& run, int code) {
     }
     started(*found);
     found->run.unannounced = unannounced;
+    hold_requests(*found, false);
+    if (local_disk& own = *found->own.disk; peer_.is_numbered() && own.generation().bitmap == 0) {
+        own.set_generation(state::ahead_of_peer(own.generation(), all_.world.random_number()));
+        all_.generations.store(found->own, [](bool) {});
+    }
     if (peer_.link.rules.version < 96) {
         send_sync_uuid(*found);
     }
@@ -238,8 +252,9 @@ void resync_runner::start_target(peer_volume& target, std::uint64_t sync_uuid) {
     if (target.own.disk == nullptr) {
         return;
     }
+    const auto as_target = peer_.is_numbered() ? state::as_numbered_target : state::adopt_sync_uuid;
     target.own.disk->set_generation(
-        state::adopt_sync_uuid(target.own.disk->generation(), sync_uuid, target.own.state.role));
+        as_target(target.own.disk->generation(), sync_uuid, target.own.state.role));
     // Only Inconsistent may be found after a crash from here on, so that is stored first.
     const auto verdict = all_.states.change(
         target, state::state_change{}.with(connection::sync_target).with(disk::inconsistent),
@@ -300,6 +315,9 @@ void resync_runner::at_change(peer_volume& target, const state::volume_state& be
     }
     if (ends || cut_off) {
         abandon(target);
+    }
+    if (after.connection == connection::starting_sync_s) {
+        hold_requests(target, true);
     }
     if (after.connection == connection::wf_sync_uuid && target.early_sync_uuid) {
         all_.defer([this, number = target.number] {
@@ -551,6 +569,7 @@ void resync_runner::cancel(peer_volume& target) {
 // bitmaps that were on their way are of no use to the next one.
 void resync_runner::abandon(peer_volume& target) {
     ++target.syncs_ended;
+    hold_requests(target, false);
     target.early_sync_uuid.reset();
     cancel(target);
     peer_.exchange.stop(target);

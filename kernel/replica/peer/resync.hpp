@@ -7,6 +7,8 @@
 //     source: WFBitMapS -> (before-resync-source) -> SyncSource: SYNC_UUID; request -> our disk ->
 //             RS_DATA_REPLY; RS_WRITE_ACK: bit cleared; STATE Connected of the target: PING, end
 //
+// Among nodes with numbers the source's STATE stands for SYNC_UUID.
+//
 // What keeps an old block from overwriting a new write: the source reads a block only when no write
 // in it is under way on its disk, and lets none begin until the reply is in the queue (behind which
 // that write's DATA follows); the target does overlapping writes in the order of arrival.
@@ -86,6 +88,7 @@ private:
     peer_volume* still(const run_id& run) const;
 
     void begin_source(const run_id& run, int code);
+    void hold_requests(peer_volume& target, bool holds);
     void cancel(peer_volume& target);
     void start_target(peer_volume& target, std::uint64_t sync_uuid);
     void started(peer_volume& target);

@@ -55,12 +55,17 @@ bool sent_writes::peer_gets_writes(volume& target) const {
     return peer_.link.up && sends_data(peer_.of(target).state);
 }
 
+// With data-integrity-alg DRBD 9 waits for a digest behind ZEROES, which has none.
+bool sent_writes::peer_takes_zeroes() const {
+    return peer_.link.rules.has_write_zeroes() &&
+           (!peer_.link.rules.peer_is_drbd_9 || peer_.net.data_integrity_alg.empty());
+}
+
 // Not if it was cut for another peer, which took more at a time.
 bool sent_writes::fits_link(const app_request& write) const {
     const auto& rules = peer_.link.rules;
-    const bool as_data =
-        write.op == io_request::operation::write ||
-        (write.op == io_request::operation::write_zeroes && !rules.has_write_zeroes());
+    const bool as_data = write.op == io_request::operation::write ||
+                         (write.op == io_request::operation::write_zeroes && !peer_takes_zeroes());
     return !as_data || write.size <= rules.data_bytes();
 }
 
@@ -95,6 +100,7 @@ void sent_writes::send(app_request& write) {
     volume& target = *write.target;
     all_.epochs.add(write);
     all_.epochs.send_due_barriers(*write.of);
+    peer_.acks.count(write);
     if (!peer_.link.up) {
         return; // the barrier could not be queued, and the connection was dropped
     }
@@ -132,7 +138,7 @@ void sent_writes::send_packet(app_request& write) {
                              write.buffer, &write);
         return;
     }
-    if (write.op == io_request::operation::discard || peer_.link.rules.has_write_zeroes()) {
+    if (write.op == io_request::operation::discard || peer_takes_zeroes()) {
         send_discard(write);
     } else {
         send_zeroes_as_data(write);

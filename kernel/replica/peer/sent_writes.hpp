@@ -16,6 +16,8 @@ public:
 
     bool peer_gets_writes(volume& target) const;
     bool needs_peer_flush(const volume& target) const;
+    // As ZEROES; else they go as data.
+    bool peer_takes_zeroes() const;
     bool fits_link(const app_request& write) const;
     static constexpr const char* does_not_fit =
         "a write is larger than the peer's protocol version allows";

@@ -207,8 +207,10 @@ void sent_writes::mark_if_peer_lacks(app_request& write) {
     const bool never_arrived =
         write.completed && (half.net != net_part::acknowledged || half.ack == wanted_ack::receive);
     // An in-kernel peer may have lost its cache: only with fencing does its disk show a restart.
+    // Or it loses it later; among nodes with numbers a mark costs no second connection.
     const bool may_be_forgotten = write.completed && !peer_.handshake.peer_is_lockstep() &&
-                                  write.target->options.fencing == options::fencing::dont_care;
+                                  (write.target->options.fencing == options::fencing::dont_care ||
+                                   (peer_.is_numbered() && !peer_.net.allow_two_primaries));
     if (!write.kept && (never_arrived || may_be_forgotten || write_path::may_be_lost(write))) {
         mark_out_of_sync(write);
     }

@@ -35,7 +35,7 @@ void check(wire::command code, const_byte_span payload, const wire::protocol& ru
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     byte_reader from(std::as_bytes(std::span(data, size)));
-    const wire::protocol rules{86U + from.take<std::uint8_t>() % 16U, from.take<std::uint8_t>()};
+    const wire::protocol rules{86U + from.take<std::uint8_t>() % 36U, from.take<std::uint8_t>()};
     const auto which = from.take<std::uint8_t>();
     const auto input = from.rest();
     if (const auto head = wire::decode_header(input, rules)) {
@@ -47,7 +47,10 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
             static_cast<void>(wire::check_packet(head->code, head->length, socket, rules));
         }
     }
-    const auto code = support::all_commands[which % std::size(support::all_commands)];
+    const auto code =
+        rules.has_node_ids()
+            ? support::numbered_commands[which % std::size(support::numbered_commands)]
+            : support::all_commands[which % std::size(support::all_commands)];
     support::with_payload_type(
         code, [&](auto type) { check<typename decltype(type)::type>(code, input, rules); });
     return 0;

@@ -44,7 +44,7 @@ bool feed(wire::packet_stream& stream, const_byte_span piece, std::vector<std::b
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     byte_reader from(std::as_bytes(std::span(data, size)));
-    const wire::protocol rules{86U + from.take<std::uint8_t>() % 16U, from.take<std::uint8_t>()};
+    const wire::protocol rules{86U + from.take<std::uint8_t>() % 36U, from.take<std::uint8_t>()};
     const auto socket = wire::socket_kind{static_cast<std::uint8_t>(from.take<std::uint8_t>() % 3)};
     const std::size_t piece_bytes = 1U + from.take<std::uint8_t>();
     wire::packet_stream stream(socket);

@@ -9,6 +9,8 @@ lockstep_test(state_generation_test SOURCES generation_test.cpp DEPENDS kernel/s
 lockstep_test(state_handshake_test SOURCES handshake_test.cpp meetings.cpp DEPENDS kernel/state)
 lockstep_test(state_handshake_walk_test LONG SOURCES handshake_walk_test.cpp meetings.cpp
               DEPENDS kernel/state)
+lockstep_test(state_numbered_handshake_test LONG SOURCES numbered_handshake_test.cpp
+              DEPENDS kernel/state)
 lockstep_test(state_sanitize_test SOURCES sanitize_test.cpp DEPENDS kernel/state)
 lockstep_test(state_transition_test SOURCES transition_test.cpp DEPENDS kernel/state)
 lockstep_test(state_transition_walk_test SOURCES transition_walk_test.cpp DEPENDS kernel/state)
@@ -28,4 +30,5 @@ lockstep_test(state_kernel_log_test SOURCES kernel_log_test.cpp kernel_log.cpp
 lockstep_use_fixtures(state_kernel_log_test)
 
 # The long ones.
-lockstep_same_each_time(TESTS state_handshake_walk_test state_history_test)
+lockstep_same_each_time(TESTS state_handshake_walk_test state_history_test
+                              state_numbered_handshake_test)

@@ -188,7 +188,9 @@ void data_part_is_what_header_and_digest_leave(void**) {
 void every_command_has_a_name_and_a_socket(void**) {
     for (unsigned value = 0; value <= UINT16_MAX; ++value) {
         const command code{static_cast<std::uint16_t>(value)};
-        const bool listed = std::ranges::count(support::all_commands, code) == 1;
+        const bool listed = std::ranges::count(support::all_commands, code) +
+                                std::ranges::count(support::numbered_commands, code) ==
+                            1;
         assert_int_equal(wire::is_known(code), listed);
         const auto sockets = wire::belongs_on(code, socket_kind::data) +
                              wire::belongs_on(code, socket_kind::meta) +

@@ -1,0 +1,135 @@
+// What the rules of kernel/state are told about two nodes, and what they say. Nothing is changed
+// here.
+#include "kernel/replica/machinery.hpp"
+#include "kernel/replica/peer/handshake.hpp"
+
+namespace lockstep::replica {
+
+using state::connection;
+using state::disk;
+using state::role;
+
+// It gets our UUIDS after the decision.
+static bool attaches_disk(const peer_volume& target) {
+    return target.connected() && target.state.peer_disk == disk::diskless;
+}
+
+state::peer_state_facts handshake::facts_of(const peer_volume& target,
+                                            const wire::state_word& word) const {
+    state::peer_state_facts facts;
+    facts.own = target.whole_state();
+    facts.reported = state::unpack(word.bits);
+    facts.peer_uuids_known = target.uuids.has_value();
+    facts.peer_uuids_old = target.uuids_are_old;
+    facts.peer_inconsistent =
+        target.uuids && (target.uuids->flags & wire::uuid_flag::inconsistent) != 0;
+    facts.consider_resync = target.consider_resync;
+    facts.peer_restarted = peer_was_restarted(target);
+    facts.bits_left = target.own.disk != nullptr ? target.own.disk->bits.weight() : 0;
+    facts.bits_failed = target.run.failed_bits;
+    return facts;
+}
+
+state::handshake_input handshake::input_of(const peer_volume& target,
+                                           const state::peer_state_facts& facts) const {
+    const local_disk& own = *target.own.disk;
+    state::handshake_input input;
+    input.self.uuids = own.generation();
+    // Compared as they were sent, so that both nodes see the same numbers.
+    const bool peer_attaches = attaches_disk(target);
+    input.self.bits = peer_attaches ? own.bits.weight() : target.last_sent_bits;
+    input.self.sync_is_unbroken =
+        peer_attaches ? tells_of_unbroken_sync(target) : target.last_sent_unbroken;
+    input.self.discard_my_data = discard_my_data_;
+    input.self.crashed_primary = target.own.crashed_primary;
+    input.self.disk = target.own.state.disk == disk::negotiating ? target.own.negotiated_disk
+                                                                 : target.own.state.disk;
+    // As it was sent: a demotion by the policy may have come in between, for another volume.
+    input.self.role = demoted_in_link_ == peer_.link.serial ? role::primary : target.own.state.role;
+    input.self.peer_is_out = target.last_sent_peer_disk == disk::outdated;
+    input.self.has_stayed =
+        told_stayed_ || (peer_attaches ? tells_of_staying(target) : target.last_sent_stayed);
+    input.self.is_idle = target.is_idle();
+    const wire::uuids& peer = *target.uuids;
+    input.peer.uuids = {peer.current, peer.bitmap, {peer.history1, peer.history2}};
+    input.peer.bits = peer.bits_set;
+    input.peer.discard_my_data =
+        (peer.flags & wire::uuid_flag::discard_my_data) != 0 || peer_discards_;
+    input.peer.crashed_primary = (peer.flags & wire::uuid_flag::crashed_primary) != 0;
+    input.peer.disk = state::real_peer_disk(facts.reported.disk, facts.peer_inconsistent);
+    input.peer.role = facts.reported.role;
+    input.peer.peer_is_out = facts.reported.peer_disk == disk::outdated;
+    input.peer.has_stayed =
+        (peer_rules_ & has_stayed) != 0 || (peer.flags & wire::uuid_flag::stayed) != 0;
+    input.peer.is_idle = (peer.flags & wire::uuid_flag::idle) != 0;
+    input.peer.sync_is_unbroken = (peer.flags & wire::uuid_flag::unbroken_sync) != 0;
+    input.disk_in_state = target.own.state.disk;
+    input.protocol_version = peer_.link.rules.version;
+    input.features = peer_.link.rules.features;
+    input.resolve_conflicts = peer_.link.resolve_conflicts;
+    input.peer_is_lockstep = peer_is_lockstep_;
+    input.survivor_counts = (peer_rules_ & rule_survivor_counts) != 0;
+    input.freezes_alone = target.own.options.fencing == options::fencing::resource_and_stonith;
+    input.is_asynchronous = peer_.net.protocol != options::protocol::c;
+    input.after_sb_0pri = peer_.net.after_sb_0pri;
+    input.after_sb_1pri = peer_.net.after_sb_1pri;
+    input.after_sb_2pri = peer_.net.after_sb_2pri;
+    input.always_asbp = peer_.net.always_asbp;
+    input.rr_conflict = peer_.net.rr_conflict;
+    input.dry_run = is_dry_run();
+    return input;
+}
+
+state::numbered_decision handshake::decision_on(const peer_volume& target,
+                                                const state::handshake_input& input) const {
+    if (!peer_.is_numbered()) {
+        return {state::decide(input), {}};
+    }
+    state::numbered_input numbered{peer_.reports.own_record(target), target.numbered.record,
+                                   !target.connected()};
+    if (!attaches_disk(target)) {
+        numbered.self.claims = target.numbered.claimed;
+    }
+    return state::decide_numbered(input, numbered);
+}
+
+// A Primary without a disk connects, and the generation that it has named is not that of the disk.
+bool handshake::presents_other_data(const peer_volume& target,
+                                    const state::volume_state& reported) const {
+    const auto differ = [](std::uint64_t presented, std::uint64_t on_disk) {
+        return presented != 0 && state::identity(presented) != state::identity(on_disk);
+    };
+    if (!peer_.connecting.is_open()) {
+        return false;
+    }
+    if (target.own.has_disk()) {
+        return reported.role == role::primary && reported.disk < disk::negotiating &&
+               differ(target.numbered.presented_there, target.own.disk->generation().current);
+    }
+    return all_.common.role == role::primary && reported.disk >= disk::inconsistent &&
+           target.uuids && differ(target.numbered.presented, target.uuids->current);
+}
+
+vote handshake::vote_on(const peer_volume& target, const wire::state_word& word) const {
+    const state::peer_state_facts facts = facts_of(target, word);
+    const state::peer_state_view view = state::look_at_peer_state(facts);
+    if (view.meaning == state::peer_state_meaning::closing ||
+        presents_other_data(target, facts.reported)) {
+        return vote::retry;
+    }
+    connection next = view.connection;
+    if (view.meaning == state::peer_state_meaning::handshake) {
+        const auto decision = decision_on(target, input_of(target, facts));
+        if (decision.amendment != state::amendment::none) {
+            return vote::retry;
+        }
+        if (decision.refused()) {
+            return vote::no;
+        }
+        next = decision.next_connection();
+    }
+    return state::cannot_thaw(facts.own, view, next, target.own.new_generation_due) ? vote::retry
+                                                                                    : vote::yes;
+}
+
+} // namespace lockstep::replica

@@ -1,0 +1,102 @@
+#include "kernel/replica/peer/offer.hpp"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "kernel/replica/machinery.hpp"
+
+namespace lockstep::replica {
+
+namespace {
+
+constexpr std::uint64_t lockstep_mark = 0x4c4f434b53544550; // "LOCKSTEP"
+constexpr std::size_t mark_offset = 16;
+constexpr std::size_t incarnation_offset = 24;
+constexpr std::size_t lease_offset = 32;
+constexpr std::size_t rules_offset = 40;
+// The mark once more, where no node id can take its place.
+constexpr std::size_t second_mark_offset = 48;
+constexpr std::size_t features_bytes = 72;
+
+} // namespace
+
+offer::offer(peer& to) : peer_(to), all_(to.all) {}
+
+wire::connection_features offer::own() const {
+    if (!peer_.node_ids || form_ == form::only_8_4) {
+        return {};
+    }
+    return {wire::version_min, wire::numbered_version_max, wire::feature::numbered,
+            peer_.node_ids->own, peer_.node_ids->peer};
+}
+
+void offer::send(const lockstep_words& words) {
+    const wire::connection_features versions = own();
+    std::array<std::byte, features_bytes> features{};
+    byte_writer to(features);
+    wire::encode(to, versions, {});
+    if (versions.version_max == wire::version_max) {
+        store_big(features.data() + mark_offset, lockstep_mark);
+    }
+    store_big(features.data() + incarnation_offset, words.incarnation);
+    store_big(features.data() + lease_offset, words.lease_ms);
+    store_big(features.data() + rules_offset, words.rules);
+    store_big(features.data() + second_mark_offset, lockstep_mark);
+    // Only for its header: nothing else is sent before the versions are agreed.
+    if (form_ == form::long_header) {
+        peer_.link.rules.version = wire::version_max;
+    }
+    peer_.link.send_bytes(channel::data, 0, wire::command::connection_features, features);
+}
+
+std::optional<offer::agreement> offer::received(wire::connection_features theirs,
+                                                const_byte_span payload) {
+    LOCKSTEP_CHECK(payload.size() == features_bytes);
+    const auto word = [&](std::size_t at) { return load_big<std::uint64_t>(payload.data() + at); };
+    const bool has_second_mark = word(second_mark_offset) == lockstep_mark;
+    agreement made;
+    if (has_second_mark || word(mark_offset) == lockstep_mark) {
+        made.lockstep = {word(incarnation_offset), word(lease_offset), word(rules_offset)};
+        theirs.version_max = std::min(theirs.version_max, wire::version_max);
+        theirs.features &= wire::feature::all;
+    }
+    form needed = form::both_languages;
+    if ((made.lockstep && !has_second_mark) || (theirs.version_max > wire::version_max &&
+                                                theirs.version_max < wire::numbered_version_min)) {
+        needed = form::only_8_4;
+    } else if (peer_.link.input(channel::data).head().kind == wire::header_kind::h100) {
+        needed = form::long_header;
+    }
+    if (peer_.node_ids && std::exchange(form_, needed) != needed) {
+        all_.states.drop_link(state::connection::network_failure,
+                              "this peer needs another offer of versions: they connect anew");
+        return std::nullopt;
+    }
+    auto agreed = wire::agree(own(), theirs);
+    if (!agreed) {
+        all_.states.disconnect_at_once(agreed.error().text());
+        return std::nullopt;
+    }
+    if (agreed->has_node_ids() && !node_ids_fit(theirs)) {
+        return std::nullopt;
+    }
+    made.rules = *agreed;
+    return made;
+}
+
+bool offer::node_ids_fit(const wire::connection_features& theirs) {
+    const pair_ids& ids = *peer_.node_ids;
+    if (theirs.sender == ids.peer && theirs.receiver == ids.own) {
+        return true;
+    }
+    all_.states.disconnect_at_once(fmt::format(
+        "the peer has node-id {} and takes this node for {}; here they are {} and {}. Make node-id "
+        "alike in both configurations; where it has changed: drbdadm down, drbdadm up.",
+        theirs.sender, theirs.receiver, ids.peer, ids.own));
+    return false;
+}
+
+} // namespace lockstep::replica
