@@ -166,6 +166,16 @@ std::uint32_t pair_superblock::bitmap_index() const {
     return static_cast<std::uint32_t>(std::max(index, 0));
 }
 
+void pair_superblock::remember(const std::array<std::uint64_t, 2>& youngest) {
+    if (v09_) {
+        put_past(*v09_, youngest);
+    }
+}
+
+std::span<const std::uint64_t> pair_superblock::past() const {
+    return v09_ ? v09_->past : std::span<const std::uint64_t>{};
+}
+
 void pair_superblock::encode(const superblock& value, bool with_fencing, byte_span block) const {
     if (!v09_) {
         format::encode(value, block);

@@ -13,7 +13,9 @@
 // meets.
 #pragma once
 
+#include <array>
 #include <optional>
+#include <span>
 
 #include "kernel/format/superblock_v09.hpp"
 
@@ -44,6 +46,11 @@ public:
     std::uint32_t bitmap_index() const; // the peer's
     // The peer had to be fenced, and is not configured yet to say whether that is still so.
     bool remembers_fencing() const { return remembers_fencing_; }
+
+    // The two of v08 have become these: v09 keeps those that they push out.
+    void remember(const std::array<std::uint64_t, 2>& youngest);
+    // The youngest first; nothing of v08.
+    std::span<const std::uint64_t> past() const;
 
     // Fills a block of 4096 bytes with what was found, changed to `value`; no allocation.
     void encode(const superblock& value, bool with_fencing, byte_span block) const;

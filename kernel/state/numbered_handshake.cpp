@@ -204,6 +204,10 @@ void check_source_and_target(numbered_decision& decision, const handshake_input&
         decision.solved_by_policy && !(is_source ? numbered.self : numbered.peer).has_quorum;
     if (is_hidden || is_overruled) {
         refuse_split_brain(decision);
+        // Below version 121 it gives up its data only for a split brain that it sees.
+        if (is_hidden && !is_source && input.peer.discard_my_data && !input.dry_run) {
+            decision.amendment = amendment::new_generation;
+        }
     } else if (!is_source && input.peer.disk == disk::inconsistent) {
         decision.refusal = refusal::source_inconsistent;
     } else {
@@ -233,6 +237,21 @@ amendment amend_missed_finish(const handshake_input& input, bool was_source) {
         return stays_source ? amendment::new_generation : amendment::retire_base;
     }
     return stays_source ? amendment::take_its_base : amendment::new_generation;
+}
+
+// Who has a base makes no generation when it goes on alone. The table asks for the base only when
+// the two connect, and only if that is not the current generation, as after a torn superblock.
+bool would_overlook_base(const handshake_input& input, const numbered_input& numbered,
+                         sync_role own) {
+    if (identity(input.self.uuids.current) != identity(input.peer.uuids.current)) {
+        return false;
+    }
+    const auto may_have_gone_on = [&numbered](const replica_record& which) {
+        return hides_changes(which) && which.disk > disk::outdated &&
+               (numbered.connects || which.role != role::primary);
+    };
+    return (own != sync_role::source && may_have_gone_on(input.self)) ||
+           (own != sync_role::target && may_have_gone_on(input.peer) && !numbered.connects);
 }
 
 // Connected without a resync DRBD 9 clears its bitmap.
@@ -284,6 +303,8 @@ numbered_decision decide_numbered(const handshake_input& input, const numbered_i
         decision.refusal = decision.refused() ? decision.refusal : refusal::dry_run;
     } else if (found.how == finding::kind::missed_finish) {
         decision.amendment = amend_missed_finish(input, found.result > 0);
+    } else if (would_overlook_base(input, numbered, decision.sync)) {
+        decision.amendment = numbered.connects ? amendment::new_generation : amendment::only_that;
     } else if (!decision.refused() && decision.sync == sync_role::none &&
                would_forget_marks(input, numbered)) {
         decision.amendment = amendment::insist;

@@ -62,6 +62,10 @@ void forget_peer_without_connection(const volume_state& before, volume_state& at
         before.peer_disk < disk::inconsistent && at.role != role::primary) {
         at.disk = std::min(at.disk, disk::consistent);
     }
+    // Let go as Outdated before it was compared, a disk is no better than it came.
+    if (before.disk == disk::negotiating && at.disk == disk::outdated && context.negotiating) {
+        at.disk = std::min(at.disk, context.negotiating->disk);
+    }
     // Another Primary goes on reading where it is in sync already: it has to be fenced, whatever
     // its disk. (The in-kernel DRBD goes on at once.)
     const bool parts_from_primary =

@@ -9,6 +9,7 @@ node-id 1, so that 0 and 2 differ in who begins to connect.
 import re
 import sys
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
 
 from guest import Lab
 from kernel_pair import expect
@@ -21,6 +22,18 @@ COMPLAINT = r".*(?:ASSERT(?!.*CS_SERIALIZE)|BUG|BAD!|FATAL|ProtocolError|not fou
 
 def never_parted(pair):
     expect(pair.connections() == 1, f"they have connected {pair.connections()} times")
+
+
+@contextmanager
+def writing(side):
+    side.run("touch /tmp/go; (while [ -e /tmp/go ]; do dd if=/dev/urandom of=/dev/drbd0 bs=4k count=200 "
+             "oflag=direct || touch /tmp/failed; done; touch /tmp/done) </dev/null >/dev/null 2>&1 &")
+    try:
+        yield
+    finally:
+        side.run("rm /tmp/go")
+        until(lambda: side.try_run("rm /tmp/done")[0] == 0, "the writer has ended")
+    expect(side.try_run("rm /tmp/failed")[0] != 0, "a write has failed")
 
 
 def first_sync_and_change_of_roles(pair, one, other):
@@ -108,17 +121,12 @@ def what_verify_finds_is_mended(pair, one, other):
 def verify_beside_a_writer_finds_nothing(pair, one, other):
     pair.synced(one, size=4 << 20)
     one.adm("primary")
-    one.run("touch /tmp/go; (while [ -e /tmp/go ]; do dd if=/dev/urandom of=/dev/drbd0 bs=4k count=200 "
-            "oflag=direct; done; touch /tmp/done) </dev/null >/dev/null 2>&1 &")
-    try:
+    with writing(one):
         for side in pair.sides:
             side.adm("verify")
             for each in pair.sides:
                 each.wait_for("Established")
                 expect(each.peer_device()["out-of-sync"] == 0, "it has found a difference")
-    finally:
-        one.run("rm /tmp/go")
-        until(lambda: one.try_run("rm /tmp/done")[0] == 0, "the writer has ended")
     pair.equal()
     never_parted(pair)
 
@@ -263,10 +271,41 @@ def a_primary_pulls_ahead(pair, one, other):
     one.adm("primary")
     one.write(1, 1)
     pair.theirs.node.link(False)
-    one.run("dd if=/dev/urandom of=/dev/drbd0 bs=4k count=32 oflag=direct")
-    pair.theirs.node.link(True)
-    until(lambda: re.search("-> (Ahead|Behind)", pair.theirs.run("dmesg")), "it is ahead")
+    try:
+        one.run("(dd if=/dev/urandom of=/dev/drbd0 bs=4k count=32 oflag=direct; touch /tmp/done) "
+                "</dev/null >/dev/null 2>&1 &")
+        one.wait_for("Ahead")
+    finally:
+        pair.theirs.node.link(True)
+    until(lambda: one.try_run("rm /tmp/done")[0] == 0, "the writer has ended")
     pair.equal()
+    never_parted(pair)
+
+
+def the_link_breaks_under_writes(pair, one, other):
+    pair.synced(one)
+    one.adm("primary")
+    with writing(one):
+        for side in pair.sides * 3:
+            side.adm("disconnect --force", "connect")
+            until(lambda: other.status()["connections"][0]["connection-state"] == "Connected", "they connect")
+    pair.equal()
+
+
+def the_disk_of_drbd_fails_under_writes(pair, one, other):
+    pair.synced(one)
+    one.adm("primary")
+    faults = "cd /sys/module/drbd/parameters && echo 100 > fault_rate && echo {} > enable_faults"
+    with writing(one):
+        pair.theirs.run(faults.format(16))  # writes of data
+        try:
+            pair.theirs.wait_for("Established Diskless")
+        finally:
+            pair.theirs.run(faults.format(0))
+        pair.theirs.adm("attach")
+    pair.equal()
+    one.write(1)
+    one.adm("secondary")
     never_parted(pair)
 
 
@@ -301,6 +340,7 @@ SCENARIOS = [first_sync_and_change_of_roles, first_sync_goes_on_where_it_was, wr
              a_split_brain_is_solved_by_policy, disks_are_detached_and_attached,
              a_node_without_a_disk_connects_and_writes, fencing_outdates_the_secondary_that_is_left,
              two_primaries_write_their_own_blocks, a_volume_is_added_and_taken_away, a_primary_pulls_ahead,
+             the_link_breaks_under_writes, the_disk_of_drbd_fails_under_writes,
              the_primary_dies, a_module_without_the_old_versions_connects]
 
 

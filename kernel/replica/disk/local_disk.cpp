@@ -44,6 +44,7 @@ void local_disk::set_generation(const state::generation& value) {
     const format::generation stored{value.current, value.bitmap, value.history};
     if (stored != super.uuids) {
         super.uuids = stored;
+        on_disk_.remember(stored.history);
         super.unbroken_sync = sync_is_unbroken() ? super.unbroken_sync : 0;
         mark_superblock();
     }

@@ -59,6 +59,9 @@ public:
     // Changes memory and marks the superblock; store_superblock() tells when it is durable.
     void set_generation(const state::generation& value);
     void set_flags(std::uint32_t flags);
+    std::span<const std::uint64_t> past_generations() const {
+        return on_disk_.is_v09() ? on_disk_.past() : super.uuids.history;
+    }
     // See superblock::unbroken_sync: of the bitmap identifier as it is now.
     bool sync_is_unbroken() const;
     void set_sync_unbroken(bool value);

@@ -82,8 +82,8 @@ public:
     std::array<instant, 2> send_blocked_since{never, never};
 
 private:
-    // The longest packet that is sent as one value: options of a resync, an authentication.
-    static constexpr std::size_t packet_bytes_max = 256;
+    // The longest packet that is sent as one value: UUIDS110.
+    static constexpr std::size_t packet_bytes_max = 328;
 
     void send_encoded(channel which, const_byte_span bytes);
     buffer_ref copy_of(const_byte_span bytes);

@@ -24,6 +24,22 @@ bool lives_on_peer(const state::volume_state& at) {
            at.peer_disk == disk::up_to_date;
 }
 
+// With the base: who has only that in common with us is no stranger. The peer reads up to the first
+// that is empty.
+std::array<std::uint64_t, 32> history_of(const local_disk& own) {
+    std::array<std::uint64_t, 32> told{};
+    std::size_t count = 0;
+    const auto add = [&](std::uint64_t uuid) {
+        if (identity(uuid) != 0 && identity(uuid) != state::uuid_just_created &&
+            count < told.size()) {
+            told.at(count++) = uuid;
+        }
+    };
+    std::ranges::for_each(own.past_generations(), add);
+    add(own.generation().bitmap);
+    return told;
+}
+
 bool resync_runs(connection value) {
     return is_sync_source(value) || is_sync_target(value);
 }
@@ -47,10 +63,7 @@ state::numbered_record numbered_reports::own_record(const peer_volume& target) c
     const bool has_marks_for_it =
         target.connected() && own.state.disk == disk::up_to_date && self.bits != 0;
     made.claims = state::claims_of(self, target.numbered.insists || has_marks_for_it);
-    // The peer reads up to the first that is empty.
-    std::ranges::copy_if(own.disk->generation().history, made.history.begin(), [](auto uuid) {
-        return identity(uuid) != 0 && identity(uuid) != state::uuid_just_created;
-    });
+    made.history = history_of(*own.disk);
     return made;
 }
 
@@ -71,7 +84,8 @@ void numbered_reports::send_uuids(peer_volume& target, const wire::uuids& said) 
     out.records = wire::mask_of(peer_.node_ids->peer) | wire::mask_of(peer_.node_ids->own);
     out.bitmaps.at(peer_.node_ids->peer) = said.bitmap;
     out.history = own.history;
-    out.history_count = state::generation{}.history.size();
+    out.history_count =
+        static_cast<std::uint32_t>(std::ranges::find(own.history, 0) - own.history.begin());
     peer_.link.send(channel::data, target.number, command::uuids110, out);
 }
 
@@ -89,6 +103,10 @@ void numbered_reports::at_change(peer_volume& target, const state::volume_state&
                                      (target.numbered.disk_is_untold || before.disk != after.disk);
     if (before.disk != after.disk || before.peer_disk != after.peer_disk) {
         target.numbered.is_source_of_new_part.reset(); // a new disk makes it grow without a commit
+    }
+    if (loses_data(before, after) && !target.connected() && target.handshake_sent &&
+        target.may_be_answered()) {
+        peer_.sent.connect_again("the disk that was being compared is gone");
     }
     if (lives_on_peer(after) && !lives_on_peer(before)) {
         // At once: no write may be sent before it.
@@ -188,6 +206,7 @@ void numbered_reports::amend(peer_volume& target, state::amendment what) {
     const state::generation own = target.own.disk->generation();
     switch (what) {
     case state::amendment::none:
+    case state::amendment::only_that:
         break;
     case state::amendment::retire_base:
         store(target, state::finish_sync_source(own));
@@ -241,7 +260,14 @@ void numbered_reports::uuids_received(peer_volume& target, const wire::uuids110&
 void numbered_reports::current_uuid_received(peer_volume& target, const wire::current_uuid& said) {
     target.numbered.presented_there = said.value;
     peer_.handshake.peer_was_heard(target);
-    if (target.state.peer_role == role::primary) {
+    if (target.state.peer_role != role::primary || !target.connected()) {
+        return;
+    }
+    if (target.own_behind && target.own.has_disk(disk::outdated)) {
+        all_.states.drop_link(
+            connection::network_failure,
+            "the Primary has lost its disk, and ours is not as good as it believes");
+    } else {
         take_generation(target, said.value, said.weak | wire::mask_of(peer_.node_ids->peer));
     }
 }

@@ -1,12 +1,14 @@
 #include "kernel/replica/peer/resize_commit.hpp"
 
-#include <algorithm>
 #include <bit>
 #include <utility>
 
 #include "kernel/replica/machinery.hpp"
 
 namespace lockstep::replica {
+
+// The vote of a node without a disk: the largest device that DRBD 9 has, 1 PiB.
+static constexpr std::uint64_t no_limit = std::uint64_t{1} << 41U;
 
 resize_commit::resize_commit(peer& with) : peer_(with), all_(with.all) {}
 
@@ -36,22 +38,20 @@ void resize_commit::ask(volume_number about, std::uint64_t sectors, std::uint16_
         return;
     }
     asking_ = then;
-    peer_.commits.prepare_resize(
-        about, sectors, flags, [this, about, again](vote given, const wire::twopc_reply& reply) {
-            const auto asker = std::exchange(asking_, nullptr);
-            peer_volume* const found = peer_.find(about);
-            if (given != vote::yes || found == nullptr || !found->sizes) {
-                peer_.commits.abort();
-                given == vote::retry ? again() : asker(false);
-                return;
-            }
-            if (found->state.peer_disk >= state::disk::inconsistent) {
-                found->sizes->disk = std::min(reply.third, wire::sectors_max - 1);
-            }
-            agreed_ = about;
-            primaries_ = reply.primaries;
-            asker(true);
-        });
+    peer_.commits.prepare_resize(about, sectors, flags,
+                                 [this, about, again](vote given, const wire::twopc_reply& reply) {
+                                     const auto asker = std::exchange(asking_, nullptr);
+                                     peer_volume* const found = peer_.find(about);
+                                     if (given != vote::yes || found == nullptr || !found->sizes) {
+                                         peer_.commits.abort();
+                                         given == vote::retry ? again() : asker(false);
+                                         return;
+                                     }
+                                     found->sizes->disk = reply.third < no_limit ? reply.third : 0;
+                                     agreed_ = about;
+                                     primaries_ = reply.primaries;
+                                     asker(true);
+                                 });
 }
 
 bool resize_commit::commit(peer_volume& target) {
@@ -83,8 +83,7 @@ void resize_commit::proposed(volume_number about, const wire::twopc_request& req
         return;
     }
     const bool has_disk = target->own.has_disk(state::disk::negotiating);
-    const std::uint64_t most =
-        has_disk ? all_.sizes.capacity_now(target->own) : wire::sectors_max - 1;
+    const std::uint64_t most = has_disk ? all_.sizes.capacity_now(target->own) : no_limit;
     peer_.commits.when_ended([this, about, request, most](const wire::twopc_request* commit) {
         peer_volume* const found = peer_.find(about);
         if (commit == nullptr || found == nullptr) {
