@@ -196,9 +196,15 @@ void check_source_and_target(numbered_decision& decision, const handshake_input&
                              const numbered_input& numbered, const finding& found) {
     const bool is_source = decision.sync == sync_role::source;
     const replica_record& target = is_source ? input.peer : input.self;
+    // It has crashed as Primary since the end of its resync, with writes that it had not sent.
+    const bool was_ahead = found.how == finding::kind::missed_finish && input.is_asynchronous &&
+                           target.crashed_primary &&
+                           (target.uuids.current & uuid_primary_bit) != 0 &&
+                           target.disk > disk::outdated;
     // The peer sees no split brain there, and so applies no policy.
-    const bool is_hidden = found.how == finding::kind::went_on && hides_changes(target) &&
-                           target.disk > disk::inconsistent && !target.discard_my_data;
+    const bool is_hidden =
+        (was_ahead || (found.how == finding::kind::went_on && hides_changes(target))) &&
+        target.disk > disk::inconsistent && !target.discard_my_data;
     // A node without quorum gives in, whatever the policy says.
     const bool is_overruled =
         decision.solved_by_policy && !(is_source ? numbered.self : numbered.peer).has_quorum;
@@ -298,6 +304,9 @@ numbered_decision decide_numbered(const handshake_input& input, const numbered_i
     }
     if (decision.sync != sync_role::none) {
         check_source_and_target(decision, input, numbered, found);
+    }
+    if (decision.refusal == refusal::split_brain) {
+        return decision;
     }
     if (input.dry_run) {
         decision.refusal = decision.refused() ? decision.refusal : refusal::dry_run;

@@ -519,6 +519,9 @@ void handshake::finish_state(peer_volume& target, const state::peer_state_facts&
         const auto alone = all_.states.context(&target.own).negotiating;
         negotiated = alone ? alone->disk : disk::diskless;
     }
+    if (target.numbered.disk_is_untold) {
+        negotiated = disk::negotiating; // the peer may have one by the time that it hears of ours
+    }
     const auto adoption = state::adopt_peer_state(fresh, view, next, negotiated);
     const auto verdict = all_.states.change(target, adoption.wanted, adoption.kind);
     if (verdict < state::verdict::success) {

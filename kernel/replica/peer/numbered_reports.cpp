@@ -315,6 +315,11 @@ void numbered_reports::state_received(peer_volume& target, std::uint32_t bits) {
     peer_.handshake.peer_has(target);
     if (peer_.connecting.is_open()) {
         peer_.connecting.state_received(target.number, word);
+    } else if (target.own.has_disk() && target.state.peer_disk == disk::diskless &&
+               state::unpack(word.bits).disk > disk::negotiating) {
+        all_.states.drop_link(connection::network_failure,
+                              "the peer has attached its disk before it knew of ours: they connect "
+                              "anew to compare them");
     } else {
         peer_.handshake.state_received(target, word);
     }
