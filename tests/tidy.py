@@ -56,7 +56,6 @@ FUZZERS = {
     "kernel/host/socket_address.hpp": "host/socket_address_fuzz.cpp",
     "kernel/state/peer_state.hpp": "state/peer_fuzz.cpp",
     "kernel/state/size_agreement.hpp": "state/peer_fuzz.cpp",
-    "kernel/wire/numbered_payloads.hpp": "wire/payload_fuzz.cpp",
     "kernel/wire/payloads.hpp": "wire/payload_fuzz.cpp",
     "kernel/wire/run_length.hpp": "wire/run_length_fuzz.cpp",
     "kernel/wire/stream.hpp": "wire/stream_fuzz.cpp",
@@ -77,6 +76,7 @@ PARSERS_WITHIN = {
     "kernel/wire/handshake_payloads.hpp": "kernel/wire/payloads.hpp",
     "kernel/wire/header.hpp": "kernel/wire/stream.hpp",
     "kernel/wire/io_payloads.hpp": "kernel/wire/payloads.hpp",
+    "kernel/wire/numbered_payloads.hpp": "kernel/wire/payloads.hpp",
     "kernel/wire/payload.hpp": "kernel/wire/payloads.hpp",
     "kernel/wire/state_payloads.hpp": "kernel/wire/payloads.hpp",
 }

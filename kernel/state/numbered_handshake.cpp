@@ -198,7 +198,7 @@ void check_source_and_target(numbered_decision& decision, const handshake_input&
     const replica_record& target = is_source ? input.peer : input.self;
     // It has crashed as Primary since the end of its resync, with writes that it had not sent.
     const bool was_ahead = found.how == finding::kind::missed_finish && input.is_asynchronous &&
-                           target.crashed_primary &&
+                           target.crashed_primary && target.bits != 0 &&
                            (target.uuids.current & uuid_primary_bit) != 0 &&
                            target.disk > disk::outdated;
     // The peer sees no split brain there, and so applies no policy.
@@ -273,8 +273,9 @@ bool would_forget_marks(const handshake_input& input, const numbered_input& numb
 
 claims claims_of(const replica_record& self, bool insists) {
     claims said;
-    // Under the protocols A and B that would make even an Inconsistent disk the source.
-    said.crashed_primary = self.crashed_primary && self.disk > disk::inconsistent;
+    // Under the protocols A and B that would make even an Inconsistent disk the source. Without
+    // marks it has nothing to give, and could win against one that has.
+    said.crashed_primary = self.crashed_primary && self.bits != 0 && self.disk > disk::inconsistent;
     said.lost_quorum = self.disk > disk::inconsistent &&
                        (insists || (self.bits != 0 && self.role == role::primary));
     said.reconnects = self.has_stayed && !said.crashed_primary && !said.lost_quorum;

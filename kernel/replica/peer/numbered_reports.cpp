@@ -211,7 +211,7 @@ void numbered_reports::amend(peer_volume& target, state::amendment what) {
     case state::amendment::retire_base:
         store(target, state::finish_sync_source(own));
         // A Primary that is alone has counted on that base.
-        if (all_.common.role == role::primary) {
+        if (all_.common.role == role::primary && target.own.state.disk == disk::up_to_date) {
             all_.generations.make_new(target.own);
         }
         break;
