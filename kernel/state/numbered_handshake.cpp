@@ -314,7 +314,8 @@ numbered_decision decide_numbered(const handshake_input& input, const numbered_i
     } else if (found.how == finding::kind::missed_finish) {
         decision.amendment = amend_missed_finish(input, found.result > 0);
     } else if (would_overlook_base(input, numbered, decision.sync)) {
-        decision.amendment = numbered.connects ? amendment::new_generation : amendment::only_that;
+        decision.amendment =
+            numbered.connects ? amendment::new_generation : amendment::reconnect_only;
     } else if (!decision.refused() && decision.sync == sync_role::none &&
                would_forget_marks(input, numbered)) {
         decision.amendment = amendment::insist;

@@ -42,7 +42,7 @@ struct numbered_input {
 // What is to be done before the two connect anew.
 enum class amendment : std::uint8_t {
     none,
-    only_that,      // the table knows more when they connect than when a disk is attached
+    reconnect_only, // the table knows more when they connect than when a disk is attached
     retire_base,    // our last resync had ended
     new_generation, // makes us the source
     take_its_base,  // makes us the target

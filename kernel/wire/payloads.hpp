@@ -3,5 +3,5 @@
 
 #include "kernel/wire/handshake_payloads.hpp" // IWYU pragma: export
 #include "kernel/wire/io_payloads.hpp"        // IWYU pragma: export
-#include "kernel/wire/numbered_payloads.hpp"
-#include "kernel/wire/state_payloads.hpp" // IWYU pragma: export
+#include "kernel/wire/numbered_payloads.hpp"  // IWYU pragma: export
+#include "kernel/wire/state_payloads.hpp"     // IWYU pragma: export

@@ -11,7 +11,7 @@ namespace lockstep::wire {
 
 inline constexpr std::uint32_t version_min = 86;
 inline constexpr std::uint32_t version_max = 101;
-// The language of DRBD 9, whose nodes have numbers. Nobody speaks what lies between any more.
+// The language of DRBD 9, whose nodes have numbers. A peer that ends below it gets 101.
 inline constexpr std::uint32_t numbered_version_min = 118;
 inline constexpr std::uint32_t numbered_version_max = 121;
 

@@ -46,8 +46,10 @@ def first_sync_and_change_of_roles(pair, one, other):
         first.write(1)
         first.write(1, minor=1)
         first.run("blkdiscard -z -o 1M -l 8k /dev/drbd0")
+        written = first.read(1, minor=1)
         first.adm("secondary")
         second.adm("primary")
+        expect(second.read(1, minor=1) == written, "the second volume differs")
         pair.equal()
     never_parted(pair)
 
@@ -195,11 +197,10 @@ def disks_are_detached_and_attached(pair, one, other):
         side.wait_for("Established Diskless")
         if writes:
             one.write(9)
-        wanted = one.run("dd if=/dev/drbd0 bs=64k skip=144 count=1 iflag=direct 2>/dev/null | sha256sum")
+        wanted = one.read(9)
         side.adm("attach")
         pair.equal()
-        expect(one.run("dd if=/dev/drbd0 bs=64k skip=144 count=1 iflag=direct 2>/dev/null | sha256sum") == wanted,
-               "the disk that was away has won")
+        expect(one.read(9) == wanted, "the disk that was away has won")
         if side is one:
             never_parted(pair)
 
@@ -358,14 +359,17 @@ def led_by(scenario, ours):
 
 def scenarios():
     stage, lab_directory, modules, our_id, pattern = [*sys.argv, ""][1:6]
+    known = [led_by(each, ours) for each in SCENARIOS for ours in (True, False)]
+    wanted = [each for each in known if re.search(pattern, each.__name__)]
+    if not wanted:
+        sys.exit(f"no scenario matches '{pattern}'; their names are those in SCENARIOS")
     lab = Lab(lab_directory)
     lab.prepare()
-    wanted = [led_by(each, ours) for each in SCENARIOS for ours in (True, False)]
     with Cluster(f"nine{our_id}", stage, environment=[f"LOCKSTEP_ENGINE_OPTIONS=--log={LOG}"]) as cluster:
         pair = PairWith9(cluster, lab, modules)
         pair.our_id = our_id
         try:
-            return 1 if run_scenarios([each for each in wanted if re.search(pattern, each.__name__)], pair) else 0
+            return 1 if run_scenarios(wanted, pair) else 0
         finally:
             pair.theirs.node.crash()
 

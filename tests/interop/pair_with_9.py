@@ -56,6 +56,11 @@ class Side:
         self.run(f"dd if=/dev/urandom of=/dev/drbd{minor} bs=4k seek={offset_mib * 256} count={blocks} "
                  "oflag=direct conv=fsync")
 
+    def read(self, offset_mib, minor=0):
+        """The checksum of 16 blocks, as the device gives them."""
+        return self.run(f"dd if=/dev/drbd{minor} of=/tmp/read bs=4k skip={offset_mib * 256} count=16 iflag=direct "
+                        "2>/dev/null && test -s /tmp/read && sha256sum /tmp/read").split()[0]
+
     def status(self):
         return json.loads(self.run("drbdsetup status --json r0"))[0]
 
@@ -73,7 +78,7 @@ class Side:
 
     def wait_for(self, begin):
         try:
-            until(lambda: all(each.startswith(begin) for each in self.states()), "", 20)
+            until(lambda: {each[:len(begin)] for each in self.states()} == {begin}, "", 20)
         except Failed as late:
             raise Failed(f"{self.node.name}: wanted {begin}, is {self.states()}") from late
 

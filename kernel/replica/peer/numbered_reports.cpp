@@ -40,10 +40,6 @@ std::array<std::uint64_t, 32> history_of(const local_disk& own) {
     return told;
 }
 
-bool resync_runs(connection value) {
-    return is_sync_source(value) || is_sync_target(value);
-}
-
 } // namespace
 
 numbered_reports::numbered_reports(peer& with) : peer_(with), all_(with.all) {}
@@ -138,14 +134,16 @@ void numbered_reports::after_change(peer_volume& target, const state::volume_sta
     // A target that was just created takes our bitmap identifier when it has our bitmap.
     const bool sends_bitmap =
         after.connection == connection::wf_bitmap_s && before.connection != after.connection;
-    if (sends_bitmap || (resync_runs(before.connection) && !resync_runs(after.connection))) {
+    if (sends_bitmap ||
+        (is_resync_running(before.connection) && !is_resync_running(after.connection))) {
         all_.states.send_uuids(target);
     }
     // What ends Inconsistent, and a promotion by force, say so themselves: behind their UUIDS110.
     const bool disk_has_changed = was_connected && before.disk != after.disk &&
                                   before.disk != disk::inconsistent &&
                                   after.disk >= disk::inconsistent && before.role == after.role;
-    if (disk_has_changed || (!resync_runs(before.connection) && resync_runs(after.connection))) {
+    if (disk_has_changed ||
+        (!is_resync_running(before.connection) && is_resync_running(after.connection))) {
         all_.states.send_state(target);
     }
 }
@@ -206,7 +204,7 @@ void numbered_reports::amend(peer_volume& target, state::amendment what) {
     const state::generation own = target.own.disk->generation();
     switch (what) {
     case state::amendment::none:
-    case state::amendment::only_that:
+    case state::amendment::reconnect_only:
         break;
     case state::amendment::retire_base:
         store(target, state::finish_sync_source(own));

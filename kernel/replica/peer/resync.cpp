@@ -17,10 +17,6 @@ bool could_not_run(int exit_code) {
     return exit_code == 126 || exit_code == 127;
 }
 
-bool is_running(connection value) {
-    return is_sync_target(value) || is_sync_source(value);
-}
-
 constexpr std::uint32_t flags_of_good_disk =
     format::md_flag::consistent | format::md_flag::was_up_to_date;
 
@@ -42,6 +38,10 @@ bool is_sync_source(connection value) {
 
 bool is_sync_target(connection value) {
     return value == connection::sync_target || value == connection::paused_sync_t;
+}
+
+bool is_resync_running(connection value) {
+    return is_sync_source(value) || is_sync_target(value);
 }
 
 bool is_syncing(connection value) {
@@ -108,7 +108,7 @@ void resync_runner::prepare_full_sync(peer_volume& target, bool as_source) {
 }
 
 void resync_runner::start_source(peer_volume& target) {
-    if (target.run.helper_running || is_running(target.state.connection)) {
+    if (target.run.helper_running || is_resync_running(target.state.connection)) {
         return;
     }
     target.run = {};
@@ -337,7 +337,7 @@ void resync_runner::at_change(peer_volume& target, const state::volume_state& be
         if (!target.reads_throttled.empty()) { // see tick()
             target.resync_timer.arm(all_.now());
         }
-    } else if (was_paused && !is_paused && is_running(after.connection)) {
+    } else if (was_paused && !is_paused && is_resync_running(after.connection)) {
         target.marks.resume(all_.now());
         target.pace.start(all_.now());
         target.resync_timer.arm(all_.now());
@@ -377,7 +377,7 @@ void resync_runner::check_finished(peer_volume& target) {
 }
 
 void resync_runner::finish(peer_volume& target) {
-    if (target.run.finishing || !is_running(target.state.connection)) {
+    if (target.run.finishing || !is_resync_running(target.state.connection)) {
         return;
     }
     target.run.finishing = true;
@@ -389,7 +389,7 @@ void resync_runner::finish(peer_volume& target) {
             return;
         }
         found->run.finishing = false;
-        if (answered && is_running(found->state.connection)) {
+        if (answered && is_resync_running(found->state.connection)) {
             finished(*found);
         }
     });
@@ -506,7 +506,7 @@ void resync_runner::finished(peer_volume& target) {
     const run_id run = this_run(target);
     const auto take = [this, run, wanted, was_target, complete, is_spoiled, go_on] {
         peer_volume* found = still(run);
-        if (found == nullptr || !is_running(found->state.connection)) {
+        if (found == nullptr || !is_resync_running(found->state.connection)) {
             return;
         }
         if (was_target && complete && found->own.disk->bits.weight() > 0) {

@@ -29,6 +29,7 @@ bool is_syncing(state::connection value);
 // SyncSource and SyncTarget, paused or not.
 bool is_sync_source(state::connection value);
 bool is_sync_target(state::connection value);
+bool is_resync_running(state::connection value); // as either
 
 class resync_runner {
 public:
