@@ -43,12 +43,13 @@ def expect(condition, text):
 
 
 class KernelPair:
-    def __init__(self, cluster, lab):
+    def __init__(self, cluster, lab, size: int = DISK):
         self.cluster = cluster
+        self.size = size
         self.ours = cluster.node("alpha")
-        self.image = self.ours.add_disk("sdb1", DISK)
+        self.image = self.ours.add_disk("sdb1", size)
         self.ours.start()
-        self.theirs = Guest(lab, cluster, "karl", 21, DISK)
+        self.theirs = Guest(lab, cluster, "karl", 21, size)
         self.theirs.boot()
         self.their_text = ""
 
@@ -96,7 +97,7 @@ class KernelPair:
 
     def equalise(self):
         for path in (self.image, self.theirs.image):
-            run("fallocate", "--punch-hole", "--offset", 0, "--length", DISK, path)
+            run("fallocate", "--punch-hole", "--offset", 0, "--length", self.size, path)
         self.theirs.run("blockdev --flushbufs /dev/vda")
 
     # --- states ---
@@ -130,6 +131,7 @@ class KernelPair:
     # --- data ---
 
     def equal(self):
+        """Of larger disks as much as the usual ones have: scenarios write nowhere else."""
         self.theirs.run("sync; blockdev --flushbufs /dev/vda")
         if data_sum(self.image) != data_sum(self.theirs.image):
             raise Failed("the data areas of the two disks differ")
@@ -140,14 +142,14 @@ class KernelPair:
         side.shell(command) if side is self.ours else side.run(command)
 
 
-def run_kernel_pair(name, scenarios):
+def run_kernel_pair(name, scenarios, size: int = DISK):
     """Runs the scenarios on one pair of that name; the exit code."""
     stage, lab_directory = sys.argv[1:3]
     lab = Lab(lab_directory)
     lab.prepare()
     wanted = [each for each in scenarios if len(sys.argv) < 4 or sys.argv[3] in each.__name__]
     with Cluster(name, stage) as cluster:
-        pair = KernelPair(cluster, lab)
+        pair = KernelPair(cluster, lab, size)
         try:
             return 1 if run_scenarios(wanted, pair) else 0
         finally:

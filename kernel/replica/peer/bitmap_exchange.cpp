@@ -1,6 +1,8 @@
 #include "kernel/replica/peer/bitmap_exchange.hpp"
 
+#include <algorithm>
 #include <array>
+#include <utility>
 
 #include "kernel/replica/machinery.hpp"
 #include "kernel/wire/run_length.hpp"
@@ -23,6 +25,7 @@ void bitmap_exchange::start_sending(peer_volume& target) {
     if (target.own.disk == nullptr || !peer_.link.up) {
         return;
     }
+    break_off(target);
     target.bitmap_out.emplace(target.own.disk->bits.bits(), peer_.link.rules);
     if (!target.bitmap_in) {
         target.bitmap_in.emplace(target.own.disk->bits.bits(), peer_.link.rules);
@@ -31,6 +34,12 @@ void bitmap_exchange::start_sending(peer_volume& target) {
 }
 
 void bitmap_exchange::queue_moved() {
+    // The one that has begun first: the others wait for its end.
+    peer_.each_volume([this](peer_volume& each) {
+        if (holds_channel(each)) {
+            send_more(each);
+        }
+    });
     peer_.each_volume([this](peer_volume& each) {
         if (each.bitmap_out) {
             send_more(each);
@@ -38,7 +47,16 @@ void bitmap_exchange::queue_moved() {
     });
 }
 
+bool bitmap_exchange::holds_channel(const peer_volume& target) const {
+    return target.bitmap_out && target.bitmap_out->next_bit() > 0 &&
+           !peer_.handshake.peer_is_lockstep();
+}
+
 void bitmap_exchange::send_more(peer_volume& target) {
+    if (peer_.any_volume(
+            [&](const peer_volume& each) { return &each != &target && holds_channel(each); })) {
+        return;
+    }
     while (target.bitmap_out && !target.bitmap_out->done()) {
         if (peer_.link.queued_bytes(channel::data) > queued_bytes_max || !send_one(target)) {
             return;
@@ -46,12 +64,15 @@ void bitmap_exchange::send_more(peer_volume& target) {
     }
     if (target.bitmap_out && target.bitmap_out->done()) {
         target.bitmap_out.reset();
+        peer_.link.end_train();
         sent_all(target);
     }
 }
 
 bool bitmap_exchange::send_one(peer_volume& target) {
-    if (!peer_.link.up || !all_.memory.peer.available(wire::bitmap_packet_bytes_max)) {
+    const bool has_room =
+        all_.memory.peer.available(wire::bitmap_packet_bytes_max) || peer_.link.idle(channel::data);
+    if (!peer_.link.up || !has_room) {
         return false;
     }
     wire::bitmap_transfer& transfer = *target.bitmap_out;
@@ -62,22 +83,34 @@ bool bitmap_exchange::send_one(peer_volume& target) {
             wire::encode_runs(byte_span(payload).first(peer_.link.rules.bitmap_bytes()),
                               transfer.next_bit(), transfer.bit_count(), bits);
         if (part.payload_bytes > 0) {
-            peer_.link.send_bytes(channel::data, target.number, command::compressed_bitmap,
-                                  const_byte_span(payload).first(part.payload_bytes));
             transfer.passed_runs(part.next_bit);
+            send_packet(target, command::compressed_bitmap,
+                        const_byte_span(payload).first(part.payload_bytes));
             return true;
         }
     }
     const std::size_t size = transfer.plain_bytes();
-    if (size == 0) {
-        peer_.link.send_empty(channel::data, target.number, command::bitmap);
-    } else {
+    if (size > 0) {
         bits.copy_words(transfer.next_word(), byte_span(payload).first(size));
-        peer_.link.send_bytes(channel::data, target.number, command::bitmap,
-                              const_byte_span(payload).first(size));
     }
     transfer.passed_plain();
+    send_packet(target, command::bitmap, const_byte_span(payload).first(size));
     return true;
+}
+
+void bitmap_exchange::send_packet(const peer_volume& target, command code,
+                                  const_byte_span payload) {
+    buffer_ref hold;
+    if (!payload.empty()) {
+        hold = all_.memory.peer.allocate(static_cast<std::uint32_t>(payload.size()));
+        LOCKSTEP_CHECK(hold || peer_.link.idle(channel::data));
+    }
+    std::byte* const copy = hold ? hold.data() : reserve_.data();
+    std::ranges::copy(payload, copy);
+    peer_.link.send_in_train(target.number, code, {copy, payload.size()}, std::move(hold));
+    if (peer_.handshake.peer_is_lockstep()) {
+        peer_.link.end_train();
+    }
 }
 
 void bitmap_exchange::packet_received(peer_volume& target, command code, const_byte_span payload) {
@@ -158,8 +191,22 @@ void bitmap_exchange::sent_all(peer_volume& target) {
     }
 }
 
-void bitmap_exchange::stop(peer_volume& target) {
+// The in-kernel DRBD waits for the rest, and there is no word that tells it not to.
+void bitmap_exchange::break_off(peer_volume& target) {
+    if (holds_channel(target)) {
+        all_.defer([this, serial = peer_.link.serial] {
+            if (peer_.link.up && peer_.link.serial == serial) {
+                all_.states.drop_link(connection::network_failure,
+                                      "a bitmap that was given up is sent in part: "
+                                      "both compare their disks anew");
+            }
+        });
+    }
     target.bitmap_out.reset();
+}
+
+void bitmap_exchange::stop(peer_volume& target) {
+    break_off(target);
     target.bitmap_in.reset();
 }
 

@@ -58,11 +58,14 @@ outgoing_packet* link::begin(channel which) {
 }
 
 void link::push(channel which, outgoing_packet& packet) {
-    packet_queue& queue = output(which);
-    const bool was_empty = queue.empty();
-    queue.push(packet);
-    if (was_empty) {
-        send_blocked_since[static_cast<std::size_t>(which)] = all_.now();
+    output(which).push(packet);
+    note_queued(which);
+}
+
+void link::note_queued(channel which) {
+    instant& since = send_blocked_since[static_cast<std::size_t>(which)];
+    if (since == never) {
+        since = all_.now();
     }
     peer_.sockets.want_send(which);
 }
@@ -119,21 +122,46 @@ void link::send_encoded(channel which, const_byte_span bytes) {
     }
 }
 
+outgoing_packet* link::frame(channel which, volume_number volume, wire::command code,
+                             const_byte_span payload, buffer_ref hold) {
+    outgoing_packet* packet = begin(which);
+    if (packet == nullptr) {
+        return nullptr;
+    }
+    const auto size = static_cast<std::uint32_t>(payload.size());
+    byte_writer writer(packet->head);
+    wire::encode_header(writer, wire::make_header(rules, volume, code, size));
+    packet->head_size = static_cast<std::uint32_t>(writer.written());
+    packet->data = payload.data();
+    packet->data_size = size;
+    packet->hold = std::move(hold);
+    return packet;
+}
+
 void link::send_bytes(channel which, volume_number volume, wire::command code,
                       const_byte_span payload) {
     buffer_ref copy = copy_of(payload);
     if (!copy) {
         return;
     }
-    if (outgoing_packet* packet = begin(which)) {
-        byte_writer writer(packet->head);
-        wire::encode_header(writer, wire::make_header(rules, volume, code,
-                                                      static_cast<std::uint32_t>(payload.size())));
-        packet->head_size = static_cast<std::uint32_t>(writer.written());
-        packet->data = copy.data();
-        packet->data_size = static_cast<std::uint32_t>(payload.size());
-        packet->hold = std::move(copy);
+    const const_byte_span copied(copy.data(), payload.size());
+    if (outgoing_packet* packet = frame(which, volume, code, copied, std::move(copy))) {
         push(which, *packet);
+    }
+}
+
+void link::send_in_train(volume_number volume, wire::command code, const_byte_span payload,
+                         buffer_ref hold) {
+    if (outgoing_packet* packet = frame(channel::data, volume, code, payload, std::move(hold))) {
+        output(channel::data).push_to_train(*packet);
+        note_queued(channel::data);
+    }
+}
+
+void link::end_train() {
+    output(channel::data).end_train();
+    if (!idle(channel::data)) {
+        note_queued(channel::data);
     }
 }
 

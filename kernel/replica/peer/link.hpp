@@ -55,9 +55,14 @@ public:
         finish_data(*packet, head, digest, data, size, hold, write);
     }
     void send_empty(channel which, volume_number volume, wire::command code);
-    // A packet whose payload is all in `payload` (bitmaps), copied.
+    // A packet whose payload is all in `payload`, copied.
     void send_bytes(channel which, volume_number volume, wire::command code,
                     const_byte_span payload);
+    // A packet of a train on the data channel: all others wait until the train has ended. `hold`
+    // keeps the payload alive; without one the caller does, until the channel is idle.
+    void send_in_train(volume_number volume, wire::command code, const_byte_span payload,
+                       buffer_ref hold);
+    void end_train();
     bool idle(channel which) const { return output(which).empty(); }
     std::size_t queued_bytes(channel which) const { return output(which).bytes(); }
 
@@ -92,7 +97,10 @@ private:
         return output_[static_cast<std::size_t>(which)];
     }
     outgoing_packet* begin(channel which);
+    outgoing_packet* frame(channel which, volume_number volume, wire::command code,
+                           const_byte_span payload, buffer_ref hold);
     void push(channel which, outgoing_packet& packet);
+    void note_queued(channel which);
     void finish_data(outgoing_packet& packet, std::size_t head, const wire::digest& digest,
                      const std::byte* data, std::uint32_t size, const buffer_ref& hold,
                      app_request* write);

@@ -15,6 +15,26 @@ void outgoing_packet::reset() {
 }
 
 void packet_queue::push(outgoing_packet& packet) {
+    if (has_train_) {
+        behind_train_.push_back(packet);
+    } else {
+        append(packet);
+    }
+}
+
+void packet_queue::push_to_train(outgoing_packet& packet) {
+    has_train_ = true;
+    append(packet);
+}
+
+void packet_queue::end_train() {
+    has_train_ = false;
+    while (outgoing_packet* packet = behind_train_.pop_front()) {
+        append(*packet);
+    }
+}
+
+void packet_queue::append(outgoing_packet& packet) {
     LOCKSTEP_CHECK(packet.head_size > 0 && packet.head_size <= outgoing_packet::head_bytes_max);
     bytes_ += packet.size();
     queue_.push_back(packet);
@@ -60,6 +80,7 @@ std::size_t packet_queue::sent(std::size_t bytes, sent_writes& writes) {
 }
 
 void packet_queue::clear() {
+    end_train();
     bytes_ = 0;
     offset_ = 0;
     while (outgoing_packet* packet = queue_.pop_front()) {

@@ -43,7 +43,11 @@ public:
     // Takes a packet to fill; null when there are too many, since the peer takes nothing any more.
     outgoing_packet* take() { return pool_.take(); }
     void push(outgoing_packet& packet);
+    // Nothing comes between the packets of a train: what is pushed meanwhile waits for its end.
+    void push_to_train(outgoing_packet& packet);
+    void end_train();
 
+    // Of what can be sent now, without what waits for the end of a train.
     bool empty() const { return queue_.empty(); }
     std::size_t bytes() const { return bytes_; }
 
@@ -53,8 +57,12 @@ public:
     void clear();
 
 private:
+    void append(outgoing_packet& packet);
+
     object_pool<outgoing_packet> pool_;
     intrusive_list<outgoing_packet, in_output> queue_;
+    intrusive_list<outgoing_packet, in_output> behind_train_;
+    bool has_train_ = false;
     std::size_t offset_ = 0; // bytes of the first packet that are sent
     std::size_t bytes_ = 0;
 };
