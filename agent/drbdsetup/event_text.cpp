@@ -1,6 +1,5 @@
 #include "agent/drbdsetup/event_text.hpp"
 
-#include <algorithm>
 #include <cstdlib>
 #include <ctime>
 
@@ -10,32 +9,35 @@ namespace lockstep::drbdsetup {
 
 namespace {
 
-std::string key_of(const control::event& what) {
-    if (what.object == control::event_object::none) {
-        return "-";
-    }
-    std::string key = fmt::format("{} name:{}", control::name(what.object), what.resource);
-    using object = control::event_object;
-    const bool of_peer = what.object == object::connection || what.object == object::peer_device ||
-                         what.object == object::helper || what.object == object::path;
-    key += of_peer ? fmt::format(" peer-node-id:{}", what.peer_node_id.value_or(0)) : "";
-    key += what.has_connection ? " conn-name:" + (what.peer_node_id ? what.peer_name : "peer") : "";
-    key += what.object == object::path
-               ? fmt::format(" local:{} peer:{}", what.local_address, what.peer_address)
-               : "";
-    key += what.volume ? fmt::format(" volume:{}", *what.volume) : "";
-    key += what.minor ? fmt::format(" minor:{}", *what.minor) : "";
-    return key;
+void add_field(std::string& to, std::string_view key, std::string_view value) {
+    to.append(1, ' ').append(key).append(1, ':').append(value);
 }
 
-const control::event_field* find(const control::event* in, const std::string& key) {
-    if (in == nullptr) {
-        return nullptr;
+std::string key_of(const control::event& what) {
+    using object = control::event_object;
+    std::string key(control::name(what.object));
+    if (what.object == object::none) {
+        return key;
     }
-    const auto found =
-        std::find_if(in->fields.begin(), in->fields.end(),
-                     [&](const control::event_field& field) { return field.key == key; });
-    return found == in->fields.end() ? nullptr : &*found;
+    add_field(key, "name", what.resource);
+    if (what.object == object::connection || what.object == object::peer_device ||
+        what.object == object::helper || what.object == object::path) {
+        add_field(key, "peer-node-id", fmt::to_string(what.peer_node_id.value_or(0)));
+    }
+    if (what.has_connection) {
+        add_field(key, "conn-name", what.peer_node_id ? what.peer_name : "peer");
+    }
+    if (what.object == object::path) {
+        add_field(key, "local", what.local_address);
+        add_field(key, "peer", what.peer_address);
+    }
+    if (what.volume) {
+        add_field(key, "volume", fmt::to_string(*what.volume));
+    }
+    if (what.minor) {
+        add_field(key, "minor", fmt::to_string(*what.minor));
+    }
+    return key;
 }
 
 } // namespace
@@ -53,14 +55,17 @@ std::string timestamp(std::int64_t time_us) {
 
 std::string event_text::fields(const control::event& what, const control::event* before) const {
     std::string text;
-    for (const control::event_field& field : what.fields) {
-        const control::event_field* old = find(before, field.key);
+    for (std::size_t place = 0; place < what.fields.size(); ++place) {
+        const control::event_field& field = what.fields[place];
+        if (field.statistic && !style_.statistics) {
+            continue;
+        }
+        const control::event_field* old =
+            before == nullptr ? nullptr : control::find_field(*before, field.key, place);
         const bool changed = old == nullptr || old->value != field.value;
         // Statistics go with every line that is printed, except those that only say something when
         // they change.
-        const bool shown = style_.full       ? style_.statistics || !field.statistic
-                           : field.statistic ? style_.statistics && (changed || !field.quiet)
-                                             : changed;
+        const bool shown = style_.full || changed || (field.statistic && !field.quiet);
         if (!shown) {
             continue;
         }
@@ -69,9 +74,8 @@ std::string event_text::fields(const control::event& what, const control::event*
                                 (std::strtoul(field.value.c_str(), nullptr, 10) & 0xffU) << 8U);
             continue;
         }
-        text += style_.diff && old != nullptr && changed
-                    ? fmt::format(" {}:{}->{}", field.key, old->value, field.value)
-                    : fmt::format(" {}:{}", field.key, field.value);
+        const bool with_old = style_.diff && old != nullptr && changed;
+        add_field(text, field.key, with_old ? old->value + "->" + field.value : field.value);
     }
     return text;
 }
@@ -83,14 +87,15 @@ std::string event_text::line(const control::event& what) {
         what.object != control::event_object::none && what.object != control::event_object::helper;
     const bool compares = what.kind == control::event_kind::change && before != known_.end();
     std::string text = style_.timestamps ? timestamp(what.time_us) + " " : std::string();
-    text += fmt::format("{} {}", control::name(what.kind), key);
+    text.append(control::name(what.kind)).append(1, ' ').append(key);
     text += fields(what, compares ? &before->second : nullptr);
     if (lasting && what.kind == control::event_kind::destroy) {
         known_.erase(key);
     } else if (lasting) {
         known_[key] = what;
     }
-    return text + "\n";
+    text += '\n';
+    return text;
 }
 
 } // namespace lockstep::drbdsetup

@@ -18,19 +18,17 @@ constexpr std::size_t head_bytes = 12;
 
 // --- the two directions: a field is named once, in fields() below, for both ---
 
+// Leaves room for the head of the frame.
 class writer {
 public:
     template <class Integer>
     void number(Integer value) {
-        std::array<std::byte, sizeof(Integer)> bytes{};
-        store_big(bytes.data(), value);
-        out_.insert(out_.end(), bytes.begin(), bytes.end());
+        store_big(extend(sizeof value), value);
     }
     void flag(bool value) { number(static_cast<std::uint8_t>(value)); }
     void text(const std::string& value) {
         number(static_cast<std::uint16_t>(value.size()));
-        const auto bytes = std::as_bytes(std::span(value));
-        out_.insert(out_.end(), bytes.begin(), bytes.end());
+        std::ranges::copy(std::as_bytes(std::span(value)), extend(value.size()));
     }
     template <class Items, class Each>
     void list(const Items& items, Each each) {
@@ -39,10 +37,23 @@ public:
             each(item);
         }
     }
-    std::vector<std::byte> take() { return std::move(out_); }
+    std::vector<std::byte> take() {
+        out_.resize(used_);
+        return std::move(out_);
+    }
 
 private:
-    std::vector<std::byte> out_;
+    static constexpr std::size_t usual_bytes = 256;
+
+    std::byte* extend(std::size_t by) {
+        if (used_ + by > out_.size()) {
+            out_.resize(2 * (used_ + by));
+        }
+        return out_.data() + std::exchange(used_, used_ + by);
+    }
+
+    std::vector<std::byte> out_ = std::vector<std::byte>(usual_bytes);
+    std::size_t used_ = head_bytes;
 };
 
 class reader {
@@ -340,16 +351,17 @@ void message_fields(Codec& with, Value& value) {
 
 // --- the frame ---
 
-std::vector<std::byte> framed(char what, std::uint8_t format, std::vector<std::byte> body) {
-    std::vector<std::byte> out(head_bytes + body.size() + 4);
+std::vector<std::byte> framed(char what, std::uint8_t format, writer body) {
+    body.number(std::uint32_t{0}); // the place of the checksum
+    std::vector<std::byte> out = body.take();
+    const std::size_t summed = out.size() - 4;
     byte_writer to(out);
     to.put_bytes(magic);
     to.put(static_cast<std::uint8_t>(what));
     to.put(format);
     to.put(std::uint16_t{0});
-    to.put(static_cast<std::uint32_t>(body.size()));
-    to.put_bytes(body);
-    to.put(crc32c(const_byte_span(out).first(head_bytes + body.size())));
+    to.put(static_cast<std::uint32_t>(summed - head_bytes));
+    store_big(out.data() + summed, crc32c(const_byte_span(out).first(summed)));
     return out;
 }
 
@@ -390,7 +402,7 @@ std::vector<std::byte> encode(const message& what, std::uint8_t format) {
     const bool for_all = std::holds_alternative<present>(what);
     writer to;
     alternative(to, what, [&](const auto& each) { message_fields(to, each); });
-    return framed('M', for_all ? codec_format_oldest : format, to.take());
+    return framed('M', for_all ? codec_format_oldest : format, std::move(to));
 }
 
 result<message> decode_message(const_byte_span bytes) {
@@ -412,7 +424,7 @@ result<message> decode_message(const_byte_span bytes) {
 std::vector<std::byte> encode(const ledger_state& state, std::uint8_t format) {
     writer to;
     state_fields(to, state);
-    return framed('S', format, to.take());
+    return framed('S', format, std::move(to));
 }
 
 result<ledger_state> decode_state(const_byte_span bytes) {

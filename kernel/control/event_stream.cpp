@@ -47,7 +47,7 @@ event resource_event(const snapshot& from) {
         fields.info("force-io-failures", "no");
     }
     fields.info("may_promote", yes_no(chance.possible));
-    fields.info("promotion_score", fmt::format("{}", chance.score));
+    fields.info("promotion_score", fmt::to_string(chance.score));
     const char ordering = from.volumes.empty() ? 'f' : from.volumes.front().write_ordering;
     fields.quiet("write-ordering", write_ordering_word(ordering));
     event made;
@@ -65,14 +65,14 @@ event connection_event(const snapshot& from) {
     fields.quiet("congested", yes_no(congested));
     if (from.numbered) {
         const in_flight sectors = in_flight_of(from);
-        fields.statistic("ap-in-flight", fmt::format("{}", sectors.application));
-        fields.statistic("rs-in-flight", fmt::format("{}", sectors.resync));
+        fields.statistic("ap-in-flight", fmt::to_string(sectors.application));
+        fields.statistic("rs-in-flight", fmt::to_string(sectors.resync));
     }
     if (from.peer_was_met) {
-        fields.info("peer-read-lease", fmt::format("{}", from.peer_read_lease_ms));
+        fields.info("peer-read-lease", fmt::to_string(from.peer_read_lease_ms));
     }
     if (from.link != 0) {
-        fields.info("link", fmt::format("{}", from.link));
+        fields.info("link", fmt::to_string(from.link));
     }
     if (!from.gave_up.empty()) {
         fields.info("gave-up", from.gave_up);
@@ -91,13 +91,13 @@ event device_event(const snapshot& whole, const volume_snapshot& from) {
     fields.info("client", yes_no(from.client));
     fields.info("quorum", "yes");
     fields.info("open", open_word(from));
-    fields.statistic("size", fmt::format("{}", from.size_sectors / 2));
-    fields.statistic("read", fmt::format("{}", from.read_kib));
-    fields.statistic("written", fmt::format("{}", from.written_kib));
-    fields.statistic("al-writes", fmt::format("{}", from.al_writes));
-    fields.statistic("bm-writes", fmt::format("{}", from.bm_writes));
-    fields.statistic("upper-pending", fmt::format("{}", from.upper_pending));
-    fields.statistic("lower-pending", fmt::format("{}", from.lower_pending));
+    fields.statistic("size", fmt::to_string(from.size_sectors / 2));
+    fields.statistic("read", fmt::to_string(from.read_kib));
+    fields.statistic("written", fmt::to_string(from.written_kib));
+    fields.statistic("al-writes", fmt::to_string(from.al_writes));
+    fields.statistic("bm-writes", fmt::to_string(from.bm_writes));
+    fields.statistic("upper-pending", fmt::to_string(from.upper_pending));
+    fields.statistic("lower-pending", fmt::to_string(from.lower_pending));
     fields.quiet("al-suspended", yes_no(from.al_suspended));
     fields.quiet("blocked", blocked_words(whole));
     event made;
@@ -119,16 +119,16 @@ event peer_device_event(const snapshot& whole, const volume_snapshot& from) {
     if (running) {
         fields.info("done", percent_done(from.progress));
     }
-    fields.statistic("received", fmt::format("{}", from.received_kib));
-    fields.statistic("sent", fmt::format("{}", from.sent_kib));
-    fields.statistic("out-of-sync", fmt::format("{}", from.out_of_sync_kib));
-    fields.statistic("pending", fmt::format("{}", from.pending));
-    fields.statistic("unacked", fmt::format("{}", from.unacked));
+    fields.statistic("received", fmt::to_string(from.received_kib));
+    fields.statistic("sent", fmt::to_string(from.sent_kib));
+    fields.statistic("out-of-sync", fmt::to_string(from.out_of_sync_kib));
+    fields.statistic("pending", fmt::to_string(from.pending));
+    fields.statistic("unacked", fmt::to_string(from.unacked));
     if (running) {
         const std::uint64_t left = from.progress.seconds_left;
         fields.statistic(
             "dbdt1", fmt::format("{:.2f}", static_cast<double>(from.progress.speed_kib) / 1024.0));
-        fields.statistic("eta", left == ~std::uint64_t{0} ? "nan" : fmt::format("{}", left));
+        fields.statistic("eta", left == ~std::uint64_t{0} ? "nan" : fmt::to_string(left));
     }
     event made;
     made.object = event_object::peer_device;
@@ -149,16 +149,6 @@ event path_event(const snapshot& whole, const numbered_peer& from) {
     return made;
 }
 
-std::string identity(const event& what) {
-    return fmt::format("{}/{:05}", static_cast<int>(what.object), what.volume.value_or(0));
-}
-
-const event_field* find_field(const event& in, const std::string& key) {
-    const auto found = std::find_if(in.fields.begin(), in.fields.end(),
-                                    [&](const event_field& field) { return field.key == key; });
-    return found == in.fields.end() ? nullptr : &*found;
-}
-
 // "12.30" and "12.90" are the same full percent.
 std::string whole_percent(const std::string& done) {
     return done.substr(0, done.find('.'));
@@ -168,10 +158,11 @@ std::string whole_percent(const std::string& done) {
 // is not reported keeps the value it was last reported with, so that small steps add up.
 bool compare(const event& before, event& now) {
     bool notable = now.minor != before.minor;
+    std::size_t place = 0;
     for (event_field& field : now.fields) {
-        const event_field* old = find_field(before, field.key);
+        const event_field* old = find_field(before, field.key, place++);
         field.changed = old == nullptr || old->value != field.value;
-        const bool small_step = field.key == "done" && old != nullptr &&
+        const bool small_step = field.changed && old != nullptr && field.key == "done" &&
                                 whole_percent(old->value) == whole_percent(field.value);
         notable = notable || (field.changed && !field.statistic && !small_step);
     }
@@ -228,38 +219,43 @@ std::vector<event> describe(const snapshot& from, std::int64_t time_us) {
     return events;
 }
 
+event_stream::identity event_stream::identity_of(const event& what) {
+    return {what.object, what.volume.value_or(0)};
+}
+
 void event_stream::start(const snapshot& now) {
     known_.clear();
     for (event& each : describe(now, 0)) {
         if (!is_nameless(each)) {
-            known_.emplace(identity(each), std::move(each));
+            const identity id = identity_of(each);
+            known_.emplace(id, std::move(each));
         }
     }
 }
 
 std::vector<event> event_stream::step(const snapshot& now, std::int64_t time_us) {
     std::vector<event> out;
-    std::map<std::string, event> gone = std::move(known_);
+    out.reserve(known_.size());
+    std::map<identity, event> gone = std::move(known_);
     known_.clear();
     for (event& each : describe(now, time_us)) {
         if (is_nameless(each)) {
             continue;
         }
-        const std::string id = identity(each);
-        const auto before = gone.find(id);
-        if (before == gone.end()) {
+        auto before = gone.extract(identity_of(each));
+        if (before.empty()) {
             each.kind = event_kind::create;
             out.push_back(each);
+            const identity id = identity_of(each);
             known_.emplace(id, std::move(each));
             continue;
         }
-        const bool notable = compare(before->second, each);
-        if (notable) {
+        if (compare(before.mapped(), each)) {
             each.kind = event_kind::change;
             out.push_back(each);
+            before.mapped() = std::move(each);
         }
-        known_.emplace(id, notable ? std::move(each) : std::move(before->second));
-        gone.erase(before);
+        known_.insert(std::move(before));
     }
     std::vector<event> ends;
     for (auto& [id, each] : gone) {

@@ -4,7 +4,7 @@
 
 #include <cstdint>
 #include <map>
-#include <string>
+#include <utility>
 #include <vector>
 
 #include "kernel/control/protocol/event.hpp"
@@ -25,7 +25,10 @@ public:
     std::vector<event> step(const snapshot& now, std::int64_t time_us);
 
 private:
-    std::map<std::string, event> known_; // by kind and number of the object
+    using identity = std::pair<event_object, std::uint32_t>; // with its volume
+    static identity identity_of(const event& what);
+
+    std::map<identity, event> known_;
 };
 
 // Says in an event which peer it is about.

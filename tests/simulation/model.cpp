@@ -189,7 +189,9 @@ std::string model::judge(std::uint64_t at_sector, std::optional<write_id> id,
                    ? std::string{}
                    : fmt::format("sector {} was never written, but holds write {}", at_sector, *id);
     }
-    for (const write_id each : *history) {
+    // Mostly it is the last one.
+    for (auto place = history->rbegin(); place != history->rend(); ++place) {
+        const write_id each = *place;
         const write& it = at(each);
         const bool same = !id        ? it.content == 0
                           : *id == 0 ? it.zeroes

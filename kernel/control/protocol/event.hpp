@@ -11,6 +11,7 @@
 // Those right of the bar are statistics: they go with an event but do not cause one.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -63,6 +64,15 @@ struct event {
 
     bool operator==(const event&) const = default;
 };
+
+// Null if it has none of that name. `likely`: its place in another event of the same object.
+inline const event_field* find_field(const event& in, std::string_view key, std::size_t likely) {
+    if (likely < in.fields.size() && in.fields[likely].key == key) {
+        return &in.fields[likely];
+    }
+    const auto found = std::ranges::find(in.fields, key, &event_field::key);
+    return found == in.fields.end() ? nullptr : &*found;
+}
 
 std::string encode(const event& value);
 

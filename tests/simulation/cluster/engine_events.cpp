@@ -1,6 +1,6 @@
 #include "simulation/cluster/engine_events.hpp"
 
-#include <sstream>
+#include <string_view>
 
 #include "kernel/control/binding/resource_target.hpp"
 
@@ -44,14 +44,15 @@ void engine_events::listen_no_more() {
 }
 
 void engine_events::engine_changed() {
-    std::vector<state::volume_state> now;
-    for (volume_number number = 0; number < engine().settings().volumes; ++number) {
-        now.push_back(engine().state(number));
+    bool differs = seen_.empty();
+    seen_.resize(engine().settings().volumes);
+    for (volume_number number = 0; number < seen_.size(); ++number) {
+        const state::volume_state now = engine().state(number);
+        differs |= std::exchange(seen_[number], now) != now;
     }
-    if (now == seen_) {
+    if (!differs) {
         return; // nothing that the daemon goes by
     }
-    seen_ = std::move(now);
     std::string lines;
     for (const control::event& each : changes_.step(look(), 0)) {
         lines += text_.line(each);
@@ -107,9 +108,11 @@ void engine_events::read(const std::string& lines) {
         unread_ = lines;
         return;
     }
-    std::istringstream from(lines);
-    for (std::string line; std::getline(from, line);) {
-        const auto event = engines::parse_event_line(line);
+    for (std::string_view rest = lines; !rest.empty();) {
+        const std::size_t end = rest.find('\n');
+        LOCKSTEP_CHECK(end != std::string_view::npos);
+        const auto event = engines::parse_event_line(rest.substr(0, end));
+        rest.remove_prefix(end + 1);
         if (!event) {
             world_.fail_with(event.error().text());
             return;

@@ -87,13 +87,11 @@ group::group(std::uint64_t seed, node_id nodes) : random_(seed) {
     reconfigure();
 }
 
-unsigned group::part_of(node_id node) const {
-    const auto found = parts_.find(node);
-    return found == parts_.end() ? 0 : found->second;
-}
-
 void group::split(const std::map<node_id, unsigned>& parts) {
-    parts_ = parts;
+    for (const auto& each : members_) {
+        const auto found = parts.find(each->id());
+        each->part = found == parts.end() ? 0 : found->second;
+    }
     reconfigure();
 }
 
@@ -103,11 +101,7 @@ void group::unaware(const node_set& nodes) {
 }
 
 void group::pause(node_id node, bool paused) {
-    if (paused) {
-        paused_.insert(node);
-    } else {
-        paused_.erase(node);
-    }
+    at(node).paused = paused;
 }
 
 void group::crash(node_id node, bool with_state) {
@@ -128,7 +122,7 @@ void group::reconfigure() {
     std::map<unsigned, node_set> heard;
     for (const auto& each : members_) {
         if (each->up() && !unaware_.contains(each->id())) {
-            heard[part_of(each->id())].insert(each->id());
+            heard[each->part].insert(each->id());
         }
     }
     for (const auto& part : heard) {
@@ -200,45 +194,50 @@ void group::go_together(const std::vector<member*>& some) {
 }
 
 void group::deliver(member& to) {
-    const sent what = rings_[to.ring].order[to.position++];
-    const heads before = heads_of(to.book->state());
+    const sent& what = rings_[to.ring].order[to.position++];
+    note_heads(to.book->state());
     to.mind->delivered(what.from, what.what);
-    note_changes(before, heads_of(to.book->state()));
+    note_change({}, to.book->state().cluster);
+    for (const auto& [name, record] : to.book->state().resources) {
+        note_change(name, record);
+    }
     if (to.around != nullptr) {
         to.around->delivered(to.id(), what.from, what.what);
     }
 }
 
-group::heads group::heads_of(const ledger_state& state) {
-    heads all{{"", state.cluster}};
-    for (const auto& [name, record] : state.resources) {
-        all.emplace_back(name, record);
+void group::note_heads(const ledger_state& before) {
+    heads_before_.resize(1);
+    heads_before_.front().second = before.cluster;
+    for (const auto& [name, record] : before.resources) {
+        heads_before_.emplace_back(name, record);
     }
-    return all;
 }
 
 void group::order(member& from) {
-    const auto read = decode_message(encode(from.outbox.front()));
+    auto read = decode_message(encode(from.outbox.front()));
     if (!read) {
         problem(from, read.error().text());
         return;
     }
-    rings_[from.ring].order.push_back({from.id(), *read});
+    rings_[from.ring].order.push_back({from.id(), std::move(*read)});
     from.outbox.pop_front();
 }
 
 // All that it was made of are still in it, and hear each other.
 bool group::is_whole(std::size_t number) const {
     const node_set& nodes = rings_[number].members;
-    return std::all_of(nodes.begin(), nodes.end(), [&](node_id node) {
-        const member& its = *members_[node - 1];
-        return its.in_ring && its.ring == number && part_of(node) == part_of(*nodes.begin());
+    const unsigned part = members_[*nodes.begin() - 1]->part;
+    // Only its members are ever in a ring.
+    const auto there = std::ranges::count_if(members_, [&](const auto& each) {
+        return each->in_ring && each->ring == number && each->part == part;
     });
+    return std::cmp_equal(there, nodes.size());
 }
 
 bool group::has_work() const {
     return std::any_of(members_.begin(), members_.end(), [this](const auto& each) {
-        return each->up() && !paused_.contains(each->id()) &&
+        return each->up() && !each->paused &&
                (each->storing || can_deliver(*each) || can_order(*each));
     });
 }
@@ -251,11 +250,11 @@ bool group::can_deliver(const member& to) const {
     return to.in_ring && to.position < rings_[to.ring].order.size();
 }
 
-std::vector<group::action> group::possible() const {
-    std::vector<action> all;
-    all.reserve(3 * members_.size());
+std::vector<group::action>& group::possible() {
+    std::vector<action>& all = possible_;
+    all.clear();
     for (const auto& each : members_) {
-        if (!each->up() || paused_.contains(each->id())) {
+        if (!each->up() || each->paused) {
             continue;
         }
         if (can_order(*each)) {
@@ -286,7 +285,7 @@ void group::action::run(group& in) const {
 }
 
 bool group::step() {
-    const auto all = possible();
+    const auto& all = possible();
     if (all.empty() || !fault_.empty()) {
         return false;
     }
@@ -296,7 +295,7 @@ bool group::step() {
 
 void group::deliver_everything() {
     for (;;) {
-        auto all = possible();
+        auto& all = possible();
         std::erase_if(all, [](const action& each) { return each.what == kind::store; });
         if (all.empty()) {
             return;
@@ -306,12 +305,12 @@ void group::deliver_everything() {
 }
 
 void group::finish_store(node_id node) {
-    const auto kept = decode_state(encode(*at(node).storing));
+    auto kept = decode_state(encode(*at(node).storing));
     if (!kept || *kept != *at(node).storing) {
         problem(at(node), "what is read from the disk is not what was written");
         return;
     }
-    at(node).disk = *kept;
+    at(node).disk = std::move(*kept);
     at(node).storing.reset();
     at(node).mind->stored();
 }
@@ -326,7 +325,7 @@ void group::run(std::size_t steps) {
         }
     }
     for (std::size_t i = 0; i < steps && fault_.empty(); ++i) {
-        auto all = possible();
+        auto& all = possible();
         std::erase_if(all, [&](const action& each) {
             return held.contains({each.what, each.by->id()});
         });
@@ -342,13 +341,11 @@ void group::settle() {
     }
 }
 
-void group::note_changes(const heads& before, const heads& after) {
-    for (const auto& [name, is] : after) {
-        const auto found = std::ranges::find(before, name, &heads::value_type::first);
-        const record_head was = found == before.end() ? record_head{} : found->second;
-        if (is.at.counter == was.at.counter + 1) {
-            made_from_[name].emplace(is.lineage, was.lineage);
-        }
+void group::note_change(const std::string& name, const record_head& is) {
+    const auto found = std::ranges::find(heads_before_, name, &heads::value_type::first);
+    const record_head was = found == heads_before_.end() ? record_head{} : found->second;
+    if (is.at.counter == was.at.counter + 1) {
+        made_from_[name].try_emplace(is.lineage, was.lineage);
     }
 }
 

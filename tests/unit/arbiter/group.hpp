@@ -63,6 +63,8 @@ public:
     std::size_t ring = 0;     // of which it has delivered
     std::size_t position = 0; // so many messages
     bool in_ring = false;
+    bool paused = false;
+    unsigned part = 0; // of the network
 
 private:
     group& in_;
@@ -116,15 +118,15 @@ private:
     };
     struct ring {
         node_set members;
-        std::vector<sent> order;
+        std::vector<sent> order; // nothing is added during a delivery
     };
 
     void reconfigure();
     void go_together(const std::vector<member*>& some);
     // Of the cluster's record, without a name, and of those of the resources.
     using heads = std::vector<std::pair<std::string, record_head>>;
-    static heads heads_of(const ledger_state& state);
-    void note_changes(const heads& before, const heads& after);
+    void note_heads(const ledger_state& before);
+    void note_change(const std::string& name, const record_head& is);
     bool grew_from(const std::string& name, std::uint64_t lineage, std::uint64_t ancestor,
                    std::uint64_t steps) const;
     void deliver(member& to);
@@ -135,18 +137,18 @@ private:
         member* by;
         void run(group& in) const;
     };
-    std::vector<action> possible() const;
+    // Holds until the next call.
+    std::vector<action>& possible();
     bool is_whole(std::size_t number) const;
     bool can_order(const member& from) const;
     bool can_deliver(const member& to) const;
-    unsigned part_of(node_id node) const;
 
     std::mt19937_64 random_;
     std::vector<std::unique_ptr<member>> members_;
     std::vector<ring> rings_;
-    std::map<node_id, unsigned> parts_;
     node_set unaware_;
-    node_set paused_;
+    std::vector<action> possible_;
+    heads heads_before_; // the delivery that is under way
     // Of each record: what was committed, by counter; and what each history was made from.
     std::map<std::string, std::map<std::uint64_t, std::uint64_t>> committed_;
     std::map<std::string, std::map<std::uint64_t, std::uint64_t>> made_from_;
