@@ -186,4 +186,15 @@ void pair_superblock::encode(const superblock& value, bool with_fencing, byte_sp
     format::encode(stored, block);
 }
 
+std::uint32_t pair_superblock::part_before(std::uint32_t end,
+                                           std::uint32_t logical_block_bytes) const {
+    if (!v09_ || end == logical_block_bytes) {
+        return 0;
+    }
+    const std::uint32_t history = v09_history_at / logical_block_bytes * logical_block_bytes;
+    const std::uint32_t record = v09_record_at(record_of_peer(*v09_));
+    const bool lies_between = record >= logical_block_bytes && record < history;
+    return lies_between && end > history ? history : logical_block_bytes;
+}
+
 } // namespace lockstep::format

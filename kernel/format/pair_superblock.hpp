@@ -54,6 +54,11 @@ public:
 
     // Fills a block of 4096 bytes with what was found, changed to `value`; no allocation.
     void encode(const superblock& value, bool with_fencing, byte_span block) const;
+    // A disk writes no more than a logical block whole, so v09 is stored in parts, from its end.
+    // The history comes before the peer's record, which may give up a generation to it. The magic
+    // and the current generation come last: they make the rest true.
+    // Says where the part begins that ends at the byte `end`.
+    std::uint32_t part_before(std::uint32_t end, std::uint32_t logical_block_bytes) const;
 
 private:
     superblock found_;

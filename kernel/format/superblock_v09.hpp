@@ -61,8 +61,12 @@ struct superblock_v09 : superblock {
 };
 
 inline constexpr std::size_t superblock_v09_used_bytes = 1392;
-static_assert(112 + (peers_max + 1) * 32 == 1136);
-static_assert(1136 + 32 * 8 == superblock_v09_used_bytes);
+inline constexpr std::uint32_t v09_history_at = 1136;
+constexpr std::uint32_t v09_record_at(std::uint32_t node_id) {
+    return 112 + node_id * 32;
+}
+static_assert(v09_record_at(peers_max + 1) == v09_history_at);
+static_assert(v09_history_at + 32 * 8 == superblock_v09_used_bytes);
 
 // Fills a block of 4096 bytes; no allocation. The block reads back as the same value.
 void encode(const superblock_v09& value, byte_span block);

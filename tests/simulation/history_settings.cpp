@@ -157,6 +157,9 @@ history_settings draw_settings(random_source& random, const run_options& given) 
     if (given.numbered) {
         draw_numbered(apart, drawn);
     }
+    if (given.node_id) {
+        drawn.node.node_id = given.node_id;
+    }
     if (given.congested) {
         draw_congestion(apart, drawn);
     }

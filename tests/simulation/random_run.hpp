@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 
 namespace lockstep::simulation {
@@ -27,6 +28,8 @@ struct run_options {
     std::string story;         // "resync", "demote", ..., "lie"; empty: any or none
     bool ignore_flush = false; // sabotage of every disk: flushes do nothing
     bool ignore_fua = false;
+    // Of A, where the nodes have numbers; B has the next one. None: drawn from the seed.
+    std::optional<std::uint32_t> node_id;
 };
 
 struct run_result {

@@ -5,12 +5,14 @@
 #include <chrono>
 #include <csignal>
 #include <cstdio>
+#include <cstdlib>
 #include <random>
 #include <string>
 #include <string_view>
 #include <utility>
 
 #include <malloc.h>
+#include <sys/mman.h>
 #include <sys/time.h>
 
 #include <CLI/CLI.hpp>
@@ -68,6 +70,7 @@ std::string command_of(const run_options& options, const std::string& program, b
         words += given ? fmt::format(" {}", name) : "";
     }
     words += options.steps != 0 ? fmt::format(" --steps {}", options.steps) : "";
+    words += options.node_id ? fmt::format(" --node-id {}", *options.node_id) : "";
     words += options.story.empty() ? "" : fmt::format(" --story {}", options.story);
     return words + fmt::format(" --seed {} --verbose", options.seed);
 }
@@ -76,12 +79,23 @@ double seconds_since(std::chrono::steady_clock::time_point start) {
     return std::chrono::duration<double>(std::chrono::steady_clock::now() - start).count();
 }
 
+// Histories give back and take the same memory again and again: the allocator is to keep it, in
+// huge pages where the kernel has some.
+void prepare_heap() {
+    constexpr std::size_t huge_page_bytes = 2U << 20U;
+    constexpr std::size_t heap_bytes = 64 * huge_page_bytes;
+    mallopt(M_TRIM_THRESHOLD, 1 << 30);
+    mallopt(M_MMAP_THRESHOLD, 1 << 30);
+    if (void* const heap = std::aligned_alloc(huge_page_bytes, heap_bytes)) {
+        madvise(heap, heap_bytes, MADV_HUGEPAGE);
+        std::free(heap);
+    }
+}
+
 } // namespace
 
 int main(int argc, char** argv) try {
-    // Histories give back and take the same memory again and again.
-    mallopt(M_TRIM_THRESHOLD, 1 << 30);
-    mallopt(M_MMAP_THRESHOLD, 1 << 30);
+    prepare_heap();
     CLI::App app("random histories of two nodes in virtual time");
     run_options options;
     std::uint64_t count = 0;
@@ -111,6 +125,8 @@ int main(int argc, char** argv) try {
         ->excludes("--cluster");
     app.add_flag("--v09", options.v09, "the metadata of a pair are of DRBD 9")
         ->excludes("--cluster");
+    app.add_option("--node-id", options.node_id, "of the first node; the other has the next one")
+        ->check(CLI::Range(0U, 30U));
     app.add_option("--story", options.story, "how each round ends")
         ->check(
             CLI::IsMember({"resync", "demote", "alone", "forget", "detach", "takeover", "lie"}));
@@ -118,6 +134,9 @@ int main(int argc, char** argv) try {
     app.add_flag("--ignore-flush", options.ignore_flush, "sabotage: disks do not flush");
     app.add_flag("--ignore-fua", options.ignore_fua, "sabotage: disks do not honour FUA");
     CLI11_PARSE(app, argc, argv);
+    if (options.node_id && !options.v09 && !options.numbered) {
+        return app.exit(CLI::RequiresError("--node-id", "--v09 or --numbered"));
+    }
     options.seed = seed == "random" ? std::random_device{}() : std::stoull(seed);
     if (count == 0) {
         count = seconds > 0 ? ~std::uint64_t{0} : 1;

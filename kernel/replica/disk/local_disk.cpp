@@ -334,24 +334,25 @@ void local_disk::superblock_flushed(int error) {
         submit(super_request_);
         return;
     }
-    // The sector with the magic and the current generation comes last: it makes the rest true.
-    const std::uint32_t first = properties.logical_block_bytes;
-    write_superblock_from(on_disk_.is_v09() && first < format::block_bytes ? first : 0);
+    write_superblock_before(on_disk_.is_v09() ? format::block_bytes
+                                              : properties.logical_block_bytes);
 }
 
-void local_disk::write_superblock_from(std::uint32_t byte) {
+void local_disk::write_superblock_before(std::uint32_t end) {
+    const std::uint32_t byte = on_disk_.part_before(end, properties.logical_block_bytes);
     super_request_ = {};
     super_request_.op = disk_request::operation::write;
     super_request_.device = backing::metadata;
     super_request_.fua = owner_.options.md_flushes;
     super_request_.offset = layout.superblock_offset + byte;
-    super_request_.size = byte == 0 ? properties.logical_block_bytes : format::block_bytes - byte;
+    super_request_.size = end - byte;
     super_request_.memory = super_buffer_ + byte;
     super_request_.owner = this;
     super_request_.finished = [](disk_request& done, int result) {
         auto& self = *static_cast<local_disk*>(done.owner);
         if (result == 0 && done.memory != self.super_buffer_) {
-            self.write_superblock_from(0);
+            self.write_superblock_before(
+                static_cast<std::uint32_t>(done.memory - self.super_buffer_));
         } else {
             self.superblock_written(result);
         }

@@ -153,7 +153,7 @@ private:
     void write_superblock_now();
     void flush_before_superblock();
     void superblock_flushed(int error);
-    void write_superblock_from(std::uint32_t byte);
+    void write_superblock_before(std::uint32_t end);
     void superblock_written(int error);
     bool cleared_since_flush(std::uint64_t page) const;
     void data_flushed(std::uint64_t clears);
