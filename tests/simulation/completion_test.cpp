@@ -234,14 +234,11 @@ private:
         unsigned found = 0;
         for (std::uint64_t at = 0; at < 8; ++at) {
             simulation::sector content;
-            simulation::model::write_id id = 0;
             auto& disk =
                 it.nodes[side]->data_disk(static_cast<replica::volume_number>(index % volumes_));
             disk.read_now((index * 8 + at) * 512, content);
             found +=
-                simulation::model::identify(index * 8 + at, content.data(), id) && id == index + 1
-                    ? 1
-                    : 0;
+                simulation::model::identify(index * 8 + at, content.data()) == index + 1 ? 1 : 0;
         }
         return found;
     }
@@ -305,7 +302,7 @@ void flushed_writes_survive_the_loss_of_both_nodes(void**) {
             for (const std::uint64_t at : it.models[0].touched()) {
                 simulation::sector content;
                 it.nodes[side]->data_disk(0).read_now(at * 512, content);
-                const auto wrong = it.models[0].check(at, content.data(), it.models[0].now());
+                const auto wrong = it.models[0].check(at, content, it.models[0].now());
                 if (!wrong.empty()) {
                     it.fail_with("after the power loss: " + wrong);
                     break;

@@ -32,7 +32,7 @@ from dataclasses import asdict, dataclass, field
 
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parent.parent
-SEEDS_AT_ONCE = 250 # of one process; what is under way is done again after a stop
+SEEDS_AT_ONCE = 1000 # of one process; what is under way is done again after a stop
 SEEDS_SHOWN = 5
 SAY_AFTER_S = 30.0
 # What the simulator is made of, for git.

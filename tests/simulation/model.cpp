@@ -26,7 +26,8 @@ void model::fill(write_id id, std::uint64_t at, std::byte* into) {
     std::memcpy(into, &id, sizeof id);
 }
 
-bool model::identify(std::uint64_t at, const std::byte* content, write_id& id) {
+std::optional<model::write_id> model::identify(std::uint64_t at, const std::byte* content) {
+    write_id id = 0;
     std::memcpy(&id, content, sizeof id);
     // What was never written is zeroes all through.
     const std::uint64_t seal = id == 0 ? 0 : seal_of(id, at);
@@ -37,12 +38,12 @@ bool model::identify(std::uint64_t at, const std::byte* content, write_id& id) {
         std::memcpy(&word, content + index * sizeof word, sizeof word);
         differs |= word ^ seal ^ (index & counted);
     }
-    return differs == 0;
+    return differs == 0 ? std::optional(id) : std::nullopt;
 }
 
 model::write_id model::issue(unsigned side, std::uint64_t first, std::uint64_t count, bool zeroes) {
     const write_id id = writes_.size();
-    writes_.push_back({id, first, count, zeroes, now(), still_open, false, false, side});
+    writes_.push_back({id, zeroes, now(), still_open, false, false, side});
     chunk* into = nullptr;
     for (std::uint64_t at = first; at < first + count; ++at) {
         if (into == nullptr || at % chunk_sectors == 0) {
@@ -154,12 +155,10 @@ std::vector<std::uint64_t> model::touched() const {
     return all;
 }
 
-const model::sector_history* model::find(std::uint64_t at_sector) const {
+const model::chunk& model::chunk_of(std::uint64_t at_sector) const {
+    static const chunk never_written;
     const auto found = chunks_.find(at_sector / chunk_sectors);
-    if (found == chunks_.end() || found->second[at_sector % chunk_sectors].empty()) {
-        return nullptr;
-    }
-    return &found->second[at_sector % chunk_sectors];
+    return found == chunks_.end() ? never_written : found->second;
 }
 
 bool model::excluded(const sector_history& history, write_id id, moment read_issued) const {
@@ -171,37 +170,53 @@ bool model::excluded(const sector_history& history, write_id id, moment read_iss
     });
 }
 
-std::string model::check(std::uint64_t at_sector, const std::byte* content,
-                         moment read_issued) const {
-    write_id id = 0;
-    const bool known = identify(at_sector, content, id);
-    return judge(at_sector, known ? std::optional(id) : std::nullopt, read_issued);
+std::string model::check(std::uint64_t first, const_byte_span content, moment read_issued) const {
+    const chunk* within = nullptr;
+    // A neighbour of the same write and with the same history has the same verdict.
+    const sector_history* passed = nullptr;
+    std::optional<write_id> passed_id;
+    for (std::uint64_t at = first; !content.empty();
+         ++at, content = content.subspan(sector_bytes)) {
+        if (within == nullptr || at % chunk_sectors == 0) {
+            within = &chunk_of(at);
+        }
+        const sector_history& history = (*within)[at % chunk_sectors];
+        const auto id = identify(at, content.data());
+        if (passed != nullptr && id == passed_id && history == *passed) {
+            continue;
+        }
+        if (auto wrong = judge(at, history, id, read_issued); !wrong.empty()) {
+            return wrong;
+        }
+        passed = &history;
+        passed_id = id;
+    }
+    return {};
 }
 
-std::string model::judge(std::uint64_t at_sector, std::optional<write_id> id,
-                         moment read_issued) const {
+std::string model::judge(std::uint64_t at_sector, const sector_history& history,
+                         std::optional<write_id> id, moment read_issued) const {
     if (!id && at_sector < zeroes_end_) {
         return fmt::format("sector {} holds what nobody wrote there", at_sector);
     }
-    const sector_history* const history = find(at_sector);
-    if (history == nullptr) {
+    if (history.empty()) {
         return id.value_or(0) == 0
                    ? std::string{}
                    : fmt::format("sector {} was never written, but holds write {}", at_sector, *id);
     }
     // Mostly it is the last one.
-    for (auto place = history->rbegin(); place != history->rend(); ++place) {
+    for (auto place = history.rbegin(); place != history.rend(); ++place) {
         const write_id each = *place;
         const write& it = at(each);
         const bool same = !id        ? it.content == 0
                           : *id == 0 ? it.zeroes
                                      : it.content == *id && !it.zeroes;
-        if (same && !excluded(*history, each, read_issued)) {
+        if (same && !excluded(history, each, read_issued)) {
             return {};
         }
     }
     return fmt::format("sector {} holds write {}, which was overwritten; known:{}", at_sector,
-                       id.value_or(0), describe(*history));
+                       id.value_or(0), describe(history));
 }
 
 std::string model::describe(const sector_history& history) const {
@@ -215,22 +230,28 @@ std::string model::describe(const sector_history& history) const {
     return known;
 }
 
-std::string model::settle(std::uint64_t at_sector, const std::byte* content) {
-    write_id id = 0;
-    const bool known = identify(at_sector, content, id);
-    if (auto wrong = judge(at_sector, known ? std::optional(id) : std::nullopt, now());
-        !wrong.empty()) {
+std::string model::settle(std::uint64_t first, const_byte_span content) {
+    const moment when = now();
+    if (auto wrong = check(first, content, when); !wrong.empty()) {
         return wrong;
     }
-    const auto found = chunks_.find(at_sector / chunk_sectors);
-    if (found == chunks_.end() || found->second[at_sector % chunk_sectors].empty()) {
-        return {};
+    auto within = chunks_.end();
+    for (std::uint64_t at = first; !content.empty();
+         ++at, content = content.subspan(sector_bytes)) {
+        if (at == first || at % chunk_sectors == 0) {
+            within = chunks_.find(at / chunk_sectors);
+        }
+        if (within == chunks_.end() || within->second[at % chunk_sectors].empty()) {
+            continue;
+        }
+        // From here on it is this one, for certain; what nobody wrote is as it was in the
+        // beginning. Neighbours with the same content share their entry.
+        const write_id id = identify(at, content.data()).value_or(0);
+        if (writes_.back().issued != when || writes_.back().content != id) {
+            writes_.push_back({id, id == 0, when, when, true, true});
+        }
+        within->second[at % chunk_sectors].assign(1, writes_.size() - 1);
     }
-    // From here on it is this one, for certain; what nobody wrote is as it was in the beginning.
-    const write_id settled = writes_.size();
-    const moment when = now();
-    writes_.push_back({known ? id : 0, at_sector, 1, !known || id == 0, when, when, true, true});
-    found->second[at_sector % chunk_sectors].assign(1, settled);
     return {};
 }
 

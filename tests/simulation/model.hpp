@@ -23,8 +23,8 @@ public:
 
     // Contents of one sector of a write; the zeroes of discards have no name.
     static void fill(write_id id, std::uint64_t at, std::byte* into);
-    // Which write a sector's content belongs to; false if it is none's.
-    static bool identify(std::uint64_t at, const std::byte* content, write_id& id);
+    // Which write a sector's content belongs to, if any.
+    static std::optional<write_id> identify(std::uint64_t at, const std::byte* content);
 
     // From this sector on the device has held something else before: a part that was added to it.
     void zeroes_before(std::uint64_t end) { zeroes_end_ = end; }
@@ -59,10 +59,10 @@ public:
     // makes it durable, where such answers count.
     void doubt_open(bool durable_counts);
 
-    // Empty if the content is one that a read issued at that time may return.
-    std::string check(std::uint64_t at, const std::byte* content, moment read_issued) const;
+    // Empty if these sectors hold what a read issued at that time may return.
+    std::string check(std::uint64_t first, const_byte_span content, moment read_issued) const;
     // The nodes agree: what is there now is what is there.
-    std::string settle(std::uint64_t at, const std::byte* content);
+    std::string settle(std::uint64_t first, const_byte_span content);
     // Every touched sector has been settled.
     void settled_all() { unsettled_.clear(); }
     // Sectors that were ever written, in their order.
@@ -73,8 +73,6 @@ private:
 
     struct write {
         write_id content = 0; // itself, unless it stands for what was found of another one
-        std::uint64_t first = 0;
-        std::uint64_t sectors = 0;
         bool zeroes = false;
         moment issued = 0;
         moment ended = still_open; // acknowledged, failed or lost
@@ -89,15 +87,15 @@ private:
 
     const write& at(write_id id) const { return writes_[id]; }
     void forget(write_id id, moment when);
-    const sector_history* find(std::uint64_t at_sector) const;
+    const chunk& chunk_of(std::uint64_t at_sector) const;
     // `id`: the write that the content is known to be of; none: nobody's.
-    std::string judge(std::uint64_t at_sector, std::optional<write_id> id,
-                      moment read_issued) const;
+    std::string judge(std::uint64_t at_sector, const sector_history& history,
+                      std::optional<write_id> id, moment read_issued) const;
     std::string describe(const sector_history& history) const;
     bool excluded(const sector_history& history, write_id id, moment read_issued) const;
 
     moment clock_ = 0;
-    std::vector<write> writes_{write{0, 0, 0, true, 0, 0, true, true}};
+    std::vector<write> writes_{write{0, true, 0, 0, true, true}};
     std::map<std::uint64_t, chunk> chunks_; // most requests are for whole ones
     std::vector<write_id> unsettled_;
     std::uint64_t zeroes_end_ = ~std::uint64_t{0};

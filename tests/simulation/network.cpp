@@ -1,6 +1,7 @@
 #include "network.hpp"
 
 #include <algorithm>
+#include <bit>
 #include <cerrno>
 
 #include "node.hpp"
@@ -163,16 +164,19 @@ void network::pump(connection& link, unsigned side, std::size_t which) {
     }
     std::array<replica::output_segment, 16> segments;
     const std::size_t count = nodes_[side]->peer().gather(static_cast<channel>(which), segments);
-    std::vector<std::byte> bytes = blank();
-    for (std::size_t index = 0; index < count && bytes.size() < room; ++index) {
-        const std::size_t part = std::min(segments[index].size, room - bytes.size());
-        bytes.insert(bytes.end(), segments[index].bytes, segments[index].bytes + part);
+    std::size_t size = 0;
+    for (std::size_t index = 0; index < count; ++index) {
+        size = std::min(size + segments[index].size, room);
     }
-    if (bytes.empty()) {
-        spare_.push_back(std::move(bytes));
+    if (size == 0) {
         return;
     }
-    const std::size_t size = bytes.size();
+    std::vector<std::byte> bytes;
+    bytes.reserve(std::bit_ceil(size)); // few sizes: it gets the memory that was used last
+    for (std::size_t index = 0; bytes.size() < size; ++index) {
+        const std::size_t part = std::min(segments[index].size, size - bytes.size());
+        bytes.insert(bytes.end(), segments[index].bytes, segments[index].bytes + part);
+    }
     if (which == 0) {
         speak_dialect(out.sent, bytes);
     }
@@ -228,23 +232,11 @@ void network::arrive(connection& link, unsigned side, std::size_t which) {
     out.on_the_way.pop_front();
     out.on_the_way_bytes -= bytes.size();
     if (out.arrived.empty()) {
-        out.arrived.swap(bytes);
+        out.arrived = std::move(bytes);
     } else {
         out.arrived.insert(out.arrived.end(), bytes.begin(), bytes.end());
     }
-    spare_.push_back(std::move(bytes));
     deliver(link, 1 - side, which);
-}
-
-// Empty, with the memory of what has arrived before.
-std::vector<std::byte> network::blank() {
-    if (spare_.empty()) {
-        return {};
-    }
-    std::vector<std::byte> made = std::move(spare_.back());
-    spare_.pop_back();
-    made.clear();
-    return made;
 }
 
 void network::want_receive(unsigned side, channel which) {
@@ -297,7 +289,7 @@ void network::deliver(connection& link, unsigned to, std::size_t which) {
     }
     in.taken += taken;
     if (in.taken == in.arrived.size()) {
-        in.arrived.clear();
+        in.arrived = std::vector<std::byte>();
         in.taken = 0;
     }
     if (!link.held[to]) {

@@ -101,7 +101,6 @@ private:
     bool put_off(unsigned side, Action&& action);
     void pump(connection& link, unsigned side, std::size_t which);
     void speak_dialect(std::uint64_t position, std::vector<std::byte>& bytes) const;
-    std::vector<std::byte> blank();
     void arrive(connection& link, unsigned side, std::size_t which);
     void deliver(connection& link, unsigned to, std::size_t which);
     void end_for(connection& link, unsigned side, int error);
@@ -117,7 +116,6 @@ private:
     std::array<connection*, 2> of_{};               // what each side holds
     connection* current_ = nullptr;
     bool connecting_ = false;
-    std::vector<std::vector<std::byte>> spare_;
 };
 
 } // namespace lockstep::simulation

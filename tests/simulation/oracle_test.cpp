@@ -69,7 +69,7 @@ void a_flush_beside_a_primary_covers_its_own_writes(void**) {
     pair.wait_quiet();
     pair.models[0].forget_unflushed();
     const simulation::sector before{};
-    assert_string_equal(pair.models[0].check(0, before.data(), pair.models[0].now()).c_str(), "");
+    assert_string_equal(pair.models[0].check(0, before, pair.models[0].now()).c_str(), "");
 }
 
 // What the crashed Primary had not flushed is gone when it comes back as the source. It is that as
@@ -193,7 +193,7 @@ void who_is_alone_in_the_record_loses_what_it_did_not_flush(void**) {
         pair.lose_power(story::a);
         const simulation::sector before{};
         simulation::model& known = pair.models[0];
-        assert_int_equal(known.check(0, before.data(), known.now()).empty(), is_alone);
+        assert_int_equal(known.check(0, before, known.now()).empty(), is_alone);
     }
 }
 
@@ -218,7 +218,7 @@ void what_is_acknowledged_after_both_copies_are_lost_may_be_lost(void**) {
     pair.wait([&] { return pair.requests_done > done; }, "the write is acknowledged");
     const simulation::sector before{};
     simulation::model& known = pair.models[0];
-    assert_string_equal(known.check(2 * block_sectors, before.data(), known.now()).c_str(), "");
+    assert_string_equal(known.check(2 * block_sectors, before, known.now()).c_str(), "");
 }
 
 // The same in the other order: A's disk fails while its engine stands still, and B loses its cache.
@@ -236,7 +236,7 @@ void so_may_what_a_failing_disk_has_whose_engine_stands_still(void**) {
         pair.lose_power(story::b, false);
         const simulation::sector before{};
         simulation::model& known = pair.models[0];
-        const bool may_be_lost = known.check(block_sectors, before.data(), known.now()).empty();
+        const bool may_be_lost = known.check(block_sectors, before, known.now()).empty();
         assert_int_equal(may_be_lost, fails);
     }
 }
@@ -262,7 +262,7 @@ void a_primary_that_lost_power_counts_again_for_a_node_without_a_disk(void**) {
         }
         const simulation::sector before{};
         simulation::model& known = pair.models[0];
-        const bool may_be_lost = known.check(block_sectors, before.data(), known.now()).empty();
+        const bool may_be_lost = known.check(block_sectors, before, known.now()).empty();
         assert_int_equal(may_be_lost, !promoted_before);
     }
 }
@@ -327,10 +327,10 @@ void what_is_under_way_may_take_effect_after_a_crash_of_the_peer(void**) {
     known.forget_unflushed();
     known.acknowledge(known.issue(0, 0, 1, false), true);
     const std::array<std::byte, 512> zeroes{};
-    assert_true(known.check(0, zeroes.data(), known.now()).empty());
+    assert_true(known.check(0, zeroes, known.now()).empty());
     known.abandon(held);
     known.acknowledge(known.issue(0, 0, 1, false), true);
-    assert_false(known.check(0, zeroes.data(), known.now()).empty());
+    assert_false(known.check(0, zeroes, known.now()).empty());
 }
 
 // Its marks have a base since the resync began: what is under way is completed without the target.
@@ -393,7 +393,7 @@ void a_full_sync_from_a_node_that_lost_power_gives_up_its_cache(void**) {
         assert_int_equal(pair.disk_of(story::a) != state::disk::up_to_date, arrives);
         const simulation::sector before{};
         simulation::model& known = pair.models[0];
-        assert_int_equal(known.check(0, before.data(), known.now()).empty(), arrives);
+        assert_int_equal(known.check(0, before, known.now()).empty(), arrives);
     }
 }
 

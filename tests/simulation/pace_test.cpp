@@ -36,8 +36,7 @@ struct pair : world {
     bool on_disk(unsigned side, std::uint64_t first) {
         std::array<std::byte, sector_bytes> content{};
         nodes[side]->data_disk(0).read_now(first * sector_bytes, content);
-        model::write_id id = 0;
-        return model::identify(first, content.data(), id) && id != 0;
+        return model::identify(first, content.data()).value_or(0) != 0;
     }
 };
 

@@ -56,16 +56,16 @@ struct slow_peer : story {
         for (std::uint64_t at = 0; at < sectors; ++at) {
             simulation::sector content;
             nodes[side]->data_disk(0).read_now(at * 512, content);
-            const auto wrong = models[0].check(at, content.data(), models[0].now());
+            const auto wrong = models[0].check(at, content, models[0].now());
             expect(wrong.empty(), wrong.c_str());
         }
     }
     void disk_has_all_writes(unsigned side, std::uint64_t sectors) {
         for (std::uint64_t at = 0; at < sectors; ++at) {
             simulation::sector content;
-            simulation::model::write_id id = 0;
             nodes[side]->data_disk(0).read_now(at * 512, content);
-            expect(simulation::model::identify(at, content.data(), id) && id != 0, "written there");
+            expect(simulation::model::identify(at, content.data()).value_or(0) != 0,
+                   "written there");
         }
     }
 };

@@ -196,7 +196,7 @@ void both_nodes_lose_power_and_flushed_writes_survive(void**) {
     for (const std::uint64_t at : it.models[0].touched()) {
         simulation::sector content;
         it.nodes[0]->data_disk(0).read_now(at * 512, content);
-        const auto wrong = it.models[0].check(at, content.data(), it.models[0].now());
+        const auto wrong = it.models[0].check(at, content, it.models[0].now());
         if (!wrong.empty()) {
             it.fail_with("after the power loss: " + wrong);
         }

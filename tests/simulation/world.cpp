@@ -197,14 +197,11 @@ void world::read_done(unsigned side, client_request& request, model::moment issu
         return;
     }
     const volume_number volume = request.io.volume;
-    for (std::uint64_t at = 0; at < request.io.size / 512; ++at) {
-        const std::string wrong = models[volume].check(request.io.offset / 512 + at,
-                                                       request.io.buffer.data() + at * 512, issued);
-        if (!wrong.empty()) {
-            fail_with(fmt::format("a read of volume {} on node {}: {}", volume,
-                                  side == 0 ? 'A' : 'B', wrong));
-            return;
-        }
+    const std::string wrong = models[volume].check(
+        request.io.offset / sector_bytes, {request.io.buffer.data(), request.io.size}, issued);
+    if (!wrong.empty()) {
+        fail_with(fmt::format("a read of volume {} on node {}: {}", volume, side == 0 ? 'A' : 'B',
+                              wrong));
     }
 }
 
@@ -320,7 +317,7 @@ std::string world::missing_on(unsigned side, volume_number volume) {
     for (const std::uint64_t at : known.touched()) {
         sector content;
         nodes[side]->data_disk(volume).read_now(at * sector_bytes, content);
-        if (std::string wrong = known.check(at, content.data(), now); !wrong.empty()) {
+        if (std::string wrong = known.check(at, content, now); !wrong.empty()) {
             return wrong;
         }
     }
@@ -357,27 +354,46 @@ void world::check_converged() {
                                   number, generation(0), generation(1)));
             return;
         }
-        model& known = models[number];
-        for (const std::uint64_t at : known.touched()) {
-            std::array<sector, 2> content;
-            for (unsigned side = 0; side < 2; ++side) {
-                nodes[side]->data_disk(number).read_now(at * 512, content[side]);
-            }
-            if (std::memcmp(content[0].data(), content[1].data(), sector_bytes) != 0) {
-                model::write_id ids[2] = {0, 0};
-                model::identify(at, content[0].data(), ids[0]);
-                model::identify(at, content[1].data(), ids[1]);
-                fail_with(fmt::format("volume {} sector {}: the replicas differ (writes {} and {})",
-                                      number, at, ids[0], ids[1]));
-                return;
-            }
-            if (auto wrong = known.settle(at, content[0].data()); !wrong.empty()) {
-                fail_with(fmt::format("volume {}: {}", number, wrong));
-                return;
+        if (auto wrong = settle_sectors(number); !wrong.empty()) {
+            fail_with(wrong);
+        }
+    }
+}
+
+// Both replicas are read a block at a time: most sectors that were written have neighbours.
+std::string world::settle_sectors(volume_number volume) {
+    constexpr std::uint64_t block_sectors = 8;
+    model& known = models[volume];
+    const std::vector<std::uint64_t> touched = known.touched();
+    std::array<std::array<std::byte, block_sectors * sector_bytes>, 2> blocks;
+    for (std::size_t next = 0; next < touched.size();) {
+        const std::uint64_t first = touched[next];
+        std::size_t count = 1;
+        while (count < block_sectors && next + count < touched.size() &&
+               touched[next + count] == first + count) {
+            ++count;
+        }
+        next += count;
+        for (unsigned side = 0; side < 2; ++side) {
+            nodes[side]->data_disk(volume).read_now(first * sector_bytes,
+                                                    {blocks[side].data(), count * sector_bytes});
+        }
+        for (std::uint64_t at = first; at < first + count; ++at) {
+            const std::byte* one = blocks[0].data() + (at - first) * sector_bytes;
+            const std::byte* other = blocks[1].data() + (at - first) * sector_bytes;
+            if (std::memcmp(one, other, sector_bytes) != 0) {
+                return fmt::format("volume {} sector {}: the replicas differ (writes {} and {})",
+                                   volume, at, model::identify(at, one).value_or(0),
+                                   model::identify(at, other).value_or(0));
             }
         }
-        known.settled_all();
+        if (auto wrong = known.settle(first, {blocks[0].data(), count * sector_bytes});
+            !wrong.empty()) {
+            return fmt::format("volume {}: {}", volume, wrong);
+        }
     }
+    known.settled_all();
+    return {};
 }
 
 std::string world::describe(unsigned side) const {

@@ -85,6 +85,8 @@ private:
     void data_command(unsigned side, volume_number volume, replica::io_request::operation op,
                       std::uint64_t first, std::uint64_t sectors, bool fua);
     void read_done(unsigned side, client_request& request, model::moment issued, int error);
+    // Empty if the replicas are equal, and hold what the model allows.
+    std::string settle_sectors(volume_number volume);
 
     node_settings settings_;
     std::string failure_;

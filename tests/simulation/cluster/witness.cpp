@@ -104,7 +104,7 @@ void witness::check_copy(unsigned side, const client_request& request) {
     for (const std::uint64_t at : {first, last}) {
         sector content;
         of_.engines.nodes[side]->data_disk(request.io.volume).read_now(at * sector_bytes, content);
-        const std::string wrong = known.check(at, content.data(), known.now());
+        const std::string wrong = known.check(at, content, known.now());
         // Whose disk knows itself that it is behind is not promoted, whatever the record says yet.
         if (!wrong.empty() && is_current(side)) {
             of_.engines.fail_with(fmt::format("write {} is acknowledged, and missing on node {}, "

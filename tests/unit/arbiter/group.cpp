@@ -142,6 +142,7 @@ void group::reconfigure() {
         }
         const std::size_t next = rings_.size();
         rings_.push_back({nodes, {}});
+        rings_.back().order.reserve(8 * nodes.size()); // what it takes to agree on a view
         for (const auto& [old, some] : from) {
             go_together(some);
         }
