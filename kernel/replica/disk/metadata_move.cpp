@@ -92,29 +92,46 @@ void metadata_moves::begin(volume& target, const disk_properties& properties,
                            const format::geometry& layout, std::function<void(result<>)> done) {
     LOCKSTEP_CHECK(target.move == nullptr && target.disk != nullptr);
     const std::uint64_t serial = next_serial_++;
-    target.move = std::make_unique<metadata_move_job>(all_.clock, [this, number = target.number,
-                                                                   serial] {
-        volume* found = find(number, serial);
-        if (found != nullptr && found->move->now == metadata_move_job::phase::draining) {
-            fail(*found, {fmt::format("requests are still under way after {} s", drain_seconds_max),
-                          {},
-                          "see what the volume waits for (drbdsetup status --verbose), then "
-                          "resize again",
-                          error_io});
-        }
-    });
+    target.move =
+        std::make_unique<metadata_move_job>(all_.clock, [this, number = target.number, serial] {
+            volume* found = find(number, serial);
+            if (found != nullptr && found->move->now == metadata_move_job::phase::draining) {
+                check_drain(*found);
+            }
+        });
     metadata_move_job& job = *target.move;
     job.serial = serial;
     job.properties = properties;
     job.layout = layout;
     job.done = std::move(done);
-    job.deadline.arm(all_.now() + seconds(drain_seconds_max));
+    job.deadline.arm(all_.now() + seconds(1));
     if (!waits_for_other_primary(target)) {
         stop_reading(target);
     }
     // The activity log is held until the peer has acknowledged the epochs.
     all_.epochs.close_current();
     all_.defer([] {}); // proceed() is due even if nothing else happens
+}
+
+// Once a second. Frozen writes hold the activity log, and the peer or the disk that would thaw them
+// is heard of on the data connection, which is not read meanwhile.
+void metadata_moves::check_drain(volume& target) {
+    const bool is_frozen = target.state.suspended_fencing || target.state.suspended_no_data;
+    if (is_frozen && target.disk->log != nullptr && target.disk->log->used() > 0) {
+        fail(target, {"the metadata can't change while writes are frozen",
+                      {},
+                      "see what the volume waits for (drbdsetup status --verbose), and try again "
+                      "when they have ended",
+                      error_io});
+    } else if (++target.move->drained_seconds >= drain_seconds_max) {
+        fail(target, {fmt::format("requests are still under way after {} s", drain_seconds_max),
+                      {},
+                      "see what the volume waits for (drbdsetup status --verbose), then "
+                      "resize again",
+                      error_io});
+    } else {
+        target.move->deadline.arm(all_.now() + seconds(1));
+    }
 }
 
 void metadata_moves::stop_reading(volume& target) {

@@ -38,8 +38,8 @@ struct volume;
 struct metadata_move_job {
     enum class phase : std::uint8_t { draining, moving, moved };
 
-    metadata_move_job(timers& clock, std::function<void()> too_late)
-        : deadline(clock, std::move(too_late)) {}
+    metadata_move_job(timers& clock, std::function<void()> look)
+        : deadline(clock, std::move(look)) {}
 
     std::uint64_t serial = 0;
     phase now = phase::draining;
@@ -53,7 +53,8 @@ struct metadata_move_job {
     std::function<void(result<>)> done;
     // A SIZES that came before the data connection was held, or was half here then.
     std::optional<wire::sizes> late_sizes;
-    timer deadline;
+    std::uint64_t drained_seconds = 0;
+    timer deadline; // of the next look at the drain
 };
 
 // The layout that the metadata of this disk has to have on these devices; that of now if nothing
@@ -85,6 +86,7 @@ private:
     volume* find(volume_number number, std::uint64_t serial) const;
     // A callback for the next step, which finds the volume again.
     std::function<void(bool)> then(const volume& target, void (metadata_moves::*step)(volume&));
+    void check_drain(volume& target);
     void fail(volume& target, const error& why);
     static void describe_failure(volume& target);
     void start(volume& target);
