@@ -12,6 +12,7 @@ using simulation::growing;
 using simulation::second;
 
 constexpr std::uint32_t peer_of_a = 21;
+constexpr std::uint64_t first_generation = 0x1234567812345678U;
 constexpr std::uint64_t mib = 2048; // sectors
 
 simulation::node_settings of_9(std::uint64_t sectors,
@@ -51,7 +52,7 @@ struct disk_of_a {
 
 void make_in_sync(growing& it) {
     for (auto& each : it.nodes) {
-        create_metadata_in_sync(each->metadata_at(0), 0x1234567812345678U);
+        create_metadata_in_sync(each->metadata_at(0), first_generation);
     }
 }
 
@@ -73,7 +74,7 @@ void the_peer_has_its_own_bitmap_and_all_other_nodes_lack_everything(void**) {
         assert_int_equal(after.bits_in(index), index == 4 ? 6 : format::bitmap_bits(it.size_of(0)));
     }
     assert_int_equal(after.block.node_id, peer_of_a - 1);
-    assert_int_equal(after.block.peers[peer_of_a].bitmap_uuid, 0x1234567812345678U);
+    assert_int_equal(after.block.peers[peer_of_a].bitmap_uuid, first_generation);
     it.nodes[0]->crash(true);
     it.expect(it.attach(1), "B has its disk");
     it.restart(0);
@@ -90,7 +91,7 @@ void a_peer_without_a_number_is_whichever_node_comes(void**) {
     it.expect(it.secondary(0), "A is demoted");
     const disk_of_a after(it);
     for (const format::peer_record& each : after.block.peers) {
-        assert_true(each == format::peer_record{.bitmap_uuid = 0x1234567812345678U});
+        assert_true(each == format::peer_record{.bitmap_uuid = first_generation});
     }
     assert_int_equal(after.bits_in(0), 1);
 }
@@ -129,6 +130,54 @@ void a_superblock_that_tears_while_it_moves_is_not_found(void**) {
     }
 }
 
+// The base of the bitmap is all that A has in common with its peer. A new generation moves it from
+// the peer's record to the history, which may lie in another sector.
+void a_superblock_that_tears_keeps_the_generation_of_the_peer(void**) {
+    for (std::uint32_t peer = 1; peer <= format::peers_max; ++peer) {
+        for (unsigned seed = 0; seed < 12; ++seed) {
+            growing it(of_9(8 * mib, peer - 1), 12 * peer + seed);
+            make_in_sync(it);
+            it.expect(it.attach(0) && it.primary(0) && it.secondary(0), "A has gone on alone");
+            it.run_for(second);
+            assert_int_equal(disk_of_a(it).block.peers.at(peer).bitmap_uuid, first_generation);
+            const simulation::disk& device = it.nodes[0]->metadata_disk(0);
+            const std::uint64_t last = device.counters.writes + 1 + seed % 2;
+            it.nodes[0]->machine().new_current_uuid(0, false, [](const replica::outcome&) {});
+            it.expect_within([&] { return device.counters.writes >= last; }, "it is being stored");
+            it.nodes[0]->crash(true);
+            const format::superblock_v09 torn = disk_of_a(it).block;
+            it.expect(torn.peers.at(peer).bitmap_uuid == first_generation ||
+                          torn.past[0] == first_generation,
+                      "the peer's generation is the base, or history");
+        }
+    }
+}
+
+// Of a new generation only the base was stored. With a base A makes none when it goes on alone, and
+// the rules of DRBD 9 would let the peer, which has crashed as Primary, overwrite it.
+void what_is_written_upon_a_torn_superblock_reaches_drbd_9(void**) {
+    growing it(of_9(8 * mib));
+    it.net.dialect = {121, 0x6f, false};
+    make_in_sync(it);
+    it.up();
+    it.expect(it.primary(1), "B is promoted");
+    it.write(1, 0, 0, 8, true);
+    it.all_requests_end();
+    for (auto& each : it.nodes) {
+        each->crash(true);
+    }
+    disk_of_a torn(it);
+    torn.block.peers[peer_of_a].bitmap_uuid = first_generation;
+    torn.store();
+    it.nodes[0]->start();
+    it.expect(it.attach(0) && it.primary(0), "A goes on alone");
+    it.write(0, 0, 0, 8, true);
+    it.all_requests_end();
+    it.expect(it.secondary(0), "A is demoted");
+    it.restart(1);
+    it.converge();
+}
+
 } // namespace
 
 int main() {
@@ -137,6 +186,8 @@ int main() {
         cmocka_unit_test(a_peer_without_a_number_is_whichever_node_comes),
         cmocka_unit_test(a_secondary_of_drbd_9_that_crashed_is_no_crashed_primary),
         cmocka_unit_test(a_superblock_that_tears_while_it_moves_is_not_found),
+        cmocka_unit_test(a_superblock_that_tears_keeps_the_generation_of_the_peer),
+        cmocka_unit_test(what_is_written_upon_a_torn_superblock_reaches_drbd_9),
     };
     return cmocka_run_group_tests_name("metadata_v09", tests, nullptr, nullptr);
 }

@@ -397,6 +397,32 @@ void a_full_sync_from_a_node_that_lost_power_gives_up_its_cache(void**) {
     }
 }
 
+// Its neighbours hold the same write, and rightly so.
+void one_stale_sector_in_a_range_is_found(void**) {
+    using simulation::model;
+    using simulation::sector_bytes;
+    constexpr std::uint64_t sectors = 2 * block_sectors;
+    for (std::uint64_t stale = 0; stale < sectors; ++stale) {
+        model known;
+        std::array<std::byte, sectors * sector_bytes> old{};
+        const auto whole = known.issue(0, 0, sectors, false);
+        for (std::uint64_t at = 0; at < sectors; ++at) {
+            model::fill(whole, at, &old.at(at * sector_bytes));
+        }
+        known.acknowledge(whole, true);
+        const auto later = known.issue(0, stale, 1, false);
+        known.acknowledge(later, true);
+        auto current = old;
+        model::fill(later, stale, &current.at(stale * sector_bytes));
+        const std::string named = "sector " + std::to_string(stale) + " holds write 1,";
+        assert_true(known.check(0, old, known.now()).starts_with(named));
+        assert_true(known.settle(0, old).starts_with(named));
+        assert_true(known.settle(0, current).empty());
+        assert_true(known.check(0, current, known.now()).empty());
+        assert_true(known.check(0, old, known.now()).starts_with(named));
+    }
+}
+
 } // namespace
 
 int main() {
@@ -421,6 +447,7 @@ int main() {
         cmocka_unit_test(who_lost_power_lacks_what_its_primary_has_flushed_elsewhere),
         cmocka_unit_test(force_onto_a_stale_peer_gives_up_what_was_written),
         cmocka_unit_test(a_full_sync_from_a_node_that_lost_power_gives_up_its_cache),
+        cmocka_unit_test(one_stale_sector_in_a_range_is_found),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -134,6 +134,70 @@ void a_resync_of_a_new_part_that_never_arrived_is_no_change(void**) {
     }
 }
 
+// A is Primary, and has a write that waits for B.
+struct frozen_primary : growing {
+    static simulation::node_settings with_fencing() {
+        auto settings = simulation::small_pair();
+        settings.disk.fencing = options::fencing::resource_and_stonith;
+        return settings;
+    }
+
+    frozen_primary() : growing(with_fencing()) {
+        up_and_synced();
+        nodes[0]->helper_answers["fence-peer"].hangs = true;
+        net.faults.cut = true;
+        write(0, 0, 0, 8);
+        run_for(30 * second);
+        expect(state_of(0).suspended_fencing && !quiet(), "the write is frozen");
+    }
+
+    void write_ends_soon() {
+        expect_within([this] { return quiet(); }, "the write ends", 5 * second);
+        expect(writes_failed == 0 && wait_in_sync(), "both have it");
+    }
+};
+
+void a_resize_does_not_keep_a_frozen_primary_from_its_peer(void**) {
+    frozen_primary it;
+    it.grow_devices(far_sectors);
+    std::optional<replica::outcome> ended;
+    it.nodes[0]->machine().resize(0, it.nodes[0]->properties_now(0), {},
+                                  [&](const replica::outcome& how) { ended = how; });
+    it.net.faults.cut = false;
+    it.write_ends_soon();
+    it.expect(ended && !ended->ok && ended->text.find("writes are frozen") != std::string::npos,
+              "the resize says why it is refused");
+    it.expect(it.resize(0).ok, "the next one is done");
+    it.grown_to(far_sectors);
+}
+
+// A is a sync target whose source has lost its disk: no handler can let it go on.
+void a_larger_disk_of_the_peer_thaws_a_primary_without_good_data(void**) {
+    auto settings = frozen_primary::with_fencing();
+    settings.resource.on_no_data_accessible = options::on_no_data::suspend_io;
+    settings.disk.c_max_rate_kib = 8192;
+    growing it(settings);
+    it.up_and_synced();
+    it.nodes[0]->helper_answers["fence-peer"].exit_code = 4;
+    it.nodes[0]->machine().invalidate(0, [](const replica::outcome&) {});
+    it.expect_within([&] { return it.state_of(0).connection == connection::sync_target; },
+                     "a resync");
+    it.run_for(50 * millisecond);
+    it.net.faults.cut = true;
+    it.write(0, 0, 0, 8);
+    it.run_for(30 * second);
+    it.run(
+        [&](replica::on_outcome done) { it.nodes[1]->machine().detach(0, true, std::move(done)); });
+    it.net.faults.cut = false;
+    it.expect_within([&] { return it.both(connection::connected); }, "B is back without its disk");
+    it.expect(!it.quiet(), "the write waits for that");
+    it.grow_devices(far_sectors);
+    it.nodes[1]->attach(0, [](const replica::outcome&) {});
+    it.expect_within([&] { return it.quiet(); }, "the write ends", 10 * second);
+    assert_int_equal(it.writes_failed, 0);
+    it.converge();
+}
+
 } // namespace
 
 int main() {
@@ -143,6 +207,8 @@ int main() {
         cmocka_unit_test(of_two_sizes_that_are_asked_for_at_once_the_larger_one_holds),
         cmocka_unit_test(a_demotion_as_the_device_grows_leaves_the_new_part_a_source),
         cmocka_unit_test(a_resync_of_a_new_part_that_never_arrived_is_no_change),
+        cmocka_unit_test(a_resize_does_not_keep_a_frozen_primary_from_its_peer),
+        cmocka_unit_test(a_larger_disk_of_the_peer_thaws_a_primary_without_good_data),
     };
     return cmocka_run_group_tests_name("resize_races", tests, nullptr, nullptr);
 }
