@@ -75,6 +75,9 @@ void machinery::settle(volume& target) {
     }
     if (std::exchange(target.retry_slots, false)) {
         writes.retry_slots(target);
+        if (std::exchange(target.peer_wants_slot, false)) {
+            peer.writes.retry_log(target);
+        }
     }
     if (std::exchange(target.retry_data, false)) {
         writes.retry_waiting_data(target);

@@ -132,12 +132,13 @@ struct volume {
     volume_counters counters;
 
     // Work noted during an event, done at its end: machinery::settle().
-    bool check_gate = false;     // completions that were held back may go
-    bool retry_overlaps = false; // a range became free
-    bool retry_slots = false;    // the activity log has room
-    bool retry_data = false;     // there may be a good copy of the data again
-    bool retry_pump = false;     // new requests may begin
-    bool retry_written = false;  // a request of the peer has ended
+    bool check_gate = false;      // completions that were held back may go
+    bool retry_overlaps = false;  // a range became free
+    bool retry_slots = false;     // the activity log has room
+    bool peer_wants_slot = false; // a write of the peer has found it full
+    bool retry_data = false;      // there may be a good copy of the data again
+    bool retry_pump = false;      // new requests may begin
+    bool retry_written = false;   // a request of the peer has ended
 
     // At the only peer there is.
     peer_volume at_peer;

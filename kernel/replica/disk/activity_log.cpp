@@ -208,8 +208,9 @@ activity_log::transaction activity_log::build(byte_span block, std::uint32_t cha
             std::span(evicted_).first(evictions)};
 }
 
-void activity_log::commit_transaction() {
+bool activity_log::commit_transaction() {
     LOCKSTEP_CHECK(under_way_);
+    const auto idle_before = idle_.count;
     under_way_ = false;
     context_first_ = format::al_next_context(context_first_, static_cast<std::uint16_t>(slots()));
     ++next_transaction_;
@@ -224,6 +225,7 @@ void activity_log::commit_transaction() {
         }
     }
     committed_ = under_way_ticket_;
+    return idle_.count > idle_before;
 }
 
 bool activity_log::is_active(std::uint32_t extent) const {

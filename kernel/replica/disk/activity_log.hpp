@@ -87,7 +87,8 @@ public:
     // Builds the next transaction in `block` (4096 bytes) from the oldest up to 64 changes.
     transaction prepare_transaction(byte_span block);
     // The transaction is on stable storage: its extents are active.
-    void commit_transaction();
+    // True if that makes room: a slot whose users have all gone meanwhile is free only now.
+    bool commit_transaction();
     // Tickets up to this one may go.
     std::uint64_t committed() const { return committed_; }
 

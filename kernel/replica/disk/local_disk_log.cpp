@@ -127,8 +127,9 @@ void local_disk::log_block_written(int error) {
         write_next_empty_block();
         return;
     }
-    log->commit_transaction();
+    const bool made_room = log->commit_transaction();
     if (!abandoned_) {
+        owner_.retry_slots |= made_room;
         all_.writes.log_committed(owner_);
     }
     pump_log();

@@ -286,8 +286,8 @@ void peer_writes::enter_log(peer_request& write) {
         target.own.disk->pump_log();
         return;
     case activity_log::grant::full:
-        write.ticket = ~std::uint64_t{0};
-        target.own.peer_waiting_log.push_back(write);
+        target.own.peer_wants_slot = true;
+        wait_for_metadata(write);
         return;
     }
 }
