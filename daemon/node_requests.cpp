@@ -128,8 +128,7 @@ void node_daemon::ask_resource(client_number who, const request& what,
         evict(who, what.resource, node);
         return;
     }
-    const auto* const record = arbiter_->book().committed_resource(what.resource);
-    if (what.what == verb::explain && record != nullptr && !record->removed) {
+    if (what.what == verb::explain && known_of(what.resource).is_recorded) {
         explain_to(who, what.resource);
         return;
     }

@@ -227,7 +227,7 @@ cause cause_of(const known_of_resource& known) {
                                   static_cast<int>(reason::no_engine));
     }
     if (!known.has_replica) {
-        return cause::no_replica;
+        return known.is_recorded && !known.has_majority ? cause::no_majority : cause::no_replica;
     }
     if (needs_peer(known)) {
         return cause::peer_data;

@@ -4,6 +4,7 @@ others wait for, and how a person ends that.
     outage_scenarios.py STAGE     prints TAP
 """
 
+import contextlib
 import json
 import sys
 
@@ -19,11 +20,31 @@ def explained(node):
     return json.loads(said.stdout)["reason"] if said.returncode == 0 else None
 
 
+def all_go_on(it):
+    it.power_off(*it.nodes)
+    for node in it.nodes:
+        it.boot(node)
+    it.goes_on(50)
+
+
 def both_replicas_go_on(it):
     it.power_off(*it.nodes)
     for node in it.replicas:
         it.boot(node)
     it.goes_on(50)
+
+
+def one_node_waits_for_a_majority(it):
+    it.power_off(*it.nodes)
+    for back in it.nodes:
+        it.forbid(writes(back))
+        it.boot(back)
+        until(lambda node=back: explained(node) == "no-majority", f"{back.name} says what it waits for")
+        if back in it.replicas:
+            promoted = back.try_run("lockstep", "--wait", "1", "promote", "r0")
+            expect(promoted.returncode == 1 and "no majority" in promoted.stdout, promoted)
+        it.power_off(back)
+    it.step("until the others are there")
 
 
 def one_replica_waits_for_the_other(it):
@@ -71,33 +92,62 @@ def a_person_goes_on_without_the_other(it):
     it.step("and may write when that is there")
 
 
-def a_device_turns_the_other_off(it):
-    back, away = it.replicas
+@contextlib.contextmanager
+def fencing_device(it):
+    """For the daemons that start meanwhile."""
     with PowerSwitch(it.cluster) as switch:
         it.power_off(*it.nodes)
-        it.daemon_options = ["--boot-limit", "3000"]
         for node in it.nodes:
             put_agent(node)
             node.put("etc/lockstep.conf", PLACEMENT + f"""fencing {{
     device switch {{ agent fence_power; ip {switch.address}; }}
-    node {back.name} {{ device switch; }}
-    node {away.name} {{ device switch; }}
+    node {it.replicas[0].name} {{ device switch; }}
+    node {it.replicas[1].name} {{ device switch; }}
 }}
 """)
-        it.boot(back)
-        it.boot(it.voter)
-        it.expect(record(back, back), writes(back))
-        expect(away.name in [each[1] for each in switch.done], switch.done)
+        yield switch
         it.mend()
+
+
+def a_device_turns_nobody_off_for_a_minority(it):
+    with fencing_device(it) as switch:
+        it.daemon_options = ["--boot-limit", "1"]
+        one_node_waits_for_a_majority(it)
+        expect(not switch.done, switch.done)
+        it.daemon_options = []
+
+
+def a_device_is_not_needed_with_both_replicas(it):
+    for back in (it.replicas, it.nodes):
+        with fencing_device(it) as switch:
+            for node in back:
+                it.boot(node)
+            it.goes_on(50)
+            expect(not switch.done, switch.done)
+
+
+def a_device_turns_the_other_off(it):
+    for was_primary in (True, False):
+        back, away = (it.primary, it.secondary) if was_primary else (it.secondary, it.primary)
+        with fencing_device(it) as switch:
+            it.daemon_options = ["--boot-limit", "3000"]
+            it.boot(back)
+            it.boot(it.voter)
+            it.expect(record(back, back), writes(back))
+            expect(away.name in [each[1] for each in switch.done], switch.done)
 
 
 def run(stage):
     with failover_cluster("outage", stage, 3) as it:
         return run_scenarios([watched(each) for each in (
+            all_go_on,
             both_replicas_go_on,
+            one_node_waits_for_a_majority,
             one_replica_waits_for_the_other,
             who_was_alone_before_waits_for_nobody,
             a_person_goes_on_without_the_other,
+            a_device_turns_nobody_off_for_a_minority,
+            a_device_is_not_needed_with_both_replicas,
             a_device_turns_the_other_off,
         )], it)
 
