@@ -151,6 +151,31 @@ void nothing_is_read_from_a_disk_that_has_come_back_as_consistent(void**) {
     assert_int_equal(it.reads_failed, 1);
 }
 
+// The checksum of B is on its way, of zeroes. Then B gets a write of which A's disk keeps nothing.
+void a_block_that_only_the_target_has_written_is_not_in_sync_by_an_old_checksum(void**) {
+    for (unsigned timing = 0; timing < timings; ++timing) {
+        auto settings = passing_on(options::protocol::c);
+        settings.net.csums_alg = "crc32c";
+        pair_story it(settings, timing);
+        it.up_and_synced();
+        it.disconnect(0);
+        it.write_zeroes(0, 0, 0, 8);
+        it.all_requests_end();
+        it.connect_both();
+        it.expect_within([&] { return it.state_of(1).connection == connection::sync_target; },
+                         "a resync");
+        it.net.faults.data_cut_from[1] = true;
+        it.run_for(300 * millisecond);
+        it.nodes[0]->data_disk(0).faults.write_error_permille = 1000;
+        it.write(0, 0, 0, 1);
+        it.all_requests_end();
+        assert_int_equal(it.writes_failed, 1);
+        it.nodes[0]->data_disk(0).faults = {};
+        it.net.faults = {};
+        it.converge();
+    }
+}
+
 } // namespace
 
 int main() {
@@ -160,6 +185,8 @@ int main() {
         cmocka_unit_test(a_disk_that_has_become_the_source_is_not_behind_any_more),
         cmocka_unit_test(a_disk_that_could_not_store_its_error_is_not_the_source),
         cmocka_unit_test(nothing_is_read_from_a_disk_that_has_come_back_as_consistent),
+        cmocka_unit_test(
+            a_block_that_only_the_target_has_written_is_not_in_sync_by_an_old_checksum),
     };
     return cmocka_run_group_tests_name("failed_write", tests, nullptr, nullptr);
 }

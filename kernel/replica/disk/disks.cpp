@@ -40,6 +40,7 @@ void disk_management::io_error(volume& target, failed_operation what, std::uint6
                          names.at(static_cast<std::size_t>(what)), sector, std::strerror(error)));
     if (target.options.on_io_error == options::on_io_error::pass_on) {
         target.at_peer.run.own_error |= target.at_peer.run.ended_there;
+        target.at_peer.run.distrusts_checksums |= what != failed_operation::read;
         if (is_newest_copy(target, what)) {
             all_.log(log_level::warning, target,
                      "no other disk has data as new: this one stays in use, without that block");

@@ -49,6 +49,9 @@ struct sync_run {
     bool own_error = false;      // of a source with pass_on, when the target had finished
     bool was_asked = false;      // source: the target has taken up this run
     bool ended_there = false;    // says the target; here some block may not be settled yet
+    // Our disk has failed a write, which the target may have got after it made a checksum. That
+    // checksum still fits our block, and no longer the target's.
+    bool distrusts_checksums = false;
 };
 
 struct peer_counters {

@@ -160,7 +160,7 @@ void resync_runner::answer_request(peer_request& request, int error) {
         return;
     }
     const const_byte_span data(request.buffer.data(), error == 0 ? request.size : 0);
-    const bool by_checksum = request.digest.size > 0;
+    const bool by_checksum = request.digest.size > 0 && !target.run.distrusts_checksums;
     --target.counters.unacked;
     if (error != 0) {
         count_failed(target, request.sector, request.size);
