@@ -20,6 +20,13 @@ void peer_link::engine(const std::optional<engine_facts>& before, const engine_f
     is_verified_ = now.connected && (is_verified_ || (is_new && ports_.now() >= noted_until_));
     is_drop_unseen_ = is_drop_unseen_ && now.connected && !is_new;
     if (before) {
+        // We had told it to connect again, and a person has ended that: perhaps to say
+        // --discard-my-data, for a split brain that only the peer has seen.
+        const bool stops_calling = !before->connected && !before->stands_alone &&
+                                   now.stands_alone && before->started == now.started;
+        if (stops_calling && std::exchange(is_given_back_, false) && !now.gave_up) {
+            keep_dropped(false);
+        }
         note_refusal(*before, now);
     } else if (now.stands_alone && (now.gave_up || now.refusals != 0)) {
         keep_dropped(true); // while no daemon was here
@@ -63,6 +70,7 @@ instant peer_link::drop(engine_command how) {
         return dropping_ ? never : drop_again_from_;
     }
     dropping_ = true;
+    is_given_back_ = false;
     is_drop_unseen_ = true;
     ours_until_ = never;
     keep_dropped(true);
@@ -142,6 +150,7 @@ instant peer_link::connect(const engine_facts& engine) {
         return from;
     }
     connecting_ = true;
+    is_given_back_ = true;
     ports_.command(engine_command::connect);
     return never;
 }

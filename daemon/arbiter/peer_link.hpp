@@ -58,6 +58,8 @@ private:
     bool checking_ = false;     // the engine was told to
     bool is_check_old_ = false; // it was told so in an earlier view
     instant verified_from_ = 0; // by an engine that can't check, and would have noticed by then
+    // Our last command about the link was to connect.
+    bool is_given_back_ = false;
 };
 
 } // namespace lockstep::arbiter

@@ -136,6 +136,19 @@ void a_peer_that_was_noted_as_out_is_not_taken_back_by_an_old_word(void**) {
     assert_false(here.proposed.has_value());
 }
 
+// As to say --discard-my-data, for a split brain that only the peer has seen.
+void a_link_that_was_given_back_stays_down_when_a_person_ends_it(void**) {
+    node here;
+    here.kept.primary = self;
+    here.kept.in_sync = {self};
+    here.facts.running = here.facts.primary = here.facts.up_to_date = true;
+    here.engine([](engine_facts& its) { its.stands_alone = its.gave_up = true; });
+    assert_true(here.commands == command_list{engine_command::connect});
+    here.engine([](engine_facts& its) { its.stands_alone = its.gave_up = false; });
+    here.engine([](engine_facts& its) { its.stands_alone = true; });
+    assert_true(here.commands == command_list{engine_command::connect});
+}
+
 } // namespace
 
 int main() {
@@ -149,6 +162,7 @@ int main() {
         cmocka_unit_test(who_leaves_without_a_majority_waits_for_one_for_a_while),
         cmocka_unit_test(who_stays_after_all_is_connected_again),
         cmocka_unit_test(a_peer_that_was_noted_as_out_is_not_taken_back_by_an_old_word),
+        cmocka_unit_test(a_link_that_was_given_back_stays_down_when_a_person_ends_it),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }
