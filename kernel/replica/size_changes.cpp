@@ -137,6 +137,13 @@ void size_changes::received(peer_volume& target, const wire::sizes& sizes) {
         all_.moves.stop_reading(target.own);
         return;
     }
+    if ((sizes.flags & wire::size_flag::awaits_resync) != 0 &&
+        target.state.connection == connection::wf_sync_uuid) {
+        // Two resizes have crossed, and a node was demoted between the two decisions.
+        all_.states.drop_link(connection::network_failure,
+                              "both nodes took themselves for the target of a resync");
+        return;
+    }
     const auto measured = has_disk(target.own) ? all_.world.measure_disk(target.number)
                                                : std::optional<disk_properties>();
     if (!measured) {

@@ -1,5 +1,7 @@
 #include "kernel/state/peer_state.hpp"
 
+#include <algorithm>
+
 namespace lockstep::state {
 
 namespace {
@@ -88,6 +90,11 @@ peer_state_view look_at_peer_state(const peer_state_facts& facts) {
             view.meaning = peer_state_meaning::resync_ended;
             return view;
         }
+    }
+    if (own.connection == connection::paused_sync_s && prepares_sync(reported.connection)) {
+        // Said before it became our target, of which it says nothing. Taken for better, its disk
+        // would pass for good if ours failed during the pause.
+        view.peer_disk = std::min(view.peer_disk, disk::inconsistent);
     }
     if (verify_ends(own, reported, view.peer_disk)) {
         view.meaning = peer_state_meaning::verify_ended;

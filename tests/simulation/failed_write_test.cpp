@@ -176,6 +176,25 @@ void a_block_that_only_the_target_has_written_is_not_in_sync_by_an_old_checksum(
     }
 }
 
+// The write of its generation has failed, and may be on the disk all the same.
+void an_attach_that_fails_does_not_make_the_only_good_disk_a_stranger(void**) {
+    for (unsigned timing = 0; timing < timings; ++timing) {
+        pair_story it(passing_on(options::protocol::c), timing);
+        it.up_and_synced();
+        it.run_for(second);
+        simulation::disk& device = it.nodes[0]->metadata_disk(0);
+        device.faults.write_error_permille = 1000;
+        it.nodes[1]->crash(true);
+        it.expect_within([&] { return it.state_of(0).disk == state::disk::diskless; }, "dropped");
+        device.faults = {.flush_error_permille = 1000};
+        it.expect(!it.attach(0), "the disk is not mended yet");
+        device.faults = {};
+        it.expect(it.attach(0), "now it is taken");
+        it.restart(1);
+        it.converge();
+    }
+}
+
 } // namespace
 
 int main() {
@@ -187,6 +206,7 @@ int main() {
         cmocka_unit_test(nothing_is_read_from_a_disk_that_has_come_back_as_consistent),
         cmocka_unit_test(
             a_block_that_only_the_target_has_written_is_not_in_sync_by_an_old_checksum),
+        cmocka_unit_test(an_attach_that_fails_does_not_make_the_only_good_disk_a_stranger),
     };
     return cmocka_run_group_tests_name("failed_write", tests, nullptr, nullptr);
 }

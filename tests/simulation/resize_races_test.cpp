@@ -198,6 +198,29 @@ void a_larger_disk_of_the_peer_thaws_a_primary_without_good_data(void**) {
     it.converge();
 }
 
+// B decides on the answer to its first question, while A is Primary. A decides on the second
+// question, when it is demoted.
+void two_resizes_and_a_demotion_leave_the_new_part_a_source(void**) {
+    for (unsigned timing = 0; timing < timings; ++timing) {
+        growing it(simulation::small_pair(), timing);
+        it.up_and_synced();
+        it.nodes[0]->grow_device(0, far_sectors);
+        it.net.faults.data_cut_from = {true, false};
+        it.expect(it.resize(1).ok, "B asks");
+        it.run_for(100 * millisecond);
+        it.nodes[1]->grow_device(0, far_sectors);
+        it.net.faults.data_cut_from = {true, true};
+        it.expect(it.resize(1).ok, "B asks again");
+        it.net.faults.data_cut_from = {false, true};
+        it.expect_within([&] { return it.state_of(1).connection == connection::wf_sync_uuid; },
+                         "B awaits the new part");
+        it.expect(it.secondary(0), "A is demoted");
+        it.net.faults.data_cut_from = {};
+        it.converge();
+        it.data_areas_are_equal();
+    }
+}
+
 } // namespace
 
 int main() {
@@ -209,6 +232,7 @@ int main() {
         cmocka_unit_test(a_resync_of_a_new_part_that_never_arrived_is_no_change),
         cmocka_unit_test(a_resize_does_not_keep_a_frozen_primary_from_its_peer),
         cmocka_unit_test(a_larger_disk_of_the_peer_thaws_a_primary_without_good_data),
+        cmocka_unit_test(two_resizes_and_a_demotion_leave_the_new_part_a_source),
     };
     return cmocka_run_group_tests_name("resize_races", tests, nullptr, nullptr);
 }

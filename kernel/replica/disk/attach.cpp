@@ -140,6 +140,9 @@ void disk_management::let_waiting_begin(attach_job& job) {
 
 void disk_management::fail_attach(volume& target, const error& why) {
     auto job = std::move(target.attaching);
+    if (job->undone_generation != 0) {
+        target.unstored.current = job->undone_generation;
+    }
     let_waiting_begin(*job);
     all_.log(log_level::error, target, "attach failed: " + why.text());
     all_.states.change(target, state::state_change{}.with(disk::diskless),
@@ -230,6 +233,7 @@ bool disk_management::prepare(volume& target) {
     const std::uint64_t undone = std::exchange(target.unstored.current, 0);
     if (undone != 0 && state::identity(undone) == state::identity(own.super.uuids.current)) {
         own.set_generation(target.unstored.before);
+        job.undone_generation = undone;
     }
     if (target.given_up_in_sync &&
         state::missed_end_of_sync(own.generation(), *target.given_up_in_sync)) {

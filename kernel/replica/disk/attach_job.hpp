@@ -30,6 +30,8 @@ struct attach_job {
     std::uint64_t bitmap_read = 0; // bytes
     std::uint64_t new_size = 0;    // sectors
     bool layout_changed = false;   // first use, or another size: log and bitmap are written whole
+    // Was on the disk, and is taken back. If this attach fails the next one has to do that.
+    std::uint64_t undone_generation = 0;
 };
 
 } // namespace lockstep::replica

@@ -306,6 +306,15 @@ void a_disk_attached_during_the_handshake_is_negotiated_after_it(void**) {
     assert_int_equal(goes_on(), disk::up_to_date); // there is nothing to compare with
 }
 
+void a_late_word_does_not_make_the_target_of_a_paused_resync_better(void**) {
+    peer_state_facts facts = connected();
+    facts.own.connection = connection::paused_sync_s;
+    facts.own.peer_disk = disk::inconsistent;
+    facts.reported.connection = connection::wf_sync_uuid;
+    facts.reported.disk = disk::outdated;
+    assert_int_equal(look_at_peer_state(facts).peer_disk, disk::inconsistent);
+}
+
 } // namespace
 
 int main() {
@@ -329,6 +338,7 @@ int main() {
         cmocka_unit_test(a_frozen_primary_may_refuse_a_disk_that_was_restarted),
         cmocka_unit_test(a_forced_peer_is_recognised_and_answered),
         cmocka_unit_test(a_disk_attached_during_the_handshake_is_negotiated_after_it),
+        cmocka_unit_test(a_late_word_does_not_make_the_target_of_a_paused_resync_better),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }
