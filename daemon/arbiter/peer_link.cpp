@@ -10,7 +10,8 @@ peer_link::peer_link(const resource_settings& settings, resource_ports& ports)
     : settings_(settings), ports_(ports), dropped_(settings.link_dropped) {
     constexpr unsigned limits_of_a_command = 30;
     if (dropped_) {
-        ours_until_ = ports.now() + limits_of_a_command * settings.outdate_limit;
+        ours_until_ = predecessors_until_ =
+            ports.now() + limits_of_a_command * settings.outdate_limit;
     }
 }
 
@@ -82,12 +83,13 @@ instant peer_link::drop(engine_command how) {
 // the command came.
 void peer_link::dropped() {
     dropping_ = false;
-    ours_until_ = drop_again_from_ = ports_.now() + settings_.outdate_limit;
+    drop_again_from_ = ports_.now() + settings_.outdate_limit;
+    ours_until_ = std::max(drop_again_from_, predecessors_until_);
 }
 
 void peer_link::stood_still(const standstill& when) {
-    for (instant* const limit :
-         {&drop_again_from_, &ours_until_, &connect_from_, &verified_from_, &noted_until_}) {
+    for (instant* const limit : {&drop_again_from_, &ours_until_, &predecessors_until_,
+                                 &connect_from_, &verified_from_, &noted_until_}) {
         when.postpone(*limit);
     }
 }

@@ -60,6 +60,8 @@ private:
     instant verified_from_ = 0; // by an engine that can't check, and would have noticed by then
     // Our last command about the link was to connect.
     bool is_given_back_ = false;
+    // Till then a command of the daemon before this one may drop the link.
+    instant predecessors_until_ = 0;
 };
 
 } // namespace lockstep::arbiter

@@ -149,6 +149,23 @@ void a_link_that_was_given_back_stays_down_when_a_person_ends_it(void**) {
     assert_true(here.commands == command_list{engine_command::connect});
 }
 
+void a_late_disconnect_of_the_last_daemon_is_undone_after_one_of_our_own(void**) {
+    node here;
+    const resource_settings inherited{"data", self, peer, lease, outdate_limit, false, true};
+    peer_link link(inherited, here);
+    link.drop();
+    link.dropped();
+    engine_facts apart;
+    apart.stands_alone = true;
+    engine_facts together;
+    together.connected = true;
+    link.engine(apart, together);
+    here.clock += 2 * outdate_limit;
+    link.is_back();
+    link.engine(together, apart);
+    assert_true(link.is_dropped());
+}
+
 } // namespace
 
 int main() {
@@ -163,6 +180,7 @@ int main() {
         cmocka_unit_test(who_stays_after_all_is_connected_again),
         cmocka_unit_test(a_peer_that_was_noted_as_out_is_not_taken_back_by_an_old_word),
         cmocka_unit_test(a_link_that_was_given_back_stays_down_when_a_person_ends_it),
+        cmocka_unit_test(a_late_disconnect_of_the_last_daemon_is_undone_after_one_of_our_own),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }
