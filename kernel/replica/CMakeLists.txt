@@ -2,8 +2,8 @@ find_package(OpenSSL REQUIRED COMPONENTS Crypto)
 
 lockstep_room(kernel/replica
   SOURCES buffer_pool.cpp change_notes.cpp command_queue.cpp commands.cpp continuity.cpp digests.cpp
-          fencing.cpp generations.cpp helpers.cpp interval_set.cpp machinery.cpp option_checks.cpp
-          outcome.cpp peer_handle.cpp promotion.cpp resource.cpp
+          fencing.cpp generations.cpp helpers.cpp interval_set.cpp logical_block.cpp machinery.cpp
+          option_checks.cpp outcome.cpp peer_handle.cpp promotion.cpp resource.cpp
           recovery.cpp resync_order.cpp size_changes.cpp state_changes.cpp state_consequences.cpp
           status_view.cpp volume_removal.cpp
           application/read_path.cpp application/transfer_log.cpp application/write_admission.cpp

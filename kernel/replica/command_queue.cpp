@@ -430,21 +430,20 @@ void command_queue::answer_when_stored(volume_number number, bool is_connection,
         answer(number, is_connection, result);
         return;
     }
-    all_.generations.store_all(
-        [this, number, is_connection, result, serial = all_.peer.link.serial](bool stored) {
-            if (!all_.peer.link.up || all_.peer.link.serial != serial) {
-                return;
-            }
-            if (!stored && all_.peer.common.connection == connection::tear_down) {
-                // For a peer that is lost it asks fence-peer. Not from within the end of a disk.
-                all_.defer([this] {
-                    all_.states.drop_link(connection::network_failure,
-                                          "our disk could not store that it is Outdated");
-                });
-            } else {
-                answer(number, is_connection, result);
-            }
-        });
+    all_.generations.store_all([this, number, is_connection, result, after_demotion,
+                                serial = all_.peer.link.serial](bool stored) {
+        if (!all_.peer.link.up || all_.peer.link.serial != serial) {
+            return;
+        }
+        if (!stored && all_.peer.common.connection == connection::tear_down) {
+            // For a peer that is lost it asks fence-peer.
+            all_.peer.sent.connect_again("our disk could not store that it is Outdated");
+        } else if (!stored && after_demotion) {
+            all_.peer.sent.connect_again("our disk was lost before the peer could be promoted");
+        } else {
+            answer(number, is_connection, result);
+        }
+    });
 }
 
 void command_queue::request_received(volume& target, const wire::state_request& request) {

@@ -253,7 +253,7 @@ void fencing::state_moved(volume& target, const state::volume_state& before,
     if (asks && state::lost_own_disk(before, after)) {
         disk_lost(subject::own_disk, "own-disk");
     }
-    if (all_.demoting && all_.demotion_is_forced && was_connected && !all_.peer.link.up) {
+    if (all_.demoting() && all_.demotion_is_forced && was_connected && !all_.peer.link.up) {
         fail_frozen_requests();
     }
     thaw_if_settled();

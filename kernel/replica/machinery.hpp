@@ -82,7 +82,7 @@ public:
     instant now() const { return world.now(); }
     // A Primary whose data does not count any more is being demoted: what is frozen will never be
     // written.
-    bool fails_all() const { return demoting && fencing.superseded(); }
+    bool fails_all() const { return demoting() && fencing.superseded(); }
     // I/O is to be frozen until some data is back that nobody has now.
     bool awaits_data() const;
 
@@ -92,7 +92,9 @@ public:
     void settle();
 
     // No request of the application is taken any more: the last ones end, to become Secondary.
-    bool demoting = false;
+    bool demoting() const { return demotions > 0; }
+    // They may overlap, and one may fail while the other still counts on an idle device.
+    unsigned demotions = 0;
     // That demotion does not wait for what is frozen, whenever it comes to that.
     bool demotion_is_forced = false;
     // The role is Secondary already, and the superblocks are being written.

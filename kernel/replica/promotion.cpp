@@ -18,6 +18,15 @@ using state::verdict;
 
 namespace {
 
+outcome outcome_of_storing(bool all_stored) {
+    outcome result;
+    if (!all_stored) {
+        result.info.emplace_back(
+            "the metadata of a volume could not be stored; its disk is being detached");
+    }
+    return result;
+}
+
 // One attempt to become Primary, from the first question to the stored identifiers.
 class promotion : public std::enable_shared_from_this<promotion> {
 public:
@@ -299,14 +308,7 @@ private:
 public:
     // Reports success when every volume's superblock is durable.
     static void store_all(machinery& all, const on_outcome& done) {
-        all.generations.store_all([done](bool all_stored) {
-            outcome result;
-            if (!all_stored) {
-                result.info.emplace_back("the metadata of a volume could not be stored; its disk "
-                                         "is being detached");
-            }
-            done(result);
-        });
+        all.generations.store_all([done](bool stored) { done(outcome_of_storing(stored)); });
     }
 
 private:
@@ -351,10 +353,24 @@ static bool peer_lacks_nothing(const machinery& all, const volume& target) {
            target.disk->bits.weight() == 0;
 }
 
+// A disk that is lost meanwhile may say Primary for ever, and become the source after a crash of
+// both. The peer needs a generation of its own then, so it must know of that loss before it is
+// promoted; but our consent would overtake our STATE, which goes by the other channel.
+static void store_demotion(machinery& all, const on_outcome& done) {
+    ++all.unstored_demotions;
+    all.generations.store_all([&all, done](bool stored) {
+        --all.unstored_demotions;
+        if (!stored && all.peer.net.protocol != options::protocol::c) {
+            all.peer.sent.connect_again("our disk could not store that this node is Secondary");
+        }
+        done(outcome_of_storing(stored));
+    });
+}
+
 static void become_secondary(machinery& all, const on_outcome& done) {
     all.commands.change_resource(
         state::state_change{}.with(role::secondary), [&all, done](outcome result) {
-            all.demoting = false;
+            --all.demotions;
             if (!result.ok) {
                 done(std::move(result));
                 return;
@@ -372,11 +388,7 @@ static void become_secondary(machinery& all, const on_outcome& done) {
                 // The peer was not asked, so it has to be told.
                 all.states.send_state(each->at_peer);
             }
-            ++all.unstored_demotions;
-            promotion::store_all(all, [&all, done](outcome stored) {
-                --all.unstored_demotions;
-                done(std::move(stored));
-            });
+            store_demotion(all, done);
         });
 }
 
@@ -392,12 +404,12 @@ void demote(machinery& all, bool force, on_outcome done) {
     }
     // While Primary the activity log covers what the replicas may differ in. Nothing may be under
     // way any more when the metadata stops saying Primary, and with it, that the log counts.
-    all.demoting = true;
+    ++all.demotions;
     all.demotion_is_forced = force;
     all.fencing.fail_frozen_requests();
     all.wait_idle([&all, done](bool idle) {
         if (!idle) {
-            all.demoting = false;
+            --all.demotions;
             outcome busy = outcome_of(verdict::device_in_use);
             busy.remedy = "requests are still under way: look at the peer, or resume-io";
             done(std::move(busy));

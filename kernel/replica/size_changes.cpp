@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "kernel/replica/logical_block.hpp"
 #include "kernel/replica/machinery.hpp"
 
 namespace lockstep::replica {
@@ -39,11 +40,6 @@ state::size_facts facts_of(const peer_volume& target) {
     facts.peer_disk = target.sizes ? target.sizes->disk : 0;
     facts.user = target.own.options.size_sectors;
     return facts;
-}
-
-// The sizes that disks have, and file systems know.
-bool is_block(std::uint64_t bytes) {
-    return bytes == 512 || bytes == 4096;
 }
 
 bool exchanges_bitmaps(connection value) {
@@ -110,6 +106,13 @@ void size_changes::send(peer_volume& target, std::uint64_t current_sectors, std:
         target.own.disk != nullptr && target.own.disk->frees_space() ? 1 : 0;
     target.last_size_sent = current_sectors;
     target.peer.link.send(channel::data, target.number, wire::command::sizes, out);
+}
+
+void size_changes::thawed(peer_volume& target) {
+    if (target.connected() && target.state.peer_disk < disk::negotiating && has_disk(target.own) &&
+        target.own.move == nullptr && capacity_now(target.own) > target.capacity_sent) {
+        send(target, target.own.size_sectors, 0);
+    }
 }
 
 // What our disk can carry: more than it does, if its device has grown. The metadata moves when the
@@ -286,63 +289,6 @@ void size_changes::answer_peer(peer_volume& target, const state::sizes_decision&
     target.grow_after_negotiation |= decision.resync_later;
     if (target.handshake_due) {
         target.peer.handshake.send_generation(target);
-    }
-}
-
-// From its promotion on a device keeps the block that its users were told.
-bool size_changes::may_be_in_use(const volume& target) const {
-    return all_.common.role == role::primary && target.size_sectors != 0;
-}
-
-// 0: it has not said.
-std::uint32_t size_changes::block_of_peer(const peer_volume& target) const {
-    if (!target.sizes || !target.peer.link.rules.has_queue_limits()) {
-        return 0;
-    }
-    const std::uint32_t block = target.sizes->limits.logical_block;
-    return is_block(block) ? block : 0;
-}
-
-void size_changes::set_block(volume& target, std::uint32_t bytes) {
-    target.logical_block_bytes = bytes;
-    if (target.disk == nullptr) {
-        return;
-    }
-    local_disk& own = *target.disk;
-    const std::uint32_t of_disk = own.properties.logical_block_bytes;
-    const std::uint64_t stored = bytes == of_disk ? 0 : bytes;
-    if (own.super.device_block == stored) {
-        return;
-    }
-    own.super.device_block = stored;
-    own.mark_superblock();
-    if (bytes < of_disk) {
-        all_.log(log_level::notice, target,
-                 fmt::format("the device has blocks of {} bytes, and this disk of {}: a smaller "
-                             "write costs a read before it",
-                             bytes, of_disk));
-    }
-}
-
-void size_changes::take_block_of_disk(volume& target) {
-    const local_disk& own = *target.disk;
-    const std::uint64_t stored = own.super.device_block;
-    const std::uint32_t known =
-        is_block(stored) ? static_cast<std::uint32_t>(stored) : own.properties.logical_block_bytes;
-    set_block(target, may_be_in_use(target) ? target.logical_block_bytes : known);
-}
-
-void size_changes::agree_on_block(peer_volume& target, role peer_role, connection next) {
-    const std::uint32_t own = target.own.logical_block_bytes;
-    const std::uint32_t peer = block_of_peer(target);
-    const bool in_use = may_be_in_use(target.own);
-    set_block(target.own, state::agreed_block({own, peer, in_use, peer_role, next}));
-    if (in_use && peer > own && !target.peer.handshake.peer_is_lockstep()) {
-        all_.log(log_level::warning, target,
-                 fmt::format("the peer's disk has blocks of {} bytes, and this device, which is in "
-                             "use, of {}: the peer will drop its disk at the first smaller write. "
-                             "Give it a disk with blocks of {} bytes",
-                             peer, own, own));
     }
 }
 
@@ -591,6 +537,11 @@ void size_changes::resize_held(volume& target, const resize_arguments& arguments
 
 void size_changes::tell_peer(peer_volume& target, const resize_arguments& arguments, bool grew) {
     if (!target.connected()) {
+        if (target.peer.link.up && !target.peer.handshake.before_parameters() &&
+            target.may_be_answered()) {
+            // It goes by the SIZES that we sent before.
+            target.peer.sent.connect_again("the device was resized while the two connected");
+        }
         return;
     }
     if (target.peer.is_numbered()) {

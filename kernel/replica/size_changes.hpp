@@ -29,6 +29,9 @@ public:
     // SIZES with that current size (0: please answer).
     void send(peer_volume& target, std::uint64_t current_sectors, std::uint16_t flags);
     void received(peer_volume& target, const wire::sizes& sizes);
+    // Frozen, we have called our disk no larger than the device. The peer would refuse a disk of
+    // its own that has grown already.
+    void thawed(peer_volume& target);
     // A Primary without a disk has taken the size of a peer whose data it does not take: its device
     // is as large as it was.
     void peer_is_refused(volume& target);
@@ -41,10 +44,6 @@ public:
     void resync_after_negotiation(peer_volume& target, const state::volume_state& now);
     void resize(volume& target, const disk_properties& properties,
                 const resize_arguments& arguments, on_outcome done);
-    // The device's logical block: as the metadata of a disk that is being attached has it, and as
-    // it is agreed on with a peer whose data has been compared with ours.
-    void take_block_of_disk(volume& target);
-    void agree_on_block(peer_volume& target, state::role peer_role, state::connection next);
 
 private:
     void resync_what_is_behind(peer_volume& target);
@@ -52,9 +51,6 @@ private:
     // when it is stored. With a disk only while its requests are held.
     void change(volume& target, std::uint64_t sectors, bool clean, std::function<void(bool)> done);
     void announce(volume& target, std::uint64_t sectors);
-    bool may_be_in_use(const volume& target) const;
-    std::uint32_t block_of_peer(const peer_volume& target) const;
-    void set_block(volume& target, std::uint32_t bytes);
     void agree_with_peer(peer_volume& target, const wire::sizes& sizes, bool grown_backing);
     void answer_peer(peer_volume& target, const state::sizes_decision& decision, bool no_resync);
     void resize_now(volume& target, const disk_properties& properties,

@@ -231,6 +231,9 @@ void state_changes::after_disk(volume& target, const state::volume_state& before
         send_state(target.at_peer);
     }
     all_.sizes.resync_after_negotiation(target.at_peer, after);
+    if (before.suspended() && !after.suspended()) {
+        all_.sizes.thawed(target.at_peer);
+    }
     all_.disks.maybe_release(target);
 }
 

@@ -260,6 +260,16 @@ bool would_overlook_base(const handshake_input& input, const numbered_input& num
            (own != sync_role::target && may_have_gone_on(input.peer) && !numbered.connects);
 }
 
+// Below version 121 a Primary that has crashed yields to a better disk, also under the protocols A
+// and B, where it alone may have what it has flushed.
+bool would_lose_flushed(const handshake_input& input, const numbered_input& numbered,
+                        const finding& found, sync_role own) {
+    return own == sync_role::target && found.how == finding::kind::by_crash &&
+           input.is_asynchronous && !numbered.peer.claims.crashed_primary &&
+           input.self.disk > disk::outdated && !input.self.discard_my_data &&
+           input.peer.role != role::primary && !input.peer.peer_is_out;
+}
+
 // Connected without a resync DRBD 9 clears its bitmap.
 bool would_forget_marks(const handshake_input& input, const numbered_input& numbered) {
     const bool would_spoil =
@@ -313,7 +323,8 @@ numbered_decision decide_numbered(const handshake_input& input, const numbered_i
         decision.refusal = decision.refused() ? decision.refusal : refusal::dry_run;
     } else if (found.how == finding::kind::missed_finish) {
         decision.amendment = amend_missed_finish(input, found.result > 0);
-    } else if (would_overlook_base(input, numbered, decision.sync)) {
+    } else if (would_overlook_base(input, numbered, decision.sync) ||
+               would_lose_flushed(input, numbered, found, decision.sync)) {
         decision.amendment =
             numbered.connects ? amendment::new_generation : amendment::reconnect_only;
     } else if (!decision.refused() && decision.sync == sync_role::none &&

@@ -129,6 +129,11 @@ bool attaches_cross(const peer_state_facts& facts) {
            (facts.own.disk == disk::negotiating || ended_by_older_words);
 }
 
+bool disk_appears_uncompared(const peer_state_facts& facts) {
+    return facts.own.connection == connection::connected && facts.own.disk > disk::negotiating &&
+           facts.own.peer_disk == disk::diskless && facts.reported.disk > disk::negotiating;
+}
+
 refusal_consequence on_refusal(const peer_state_facts& facts, bool peer_refuses_too,
                                bool peer_asked_dry_run) {
     if (facts.own.disk == disk::negotiating) {

@@ -61,6 +61,10 @@ bool answers_later(const peer_state_facts& facts);
 // to since.
 bool attaches_cross(const peer_state_facts& facts);
 
+// The peer has a disk in use that we have never compared, or have refused: it did not wait for our
+// answer, as older words of ours had ended its wait.
+bool disk_appears_uncompared(const peer_state_facts& facts);
+
 enum class refusal_consequence : std::uint8_t {
     disconnect,          // to StandAlone
     drop,                // the peer's dry run: close the connection, wait for another

@@ -490,6 +490,32 @@ void a_target_that_hung_is_not_current_after_its_source_has_gone(void**) {
     target_hangs_before_it_can_say_so(true);
 }
 
+// Each ends its wait by the other's word that it has no disk, and then refuses what that one has
+// attached: version 89 can't correct the start of a resync that never arrived.
+void two_disks_that_refuse_each_other_too_late_are_not_called_equal(void**) {
+    fenced_pair it(options::fencing::dont_care);
+    it.disconnect(it.b);
+    it.write(it.a, 0, 0, 8, true);
+    it.wait_quiet();
+    it.net.dialect.version_max = 89;
+    it.connect_both();
+    it.wait([&] { return it.nodes[it.a]->state().connection == state::connection::sync_source; },
+            "a resync begins");
+    it.net.faults.data_cut_from = {true, true};
+    it.run_for(100 * millisecond);
+    drop_disk(it, it.a);
+    drop_disk(it, it.b);
+    it.expect(it.attach(it.a) && it.attach(it.b), "both attach");
+    it.net.faults = {};
+    it.expect(!it.run_until(
+                  [&] {
+                      return it.disk_of(it.b) == disk::up_to_date &&
+                             it.peer_disk_of(it.b) == disk::up_to_date;
+                  },
+                  10 * second),
+              "B, which lacks a write, is not in sync");
+}
+
 } // namespace
 
 int main() {
@@ -518,6 +544,7 @@ int main() {
         cmocka_unit_test(a_source_that_loses_its_disk_remembers_that_the_target_has_finished),
         cmocka_unit_test(a_target_that_hung_before_it_could_say_so_is_not_current),
         cmocka_unit_test(a_target_that_hung_is_not_current_after_its_source_has_gone),
+        cmocka_unit_test(two_disks_that_refuse_each_other_too_late_are_not_called_equal),
     };
     return cmocka_run_group_tests_name("both disks lost", tests, nullptr, nullptr);
 }

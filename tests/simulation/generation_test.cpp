@@ -460,6 +460,31 @@ void who_is_demoted_while_suspended_by_hand_has_a_generation_only_for_marks(void
     }
 }
 
+// The handler keeps the peer from hearing of that loss. Which of two crashed Primaries would be the
+// source is a matter of chance.
+void a_disk_that_is_lost_with_its_demotion_does_not_overwrite_the_next_primary(void**) {
+    for (unsigned timing = 0; timing < 8; ++timing) {
+        auto settings = story::small_pair();
+        settings.net.protocol = options::protocol::a;
+        settings.disk.on_io_error = options::on_io_error::call_local_io_error;
+        story it(settings);
+        it.random = simulation::random_source(timing);
+        it.handler_hangs(it.a, "local-io-error");
+        it.nodes[it.a]->metadata_disk(0).faults.dead = true;
+        it.nodes[it.a]->metadata_disk(0).faults.flush_latency = 40 * simulation::millisecond;
+        it.nodes[it.a]->machine().secondary([](const replica::outcome&) {});
+        it.run_for((timing + 1) * 10 * simulation::millisecond);
+        it.expect(it.primary(it.b) || it.primary(it.b), "B is promoted");
+        it.net.faults.cut = true;
+        it.write(it.b, 0, 0, 8, true);
+        it.wait_quiet();
+        it.net.faults.cut = false;
+        it.nodes[it.a]->metadata_disk(0).faults = {};
+        crash_both(it);
+        it.converge();
+    }
+}
+
 } // namespace
 
 int main() {
@@ -485,6 +510,7 @@ int main() {
         cmocka_unit_test(the_peer_is_promoted_only_when_the_demotion_is_stored),
         cmocka_unit_test(a_primary_that_is_suspended_by_hand_resyncs_an_in_kernel_peer),
         cmocka_unit_test(who_is_demoted_while_suspended_by_hand_has_a_generation_only_for_marks),
+        cmocka_unit_test(a_disk_that_is_lost_with_its_demotion_does_not_overwrite_the_next_primary),
     };
     return cmocka_run_group_tests_name("generation", tests, nullptr, nullptr);
 }

@@ -170,6 +170,14 @@ void history::choose_good_data() {
 // one's, or is connected to it: it is attached alone, and its changes are given up; unless only it
 // has all.
 void history::give_up_refused_disk() {
+    // Who is in doubt looks at the data.
+    const auto holds_all = [this](unsigned side) {
+        bool all = true;
+        for (volume_number number = 0; number < settings_.node.volumes; ++number) {
+            all &= world_.missing_on(side, number).empty();
+        }
+        return all;
+    };
     for (unsigned side = 0; side < 2 && going_on(); ++side) {
         bool refused = false;
         for (volume_number number = 0; number < settings_.node.volumes; ++number) {
@@ -180,7 +188,9 @@ void history::give_up_refused_disk() {
         }
         world_.run(
             [&](replica::on_outcome done) { at(side).machine().secondary(std::move(done)); });
-        const unsigned victim = seen_.has_all(side) && !seen_.has_all(1 - side) ? 1 - side : side;
+        const bool is_better = (seen_.has_all(side) && !seen_.has_all(1 - side)) ||
+                               (holds_all(side) && !holds_all(1 - side));
+        const unsigned victim = is_better ? 1 - side : side;
         world_.disconnect(1 - side);
         world_.disconnect(side);
         for (volume_number number = 0; number < settings_.node.volumes; ++number) {

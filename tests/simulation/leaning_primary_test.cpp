@@ -511,6 +511,21 @@ void a_volume_does_not_wait_for_a_generation_when_another_one_has_given_the_peer
     it.wait_quiet();
 }
 
+// The first time an empty write follows it, for what the peer had cached before the detach.
+void a_completed_write_that_is_sent_again_gets_its_barrier(void**) {
+    leaning_primary it;
+    it.lose_disk();
+    const auto is_alone = [&] { return it.nodes[it.a]->state().peer_disk != disk::up_to_date; };
+    for (unsigned round = 0; round < 2; ++round) {
+        it.write(it.a, 0, 0, 8);
+        it.wait_quiet();
+        it.peer_loses_power();
+        it.wait(is_alone, "the loss is noticed");
+        it.wait([&] { return !is_alone(); }, "B is back");
+        it.expect(!it.run_until(is_alone, 120 * second), "the idle link stays up");
+    }
+}
+
 } // namespace
 
 int main() {
@@ -538,6 +553,7 @@ int main() {
         cmocka_unit_test(requests_that_come_after_the_end_of_their_resync_are_answered_at_once),
         cmocka_unit_test(
             a_volume_does_not_wait_for_a_generation_when_another_one_has_given_the_peer_up),
+        cmocka_unit_test(a_completed_write_that_is_sent_again_gets_its_barrier),
     };
     return cmocka_run_group_tests_name("leaning_primary", tests, nullptr, nullptr);
 }

@@ -221,6 +221,82 @@ void two_resizes_and_a_demotion_leave_the_new_part_a_source(void**) {
     }
 }
 
+// B has grown by itself, as it does when its answer to a resize is lost.
+void a_disk_that_has_grown_is_taken_back_by_a_primary_that_was_frozen(void**) {
+    frozen_primary it;
+    it.grow_devices(far_sectors);
+    replica::resize_arguments alone;
+    alone.assume_peer_has_space = true;
+    it.expect(it.resize(1, alone).ok, "B grows");
+    it.run([&](replica::on_outcome done) {
+        it.nodes[1]->machine().detach(0, false, std::move(done));
+    });
+    it.nodes[0]->helper_answers["fence-disk"].exit_code = 4;
+    it.nodes[0]->helper_answers["fence-peer"] = {4};
+    it.net.faults.cut = false;
+    it.all_requests_end();
+    it.run_for(second);
+    it.expect(it.attach(1), "B has its disk again");
+    it.grown_to(far_sectors);
+}
+
+// B has the sizes of A, and waits for its generation.
+void a_resize_during_the_handshake_reaches_the_peer(void**) {
+    growing it;
+    it.up_and_synced();
+    it.disconnect(1);
+    it.some_writes_succeed(0, 5);
+    it.nodes[0]->grow_device(0, far_sectors);
+    it.nodes[0]->metadata_disk(0).faults.flush_latency = 200 * millisecond;
+    it.connect_both();
+    it.expect_within([&] { return it.state_of(1).connection == connection::wf_report_params; },
+                     "they meet");
+    it.run_for(50 * millisecond);
+    it.nodes[1]->grow_device(0, far_sectors);
+    it.net.faults.data_cut_from[0] = true;
+    it.expect(it.resize(1).ok, "B is resized meanwhile");
+    it.net.faults = {};
+    it.grown_to(far_sectors);
+}
+
+// The target ends the resync by that write, which the disk of its source has not ended yet.
+void a_new_part_that_is_written_before_it_is_fetched_is_in_sync(void**) {
+    auto settings = simulation::small_pair();
+    settings.disk.al_updates = false;
+    growing it(settings);
+    it.up_and_synced();
+    const std::uint64_t new_block = it.size_of(0);
+    it.grow_devices(simulation::near_sectors);
+    it.begin_resize(0);
+    it.expect_within([&] { return it.state_of(1).connection == connection::sync_target; },
+                     "a resync");
+    it.nodes[0]->data_disk(0).faults.hung = true;
+    it.write(0, 0, new_block, 8);
+    it.run_for(second);
+    it.nodes[0]->data_disk(0).unhang();
+    it.all_requests_end();
+    it.converge();
+}
+
+void a_demotion_that_fails_lets_no_write_in_before_the_next_one(void**) {
+    growing it;
+    it.up_and_synced();
+    it.net.faults.data_cut_from[1] = true;
+    it.expect(it.resize(0).ok, "a resize waits for the peer's answer");
+    std::vector<bool> demoted;
+    for (unsigned count = 0; count < 2; ++count) {
+        it.nodes[0]->machine().secondary(
+            [&](const replica::outcome& how) { demoted.push_back(how.ok); });
+    }
+    it.expect_within([&] { return !demoted.empty(); }, "the first gives up");
+    it.nodes[1]->data_disk(0).faults.hung = true;
+    it.write(0, 0, 0, 8);
+    it.net.faults = {};
+    it.expect_within([&] { return demoted.size() == 2; }, "the second ends");
+    it.expect(!demoted[0] && demoted[1], "only the second succeeds");
+    it.expect(it.quiet(), "no write is under way on a Secondary");
+}
+
 } // namespace
 
 int main() {
@@ -233,6 +309,10 @@ int main() {
         cmocka_unit_test(a_resize_does_not_keep_a_frozen_primary_from_its_peer),
         cmocka_unit_test(a_larger_disk_of_the_peer_thaws_a_primary_without_good_data),
         cmocka_unit_test(two_resizes_and_a_demotion_leave_the_new_part_a_source),
+        cmocka_unit_test(a_disk_that_has_grown_is_taken_back_by_a_primary_that_was_frozen),
+        cmocka_unit_test(a_resize_during_the_handshake_reaches_the_peer),
+        cmocka_unit_test(a_new_part_that_is_written_before_it_is_fetched_is_in_sync),
+        cmocka_unit_test(a_demotion_that_fails_lets_no_write_in_before_the_next_one),
     };
     return cmocka_run_group_tests_name("resize_races", tests, nullptr, nullptr);
 }

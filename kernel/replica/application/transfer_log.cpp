@@ -349,6 +349,7 @@ void transfer_log::send_again() {
     writes received;
     unsent_ = nullptr;
     bool some_lost = false;
+    bool some_completed = false;
     while (epoch* oldest = old.pop_front()) {
         while (app_request* write = oldest->requests.pop_front()) {
             write->of = nullptr;
@@ -360,6 +361,7 @@ void transfer_log::send_again() {
                 write->target->at_peer.may_cache = true;
                 received.push_back(*write);
             } else {
+                some_completed |= write->completed && write->kept;
                 all_.peer.sent.send_again(*write);
             }
         }
@@ -381,6 +383,9 @@ void transfer_log::send_again() {
         pool_.give_back(*oldest);
     }
     send_empty_writes(received);
+    if (some_completed) {
+        close_current(); // as their completion did the first time
+    }
     while (app_request* write = received.pop_front()) {
         all_.peer.sent.covered_by_barrier(*write); // nothing would tell when it is flushed
     }

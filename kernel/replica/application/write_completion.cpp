@@ -198,7 +198,7 @@ void write_path::check_complete(app_request& request) {
         return;
     }
     // Demoted because its data does not count any more: an error says that it is not kept.
-    const bool fails = all_.demoting && all_.fencing.superseded();
+    const bool fails = all_.demoting() && all_.fencing.superseded();
     if (!nowhere && gate_closed(request) && !fails) {
         // gate_moved() looks again. Disk and peer are done with it: a resync of these blocks, which
         // may be what opens the gate, does not wait for it.

@@ -56,7 +56,7 @@ void write_path::submit(io_request& request) {
         reject(request, ENODEV);
         return;
     }
-    if (all_.common.role != role::primary || all_.demoting) {
+    if (all_.common.role != role::primary || all_.demoting()) {
         reject(request, request.op == io_request::operation::read ? EMEDIUMTYPE : EROFS);
         return;
     }

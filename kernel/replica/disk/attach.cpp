@@ -8,6 +8,7 @@
 #include "kernel/format/bitmap.hpp"
 #include "kernel/format/pair_superblock.hpp"
 #include "kernel/replica/disk/attach_job.hpp"
+#include "kernel/replica/logical_block.hpp"
 #include "kernel/replica/machinery.hpp"
 #include "kernel/replica/promotion.hpp"
 #include "kernel/state/attach_state.hpp"
@@ -419,7 +420,7 @@ void disk_management::finish_attach(volume& target) {
         judged.disk = target.peer_is_ahead ? std::min(judged.disk, disk::outdated) : judged.disk;
     }
     auto job = std::move(target.attaching);
-    all_.sizes.take_block_of_disk(target);
+    take_block_of_disk(target);
     if (target.size_sectors != job->new_size) {
         target.size_sectors = job->new_size;
         all_.world.size_changed(target.number, target.size_sectors);

@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "kernel/replica/logical_block.hpp"
 #include "kernel/replica/machinery.hpp"
 #include "kernel/replica/peer/handshake.hpp"
 #include "kernel/state/attach_state.hpp"
@@ -159,7 +160,7 @@ bool handshake::peer_was_restarted(const peer_volume& target) const {
 static bool is_older_than_resync(const peer_volume& target, const state::peer_state_facts& facts) {
     return target.run.unannounced && facts.reported.connection == connection::connected &&
            facts.reported.disk == disk::up_to_date && target.run.total_bits > 0 &&
-           facts.bits_left >= target.run.total_bits;
+           facts.bits_left >= target.run.total_bits && !target.peer.sent.is_settling(target.own);
 }
 
 void handshake::state_received(peer_volume& target, const wire::state_word& word) {
@@ -243,6 +244,12 @@ void handshake::state_received(peer_volume& target, const wire::state_word& word
         peer_.verify.finish(target);
         return;
     case state::peer_state_meaning::take:
+        if (!peer_.is_numbered() && state::disk_appears_uncompared(facts)) {
+            all_.states.drop_link(
+                connection::network_failure,
+                "the peer uses a disk that was not agreed on: they connect anew to compare it");
+            return;
+        }
         finish_state(target, facts, view, view.connection);
         if (peer_.is_numbered()) {
             peer_.reports.follow_resync(target, there);
@@ -363,7 +370,7 @@ bool handshake::decide(peer_volume& target, const state::peer_state_facts& facts
     target.uuids->history1 = corrected.history[0];
     target.uuids->history2 = corrected.history[1];
     next = decision.next_connection();
-    all_.sizes.agree_on_block(target, input.peer.role, next);
+    agree_on_block(target, input.peer.role, next);
     take_over = true;
     if (decision.full) {
         take_over = false;

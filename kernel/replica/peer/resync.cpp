@@ -406,11 +406,7 @@ void resync_runner::finish_if_settled(peer_volume& target) {
         finish(target);
         return;
     }
-    app_request* write = target.own.application_requests.front();
-    while (write != nullptr && !write->at[peer_.id].settles_block) {
-        write = target.own.application_requests.after(*write);
-    }
-    if (write == nullptr) {
+    if (!peer_.sent.is_settling(target.own)) {
         all_.generations.note_broken_sync(target.own);
         connect_anew(target);
     }

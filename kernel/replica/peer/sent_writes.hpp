@@ -23,6 +23,8 @@ public:
         "a write is larger than the peer's protocol version allows";
     // `why`: a literal, since it is logged later.
     void connect_again(const char* why);
+    // A sync target has a write that our disk has yet to end: its blocks are still marked here.
+    bool is_settling(const volume& target) const;
     void send(app_request& write);
     // The last byte of a write's DATA is in the socket.
     void handed_over(app_request& write);

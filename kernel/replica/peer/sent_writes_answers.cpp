@@ -59,6 +59,14 @@ void sent_writes::clear_if_settled(app_request& write) {
     peer_.resync.finish_if_settled(peer_.of(*write.target));
 }
 
+bool sent_writes::is_settling(const volume& target) const {
+    app_request* write = target.application_requests.front();
+    while (write != nullptr && !write->at[peer_.id].settles_block) {
+        write = target.application_requests.after(*write);
+    }
+    return write != nullptr;
+}
+
 // The peer's disk may be back since, and a resync have begun: its bitmap does not have the block.
 void sent_writes::tell_what_was_refused(const app_request& write) {
     const state::connection now = peer_.of(*write.target).state.connection;

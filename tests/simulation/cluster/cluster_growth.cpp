@@ -37,10 +37,18 @@ void cluster_history::grow_devices() {
 
 // Nothing is in the way any more: what both disks have room for is used.
 void cluster_history::grow_at_last() {
-    for (const node_id id : {1, 2}) {
-        resize(id);
-        cluster_.engines.run_for(second);
-        cluster_.engines.run_until([this] { return rests(); }, 60 * second);
+    const auto resize_both = [this] {
+        for (const node_id id : {1, 2}) {
+            resize(id);
+            cluster_.engines.run_for(second);
+            cluster_.engines.run_until([this] { return rests(); }, 60 * second);
+        }
+    };
+    resize_both();
+    // A resize needs a Primary, and a `lockstep demote` of before may have come only now.
+    if (going_on() && says(1, "held")) {
+        come_to_rest();
+        resize_both();
     }
     const std::uint64_t room = std::min(engine(1).data_sectors(0), engine(2).data_sectors(0));
     if (going_on() && (engine(1).device_size(0) != room || engine(2).device_size(0) != room)) {

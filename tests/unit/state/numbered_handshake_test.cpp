@@ -196,6 +196,14 @@ void a_resync_that_is_broken_off_goes_on_by_its_bitmap(void**) {
     }
 }
 
+void a_primary_that_crashed_ahead_of_its_peer_yields_to_no_better_disk(void**) {
+    const party was_primary{.uuids = {x}, .claims = crashed, .disk = disk::consistent, .bits = 1};
+    assert_true(decided(was_primary, {{x}}, {120, true}).amendment == amendment::new_generation);
+    assert_true(decided(was_primary, {{x}}, {120, false}).amendment == amendment::none);
+    const party successor{.uuids = {x}, .role = role::primary};
+    assert_true(decided(was_primary, successor, {120, true}).amendment == amendment::none);
+}
+
 } // namespace
 
 int main() {
@@ -206,6 +214,7 @@ int main() {
         cmocka_unit_test(all_meetings_of_one_generation_end_alike_on_both_nodes),
         cmocka_unit_test(all_meetings_of_three_generations_end_alike_on_both_nodes),
         cmocka_unit_test(a_resync_that_is_broken_off_goes_on_by_its_bitmap),
+        cmocka_unit_test(a_primary_that_crashed_ahead_of_its_peer_yields_to_no_better_disk),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

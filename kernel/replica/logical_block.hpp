@@ -1,0 +1,16 @@
+// The logical block of a device, which need not be that of its disk.
+#pragma once
+
+#include "kernel/state/types.hpp"
+
+namespace lockstep::replica {
+
+struct volume;
+struct peer_volume;
+
+// As the metadata of a disk that is being attached have it.
+void take_block_of_disk(volume& target);
+// As it is agreed on with a peer whose data have been compared with ours.
+void agree_on_block(peer_volume& target, state::role peer_role, state::connection next);
+
+} // namespace lockstep::replica
