@@ -332,11 +332,19 @@ void promote(machinery& all, bool force, on_outcome done) {
     std::make_shared<promotion>(all, force, std::move(done))->begin();
 }
 
+// A peer that was fenced may have crashed as Primary, and lost its cache. Within one generation the
+// in-kernel DRBD is the source then, whatever we know of it.
+static bool peer_may_lack_writes(const machinery& all, const volume& target) {
+    const bool replaces_it =
+        target.at_peer.state.peer_disk == disk::outdated && !all.peer.lease.peer_was_lockstep();
+    return replaces_it || target.disk->bits.weight() > 0;
+}
+
 // The peer was lost while I/O was suspended, and with it what it had not got of the writes that
 // were completed. I/O is not going to be resumed, and the peer may be promoted.
 static bool keeps_more_than_peer(const machinery& all, const volume& target) {
     return target.new_generation_due && !all.fencing.superseded() && !target.at_peer.connected() &&
-           target.disk->bits.weight() > 0;
+           peer_may_lack_writes(all, target);
 }
 
 // Frozen under protocol C it has completed nothing without the peer, and a generation would look
@@ -350,7 +358,7 @@ static bool marks_say_enough(const machinery& all, const volume& target) {
 // Suspended by hand it has marked what the peer lacks when that was lost.
 static bool peer_lacks_nothing(const machinery& all, const volume& target) {
     return !all.common.suspended_fencing && !all.common.suspended_no_data &&
-           target.disk->bits.weight() == 0;
+           !peer_may_lack_writes(all, target);
 }
 
 // A disk that is lost meanwhile may say Primary for ever, and become the source after a crash of

@@ -261,6 +261,7 @@ void the_only_good_disk_is_not_overwritten_from_one_that_lacks_writes(void**) {
     for (const bool remote : {false, true}) {
         auto settings = story::small_pair();
         settings.disk.on_io_error = options::on_io_error::pass_on;
+        settings.external_metadata = true;
         story it(settings);
         it.break_writes(story::b);
         it.write(story::a, 0, 0, 8, true);

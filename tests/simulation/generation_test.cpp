@@ -485,6 +485,75 @@ void a_disk_that_is_lost_with_its_demotion_does_not_overwrite_the_next_primary(v
     }
 }
 
+// By its superblock the peer is still the source of the last resync, and good.
+void a_write_that_the_last_source_refuses_survives_the_crash_of_both(void**) {
+    using options::on_io_error;
+    for (const auto policy : {on_io_error::call_local_io_error, on_io_error::pass_on}) {
+        auto settings = story::small_pair();
+        settings.external_metadata = true;
+        settings.disk.on_io_error = policy;
+        story it(settings);
+        it.handler_hangs(it.b, "local-io-error");
+        it.nodes[it.a]->machine().invalidate(0, [](const replica::outcome&) {});
+        it.wait([&] { return it.disk_of(it.a) == state::disk::inconsistent; }, "a resync");
+        it.wait([&] { return it.disk_of(it.a) == state::disk::up_to_date; }, "A has finished");
+        it.nodes[it.b]->metadata_disk(0).faults.flush_latency = 5 * simulation::second;
+        it.nodes[it.b]->data_disk(0).faults.flush_latency = 5 * simulation::second;
+        it.expect(it.wait_in_sync(), "B has, too");
+        it.break_writes(it.b);
+        it.write(it.a, 0, 0, 64, true);
+        it.wait_quiet();
+        it.nodes[it.b]->metadata_disk(0).faults = it.nodes[it.b]->data_disk(0).faults = {};
+        crash_both(it);
+        it.converge();
+    }
+}
+
+void who_replaces_an_in_kernel_primary_while_suspended_by_hand_is_its_source(void**) {
+    auto settings = story::small_pair();
+    settings.disk.fencing = options::fencing::resource_and_stonith;
+    story it(settings);
+    it.disconnect(it.a);
+    it.net.dialect.marked = false;
+    it.connect_both();
+    it.converge();
+    suspend_io(it, it.b);
+    it.write(it.a, 0, 0, 512);
+    it.wait_quiet();
+    it.nodes[it.a]->crash(true);
+    it.run_for(simulation::second);
+    it.handler_exits(it.b, "fence-peer", 7);
+    it.expect(it.primary(it.b) && it.secondary(it.b), "B is Primary for a moment");
+    it.nodes[it.a]->start();
+    it.expect(it.attach(it.a), "A is back");
+    it.connect_both();
+    it.converge();
+}
+
+// The Primary is demoted before the peer's STATE tells of that failure.
+void an_in_kernel_peer_gets_what_it_has_refused_under_any_protocol(void**) {
+    for (const auto protocol : {options::protocol::a, options::protocol::b, options::protocol::c}) {
+        auto settings = story::small_pair();
+        settings.net.protocol = protocol;
+        settings.external_metadata = true;
+        settings.disk.on_io_error = options::on_io_error::detach;
+        story it(settings);
+        it.disconnect(it.a);
+        it.net.dialect.marked = false;
+        it.connect_both();
+        it.converge();
+        it.net.faults.data_cut_from[it.b] = true;
+        it.break_writes(it.b);
+        it.write(it.a, 0, 0, 64, true);
+        it.expect(it.secondary(it.a), "A is demoted");
+        it.net.faults = {};
+        it.run_for(simulation::second);
+        it.break_writes(it.b, false);
+        it.expect(it.attach(it.b), "B has its disk again");
+        it.converge();
+    }
+}
+
 } // namespace
 
 int main() {
@@ -511,6 +580,9 @@ int main() {
         cmocka_unit_test(a_primary_that_is_suspended_by_hand_resyncs_an_in_kernel_peer),
         cmocka_unit_test(who_is_demoted_while_suspended_by_hand_has_a_generation_only_for_marks),
         cmocka_unit_test(a_disk_that_is_lost_with_its_demotion_does_not_overwrite_the_next_primary),
+        cmocka_unit_test(a_write_that_the_last_source_refuses_survives_the_crash_of_both),
+        cmocka_unit_test(who_replaces_an_in_kernel_primary_while_suspended_by_hand_is_its_source),
+        cmocka_unit_test(an_in_kernel_peer_gets_what_it_has_refused_under_any_protocol),
     };
     return cmocka_run_group_tests_name("generation", tests, nullptr, nullptr);
 }

@@ -91,7 +91,7 @@ void a_read_error_of_the_primary(void**) {
 
 void a_write_error_of_the_secondary(void**) {
     for (const auto policy : policies) {
-        failing_pair it(policy);
+        failing_pair it(policy, true); // an error of the metadata would detach it under any policy
         it.break_writes(it.b);
         it.write(it.a, 0, 8, 8);
         it.wait_quiet();

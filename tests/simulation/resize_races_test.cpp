@@ -297,6 +297,34 @@ void a_demotion_that_fails_lets_no_write_in_before_the_next_one(void**) {
     it.expect(it.quiet(), "no write is under way on a Secondary");
 }
 
+// The target is Primary, and goes on alone when its source drops the link for that new part.
+void a_part_that_is_added_as_a_resync_ends_is_no_change_of_its_source(void**) {
+    growing it;
+    it.up_and_synced();
+    it.run([&](replica::on_outcome done) {
+        it.nodes[0]->machine().detach(0, false, std::move(done));
+    });
+    it.some_writes_succeed(0, 5);
+    it.expect(it.attach(0), "A has its disk again");
+    it.expect_within([&] { return it.state_of(0).connection == connection::sync_target; },
+                     "a resync");
+    it.grow_devices(far_sectors);
+    it.expect_within([&] { return it.state_of(0).connection == connection::connected; },
+                     "the target has finished");
+    it.net.faults.data_cut_from[1] = true;
+    it.net.faults.data_cut_from[0] = true;
+    it.expect(it.resize(0).ok, "A asks");
+    it.net.faults.data_cut_from[0] = false;
+    it.net.faults.meta_cut_from[1] = true;
+    it.expect_within([&] { return it.size_of(1) > it.size_of(0); },
+                     "B grows before it has finished");
+    it.net.faults.meta_cut_from[1] = false;
+    it.expect_within([&] { return it.state_of(0).connection < connection::connected; },
+                     "they part");
+    it.net.faults = {};
+    it.grown_to(far_sectors);
+}
+
 } // namespace
 
 int main() {
@@ -313,6 +341,7 @@ int main() {
         cmocka_unit_test(a_resize_during_the_handshake_reaches_the_peer),
         cmocka_unit_test(a_new_part_that_is_written_before_it_is_fetched_is_in_sync),
         cmocka_unit_test(a_demotion_that_fails_lets_no_write_in_before_the_next_one),
+        cmocka_unit_test(a_part_that_is_added_as_a_resync_ends_is_no_change_of_its_source),
     };
     return cmocka_run_group_tests_name("resize_races", tests, nullptr, nullptr);
 }

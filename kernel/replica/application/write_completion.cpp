@@ -21,6 +21,19 @@ bool is_lacked(const peer_half& half) {
     return half.lacks_it || half.net == net_part::failed;
 }
 
+// The peer has refused it, and no generation says that we have more. Its STATE may be long in
+// coming, and its superblock may still call it the source of the last resync, or Primary.
+bool needs_generation(const app_request& write) {
+    const volume& target = *write.target;
+    const state::connection now = target.at_peer.state.connection;
+    return write.at[only_peer].net == net_part::failed && write.is_write() &&
+           write.local == local_part::done &&
+           (now == state::connection::connected || is_verify(now)) &&
+           target.has_disk(state::disk::up_to_date) && !target.state.suspended_fencing &&
+           target.disk->generation().bitmap == 0 &&
+           target.disk->bits.any_in(write.sector, write.sectors());
+}
+
 } // namespace
 
 void write_path::finish_local(app_request& request, int error) {
@@ -180,6 +193,10 @@ bool write_path::is_kept(const app_request& write) const {
 }
 
 void write_path::check_complete(app_request& request) {
+    // Under the protocols A and B it may be complete already.
+    if (needs_generation(request) && !all_.fails_all()) {
+        all_.generations.make_new(*request.target);
+    }
     if (request.completed || request.local == local_part::pending ||
         std::ranges::any_of(request.at,
                             [&](const auto& half) { return is_awaited(half, request.op); })) {

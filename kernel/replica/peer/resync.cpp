@@ -407,7 +407,10 @@ void resync_runner::finish_if_settled(peer_volume& target) {
         return;
     }
     if (!peer_.sent.is_settling(target.own)) {
-        all_.generations.note_broken_sync(target.own);
+        // The marks of a part that was added since are no changes of ours.
+        if (target.own.disk->bits.any_in(0, target.run.device_bits * bitmap::sectors_per_bit)) {
+            all_.generations.note_broken_sync(target.own);
+        }
         connect_anew(target);
     }
 }
