@@ -246,7 +246,7 @@ void node_daemon::membership(const std::optional<corosync::membership_view>& now
     fencer_->members(nodes);
     if (now_is) {
         node_set lost = std::exchange(seen_in_corosync_, nodes);
-        std::erase_if(lost, [&nodes](node_id each) { return nodes.contains(each); });
+        lost.erase_if([&nodes](node_id each) { return nodes.contains(each); });
         resources_->lost(lost);
     }
     if (now_is) {

@@ -202,7 +202,7 @@ void node_daemon::change_cluster(client_number who, const request& what,
         if (what.what == verb::add_node) {
             nodes[*node] = what.votes;
         } else {
-            std::erase_if(nodes, [&](const auto& each) {
+            nodes.erase_if([&](const auto& each) {
                 return each.first == node || std::to_string(each.first) == what.node;
             });
         }

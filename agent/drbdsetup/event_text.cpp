@@ -9,13 +9,20 @@ namespace lockstep::drbdsetup {
 
 namespace {
 
+constexpr std::size_t usual_line_bytes = 160;
+
 void add_field(std::string& to, std::string_view key, std::string_view value) {
-    to.append(1, ' ').append(key).append(1, ':').append(value);
+    to += ' ';
+    to += key;
+    to += ':';
+    to += value;
 }
 
 std::string key_of(const control::event& what) {
     using object = control::event_object;
-    std::string key(control::name(what.object));
+    std::string key;
+    key.reserve(usual_line_bytes);
+    key += control::name(what.object);
     if (what.object == object::none) {
         return key;
     }
@@ -53,8 +60,8 @@ std::string timestamp(std::int64_t time_us) {
                        std::labs(offset) / 3600, std::labs(offset) / 60 % 60);
 }
 
-std::string event_text::fields(const control::event& what, const control::event* before) const {
-    std::string text;
+void event_text::add_fields(std::string& text, const control::event& what,
+                            const control::event* before) const {
     for (std::size_t place = 0; place < what.fields.size(); ++place) {
         const control::event_field& field = what.fields[place];
         if (field.statistic && !style_.statistics) {
@@ -77,22 +84,22 @@ std::string event_text::fields(const control::event& what, const control::event*
         const bool with_old = style_.diff && old != nullptr && changed;
         add_field(text, field.key, with_old ? old->value + "->" + field.value : field.value);
     }
-    return text;
 }
 
-std::string event_text::line(const control::event& what) {
+std::string event_text::line(control::event what) {
     const std::string key = key_of(what);
     const auto before = known_.find(key);
     const bool lasting =
         what.object != control::event_object::none && what.object != control::event_object::helper;
     const bool compares = what.kind == control::event_kind::change && before != known_.end();
     std::string text = style_.timestamps ? timestamp(what.time_us) + " " : std::string();
+    text.reserve(usual_line_bytes);
     text.append(control::name(what.kind)).append(1, ' ').append(key);
-    text += fields(what, compares ? &before->second : nullptr);
+    add_fields(text, what, compares ? &before->second : nullptr);
     if (lasting && what.kind == control::event_kind::destroy) {
         known_.erase(key);
     } else if (lasting) {
-        known_[key] = what;
+        (before != known_.end() ? before->second : known_[key]) = std::move(what);
     }
     text += '\n';
     return text;

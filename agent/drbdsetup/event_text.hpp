@@ -20,12 +20,13 @@ public:
     explicit event_text(event_style style) : style_(style) {}
 
     // The line with its line feed; empty if this style shows nothing of the event.
-    std::string line(const control::event& what);
+    std::string line(control::event what);
     // Objects that are described again are printed whole.
     void forget() { known_.clear(); }
 
 private:
-    std::string fields(const control::event& what, const control::event* before) const;
+    void add_fields(std::string& text, const control::event& what,
+                    const control::event* before) const;
 
     event_style style_;
     std::map<std::string, control::event> known_; // by object: what was printed last

@@ -186,13 +186,13 @@ void state_fields(Codec& with, State& value) {
     resources(with, value.resources);
 }
 
-void nonces(writer& to, const std::map<node_id, std::uint64_t>& value) {
+void nonces(writer& to, const node_map<std::uint64_t>& value) {
     to.list(value, [&](const auto& each) {
         to.number(each.first);
         to.number(each.second);
     });
 }
-void nonces(reader& from, std::map<node_id, std::uint64_t>& value) {
+void nonces(reader& from, node_map<std::uint64_t>& value) {
     from.list([&] {
         node_id node = 0;
         std::uint64_t nonce = 0;

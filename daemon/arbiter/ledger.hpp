@@ -97,10 +97,10 @@ private:
     };
     // Of one record, in this view.
     struct progress {
-        std::map<node_id, std::uint64_t> acknowledged; // the highest counter
-        std::optional<std::uint64_t> told;             // of our own acknowledgements
-        bool committed = false;                        // the present version
-        std::optional<version> ordered; // upon which the first member has ordered a proposal
+        node_map<std::uint64_t> acknowledged; // the highest counter
+        std::optional<std::uint64_t> told;    // of our own acknowledgements
+        bool committed = false;               // the present version
+        std::optional<version> ordered;       // upon which the first member has ordered a proposal
     };
 
     void receive(node_id from, const present& what);
@@ -144,8 +144,8 @@ private:
 
     // Gathering.
     std::uint64_t nonce_;
-    std::map<node_id, std::uint64_t> nonces_;
-    std::map<node_id, std::uint8_t> formats_; // the newest that each member knows
+    node_map<std::uint64_t> nonces_;
+    node_map<std::uint8_t> formats_; // the newest that each member knows
     std::map<node_id, hello> told_;
 
     // The view that is being formed, or is open.

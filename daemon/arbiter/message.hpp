@@ -22,7 +22,7 @@ struct present {
 
 // All that the sender has, to the members that have these numbers.
 struct hello {
-    std::map<node_id, std::uint64_t> nonces;
+    node_map<std::uint64_t> nonces;
     ledger_state state;
     node_set excused;
     bool steady = false; // was in a view since it was started

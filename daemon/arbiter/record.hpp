@@ -9,11 +9,11 @@
 #include <string>
 #include <tuple>
 
+#include "daemon/arbiter/node_set.hpp"
+
 namespace lockstep::arbiter {
 
-using node_id = std::uint32_t; // corosync's
-using node_set = std::set<node_id>;
-using vote_list = std::map<node_id, std::uint32_t>; // votes of each node that keeps the record
+using vote_list = node_map<std::uint32_t>; // votes of each node that keeps the record
 
 // Orders all that was ever written of one record: first by the view in which it was written.
 struct version {

@@ -19,28 +19,46 @@ std::string_view yes_no(bool value) {
 
 class field_list {
 public:
-    field_list() { fields_.reserve(usual_fields); }
+    explicit field_list(with_statistics wanted) : has_statistics_(wanted == with_statistics::yes) {
+        fields_.reserve(has_statistics_ ? device_fields + device_statistics : device_fields);
+    }
 
-    void info(std::string_view key, std::string_view value) { add(key, value, false, false); }
-    void statistic(std::string_view key, std::string_view value) { add(key, value, true, false); }
+    void info(std::string_view key, std::string_view value) { add(key, value); }
+    template <class Value>
+    void statistic(std::string_view key, const Value& value) {
+        if (has_statistics_) {
+            add(key, fmt::to_string(value)).statistic = true;
+        }
+    }
     // Printed with the statistics, when it changed.
-    void quiet(std::string_view key, std::string_view value) { add(key, value, true, true); }
+    void quiet(std::string_view key, std::string_view value) {
+        if (has_statistics_) {
+            event_field& added = add(key, value);
+            added.statistic = added.quiet = true;
+        }
+    }
 
     std::vector<event_field> take() { return std::move(fields_); }
 
 private:
-    static constexpr std::size_t usual_fields = 14; // of a device, which has the most
+    // No other object has more.
+    static constexpr std::size_t device_fields = 5;
+    static constexpr std::size_t device_statistics = 9;
 
-    void add(std::string_view key, std::string_view value, bool statistic, bool quiet) {
-        fields_.push_back({std::string(key), std::string(value), true, statistic, quiet});
+    event_field& add(std::string_view key, std::string_view value) {
+        event_field& added = fields_.emplace_back();
+        added.key += key;
+        added.value += value;
+        return added;
     }
 
+    bool has_statistics_;
     std::vector<event_field> fields_;
 };
 
-event resource_event(const snapshot& from) {
+event resource_event(const snapshot& from, with_statistics wanted) {
     const promotion chance = promotion_of(from);
-    field_list fields;
+    field_list fields(wanted);
     fields.info("role", state::name(from.role));
     fields.info("suspended", suspended_words(from));
     if (from.numbered) {
@@ -56,17 +74,17 @@ event resource_event(const snapshot& from) {
     return made;
 }
 
-event connection_event(const snapshot& from) {
+event connection_event(const snapshot& from, with_statistics wanted) {
     const bool congested = std::any_of(from.volumes.begin(), from.volumes.end(),
                                        [](const volume_snapshot& v) { return v.congested; });
-    field_list fields;
+    field_list fields(wanted);
     fields.info("connection", connection_word(from.connection));
     fields.info("role", state::name(from.peer_role));
     fields.quiet("congested", yes_no(congested));
     if (from.numbered) {
         const in_flight sectors = in_flight_of(from);
-        fields.statistic("ap-in-flight", fmt::to_string(sectors.application));
-        fields.statistic("rs-in-flight", fmt::to_string(sectors.resync));
+        fields.statistic("ap-in-flight", sectors.application);
+        fields.statistic("rs-in-flight", sectors.resync);
     }
     if (from.peer_was_met) {
         fields.info("peer-read-lease", fmt::to_string(from.peer_read_lease_ms));
@@ -84,20 +102,20 @@ event connection_event(const snapshot& from) {
     return made;
 }
 
-event device_event(const snapshot& whole, const volume_snapshot& from) {
-    field_list fields;
+event device_event(const snapshot& whole, const volume_snapshot& from, with_statistics wanted) {
+    field_list fields(wanted);
     fields.info("backing_dev", backing_device_word(from));
     fields.info("disk", state::name(from.state.disk));
     fields.info("client", yes_no(from.client));
     fields.info("quorum", "yes");
     fields.info("open", open_word(from));
-    fields.statistic("size", fmt::to_string(from.size_sectors / 2));
-    fields.statistic("read", fmt::to_string(from.read_kib));
-    fields.statistic("written", fmt::to_string(from.written_kib));
-    fields.statistic("al-writes", fmt::to_string(from.al_writes));
-    fields.statistic("bm-writes", fmt::to_string(from.bm_writes));
-    fields.statistic("upper-pending", fmt::to_string(from.upper_pending));
-    fields.statistic("lower-pending", fmt::to_string(from.lower_pending));
+    fields.statistic("size", from.size_sectors / 2);
+    fields.statistic("read", from.read_kib);
+    fields.statistic("written", from.written_kib);
+    fields.statistic("al-writes", from.al_writes);
+    fields.statistic("bm-writes", from.bm_writes);
+    fields.statistic("upper-pending", from.upper_pending);
+    fields.statistic("lower-pending", from.lower_pending);
     fields.quiet("al-suspended", yes_no(from.al_suspended));
     fields.quiet("blocked", blocked_words(whole));
     event made;
@@ -108,8 +126,9 @@ event device_event(const snapshot& whole, const volume_snapshot& from) {
     return made;
 }
 
-event peer_device_event(const snapshot& whole, const volume_snapshot& from) {
-    field_list fields;
+event peer_device_event(const snapshot& whole, const volume_snapshot& from,
+                        with_statistics wanted) {
+    field_list fields(wanted);
     fields.info("replication", replication_word(from.state.connection));
     fields.info("peer-disk", state::name(from.state.peer_disk));
     fields.info("peer-client", yes_no(peer_is_client(whole, from)));
@@ -119,11 +138,11 @@ event peer_device_event(const snapshot& whole, const volume_snapshot& from) {
     if (running) {
         fields.info("done", percent_done(from.progress));
     }
-    fields.statistic("received", fmt::to_string(from.received_kib));
-    fields.statistic("sent", fmt::to_string(from.sent_kib));
-    fields.statistic("out-of-sync", fmt::to_string(from.out_of_sync_kib));
-    fields.statistic("pending", fmt::to_string(from.pending));
-    fields.statistic("unacked", fmt::to_string(from.unacked));
+    fields.statistic("received", from.received_kib);
+    fields.statistic("sent", from.sent_kib);
+    fields.statistic("out-of-sync", from.out_of_sync_kib);
+    fields.statistic("pending", from.pending);
+    fields.statistic("unacked", from.unacked);
     if (running) {
         const std::uint64_t left = from.progress.seconds_left;
         fields.statistic(
@@ -177,6 +196,10 @@ bool is_nameless(const event& what) {
     return of_peer && !what.has_connection;
 }
 
+std::pair<event_object, std::uint32_t> identity_of(const event& what) {
+    return {what.object, what.volume.value_or(0)};
+}
+
 void order_of_destruction(std::vector<event>& events) {
     std::stable_sort(events.begin(), events.end(), [](const event& a, const event& b) {
         return static_cast<int>(a.object) > static_cast<int>(b.object);
@@ -193,16 +216,16 @@ void name_peer(event& in, const snapshot& from) {
     }
 }
 
-std::vector<event> describe(const snapshot& from, std::int64_t time_us) {
+std::vector<event> describe(const snapshot& from, std::int64_t time_us, with_statistics wanted) {
     std::vector<event> events;
     events.reserve(3 + 2 * from.volumes.size());
-    events.push_back(resource_event(from));
-    events.push_back(connection_event(from));
+    events.push_back(resource_event(from, wanted));
+    events.push_back(connection_event(from, wanted));
     for (const volume_snapshot& volume : from.volumes) {
-        events.push_back(device_event(from, volume));
+        events.push_back(device_event(from, volume, wanted));
     }
     for (const volume_snapshot& volume : from.volumes) {
-        events.push_back(peer_device_event(from, volume));
+        events.push_back(peer_device_event(from, volume, wanted));
     }
     if (const numbered_peer* peer = from.named_peer();
         peer != nullptr && !peer->local_address.empty()) {
@@ -219,53 +242,34 @@ std::vector<event> describe(const snapshot& from, std::int64_t time_us) {
     return events;
 }
 
-event_stream::identity event_stream::identity_of(const event& what) {
-    return {what.object, what.volume.value_or(0)};
-}
-
 void event_stream::start(const snapshot& now) {
-    known_.clear();
-    for (event& each : describe(now, 0)) {
-        if (!is_nameless(each)) {
-            const identity id = identity_of(each);
-            known_.emplace(id, std::move(each));
-        }
-    }
+    known_ = describe(now, 0, wanted_);
+    std::erase_if(known_, is_nameless);
 }
 
 std::vector<event> event_stream::step(const snapshot& now, std::int64_t time_us) {
+    std::vector<event> before = std::exchange(known_, describe(now, time_us, wanted_));
+    std::erase_if(known_, is_nameless);
     std::vector<event> out;
     out.reserve(known_.size());
-    std::map<identity, event> gone = std::move(known_);
-    known_.clear();
-    for (event& each : describe(now, time_us)) {
-        if (is_nameless(each)) {
-            continue;
+    for (const event& each : before) {
+        if (std::ranges::find(known_, identity_of(each), identity_of) == known_.end()) {
+            event& end = out.emplace_back(each);
+            end.kind = event_kind::destroy;
+            end.time_us = time_us;
+            end.fields.clear();
         }
-        auto before = gone.extract(identity_of(each));
-        if (before.empty()) {
-            each.kind = event_kind::create;
-            out.push_back(each);
-            const identity id = identity_of(each);
-            known_.emplace(id, std::move(each));
-            continue;
-        }
-        if (compare(before.mapped(), each)) {
-            each.kind = event_kind::change;
-            out.push_back(each);
-            before.mapped() = std::move(each);
-        }
-        known_.insert(std::move(before));
     }
-    std::vector<event> ends;
-    for (auto& [id, each] : gone) {
-        each.kind = event_kind::destroy;
-        each.time_us = time_us;
-        each.fields.clear();
-        ends.push_back(std::move(each));
+    order_of_destruction(out);
+    for (event& each : known_) {
+        const auto old = std::ranges::find(before, identity_of(each), identity_of);
+        if (old == before.end() || compare(*old, each)) {
+            each.kind = old == before.end() ? event_kind::create : event_kind::change;
+            out.push_back(each);
+        } else {
+            each.fields = std::move(old->fields);
+        }
     }
-    order_of_destruction(ends);
-    out.insert(out.begin(), ends.begin(), ends.end());
     return out;
 }
 

@@ -3,8 +3,6 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
-#include <utility>
 #include <vector>
 
 #include "kernel/control/protocol/event.hpp"
@@ -12,12 +10,18 @@
 
 namespace lockstep::control {
 
+// Most fields are statistics, which only those need who print them.
+enum class with_statistics : bool { no, yes };
+
 // All objects of a snapshot as `exists` events, without the final "exists -": resource,
 // connection, devices, peer devices. Without addresses the connection has no name.
-std::vector<event> describe(const snapshot& from, std::int64_t time_us);
+std::vector<event> describe(const snapshot& from, std::int64_t time_us,
+                            with_statistics wanted = with_statistics::yes);
 
 class event_stream {
 public:
+    explicit event_stream(with_statistics wanted = with_statistics::yes) : wanted_(wanted) {}
+
     // Forgets what was; the next step() compares with `now`.
     void start(const snapshot& now);
     // What happened since the last start() or step(). Statistics alone are no event, progress only
@@ -25,10 +29,8 @@ public:
     std::vector<event> step(const snapshot& now, std::int64_t time_us);
 
 private:
-    using identity = std::pair<event_object, std::uint32_t>; // with its volume
-    static identity identity_of(const event& what);
-
-    std::map<identity, event> known_;
+    with_statistics wanted_;
+    std::vector<event> known_; // each object, as it was reported last
 };
 
 // Says in an event which peer it is about.

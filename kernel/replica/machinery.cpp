@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include <fmt/compile.h>
 #include <fmt/format.h>
 
 namespace lockstep::replica {
@@ -148,11 +149,18 @@ bool machinery::is_buried(volume_number number) const {
 }
 
 void machinery::log(log_level level, std::string_view text) const {
-    world.log(level, fmt::format("{}: {}", name, text));
+    fmt::memory_buffer line;
+    fmt::format_to(fmt::appender(line), FMT_COMPILE("{}: "), name);
+    line.append(text);
+    world.log(level, {line.data(), line.size()});
 }
 
 void machinery::log(log_level level, const volume& about, std::string_view text) const {
-    world.log(level, fmt::format("{}/{} drbd{}: {}", name, about.number, about.minor, text));
+    fmt::memory_buffer line;
+    fmt::format_to(fmt::appender(line), FMT_COMPILE("{}/{} drbd{}: "), name, about.number,
+                   about.minor);
+    line.append(text);
+    world.log(level, {line.data(), line.size()});
 }
 
 void machinery::log(log_level level, const peer_volume& about, std::string_view text) const {

@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include <fmt/compile.h>
 #include <fmt/format.h>
 
 #include "kernel/replica/change_notes.hpp"
@@ -276,10 +277,11 @@ void state_changes::apply(std::vector<moved>& together) {
 
 void state_changes::log_change(const volume& target, const state::volume_state& before,
                                const state::volume_state& after) const {
-    std::string text;
+    fmt::memory_buffer text;
     const auto add = [&](const char* what, auto from, auto to) {
         if (from != to) {
-            text += fmt::format("{}( {} -> {} ) ", what, state::name(from), state::name(to));
+            fmt::format_to(fmt::appender(text), FMT_COMPILE("{}( {} -> {} ) "), what,
+                           state::name(from), state::name(to));
         }
     };
     add("peer", before.peer_role, after.peer_role);
@@ -289,15 +291,16 @@ void state_changes::log_change(const volume& target, const state::volume_state& 
     add("pdsk", before.peer_disk, after.peer_disk);
     const auto flag = [&](const char* what, bool from, bool to) {
         if (from != to) {
-            text += fmt::format("{}( {} -> {} ) ", what, from ? 1 : 0, to ? 1 : 0);
+            fmt::format_to(fmt::appender(text), FMT_COMPILE("{}( {} -> {} ) "), what, from ? 1 : 0,
+                           to ? 1 : 0);
         }
     };
     flag("susp", before.suspended(), after.suspended());
     flag("aftr_isp", before.sync_paused_after, after.sync_paused_after);
     flag("peer_isp", before.sync_paused_peer, after.sync_paused_peer);
     flag("user_isp", before.sync_paused_user, after.sync_paused_user);
-    if (!text.empty()) {
-        all_.log(log_level::info, target, text);
+    if (text.size() != 0) {
+        all_.log(log_level::info, target, {text.data(), text.size()});
     }
 }
 

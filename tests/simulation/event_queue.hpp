@@ -1,13 +1,14 @@
 // Virtual time. Events run in the order of (time, sequence of being scheduled).
 //
 // Millions of them are the simulation's daily bread: what an event does lies in a place that is
-// used again, and only its time and number move when the queue is sorted.
+// used again, and only its time and address move when the queue is sorted.
 #pragma once
 
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <new>
 #include <type_traits>
 #include <utility>
@@ -54,58 +55,63 @@ public:
 
     template <class Action>
     void at(instant when, Action&& action) {
-        std::uint32_t place = 0;
-        if (free_.empty()) {
-            place = static_cast<std::uint32_t>(actions_.size());
-            actions_.emplace_back();
-        } else {
-            place = free_.back();
-            free_.pop_back();
-        }
-        actions_[place].set(std::forward<Action>(action));
-        LOCKSTEP_CHECK(place < places_max);
-        events_.push_back({std::max(when, now_), next_++ * places_max + place});
-        std::push_heap(events_.begin(), events_.end(), later());
+        event_action& place = free_place();
+        place.set(std::forward<Action>(action));
+        insert({std::max(when, now_), &place});
     }
     template <class Action>
     void after(instant delay, Action&& action) {
         at(now_ + delay, std::forward<Action>(action));
     }
 
-    instant next_time() const { return events_.empty() ? replica::never : events_.front().when; }
+    instant next_time() const { return events_.empty() ? replica::never : events_.back().when; }
 
     // Runs the first event; there must be one.
     void run_one() {
-        std::pop_heap(events_.begin(), events_.end(), later());
         const event first = events_.back();
         events_.pop_back();
         now_ = first.when;
-        const auto place = static_cast<std::uint32_t>(first.turn % places_max);
-        event_action& action = actions_[place]; // stays where it is while others are added
-        action();
-        action.clear();
-        free_.push_back(place);
+        (*first.action)();
+        first.action->clear();
+        free_.push_back(first.action);
     }
     void advance_to(instant when) { now_ = std::max(now_, when); }
 
 private:
-    static constexpr std::uint64_t places_max = 1U << 24U;
-
     struct event {
         instant when;
-        std::uint64_t turn; // its sequence, and below that the place of its action
-    };
-    // As one number: which of two is later no branch predictor knows.
-    struct later {
-        static __uint128_t key(const event& of) { return __uint128_t{of.when} << 64U | of.turn; }
-        bool operator()(const event& a, const event& b) const { return key(a) > key(b); }
+        event_action* action;
     };
 
-    std::vector<event> events_;
-    std::deque<event_action> actions_;
-    std::vector<std::uint32_t> free_;
+    event_action& free_place() {
+        if (free_.empty()) {
+            return actions_.emplace_back();
+        }
+        event_action& place = *free_.back();
+        free_.pop_back();
+        return place;
+    }
+
+    // Most are due before nearly all others.
+    void insert(event added) {
+        constexpr std::size_t near = 24;
+        std::size_t place = events_.size();
+        if (place > near && events_[place - near].when <= added.when) {
+            events_.insert(
+                std::ranges::lower_bound(events_, added.when, std::greater(), &event::when), added);
+            return;
+        }
+        events_.emplace_back();
+        for (; place > 0 && events_[place - 1].when <= added.when; --place) {
+            events_[place] = events_[place - 1];
+        }
+        events_[place] = added;
+    }
+
+    std::vector<event> events_;        // the next one is the last
+    std::deque<event_action> actions_; // each stays where it is while others are added
+    std::vector<event_action*> free_;
     instant now_ = replica::nanoseconds_per_second;
-    std::uint64_t next_ = 0;
 };
 
 } // namespace lockstep::simulation

@@ -80,30 +80,38 @@ void world::after_event() {
     }
 }
 
+bool world::run_next(instant end) {
+    const instant deadline = std::min(nodes[0]->deadline(), nodes[1]->deadline());
+    if (std::min(events.next_time(), deadline) > end) {
+        events.advance_to(end);
+        return false;
+    }
+    if (events.next_time() <= deadline) {
+        events.run_one();
+    } else {
+        events.advance_to(deadline);
+    }
+    after_event();
+    return true;
+}
+
 bool world::run_until(const std::function<bool()>& condition, instant limit) {
     const instant end = events.now() + limit;
     while (failure_.empty()) {
         if (condition()) {
             return true;
         }
-        const instant deadline = std::min(nodes[0]->deadline(), nodes[1]->deadline());
-        const instant next = std::min(events.next_time(), deadline);
-        if (next > end) {
-            events.advance_to(end);
+        if (!run_next(end)) {
             return condition();
         }
-        if (events.next_time() <= deadline) {
-            events.run_one();
-        } else {
-            events.advance_to(deadline);
-        }
-        after_event();
     }
     return false;
 }
 
 void world::run_for(instant time) {
-    run_until([] { return false; }, time);
+    const instant end = events.now() + time;
+    while (failure_.empty() && run_next(end)) {
+    }
 }
 
 // --- clients ---

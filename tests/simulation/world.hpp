@@ -80,6 +80,8 @@ public:
     std::string describe(unsigned side) const;
 
 private:
+    // False if nothing happens until `end`, which it is then.
+    bool run_next(instant end);
     void after_event();
     void abandon(unsigned side, volume_number volume, model::write_id write);
     void data_command(unsigned side, volume_number volume, replica::io_request::operation op,

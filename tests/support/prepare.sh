@@ -103,9 +103,9 @@ prepare_histories() {
     test_packages=libgoogle-perftools-dev prepare_packages test || return # a quicker malloc
     if [ ! -e build/histories/profiled ]; then
         build_options=-DCMAKE_CXX_FLAGS=-fprofile-generate prepare_build histories simulate || return
-        for kind in --cluster --growing --edges ''; do
-            # shellcheck disable=SC2086 # one word, or none
-            build/histories/tests/simulation/simulate $kind --count 300 --failures 300 >/dev/null
+        for kind in '1500 --cluster' '200 --growing' '100 --edges' 400; do
+            # shellcheck disable=SC2086 # one word, or two
+            build/histories/tests/simulation/simulate --seed 100000 --count $kind --failures 300 >/dev/null
         done
         touch build/histories/profiled
     fi

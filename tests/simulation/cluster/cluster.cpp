@@ -18,12 +18,12 @@ cluster::cluster(std::uint64_t seed, const cluster_settings& settings)
     found();
     for (node_id id = 1; id <= settings_.nodes; ++id) {
         machines_[id] = {};
-        processes_[id] =
-            std::make_unique<daemon_process>(engines, daemons_.at(id), settings_.daemon);
+        processes_.push_back(
+            std::make_unique<daemon_process>(engines, daemons_.at(id), settings_.daemon));
     }
     for (node_id id = 1; id <= settings_.nodes; ++id) {
         daemons_.at(id).around = this;
-        processes_[id]->started();
+        at(id).started();
     }
     for (unsigned side = 0; side < 2; ++side) {
         for (volume_number number = 0; number < settings_.node.volumes; ++number) {
@@ -290,8 +290,8 @@ void cluster::fence(node_id id, node_id which) {
 }
 
 void cluster::set_timer(node_id id, arbiter::instant when) {
-    machine& its = machines_.at(id);
-    if (std::exchange(its.alarm, when) == when || when == arbiter::never || !has_disk(id)) {
+    if (!has_disk(id) || std::exchange(machines_.at(id).alarm, when) == when ||
+        when == arbiter::never) {
         return;
     }
     engines.events.at(when, [this, id, when] {

@@ -62,7 +62,7 @@ public:
     bool is_whole();
 
     // --- what people and the cluster want ---
-    daemon_process& at(node_id id) { return *processes_.at(id); }
+    daemon_process& at(node_id id) { return *processes_.at(id - 1); }
     // The newest committed record that anybody knows of.
     const arbiter::resource_record& record() const { return record_; }
     arbiter::resource_arbiter::reason waits_for(node_id id);
@@ -106,7 +106,7 @@ private:
     const cluster_settings settings_;
     arbiter::test::group daemons_;
     std::map<node_id, machine> machines_;
-    std::map<node_id, std::unique_ptr<daemon_process>> processes_;
+    std::vector<std::unique_ptr<daemon_process>> processes_; // from node 1 on
     arbiter::resource_record record_;
     bool work_due_ = false;
 };

@@ -275,10 +275,10 @@ bool cluster_history::rests() {
     const instant now = cluster_.engines.events.now();
     // Whoever stands still has clients that go on when it wakes.
     const bool awake = engine(1).awake_at() <= now && engine(2).awake_at() <= now;
-    return awake && cluster_.is_whole() && cluster_.is_primary(1) != cluster_.is_primary(2) &&
-           cluster_.engines.is_in_sync() && cluster_.engines.quiet() &&
-           record.in_sync == node_set{1, 2} && record.primary &&
-           cluster_.is_primary(*record.primary);
+    return awake && record.primary && record.in_sync.size() == 2 && record.in_sync.contains(1) &&
+           record.in_sync.contains(2) && cluster_.engines.quiet() && cluster_.is_whole() &&
+           cluster_.is_primary(*record.primary) && !cluster_.is_primary(3 - *record.primary) &&
+           cluster_.engines.is_in_sync();
 }
 
 // What was begun before ends, also a fencing.

@@ -1,6 +1,8 @@
 #include "simulation/cluster/engine_events.hpp"
 
+#include <deque>
 #include <string_view>
+#include <unordered_map>
 
 #include "kernel/control/binding/resource_target.hpp"
 
@@ -10,6 +12,17 @@ namespace {
 
 // As the daemon's event stream: one step of an engine is several lines.
 constexpr instant tell_after = 4 * millisecond;
+
+// Histories print the same lines again and again.
+const result<engines::event_line>& parsed(std::string_view line) {
+    static std::deque<std::string> lines;
+    static std::unordered_map<std::string_view, result<engines::event_line>> known;
+    auto found = known.find(line);
+    if (found == known.end()) {
+        found = known.emplace(lines.emplace_back(line), engines::parse_event_line(line)).first;
+    }
+    return found->second;
+}
 
 } // namespace
 
@@ -31,7 +44,7 @@ void engine_events::listen() {
     std::string lines;
     if (engine().alive()) {
         const control::snapshot now = look();
-        for (const control::event& each : control::describe(now, 0)) {
+        for (const control::event& each : control::describe(now, 0, control::with_statistics::no)) {
             lines += text_.line(each);
         }
         changes_.start(now);
@@ -54,10 +67,10 @@ void engine_events::engine_changed() {
         return; // nothing that the daemon goes by
     }
     std::string lines;
-    for (const control::event& each : changes_.step(look(), 0)) {
-        lines += text_.line(each);
+    for (control::event& each : changes_.step(look(), 0)) {
+        lines += text_.line(std::move(each));
     }
-    print(lines);
+    print(std::move(lines));
 }
 
 void engine_events::helper_called(const std::string& name) {
@@ -70,7 +83,7 @@ void engine_events::helper_called(const std::string& name) {
 }
 
 void engine_events::engine_ended() {
-    changes_ = {};
+    changes_ = control::event_stream(control::with_statistics::no);
     seen_.clear();
     text_.forget();
     control::event end;
@@ -82,13 +95,13 @@ void engine_events::engine_ended() {
 
 // --- the pipe and the daemon ---
 
-void engine_events::print(const std::string& lines) {
+void engine_events::print(std::string lines) {
     if (listener_ == 0 || lines.empty()) {
         return;
     }
     const instant takes = world_.random.percent(95) ? 2 * millisecond : 300 * millisecond;
     last_arrival_ = std::max(last_arrival_, world_.events.now() + world_.random.below(takes));
-    world_.events.at(last_arrival_, [this, lines, listener = listener_] {
+    world_.events.at(last_arrival_, [this, lines = std::move(lines), listener = listener_] {
         if (listener == listener_) {
             unread_ += lines;
             read(std::exchange(unread_, {}));
@@ -111,7 +124,7 @@ void engine_events::read(const std::string& lines) {
     for (std::string_view rest = lines; !rest.empty();) {
         const std::size_t end = rest.find('\n');
         LOCKSTEP_CHECK(end != std::string_view::npos);
-        const auto event = engines::parse_event_line(rest.substr(0, end));
+        const auto& event = parsed(rest.substr(0, end));
         rest.remove_prefix(end + 1);
         if (!event) {
             world_.fail_with(event.error().text());

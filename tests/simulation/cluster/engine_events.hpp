@@ -33,7 +33,7 @@ public:
 
 private:
     control::snapshot look() const;
-    void print(const std::string& lines);
+    void print(std::string lines);
     void read(const std::string& lines);
     void tell();
 
@@ -42,7 +42,7 @@ private:
     world& world_;
     const unsigned side_;
     const std::function<void(const engines::engine_facts&)> told_;
-    control::event_stream changes_;
+    control::event_stream changes_{control::with_statistics::no};
     std::vector<state::volume_state> seen_;
     drbdsetup::event_text text_{{}};
     engines::resource_view view_;

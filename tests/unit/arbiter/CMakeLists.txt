@@ -1,4 +1,5 @@
 lockstep_test(arbiter_change_test SOURCES change_test.cpp DEPENDS daemon/arbiter)
+lockstep_test(arbiter_node_set_test SOURCES node_set_test.cpp DEPENDS daemon/arbiter)
 lockstep_test(arbiter_codec_test SOURCES codec_test.cpp DEPENDS daemon/arbiter)
 
 # The whole room in a later version, which knows more formats; nothing is linked from the present one.

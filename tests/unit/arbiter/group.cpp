@@ -11,7 +11,13 @@ namespace lockstep::arbiter::test {
 
 // --- a member ---
 
+void member::broadcast(const message& what) {
+    in_.is_idle_ = false;
+    outbox.push_back(what);
+}
+
 void member::store(const ledger_state& state) {
+    in_.is_idle_ = false;
     if (storing) {
         in_.problem(*this, "two stores at once");
     }
@@ -101,6 +107,7 @@ void group::unaware(const node_set& nodes) {
 }
 
 void group::pause(node_id node, bool paused) {
+    is_idle_ = false;
     at(node).paused = paused;
 }
 
@@ -119,6 +126,7 @@ void group::start(node_id node) {
 
 // New rings wherever the members of a ring are not those who hear each other.
 void group::reconfigure() {
+    is_idle_ = false;
     std::map<unsigned, node_set> heard;
     for (const auto& each : members_) {
         if (each->up() && !unaware_.contains(each->id())) {
@@ -208,20 +216,29 @@ void group::deliver(member& to) {
 }
 
 void group::note_heads(const ledger_state& before) {
-    heads_before_.resize(1);
-    heads_before_.front().second = before.cluster;
+    heads_before_.resize(1 + before.resources.size());
+    auto head = heads_before_.begin();
+    head->second = before.cluster;
     for (const auto& [name, record] : before.resources) {
-        heads_before_.emplace_back(name, record);
+        (++head)->first = name;
+        head->second = record;
     }
 }
 
 void group::order(member& from) {
-    auto read = decode_message(encode(from.outbox.front()));
-    if (!read) {
-        problem(from, read.error().text());
-        return;
+    // Members often say the same, one after the other: that is decoded once.
+    std::vector<std::byte> bytes = encode(from.outbox.front());
+    auto& [last_bytes, last] = last_decoded_.at(from.outbox.front().index());
+    if (bytes != last_bytes) {
+        auto read = decode_message(bytes);
+        if (!read) {
+            problem(from, read.error().text());
+            return;
+        }
+        last_bytes = std::move(bytes);
+        last = &decoded_.emplace_back(std::move(*read));
     }
-    rings_[from.ring].order.push_back({from.id(), std::move(*read)});
+    rings_[from.ring].order.push_back({from.id(), *last});
     from.outbox.pop_front();
 }
 
@@ -236,11 +253,12 @@ bool group::is_whole(std::size_t number) const {
     return std::cmp_equal(there, nodes.size());
 }
 
-bool group::has_work() const {
-    return std::any_of(members_.begin(), members_.end(), [this](const auto& each) {
-        return each->up() && !each->paused &&
-               (each->storing || can_deliver(*each) || can_order(*each));
-    });
+bool group::has_work() {
+    is_idle_ = is_idle_ || std::ranges::none_of(members_, [this](const auto& each) {
+                   return each->up() && !each->paused &&
+                          (each->storing || can_deliver(*each) || can_order(*each));
+               });
+    return !is_idle_;
 }
 
 bool group::can_order(const member& from) const {
@@ -306,12 +324,16 @@ void group::deliver_everything() {
 }
 
 void group::finish_store(node_id node) {
-    auto kept = decode_state(encode(*at(node).storing));
-    if (!kept || *kept != *at(node).storing) {
-        problem(at(node), "what is read from the disk is not what was written");
-        return;
+    ledger_state& written = *at(node).storing;
+    if (written != last_read_back_) {
+        auto kept = decode_state(encode(written));
+        if (!kept || *kept != written) {
+            problem(at(node), "what is read from the disk is not what was written");
+            return;
+        }
+        last_read_back_ = std::move(*kept);
     }
-    at(node).disk = std::move(*kept);
+    at(node).disk = std::move(written);
     at(node).storing.reset();
     at(node).mind->stored();
 }

@@ -3,6 +3,7 @@
 // who go there together, and what was sent too late delivered in the next. Driven by a seed.
 #pragma once
 
+#include <array>
 #include <deque>
 #include <memory>
 #include <optional>
@@ -36,7 +37,7 @@ class member final : public arbiter_ports {
 public:
     member(group& in, node_id id) : in_(in), id_(id) {}
 
-    void broadcast(const message& what) override { outbox.push_back(what); }
+    void broadcast(const message& what) override;
     void store(const ledger_state& state) override;
     void committed(const std::string& resource) override;
     void cluster_committed() override;
@@ -85,7 +86,7 @@ public:
     void deliver_everything();
     void finish_store(node_id node);
     // Something can happen.
-    bool has_work() const;
+    bool has_work();
 
     // The parts of the network: nodes with the same number hear each other.
     void split(const std::map<node_id, unsigned>& parts);
@@ -114,7 +115,7 @@ public:
 private:
     struct sent {
         node_id from;
-        message what;
+        const message& what; // in decoded_
     };
     struct ring {
         node_set members;
@@ -146,7 +147,13 @@ private:
     std::mt19937_64 random_;
     std::vector<std::unique_ptr<member>> members_;
     std::vector<ring> rings_;
+    std::deque<message> decoded_;
+    // Of each kind of message.
+    std::array<std::pair<std::vector<std::byte>, const message*>, std::variant_size_v<message>>
+        last_decoded_;
+    std::optional<ledger_state> last_read_back_; // all members store the same
     node_set unaware_;
+    bool is_idle_ = false; // has_work() has found nothing, and nothing has happened since
     std::vector<action> possible_;
     heads heads_before_; // the delivery that is under way
     // Of each record: what was committed, by counter; and what each history was made from.
