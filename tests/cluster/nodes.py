@@ -18,6 +18,7 @@ import contextlib
 import ctypes
 import hashlib
 import os
+import shlex
 import signal
 import socket
 import subprocess
@@ -27,6 +28,7 @@ import zlib
 
 import leftovers
 
+TREE = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 NETWORKS = ("10.78.0", "10.78.1")
 NETWORK = NETWORKS[0]
 LOOP_MAJOR = 7
@@ -114,7 +116,14 @@ done
 """ + DEVICES + r"""mount --move "$state/dev" /dev
 mount -t devpts devpts /dev/pts
 mount -t tmpfs tmpfs /dev/shm
+tree=""" + shlex.quote(TREE) + r"""
+exec 9<"$tree"
 mount -t tmpfs -o mode=1777 tmpfs /tmp
+if [ ! -d "$tree" ]; then # it lies in /tmp, and nodes run programs of it
+    mkdir -p "$tree"
+    mount --no-canonicalize --bind /proc/self/fd/9 "$tree"
+fi
+exec 9<&-
 hostname "$name"
 ip link set lo up
 echo ready
