@@ -14,6 +14,13 @@ void suspend_io(story& it, unsigned side) {
         [&](replica::on_outcome done) { it.nodes[side]->machine().suspend_io(std::move(done)); });
 }
 
+void meet_as_in_kernel_peers(story& it) {
+    it.disconnect(it.a);
+    it.net.dialect.marked = false;
+    it.connect_both();
+    it.converge();
+}
+
 void crash_both(story& it) {
     for (auto& each : it.nodes) {
         each->crash(true);
@@ -474,7 +481,7 @@ void a_disk_that_is_lost_with_its_demotion_does_not_overwrite_the_next_primary(v
         it.nodes[it.a]->metadata_disk(0).faults.flush_latency = 40 * simulation::millisecond;
         it.nodes[it.a]->machine().secondary([](const replica::outcome&) {});
         it.run_for((timing + 1) * 10 * simulation::millisecond);
-        it.expect(it.primary(it.b) || it.primary(it.b), "B is promoted");
+        it.expect(it.primary(it.b), "B is promoted");
         it.net.faults.cut = true;
         it.write(it.b, 0, 0, 8, true);
         it.wait_quiet();
@@ -513,10 +520,7 @@ void who_replaces_an_in_kernel_primary_while_suspended_by_hand_is_its_source(voi
     auto settings = story::small_pair();
     settings.disk.fencing = options::fencing::resource_and_stonith;
     story it(settings);
-    it.disconnect(it.a);
-    it.net.dialect.marked = false;
-    it.connect_both();
-    it.converge();
+    meet_as_in_kernel_peers(it);
     suspend_io(it, it.b);
     it.write(it.a, 0, 0, 512);
     it.wait_quiet();
@@ -538,10 +542,7 @@ void an_in_kernel_peer_gets_what_it_has_refused_under_any_protocol(void**) {
         settings.external_metadata = true;
         settings.disk.on_io_error = options::on_io_error::detach;
         story it(settings);
-        it.disconnect(it.a);
-        it.net.dialect.marked = false;
-        it.connect_both();
-        it.converge();
+        meet_as_in_kernel_peers(it);
         it.net.faults.data_cut_from[it.b] = true;
         it.break_writes(it.b);
         it.write(it.a, 0, 0, 64, true);
