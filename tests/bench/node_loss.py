@@ -221,7 +221,7 @@ def eviction(bench, pair):
 
 
 def failover(bench):
-    with CorosyncCluster("bench", bench.stage, ("alpha", "beta", "gamma")) as cluster:
+    with CorosyncCluster("bench", bench.stage, ("alpha", "beta", "gamma"), real_time=True) as cluster:
         for node in cluster.nodes[:2]:
             node.add_disk("sdb1", DISK)
         cluster.start()
@@ -301,7 +301,7 @@ def host_pid(node, name):
 @contextlib.contextmanager
 def many_resources(bench):
     nodes.LOOP_NODES = 6 * MANY # a disk and a device for each on two nodes, and others' ones
-    with CorosyncCluster("many", bench.stage, ("alpha", "beta", "gamma")) as cluster:
+    with CorosyncCluster("many", bench.stage, ("alpha", "beta", "gamma"), real_time=True) as cluster:
         for node in cluster.nodes[:2]:
             for index in range(MANY):
                 node.add_disk(f"disk{index}", SMALL)

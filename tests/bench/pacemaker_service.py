@@ -72,7 +72,7 @@ print("mounted", round(time.time() * 1000, 1), flush=True)
 @contextlib.contextmanager
 def service(bench, name):
     """What is turned off stays so until it is told to boot: a node that does costs the others time."""
-    with PacemakerCluster(name, bench.stage, ("alpha", "beta", "gamma"), networks=2,
+    with PacemakerCluster(name, bench.stage, ("alpha", "beta", "gamma"), networks=2, real_time=True,
                           properties={"stonith-action": "off"}) as cluster:
         for node in cluster.nodes[:2]:
             add_disk_and_linbits_agent(node)

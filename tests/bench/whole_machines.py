@@ -196,7 +196,7 @@ def pause_ms(pair: Pair) -> float:
 
 def machine(bench) -> None:
     bare_mirror = Path(built(bench, "bench/bare_mirror"))
-    package = Path(make_package(Path(bench.stage).parent, "package-for-bench"))
+    package = Path(make_package(Path(bench.stage).parent))
     with room_with_ublk(Path.home() / ".cache/lockstep/machine-images", package) as room:
         pair = Pair(room, package)
         for each in pair.both:

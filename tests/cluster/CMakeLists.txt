@@ -68,14 +68,14 @@ add_test(NAME bad_peer
          COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/bad_peer_scenarios.py ${CMAKE_BINARY_DIR}/stage)
 set_tests_properties(bad_peer PROPERTIES LABELS cluster TIMEOUT 300)
 
-# Clusters that fail, and what judges them. They take the longest, and so begin first.
+# Clusters that fail, and what judges them.
 lockstep_program_test(device_history
                       COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/device_history_test.py)
 foreach(nodes IN ITEMS 3 5)
   add_test(NAME failover_${nodes}
            COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/failover_scenarios.py
                    ${CMAKE_BINARY_DIR}/stage ${nodes})
-  set_tests_properties(failover_${nodes} PROPERTIES LABELS cluster TIMEOUT 900 COST 100)
+  set_tests_properties(failover_${nodes} PROPERTIES LABELS cluster TIMEOUT 900)
 endforeach()
 add_test(NAME outage
          COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/outage_scenarios.py ${CMAKE_BINARY_DIR}/stage)
@@ -85,7 +85,7 @@ foreach(nodes IN ITEMS 3 4 5)
   add_test(NAME failover_sequences_${nodes}
            COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/failover_sequences.py
                    ${CMAKE_BINARY_DIR}/stage ${nodes} 8 1)
-  set_tests_properties(failover_sequences_${nodes} PROPERTIES LABELS cluster TIMEOUT 900 COST 200)
+  set_tests_properties(failover_sequences_${nodes} PROPERTIES LABELS cluster TIMEOUT 900)
 endforeach()
 
 # The agent alone, and what Pacemaker makes of it.
@@ -96,7 +96,7 @@ set_tests_properties(ocf_agent PROPERTIES LABELS cluster TIMEOUT 400)
 add_test(NAME pacemaker
          COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/pacemaker_scenarios.py
                  ${CMAKE_BINARY_DIR}/stage)
-set_tests_properties(pacemaker PROPERTIES LABELS cluster TIMEOUT 900 COST 100)
+set_tests_properties(pacemaker PROPERTIES LABELS cluster TIMEOUT 900)
 add_test(NAME constraints
          COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/constraint_scenarios.py
                  ${CMAKE_BINARY_DIR}/stage)
@@ -105,8 +105,11 @@ foreach(story IN ITEMS fault pair)
   add_test(NAME pacemaker_${story}
            COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/pacemaker_${story}_scenarios.py
                    ${CMAKE_BINARY_DIR}/stage)
-  set_tests_properties(pacemaker_${story} PROPERTIES LABELS cluster TIMEOUT 900 COST 100)
+  set_tests_properties(pacemaker_${story} PROPERTIES LABELS cluster TIMEOUT 900)
 endforeach()
+
+# They take the longest, and so begin first: also where no earlier run has told that.
+set_tests_properties(pacemaker_fault failover_3 PROPERTIES COST 500)
 
 # In a fresh Debian, made once.
 add_test(NAME package

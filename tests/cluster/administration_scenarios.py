@@ -146,16 +146,16 @@ def a_partition_table_in_the_way_survives(pair):
     image = node.disks["sdb1"][0]
     for label, sectors in (("dos", dos_table()), ("gpt", gpt_table())):
         write_sectors(image, sectors)
-        before = run("sha256sum", image).stdout
+        before = run("cksum", image).stdout
         ended(node.try_run("drbdadm", "--", "--force", "create-md", "r0"), 40,
               f"Found {label} partition table", "Operation refused.")
-        expect(run("sha256sum", image).stdout == before, "the disk was written to")
+        expect(run("cksum", image).stdout == before, "the disk was written to")
         write_sectors(image, {number: bytes(512) for number in sectors})
 
 
 def a_disk_that_shrank_is_not_attached(pair):
     node = pair.alpha
-    half = ("bash", "-c", f"head -c {DISK // 2} {node.disks['sdb1'][0]} | sha256sum")
+    half = ("bash", "-c", f"head -c {DISK // 2} {node.disks['sdb1'][0]} | cksum")
     pair.configure()
     for words in (("--", "--force", "create-md"), ("up",), ("down",)):
         node.run("drbdadm", *words, "r0")
@@ -182,12 +182,12 @@ def metadata_that_make_no_sense_are_not_attached(pair):
     # How much a bit stands for: bytes 88 to 91 of the superblock, 4 KiB before the end.
     node.shell(f"printf '\\377\\377\\377\\377' | dd of=/dev/sdb1 bs=1 seek={DISK - 4096 + 88} "
                "conv=notrunc status=none")
-    image = run("sha256sum", node.disks["sdb1"][0]).stdout
+    image = run("cksum", node.disks["sdb1"][0]).stdout
     done = node.try_run("drbdadm", "up", "r0")
     ended(done, 1, "Those on /dev/sdb1 are damaged", "restore-md", "v08 ")
     expect("a new one" not in done.stdout, done.stdout)
     node.run("drbdadm", "down", "r0")
-    expect(run("sha256sum", node.disks["sdb1"][0]).stdout == image, "the disk was written to")
+    expect(run("cksum", node.disks["sdb1"][0]).stdout == image, "the disk was written to")
 
 
 def disks_of_drbd_9_go_on_as_a_pair(pair):

@@ -111,8 +111,9 @@ class CorosyncNode(Node):
         os.chmod(shutil.copy(path, f"{directory}/{name or os.path.basename(path)}"), 0o755)
 
     def start_corosync(self):
-        """It is ready some time after that."""
-        self.run("corosync")
+        """It is ready some time after that. It spins through the last millisecond of each of its timers, which is
+        most of its work here, unless it may oversleep that; a real-time process never does."""
+        self.run("sh", "-c", "echo 1000000 >/proc/self/timerslack_ns; exec corosync")
 
     def wait_for_corosync(self):
         """Until it answers; the others are another matter."""
@@ -141,17 +142,20 @@ class CorosyncNode(Node):
 class CorosyncCluster(Cluster):
     """`names`: of the nodes; their ids count from 1. `quorum`: more lines of that section. `token`:
     corosync's, in ms. `transport`: knet, as it is without a word; udpu starts with a tenth of the work,
-    for clusters whose nodes die all the time."""
+    for clusters whose nodes die all the time. `real_time`: corosync is scheduled as it is without a word;
+    else with the highest ordinary priority, see start_corosync()."""
 
     node_type = CorosyncNode
 
-    def __init__(self, name, stage, names, quorum="", programs=(), token=TOKEN, transport="knet", **options):
+    def __init__(self, name, stage, names, quorum="", programs=(), token=TOKEN, transport="knet",
+                 real_time=False, **options):
         super().__init__(name, stage, **options)
         self.names = names
         self.quorum = quorum
         self.programs = programs
         self.token = token
         self.transport = transport
+        self.real_time = real_time
 
     def __enter__(self):
         super().__enter__()
@@ -194,6 +198,10 @@ class CorosyncCluster(Cluster):
         knet_ping_timeout: 1000
         knet_pong_count: 1
     }}
+}}
+system {{
+    sched_rr: {"yes" if self.real_time else "no"}
+    priority: max
 }}
 logging {{
     to_stderr: no

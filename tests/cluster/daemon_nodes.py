@@ -72,7 +72,7 @@ class Daemons:
                  "conv=fsync")
 
     def checksum(self, node):
-        return node.run("sh", "-c", f"dd if={DEVICE} bs=1M iflag=direct status=none | sha256sum")
+        return node.run("sh", "-c", f"dd if={DEVICE} bs=1M iflag=direct status=none | cksum")
 
     def tell_all(self):
         """For whoever looks for the cause of a failure."""

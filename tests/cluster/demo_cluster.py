@@ -135,7 +135,7 @@ class ClusterStory:
              "r0; or lockstep fence alpha, which switches it off and on again.")
 
     def __init__(self, stage):
-        self.cluster = CorosyncCluster("demo", stage, ("alpha", "beta", "gamma"))
+        self.cluster = CorosyncCluster("demo", stage, ("alpha", "beta", "gamma"), real_time=True)
         self.switch = PowerSwitch(self.cluster, self.boot_again)
         self.left = contextlib.ExitStack()
         self.orders = None

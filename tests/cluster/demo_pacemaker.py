@@ -36,7 +36,7 @@ class PacemakerStory:
              "service beta, or crm node fence beta, which switches it off and on again.")
 
     def __init__(self, stage):
-        self.cluster = PacemakerCluster("demo", stage, ("alpha", "beta", "gamma"))
+        self.cluster = PacemakerCluster("demo", stage, ("alpha", "beta", "gamma"), real_time=True)
         self.cluster.at_boot = self.at_boot
         self.left = contextlib.ExitStack()
         self.orders = None

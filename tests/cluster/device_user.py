@@ -1,10 +1,11 @@
 """An application that is on every node and uses the device wherever it can be opened: it writes
 single blocks with direct I/O, reads others, and keeps an account outside of the node.
 
-    device_user.py DEVICE BLOCKS FIRST SEED AHEAD >>LOG
+    device_user.py DEVICE BLOCKS FIRST SEED AHEAD PACE >>LOG
 
 FIRST: number of its first write; no other run may use the same. AHEAD: seconds of this node's clock
-before the machine's. A block says which write it came with (acknowledged_writer.py). Its lines, with
+before the machine's. PACE: milliseconds between two writes; the machine has other things to do.
+A block says which write it came with (acknowledged_writer.py). Its lines, with
 instants of the machine's CLOCK_MONOTONIC in nanoseconds:
 
     open TIME                       another turn begins: the device can be opened here
@@ -25,7 +26,6 @@ import time
 from acknowledged_writer import BLOCK, block, number_in
 
 LOOK_AGAIN = 0.01  # seconds, for a device that is not there
-PACE = 0.004  # between two writes: the machine has other things to do
 FLUSH_EVERY = 8
 
 
@@ -34,12 +34,13 @@ def log(*words):
 
 
 class User:
-    def __init__(self, path, blocks, number, seed, ahead):
+    def __init__(self, path, blocks, number, seed, ahead, pace):
         self.path = path
         self.blocks = blocks
         self.number = number
         self.dice = random.Random(seed)
         self.ahead = ahead * 1_000_000_000
+        self.pace = pace / 1000
         self.memory = mmap.mmap(-1, blocks * BLOCK)  # aligned, as direct I/O wants it
 
     def now(self):
@@ -81,7 +82,7 @@ class User:
     def use(self, device):
         """Until it is asked to pause."""
         self.read(device, 0, self.blocks)
-        while not self.asked_to_pause(PACE):
+        while not self.asked_to_pause(self.pace):
             self.write(device, self.dice.randrange(self.blocks))
             self.read(device, self.dice.randrange(self.blocks), 1)
             if self.number % FLUSH_EVERY == 0:

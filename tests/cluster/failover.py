@@ -35,6 +35,7 @@ from traffic import Traffic
 NAMES = ("alpha", "beta", "gamma", "delta", "epsilon")
 DISK = 16 << 20
 BLOCKS = 64
+PACE_MS = 4
 SHARED = 1 << 20  # from here on the device is the scenarios'
 DEVICE = "/dev/drbd0"
 USER = os.path.abspath(device_user.__file__)
@@ -177,7 +178,7 @@ class Failover(UseOfDevice):
         with open(f"{self.cluster.directory}/{node.name}.account", "ab") as log:
             self.users[node] = subprocess.Popen(
                 node.command("python3", "-B", USER, DEVICE, BLOCKS, self.user_runs * WRITES_OF_A_RUN,
-                             self.dice.randrange(1 << 30), node.clock_ahead),
+                             self.dice.randrange(1 << 30), node.clock_ahead, PACE_MS),
                 stdin=subprocess.PIPE, stdout=log, text=True, bufsize=1)
 
     @property

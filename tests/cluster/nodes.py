@@ -59,8 +59,9 @@ def run(*command, check=True, **options):
 
 def until(condition, what, seconds=20.0):
     """Waits for something that nobody announces. Most of the time goes to those who make it happen: what
-    takes long to look at is looked at less often."""
-    deadline = time.monotonic() + seconds * SLOWNESS
+    takes long to look at is looked at less often, and so is what takes long to come."""
+    first = time.monotonic()
+    deadline = first + seconds * SLOWNESS
     while True:
         began = time.monotonic()
         seen = condition()
@@ -69,7 +70,7 @@ def until(condition, what, seconds=20.0):
         now = time.monotonic()
         if now > deadline:
             raise Failed(f"not within {seconds} s: {what}")
-        time.sleep(min(max(0.02, 4 * (now - began)), 1.0))
+        time.sleep(min(max(0.02, 4 * (now - began), min((now - first) / 10, 0.25)), 1.0))
 
 
 def has_ended(pid):
@@ -89,7 +90,7 @@ for entry in null:1:3 zero:1:5 full:1:7 random:1:8 urandom:1:9 tty:5:0 fuse:10:2
     IFS=: read -r node major minor <<<"$entry"
     mknod -m 666 "$state/dev/$node" c "$major" "$minor"
 done
-python3 -c 'import os, stat, sys
+python3 -ISc 'import os, stat, sys
 for number in range(int(sys.argv[2])):
     os.mknod(f"{sys.argv[1]}/loop{number}", stat.S_IFBLK | 0o660, os.makedev(7, number))
 ' "$state/dev" "$LOOPS"
@@ -310,12 +311,15 @@ class Node:
 
     def command(self, *command):
         """The words that run a command in the node, for Popen."""
-        environment = ["env", "-i", f"PATH={PATH}", "HOME=/root", "LC_ALL=C",
-                       "TERM=" + os.environ.get("TERM", "dumb"), *self.cluster.environment]
-        return [*self._enter(), *environment, *map(str, command)]
+        return [*self._enter(), "env", "-i", *self._environment(), *map(str, command)]
+
+    def _environment(self) -> list[str]:
+        return [f"PATH={PATH}", "HOME=/root", "LC_ALL=C", "TERM=" + os.environ.get("TERM", "dumb"),
+                *self.cluster.environment]
 
     def try_run(self, *command, seconds=60, stdin=None):
-        return subprocess.run(self.command(*command), stdout=subprocess.PIPE,
+        return subprocess.run([*self._enter(), *map(str, command)], stdout=subprocess.PIPE,
+                              env=dict(each.split("=", 1) for each in self._environment()),
                               stderr=subprocess.STDOUT, text=True, errors="replace",
                               timeout=seconds * SLOWNESS, input=stdin if stdin is not None else "")
 
@@ -336,18 +340,16 @@ class Node:
 
     def state(self, resource="r0"):
         """(connection state, roles, disk states), "?" for what can't be told."""
-        out = []
-        for verb in ("cstate", "role", "dstate"):
-            done = self.try_run("drbdadm", verb, resource)
-            out.append(done.stdout.strip().splitlines()[-1]
-                       if done.returncode == 0 and done.stdout.strip() else "?")
-        return tuple(out)
+        return tuple(self._ask(verb, resource) for verb in ("cstate", "role", "dstate"))
+
+    def _ask(self, verb: str, resource: str) -> str:
+        done = self.try_run("drbdadm", verb, resource)
+        return done.stdout.strip().splitlines()[-1] if done.returncode == 0 and done.stdout.strip() else "?"
 
     def wait_for(self, connection=None, disks=None, resource="r0", seconds=30):
         def reached():
-            now = self.state(resource)
-            return ((connection is None or now[0] == connection)
-                    and (disks is None or now[2] == disks))
+            return ((connection is None or self._ask("cstate", resource) == connection)
+                    and (disks is None or self._ask("dstate", resource) == disks))
         try:
             until(reached, "", seconds)
         except Failed as late:

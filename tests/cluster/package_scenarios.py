@@ -21,7 +21,7 @@ from pathlib import Path
 import boot_scenarios
 import shutdown_scenarios
 from kept import kept
-from nodes import after, main, run, run_scenarios
+from nodes import TREE, after, main, run, run_scenarios
 from pair import expect
 
 DISK = 64 << 20
@@ -115,13 +115,27 @@ class Machine:
         return set(found.splitlines())
 
 
-def make_package(build, name="package"):
-    """In a directory of that name; one at a time, as cpack also writes beside it."""
-    directory = f"{build}/{name}"
-    shutil.rmtree(directory, ignore_errors=True)
+def ingredients(build: str | Path) -> str:
+    """A digest of what is installed, of how it is packed, and of the libraries that it may depend on."""
+    with tempfile.TemporaryDirectory() as place:
+        run("cmake", "--install", build, "--prefix", "/usr", env={**os.environ, "DESTDIR": place})
+        packed = subprocess.run(["tar", "--create", "--absolute-names", "--sort=name", "--mtime=@0", ".",
+                                 f"{build}/CPackConfig.cmake", f"{TREE}/conf/package", "/var/lib/dpkg/status"],
+                                cwd=place, stdout=subprocess.PIPE, check=True)
+    return hashlib.sha256(packed.stdout).hexdigest()
+
+
+def make_package(build):
+    """Once for all tests, and again when what goes into it has changed. One at a time: cmake and cpack write
+    into the build."""
+    directory = f"{build}/package"
     with open(f"{build}/package.lock", "w", encoding="ascii") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
-        run("cpack", "-G", "DEB", "-B", directory, "--config", f"{build}/CPackConfig.cmake", cwd=build)
+        stamp = Path(directory, ingredients(build))
+        if not stamp.exists():
+            shutil.rmtree(directory, ignore_errors=True)
+            run("cpack", "-G", "DEB", "-B", directory, "--config", f"{build}/CPackConfig.cmake", cwd=build)
+            stamp.touch()
     made = glob.glob(f"{directory}/*.deb")
     expect(len(made) == 1, f"cpack made {made}")
     return os.path.abspath(made[0])
@@ -243,6 +257,7 @@ def package():
     with contextlib.ExitStack() as stack:
         machine = stack.enter_context(Machine(os.path.abspath(sys.argv[1]), sys.argv[2]))
         files = f"{os.path.dirname(machine.package)}/files"
+        shutil.rmtree(files, ignore_errors=True)
         run("dpkg-deb", "--extract", machine.package, files)
         nodes = stack.enter_context(boot_scenarios.booted(f"{files}:{machine.root}"))
         booted = [on(nodes, each) for each in boot_scenarios.SCENARIOS]

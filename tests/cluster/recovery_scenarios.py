@@ -40,7 +40,7 @@ def kill(pair: Pair) -> None:
 
 def both_disks_are_equal(pair: Pair) -> None:
     pair.in_sync()
-    sums = {node.shell("dd if=/dev/sdb1 bs=1M count=63 iflag=direct status=none | sha256sum")
+    sums = {node.shell("dd if=/dev/sdb1 bs=1M count=63 iflag=direct status=none | cksum")
             for node in (pair.alpha, pair.beta)}
     expect(len(sums) == 1, "the disks differ")
 

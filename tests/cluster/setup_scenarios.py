@@ -79,7 +79,7 @@ def data_outlives_two_nodes_that_are_each_told_to_be_the_first():
 def what_is_in_the_way_is_named_and_nothing_is_changed():
     with new_nodes("alpha", "beta") as (alpha, beta):
         def refused(node, words, *said):
-            state = "sha256sum /dev/sdb1 /etc/drbd.d/* /etc/lockstep.conf /etc/corosync/*.conf*"
+            state = "cksum /dev/sdb1 /etc/drbd.d/* /etc/lockstep.conf /etc/corosync/*.conf*"
             before = node.shell(state)
             ended(node.try_run(*words), 1, *said)
             expect(node.shell(state) == before, "something was changed")

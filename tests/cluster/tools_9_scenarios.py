@@ -59,7 +59,7 @@ class PairOf9(Pair):
 
     def beta_has_all(self):
         self.in_sync()
-        sums = [node.shell("set -o pipefail; dd if=/dev/sdb1 bs=1M count=16 iflag=direct status=none | sha256sum")
+        sums = [node.shell("set -o pipefail; dd if=/dev/sdb1 bs=1M count=16 iflag=direct status=none | cksum")
                 for node in self.nodes]
         same(*sums)
 

@@ -27,6 +27,7 @@ from traffic import Traffic
 
 DISK = 48 << 20
 BLOCKS = 64
+PACE_MS = 25  # far shorter than any step of Pacemaker's
 ACCOUNT = "/var/log/account"
 DATABASE = f"""#!/bin/sh
 # What a database is to its disk.
@@ -38,7 +39,7 @@ start)
     [ -e $file ] || dd if=/dev/zero of=$file bs=4k count={BLOCKS} conv=fsync status=none || exit 1
     [ -p $pid.words ] || mkfifo $pid.words
     cd /
-    setsid python3 -B {os.path.abspath(device_user.__file__)} $file {BLOCKS} $(date +%s%N) $$ 0 \\
+    setsid python3 -B {os.path.abspath(device_user.__file__)} $file {BLOCKS} $(date +%s%N) $$ 0 {PACE_MS} \\
         <>$pid.words >>{ACCOUNT} 2>/var/log/database.log &
     echo $! >$pid ;;
 stop)

@@ -1,9 +1,9 @@
 """Small QEMU guests that run the in-kernel DRBD 8.4 of Debian's 6.1 kernel: the real peer.
 
 A guest boots in some six seconds without hardware virtualisation: an initramfs (busybox, modules,
-guest-init, guest-agent) and a read-only image with drbd-utils and a few tools, made from the
+guest-init, the agent of tests/machine) and a read-only image with drbd-utils and a few tools, made from the
 packages of this machine. Its cable ends in the bridge of a Cluster (tests/cluster/nodes.py), so
-that it is a neighbour of our nodes. Commands go over virtio-serial ports, and work while the
+that it is a neighbour of our nodes. Commands go over a virtio-serial port, and work while the
 network does not.
 
     lab = Lab(directory); lab.prepare()
@@ -17,17 +17,17 @@ import hashlib
 import os
 import re
 import shutil
-import socket
 import subprocess
 import sys
-import time
-import uuid
 from pathlib import Path
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "..", "cluster"))
+sys.path.insert(0, os.path.join(HERE, "..", "machine"))
+from channel import Channel, Silent  # noqa: E402
+from images import GUEST, KERNEL_OPTIONS, unpack_kernel  # noqa: E402
 from kept import kept  # noqa: E402
-from nodes import NETWORK, SLOWNESS, Failed, run, until  # noqa: E402
+from nodes import NETWORK, Failed, run, until  # noqa: E402
 
 MODULES = ("virtio_pci virtio_blk virtio_net virtio_console virtio_rng crc32c_generic crc32c_intel "
            "ext4 loop md5 sha1_generic sha256_generic drbd dm_snapshot").split()
@@ -49,15 +49,15 @@ class Lab:
 
     def prepare(self):
         made = hashlib.sha256(run("dpkg-query", "--show", *COPIED).stdout.encode())
-        for each in f"{HERE}/guest-init", f"{HERE}/guest-agent", __file__:
+        for each in f"{HERE}/guest-init", GUEST / "agent", __file__:
             with open(each, "rb") as file:
                 made.update(file.read())
         self._use(kept(Path(f"{self.place}-{made.hexdigest()[:12]}"), self._make))
 
     def _use(self, directory):
         self.directory = str(directory)
-        self.kernel = f"{directory}/vmlinuz"
-        self.initrd = f"{directory}/initrd.gz"
+        self.kernel = f"{directory}/vmlinux"
+        self.initrd = f"{directory}/initrd.cpio"
         self.tools = f"{directory}/tools.img"
 
     def _make(self, directory):
@@ -81,7 +81,7 @@ class Lab:
             run("dpkg", "-x", package, unpacked)
             os.unlink(package)
         image = glob.glob(f"{unpacked}/boot/vmlinuz-*")[0]
-        shutil.copyfile(image, self.kernel)
+        unpack_kernel(Path(image), Path(self.kernel))
         return os.path.basename(image)[len("vmlinuz-"):]
 
     @staticmethod
@@ -96,8 +96,8 @@ class Lab:
         for each in ("bb", "m", "usr", "tmp", "etc"):
             os.makedirs(f"{root}/{each}")
         shutil.copy(shutil.which("busybox"), f"{root}/bb/busybox")
-        for source, target in (("guest-init", "init"), ("guest-agent", "agent")):
-            shutil.copy(f"{HERE}/{source}", f"{root}/{target}")
+        for source, target in ((f"{HERE}/guest-init", "init"), (GUEST / "agent", "agent")):
+            shutil.copy(source, f"{root}/{target}")
             os.chmod(f"{root}/{target}", 0o755)
         run("depmod", "-b", f"{self.directory}/kernel", version)
         order = []
@@ -111,7 +111,7 @@ class Lab:
                     shutil.copy(path, f"{root}/m/{name}")
         with open(f"{root}/modules.list", "w", encoding="ascii") as file:
             file.write("".join(f"{name}\n" for name in order))
-        run("bash", "-c", f"find . | cpio -o -H newc --quiet | gzip -1 > {self.initrd}", cwd=root)
+        run("bash", "-c", f"find . | cpio -o -H newc --quiet > {self.initrd}", cwd=root)
 
     def _tools(self):
         root = f"{self.directory}/tools"
@@ -156,6 +156,7 @@ class Guest:
         self.address = self.replication_address = f"{NETWORK}.{number}"
         self.number = number
         self.directory = f"{cluster.directory}/{name}"
+        self.channel = Channel(Path(self.directory, "cmd0.sock"))
         self.tap = f"tap{cluster.tag}{number}"
         self.process = None
         os.makedirs(self.directory, exist_ok=True)
@@ -169,19 +170,13 @@ class Guest:
             run("ip", "-n", hub, "tuntap", "add", self.tap, "mode", "tap")
             run("ip", "-n", hub, "link", "set", self.tap, "master", "br0")
         run("ip", "-n", hub, "link", "set", self.tap, "up")
-        ports = []
-        for each in range(2):
-            ports += ["-chardev", f"socket,id=c{each},path=cmd{each}.sock,server=on,wait=off",
-                      "-device", f"virtserialport,chardev=c{each},name=cmd{each}"]
+        self.channel.close()
         command = [
-            "ip", "netns", "exec", hub, "qemu-system-x86_64", "-accel", "tcg,thread=multi",
+            "ip", "netns", "exec", hub, "qemu-system-x86_64", "-accel", "tcg,thread=single",
             "-cpu", "qemu64,+ssse3,+sse4.1,+sse4.2,+popcnt", "-smp", "1", "-m", "512",
             "-nodefaults", "-no-reboot", "-display", "none",
             "-kernel", self.lab.kernel, "-initrd", self.lab.initrd, "-append",
-            "console=ttyS0 loglevel=7 net.ifnames=0 mitigations=off random.trust_cpu=on tsc=reliable "
-            # A busy host may be too late for a check of the timer, which ends the boot.
-            "no_timer_check "
-            f"lab.name={self.name} lab.ip={self.address} lab.hosts={self.name}={self.address}",
+            f"{KERNEL_OPTIONS} lab.name={self.name} lab.ip={self.address} lab.hosts={self.name}={self.address}",
             "-serial", "file:console.log",
             "-drive", "file=disk.img,if=none,id=d0,format=raw,cache=writeback,discard=unmap",
             "-device", "virtio-blk-pci,drive=d0,serial=disk0",
@@ -189,7 +184,9 @@ class Guest:
             "-device", "virtio-blk-pci,drive=dt,serial=labtools",
             "-netdev", f"tap,id=n0,ifname={self.tap},script=no,downscript=no",
             "-device", f"virtio-net-pci,netdev=n0,mac=52:54:00:78:00:{self.number:02x}",
-            "-device", "virtio-rng-pci", "-device", "virtio-serial-pci", *ports]
+            "-device", "virtio-rng-pci", "-device", "virtio-serial-pci",
+            "-chardev", "socket,id=cmd0,path=cmd0.sock,server=on,wait=off",
+            "-device", "virtserialport,chardev=cmd0,name=cmd0"]
         with open(f"{self.directory}/qemu.log", "wb") as log:
             self.process = subprocess.Popen(command, cwd=self.directory, stdin=subprocess.DEVNULL,
                                             stdout=log, stderr=log)
@@ -206,34 +203,10 @@ class Guest:
 
     def try_run(self, script, seconds=60):
         """(exit status, output) of a shell script in the guest."""
-        identifier = uuid.uuid4().hex[:12].encode()
-        request = b"\n" + identifier + b" " + base64.b64encode(script.encode()) + b"\n"
-        deadline = time.monotonic() + seconds * SLOWNESS
-        with socket.socket(socket.AF_UNIX) as port:
-            directory = os.open(self.directory, os.O_RDONLY)
-            try:
-                port.connect(f"/proc/self/fd/{directory}/cmd0.sock")
-            finally:
-                os.close(directory)
-            port.sendall(request)
-            answer = b""
-            while True:
-                left = deadline - time.monotonic()
-                if left <= 0:
-                    raise Failed(f"{self.name}: no answer within {seconds} s: {script}")
-                port.settimeout(left)
-                try:
-                    piece = port.recv(1 << 16)
-                except socket.timeout:
-                    continue
-                if not piece:
-                    raise Failed(f"{self.name}: the guest is gone: {script}")
-                answer += piece
-                for line in answer.split(b"\n")[:-1]:
-                    words = line.split(b" ")
-                    if words[0] == identifier:
-                        text = base64.b64decode(words[2]) if len(words) > 2 else b""
-                        return int(words[1]), text.decode("utf-8", "replace")
+        try:
+            return self.channel.call(script, seconds)
+        except Silent as error:
+            raise Failed(f"{self.name}: {error}") from error
 
     def run(self, script, seconds=60):
         status, text = self.try_run(script, seconds)

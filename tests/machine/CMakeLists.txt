@@ -1,13 +1,14 @@
-# Whole Debian machines, with Lockstep from its package; their image is made once.
+# Whole Debian machines, with Lockstep from its package; their image is made once. One pair at a time: it uses
+# what the scenarios beside it leave of the processors.
 add_test(NAME machine
          COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/machine_scenarios.py ${CMAKE_BINARY_DIR}
                  ${LOCKSTEP_KEPT}/machine-images)
-set_tests_properties(machine PROPERTIES LABELS machine TIMEOUT 1800 COST 100)
+set_tests_properties(machine PROPERTIES LABELS machine TIMEOUT 1800 COST 300 RESOURCE_LOCK machines)
 add_test(NAME machine_ublk
          COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/ublk_scenarios.py ${CMAKE_BINARY_DIR}
                  ${LOCKSTEP_KEPT}/machine-images)
-set_tests_properties(machine_ublk PROPERTIES LABELS machine TIMEOUT 1800 COST 90)
+set_tests_properties(machine_ublk PROPERTIES LABELS machine TIMEOUT 1800 COST 300 RESOURCE_LOCK machines)
 add_test(NAME machine_storage
          COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/storage_scenarios.py ${CMAKE_BINARY_DIR}
                  ${LOCKSTEP_KEPT}/machine-images)
-set_tests_properties(machine_storage PROPERTIES LABELS machine TIMEOUT 1800 COST 95)
+set_tests_properties(machine_storage PROPERTIES LABELS machine TIMEOUT 1800 COST 300 RESOURCE_LOCK machines)

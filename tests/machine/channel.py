@@ -1,10 +1,9 @@
 """Scripts for a machine, over a virtio-serial port: they travel without a network. guest/agent is the
 other end.
 
-    request:  "ID BASE64(script)\\n"     reply:  "ID STATUS BASE64(what it printed)\\n"
+    request:  "\\0ID SCRIPT\\0"     reply:  "\\0ID STATUS OUTPUT\\0", without the zero bytes of the output
 """
 
-import base64
 import os
 import socket
 import threading
@@ -35,18 +34,27 @@ def connect(path: Path) -> socket.socket:
 
 
 class Channel:
-    """One port, one script at a time."""
+    """One port, one script at a time. It stays connected, so that the agent waits instead of polling."""
 
     def __init__(self, path: Path) -> None:
         self.path = path
         self.lock = threading.Lock()
+        self.port: socket.socket | None = None
+
+    def close(self) -> None:
+        """When its machine has ended. The next script connects again."""
+        if self.port is not None:
+            self.port.close()
+            self.port = None
 
     def call(self, script: str, seconds: float) -> tuple[int, str]:
         """Exit status and output."""
         deadline = time.monotonic() + seconds * SLOWNESS
-        name = uuid.uuid4().hex[:12].encode()
-        with self.lock, connect(self.path) as port:
-            port.sendall(b"\n" + name + b" " + base64.b64encode(script.encode()) + b"\n")
+        name = f"{uuid.uuid4().hex[:12]} ".encode()
+        with self.lock:
+            port = self.port = self.port or connect(self.path)
+            port.settimeout(seconds * SLOWNESS)
+            port.sendall(b"\0" + name + script.encode() + b"\0")
             heard = b""
             while True:
                 port.settimeout(max(deadline - time.monotonic(), 0.001))
@@ -56,9 +64,8 @@ class Channel:
                     raise Silent(f"no answer within {seconds:.0f} s: {script}") from error
                 if not part:
                     raise Silent(f"the machine went away: {script}")
-                *lines, heard = (heard + part).split(b"\n")
-                for line in lines:
-                    words = line.split(b" ")
-                    if words[0] == name:
-                        output = base64.b64decode(words[2]) if len(words) > 2 else b""
-                        return int(words[1]), output.decode(errors="replace")
+                *replies, heard = (heard + part).split(b"\0")
+                for reply in replies:
+                    if reply.startswith(name):  # others are of scripts that were given up
+                        _, status, output = reply.split(b" ", 2)
+                        return int(status), output.decode(errors="replace")

@@ -20,6 +20,10 @@ GUEST = Path(__file__).resolve().parent / "guest"
 # Without cx16: QEMU 7.2 has wrong flags behind cmpxchg16b, and Linux 6.12 panics at an interrupt there.
 PROCESSOR = "qemu64,-svm,-cx16,+ssse3,+sse4.1,+sse4.2,+popcnt,+rdrand"
 MEMORY_MIB = 512
+# norandmaps: the emulator translates a program anew each time that it lies at another address.
+# no_timer_check: a busy host may be too late for that check, which ends the boot.
+KERNEL_OPTIONS = ("console=ttyS0 loglevel=5 net.ifnames=0 mitigations=off tsc=reliable random.trust_cpu=on "
+                  "audit=0 lsm= cryptomgr.notests init_on_alloc=0 norandmaps no_timer_check")
 
 PACKAGES = """
     systemd-sysv udev dbus lvm2 thin-provisioning-tools xfsprogs e2fsprogs iproute2 kmod procps fdisk
@@ -46,7 +50,8 @@ def mirror() -> str:
 
 def name_of(suite: str, needs: list[str]) -> str:
     """Says what is in it. Another emulator could not read the memory."""
-    recipe = repr([PACKAGES, needs, MEMORY_MIB, PROCESSOR, call("qemu-system-x86_64", "--version")]).encode()
+    recipe = repr([PACKAGES, needs, MEMORY_MIB, PROCESSOR, KERNEL_OPTIONS,
+                   call("qemu-system-x86_64", "--version")]).encode()
     for part in sorted(GUEST.iterdir()):
         recipe += part.read_bytes()
     return f"{suite}-{hashlib.sha256(recipe).hexdigest()[:12]}"
@@ -71,7 +76,7 @@ def build(suite: str, needs: list[str], folder: Path) -> None:
     # In a process space of its own, so that its mounts end with it.
     call("unshare", "--pid", "--fork", "--kill-child", "--mount-proc", "mmdebstrap", "--mode=root",
          "--variant=minbase", "--hook-dir=/usr/share/mmdebstrap/hooks/maybe-merged-usr",
-         f"--include={','.join(PACKAGES + needs)}", *unread,
+         f"--include={','.join(PACKAGES + needs)}", "--dpkgopt=force-unsafe-io", *unread,
          '--customize-hook=mkdir "$1/usr/lib/machine"',
          f"--customize-hook=sync-in {GUEST} /usr/lib/machine",
          f'--customize-hook=chroot "$1" bash /usr/lib/machine/finish {suite}', release, root, "-",

@@ -15,6 +15,8 @@ HOSTS = """
     on alpha {{ address 10.76.0.11:{port}; }}
     on beta {{ address 10.76.0.12:{port}; }}
 """
+# For the next boot only: each reload takes seconds here, and the links of the init script bring two more.
+UNIT_FILES = "SYSTEMCTL_SKIP_SYSV=1 systemctl --no-reload"
 DISKS = ["64M", "512M", "64M:4096", "64M:512:ssd", "64M:512:nvme", "64M:512:plain"]
 
 
@@ -66,13 +68,13 @@ class Pair:
                   {"UpToDate/UpToDate"}, f"{name} is in sync on {machine.name}", 400)
 
 
-def run_groups(name: str, groups: list[list[Callable[[Pair], None]]]) -> int:
+def run_groups(groups: list[list[Callable[[Pair], None]]]) -> int:
     """Those that the command line names, on one pair. The first of each group makes what the others use."""
     build, images, *part = sys.argv[1:]
     wanted = []
     for group in groups:
         named = [each for each in first_of(group) if "".join(part) in each.__name__]
         wanted += named if named[:1] in ([], group[:1]) else [group[0], *named]
-    package = Path(make_package(Path(build).resolve(), f"package-for-{name}"))
+    package = Path(make_package(Path(build).resolve()))
     with Room(Path(images).resolve(), debian(), sorted(needs_of(package))) as room:
         return 1 if run_scenarios(wanted, Pair(room, package)) else 0

@@ -6,7 +6,7 @@ types, and what pulls the plug.
 
 from concurrent.futures import ThreadPoolExecutor
 
-from machine_pair import Pair, run_groups  # first: it knows where the next ones are
+from machine_pair import UNIT_FILES, Pair, run_groups  # first: it knows where the next ones are
 
 import systemd_scenarios
 from nodes import main, until
@@ -77,7 +77,7 @@ def setup_offers_the_unused_disks_and_makes_a_pair(pair: Pair) -> None:
     alpha, beta = pair.both
     disk = "/dev/mapper/vg-spare"
     for machine in pair.both:
-        machine.run(f"systemctl disable drbd && lvcreate -qy -L 8M -n spare vg && blkdiscard -fz {disk}")
+        machine.run(f"{UNIT_FILES} disable drbd && lvcreate -qy -L 8M -n spare vg && blkdiscard -fz {disk}")
     _, offered = alpha.try_run("script -qec 'lockstep setup' /dev/null </dev/null")
     expect(f"not in use: {disk}  8M" in offered and pair.disks[1] not in offered and "root" not in offered, offered)
     line = (f"lockstep setup --yes --resource spare --first alpha --first-address {alpha.address} --first-disk {disk} "
@@ -86,7 +86,7 @@ def setup_offers_the_unused_disks_and_makes_a_pair(pair: Pair) -> None:
         list(beside.map(lambda machine: machine.run(line, 300), pair.both))
     alpha.run("mkfs.ext4 -q /dev/drbd77 && udevadm settle")
     for machine in pair.both:
-        machine.run("systemctl is-enabled drbd && systemctl disable drbd && drbdadm down spare && "
+        machine.run(f"systemctl is-enabled drbd && {UNIT_FILES} disable drbd && drbdadm down spare && "
                     f"rm /etc/drbd.d/spare.res && blkdiscard -fz {disk} && lvremove -qy vg/spare")
 
 
@@ -95,4 +95,4 @@ GROUPS = [[setup_offers_the_unused_disks_and_makes_a_pair],
            who_holds_the_device_is_named]]
 
 if __name__ == "__main__":
-    main(lambda: run_groups("machines", GROUPS))
+    main(lambda: run_groups(GROUPS))

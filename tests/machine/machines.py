@@ -23,10 +23,10 @@ from pathlib import Path
 
 from channel import Channel, Silent, connect
 from disks import Disk
-from images import MEMORY_MIB, PROCESSOR, call, image
+from images import KERNEL_OPTIONS, MEMORY_MIB, PROCESSOR, call, image
 
 sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "cluster"))
-from nodes import Failed, until  # noqa: E402
+from nodes import SLOWNESS, Failed, until  # noqa: E402
 
 NETWORK = "10.76.0"
 BOOTED = "booted"  # the name of the state from which new machines wake up
@@ -62,8 +62,8 @@ class Machine:
             self._plug(disk)
         self.run(INTRODUCE.format(name=self.name, address=self.address, number=self.number,
                                   id=uuid.uuid4().hex, now=time.time()))
-        for disk in self.disks:
-            self.run(f"udevadm wait --timeout=30 {disk.path}")
+        if self.disks:
+            self._wait_for_udev(" ".join(disk.path for disk in self.disks))
 
     def turn_on(self, without: Disk | None = None, failed: str = "") -> None:
         """After crash() or power_off(). Without a disk some unit fails."""
@@ -78,11 +78,14 @@ class Machine:
     def plug(self, disk: Disk) -> None:
         """Into a machine that runs."""
         self._plug(disk)
-        self.run(f"udevadm wait --timeout=30 {disk.path}")
+        self._wait_for_udev(disk.path)
 
     def unplug(self, disk: Disk) -> None:
         self.monitor(f"device_del {disk.serial}-device")
-        self.run(f"udevadm wait --timeout=30 --removed {disk.path}")
+        self._wait_for_udev(f"--removed {disk.path}")
+
+    def _wait_for_udev(self, words: str) -> None:
+        self.run(f"udevadm wait --timeout={60 * SLOWNESS:.0f} {words}")
 
     def _plug(self, disk: Disk) -> None:
         drive, device = disk.options()
@@ -114,23 +117,23 @@ class Machine:
         assert self.process is not None
         self.try_run("systemctl --no-block poweroff")
         try:
-            self.process.wait(180)
+            self.process.wait(180 * SLOWNESS)
         except subprocess.TimeoutExpired as error:
             raise Failed(f"{self.name} does not power off\n{self.console()[-2000:]}") from error
         self.process = None
 
     def _start(self, more: list[str]) -> None:
+        self.channel.close()
         for old in self.folder.glob("*.sock"):
             old.unlink()
         image_folder = self.room.image
         command = [
             *TIED, *self.room.inside(), "qemu-system-x86_64", "-nodefaults", "-display", "none",
             "-no-reboot", "-qmp", "unix:monitor.sock,server=on,wait=off", "-serial",
-            "file:console.log", "-accel", "tcg,thread=multi,tb-size=256",
+            "file:console.log", "-accel", "tcg,thread=single,tb-size=256",
             "-cpu", PROCESSOR, "-m", str(MEMORY_MIB),
             "-kernel", str(image_folder / "vmlinux"), "-initrd", str(image_folder / "initramfs"),
-            "-append", "console=ttyS0 net.ifnames=0 mitigations=off tsc=reliable "
-            "random.trust_cpu=on audit=0 lsm= module_blacklist=ata_piix,ata_generic",
+            "-append", f"{KERNEL_OPTIONS} module_blacklist=ata_piix,ata_generic",
             "-drive", "file=root.qcow2,if=none,id=root,discard=unmap",
             "-device", "virtio-blk-pci,drive=root,serial=root",
             "-netdev", f"tap,id=net,ifname={self.room.tap(self.name)},script=no,downscript=no",
@@ -195,9 +198,6 @@ class Machine:
 
 # Who it is, and the time: the memory that it woke up with knows neither.
 INTRODUCE = """
-    # The emulator translates a program anew each time that it lies at another address.
-    echo kernel.randomize_va_space=0 >/etc/sysctl.d/emulated.conf
-    echo 0 >/proc/sys/kernel/randomize_va_space
     echo {name} | tee /etc/hostname >/proc/sys/kernel/hostname
     echo {id} >/etc/machine-id
     echo ADDRESS={address}/24 >/etc/machine

@@ -149,4 +149,4 @@ GROUPS = [[volume_groups_on_the_device_are_left_alone, a_growth_arrives_while_th
           [the_kernels_nbd_client_mounts_what_lies_on_blocks_of_4096_bytes]]
 
 if __name__ == "__main__":
-    main(lambda: run_groups("storage", GROUPS))
+    main(lambda: run_groups(GROUPS))

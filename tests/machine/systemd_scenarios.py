@@ -1,6 +1,6 @@
 """r0 as systemd sees it: in fstab, for other units, at boot, and when something comes late."""
 
-from machine_pair import Pair  # first: it knows where the next ones are
+from machine_pair import UNIT_FILES, Pair  # first: it knows where the next ones are
 
 from nodes import until
 from pair import expect
@@ -14,7 +14,6 @@ After=$unit
 [Service]
 ExecStart=/bin/sleep infinity
 E
-systemctl daemon-reload && systemctl start --no-block bound{number}
 """
 # Drop-ins such as drbd-reactor's promoter writes for the units of a resource, and of its services.
 PROMOTER = """
@@ -61,6 +60,7 @@ def units_that_are_bound_to_a_name_of_the_device_come_and_go_with_it(pair: Pair)
     for number, name in enumerate(names):
         alpha.run(BOUND.format(number=number, name=name))
     units = " ".join(f"bound{number}" for number in range(len(names)))
+    alpha.run(f"systemctl daemon-reload && systemctl start --no-block {units}")
 
     def states() -> list[str]:
         return alpha.try_run(f"systemctl is-active {units}")[1].split()
@@ -84,7 +84,7 @@ def services_follow_a_promotion_by_drbd_reactors_units(pair: Pair) -> None:
 def a_disk_that_comes_after_the_boot_is_attached(pair: Pair) -> None:
     alpha = pair.alpha
     disk = alpha.disks[0]
-    alpha.run("systemctl enable -q drbd")
+    alpha.run(f"{UNIT_FILES} enable -q drbd")
     alpha.power_off()
     alpha.turn_on(without=disk, failed="drbd.service")
     said = alpha.run("drbdadm dstate r0; drbdadm cstate r0; systemctl status drbd-late-disk@r0")
@@ -92,7 +92,7 @@ def a_disk_that_comes_after_the_boot_is_attached(pair: Pair) -> None:
     expect(f"r0 waits for {disk.path}" in said, f"it is not told what is waited for:\n{said}")
     alpha.plug(disk)
     pair.in_sync("r0")
-    alpha.run("systemctl disable -q drbd && systemctl reset-failed")
+    alpha.run(f"{UNIT_FILES} disable -q drbd && systemctl reset-failed")
 
 
 def a_unit_that_needs_the_device_waits_for_its_disk(pair: Pair) -> None:

@@ -123,7 +123,7 @@ SCENARIOS = first_of([the_device_is_ublk_and_says_what_it_can, kills_under_a_fil
 
 def scenarios() -> int:
     build, images, *part = sys.argv[1:]
-    package = Path(make_package(Path(build).resolve(), "package-for-ublk"))
+    package = Path(make_package(Path(build).resolve()))
     wanted = [SCENARIOS[0], *(each for each in SCENARIOS[1:] if "".join(part) in each.__name__)]
     with room_with_ublk(Path(images).resolve(), package) as room:
         return 1 if run_scenarios(wanted, Pair(room, package)) else 0
