@@ -107,7 +107,15 @@ function(lockstep_program_test name)
                        RUN_SERIAL ${TEST_SERIAL})
 endfunction()
 
-# lockstep_same_each_time(TESTS name... [READS path...]): clocks, sockets and dice tell these tests nothing,
+# lockstep_define_path(target MACRO path): the way from where ctest runs a test to that path of the tree. It is
+# the same in every clone, so the compiler's cache knows the test.
+function(lockstep_define_path target macro path)
+  file(RELATIVE_PATH top ${CMAKE_CURRENT_BINARY_DIR} ${CMAKE_SOURCE_DIR})
+  cmake_path(APPEND top ${path})
+  target_compile_definitions(${target} PRIVATE ${macro}="${top}")
+endfunction()
+
+# lockstep_same_each_time(TESTS name... [READS path...]): clocks and sockets tell these tests nothing,
 # so `check` remembers that one has passed until something changes that it can see: what its command
 # names, and these paths (see tests/run_tests.py).
 function(lockstep_same_each_time)

@@ -6,6 +6,12 @@ if(DEFINED ENV{XDG_CACHE_HOME})
   set(LOCKSTEP_KEPT $ENV{XDG_CACHE_HOME}/lockstep)
 endif()
 
+# Tests are hundreds of programs, and no cache knows what was linked before.
+find_program(MOLD mold)
+if(MOLD AND NOT CMAKE_EXE_LINKER_FLAGS)
+  add_link_options(-fuse-ld=mold)
+endif()
+
 # Every subdirectory with a CMakeLists.txt, in this order; below unit/ and fuzz/ one directory a room.
 file(GLOB unit_rooms CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/unit/*/CMakeLists.txt
      ${CMAKE_CURRENT_SOURCE_DIR}/fuzz/*/CMakeLists.txt)

@@ -81,7 +81,7 @@ build() {
 }
 
 run_tests() {
-    run_there ctest --test-dir build/release --output-on-failure --no-tests=error -L '^unit$' -LE '^alone$' -j 4
+    run_there python3 tests/run_tests.py unit build/release 6 '^unit$' -LE '^alone$'
 }
 
 # Of what is in the tree, and of the system there.

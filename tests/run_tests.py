@@ -4,11 +4,12 @@
     run_tests.py --slowness JOBS
 
 GROUP names the directory below build/tests where ctest keeps its log. Tests with the label `same` are
-told nothing by clocks, sockets or dice (lockstep_same_each_time in cmake/rooms.cmake). One that has
+told nothing by clocks or sockets (lockstep_same_each_time in cmake/rooms.cmake). One that has
 passed is remembered by the content of all that it can see: its programs and files, of which it is shown
 no others of the tree (tests/support/show_only.sh), its words and environment, this machine's packages,
 kernel and processor. While all of that is the same its output is printed again instead, and it counts
-as passed. Whatever has failed or skipped runs again.
+as passed. Whatever has failed or skipped runs again. Its dice are seeded by that content, too (RC_PARAMS for
+rapidcheck, LOCKSTEP_SEED for others): each change of what it tests draws new cases.
 
 Limits of time are for the machine on which they were chosen. How many times slower this one is now, also
 because it has other work, is measured first; tests find it in LOCKSTEP_SLOWNESS. So does how many tests
@@ -158,7 +159,9 @@ def course(test: Test, key: str | None) -> list[str]:
     if remembered.exists():
         os.utime(remembered)
         return ["cat", str(remembered)]
-    return ["bash", str(ROOT / "tests/support/show_only.sh"), str(ROOT), *map(str, test.seen()), "--", *test.command]
+    seed = int(key[:7], 16)
+    return ["env", f"RC_PARAMS=seed={seed}", f"LOCKSTEP_SEED={seed}",
+            "bash", str(ROOT / "tests/support/show_only.sh"), str(ROOT), *map(str, test.seen()), "--", *test.command]
 
 
 def outputs(log: Path) -> dict[str, str]:

@@ -34,8 +34,7 @@ foreach(subject IN ITEMS drbd_9_recordings numbered_recordings versions)
                 LIBRARIES simulation_recorded_peer LABELS simulation)
   lockstep_use_fixtures(simulation_${subject})
 endforeach()
-target_compile_definitions(simulation_versions PRIVATE
-  LOCKSTEP_COMPATIBILITY_PAGE="${CMAKE_SOURCE_DIR}/doc/compatibility.md")
+lockstep_define_path(simulation_versions LOCKSTEP_COMPATIBILITY_PAGE doc/compatibility.md)
 lockstep_test(simulation_allocation
               SOURCES allocation_test.cpp ../support/allocation_count.cpp DEPENDS kernel/replica
               LIBRARIES simulation_world LABELS simulation)
@@ -130,15 +129,10 @@ add_test(NAME simulation_sabotage
          COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/sabotage.py ${CMAKE_BINARY_DIR})
 set_tests_properties(simulation_sabotage PROPERTIES LABELS simulation TIMEOUT 600 COST 100)
 
-# All but those that draw fresh seeds.
+# All but those that draw fresh seeds, and the sabotage, which sees the whole build.
 get_property(histories DIRECTORY PROPERTY TESTS)
 list(FILTER histories EXCLUDE REGEX "^simulation_(fresh|sabotage|once_failed|.*_recordings|versions)")
 lockstep_same_each_time(TESTS ${histories})
 lockstep_same_each_time(TESTS simulation_drbd_9_recordings simulation_numbered_recordings
                         READS ${CMAKE_BINARY_DIR}/fixtures/wire9)
 lockstep_same_each_time(TESTS simulation_once_failed READS ${CMAKE_CURRENT_SOURCE_DIR})
-# What it compiles is in the tree.
-lockstep_same_each_time(TESTS simulation_sabotage
-                        READS ${CMAKE_CURRENT_BINARY_DIR}/simulate ${CMAKE_CURRENT_SOURCE_DIR}
-                              ${CMAKE_SOURCE_DIR}/agent ${CMAKE_SOURCE_DIR}/daemon ${CMAKE_SOURCE_DIR}/kernel
-                              ${CMAKE_SOURCE_DIR}/tests/unit/arbiter ${CMAKE_SOURCE_DIR}/tests/support)

@@ -53,7 +53,7 @@ if ! grep -q '^VERSION_ID="12"' /etc/os-release; then
 fi
 # All that unit tests call, or that the manual's examples name: another Debian has no more than these.
 unit_packages="drbd-utils libxml2-utils nbdkit libnbd-bin qemu-utils man-db groff-base git file systemd
-  nftables fio xfsprogs pcs faketime wireguard-tools lvm2 prometheus tmux zstd"
+  nftables fio xfsprogs pcs faketime wireguard-tools lvm2 prometheus tmux zstd mold"
 test_packages="$unit_packages clang clang-format clang-tidy lld pyflakes3 shellcheck
   qemu-system-common qemu-system-x86 busybox-static cpio mmdebstrap spin chromium"
 

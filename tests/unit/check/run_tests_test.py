@@ -114,6 +114,17 @@ def what_clocks_and_dice_decide_is_not_remembered(make: Make) -> None:
     clone.run().expect(failed=0, remembered=0)
 
 
+def dice_fall_anew_only_after_a_change(make: Make) -> None:
+    seeds = []
+    for data in "one", "one", "other":
+        clone = make()
+        clone.write("data", data)
+        clone.add("rolls", "echo dice $LOCKSTEP_SEED $RC_PARAMS; false", needs="data")
+        seeds += re.findall(r"^dice (\d+) seed=\1$", clone.run().log, re.M)
+    if len(seeds) != 3 or not seeds[0] == seeds[1] != seeds[2]:
+        raise AssertionError(f"seeds: {seeds}")
+
+
 def all_can_be_forgotten(make: Make) -> None:
     clone = make()
     clone.add("script", "true")
@@ -137,6 +148,7 @@ TESTS = [
     what_it_does_not_name_is_not_there,
     a_skip_is_not_remembered,
     what_clocks_and_dice_decide_is_not_remembered,
+    dice_fall_anew_only_after_a_change,
     all_can_be_forgotten,
     limits_are_longer_on_a_slow_machine,
 ]

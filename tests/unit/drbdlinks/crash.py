@@ -5,6 +5,7 @@ that was there before, and start a complete one.
 usage: crash.py DRBDLINKS STOP_AT_CHANGE_LIBRARY [--seconds N] [--seed N]
 """
 import argparse
+import os
 import random
 import sys
 
@@ -78,7 +79,7 @@ def main():
     parser.add_argument("program")
     parser.add_argument("library")
     parser.add_argument("--seconds", type=float, default=6)
-    parser.add_argument("--seed", type=int, default=random.SystemRandom().randrange(10**9))
+    parser.add_argument("--seed", type=int, default=os.environ.get("LOCKSTEP_SEED", random.randrange(10**9)))
     options = parser.parse_args()
     surroundings.enter()
     tap = Tap()

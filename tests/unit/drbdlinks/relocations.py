@@ -84,7 +84,7 @@ def main():
     parser.add_argument("program")
     parser.add_argument("library")
     parser.add_argument("--count", type=int, default=1000)
-    parser.add_argument("--seed", type=int, default=random.SystemRandom().randrange(10**9))
+    parser.add_argument("--seed", type=int, default=os.environ.get("LOCKSTEP_SEED", random.randrange(10**9)))
     options = parser.parse_args()
     surroundings.enter()
     umount(SHARED)

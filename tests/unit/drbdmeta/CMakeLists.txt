@@ -39,3 +39,5 @@ LOCKSTEP_UNPACKED_FIXTURES=\"${unpacked}\"")
 lockstep_same_each_time(TESTS drbdmeta_fixtures
                         READS ${CMAKE_BINARY_DIR}/agent/drbdmeta/drbdmeta ${CMAKE_SOURCE_DIR}/tests/fixtures
                               ${CMAKE_BINARY_DIR}/fixtures)
+lockstep_same_each_time(TESTS drbdmeta_crash drbdmeta_convert
+                        READS ${CMAKE_CURRENT_SOURCE_DIR} ${CMAKE_SOURCE_DIR}/tests/fixtures)

@@ -23,3 +23,4 @@ set_source_files_properties(image.cpp PROPERTIES COMPILE_DEFINITIONS
 LOCKSTEP_UNPACKED_FIXTURES=\"${unpacked}\"")
 lockstep_same_each_time(TESTS format_images format_images_v09
                         READS ${CMAKE_SOURCE_DIR}/tests/fixtures ${CMAKE_BINARY_DIR}/fixtures)
+lockstep_same_each_time(TESTS format_al_replay)

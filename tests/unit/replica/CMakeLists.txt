@@ -13,3 +13,4 @@ foreach(mechanism IN ITEMS peer/keepalive peer/read_lease application/transfer_l
     SOURCES ${name}_test.cpp ${CMAKE_SOURCE_DIR}/kernel/replica/${mechanism}.cpp)
   target_link_options(replica_${name} PRIVATE LINKER:--allow-multiple-definition)
 endforeach()
+lockstep_same_each_time(TESTS replica_activity_log replica_bitmap replica_buffer_pool)

@@ -22,8 +22,7 @@ lockstep_test(state_history_test LONG SOURCES history_test.cpp history_model.cpp
               DEPENDS kernel/state)
 
 lockstep_test(state_transition_table_test SOURCES transition_table_test.cpp DEPENDS kernel/state)
-target_compile_definitions(state_transition_table_test PRIVATE
-  LOCKSTEP_TRANSITION_TABLE="${CMAKE_SOURCE_DIR}/kernel/state/transition.hpp")
+lockstep_define_path(state_transition_table_test LOCKSTEP_TRANSITION_TABLE kernel/state/transition.hpp)
 
 lockstep_test(state_kernel_log_test SOURCES kernel_log_test.cpp kernel_log.cpp
               DEPENDS kernel/state kernel/options)
@@ -31,4 +30,4 @@ lockstep_use_fixtures(state_kernel_log_test)
 
 # The long ones.
 lockstep_same_each_time(TESTS state_handshake_walk_test state_history_test
-                              state_numbered_handshake_test)
+                              state_numbered_handshake_test state_transition_walk_test)
