@@ -307,8 +307,8 @@ result<> process::start_front_ends() {
     control::surroundings& around = *this;
     replica_target_ =
         std::make_unique<control::resource_target>(*resource_, around, [this] { changed(); });
-    target_ = std::make_unique<target>(*loop_, *replica_target_, *volumes_, log_->recent(),
-                                       [this] { apply_cpu_mask(); });
+    target_ = std::make_unique<target>(*loop_, *replica_target_, *resource_, *volumes_,
+                                       log_->recent(), [this] { apply_cpu_mask(); });
     return {};
 }
 

@@ -50,8 +50,9 @@ void target::execute(const request& what, on_reply done) {
         begin([this, what, done = std::move(done)] { demote(what, done); });
         break;
     case command::resize:
-        inner_.execute(what,
-                       [this, done = std::move(done)](const reply& end) { resized(end, done); });
+        inner_.execute(what, [this, minor = what.minor, done = std::move(done)](const reply& end) {
+            resizes_.finish(minor, end, done);
+        });
         break;
     case command::resource_options:
         inner_.execute(what, [this, done = std::move(done)](reply end) {
@@ -64,24 +65,6 @@ void target::execute(const request& what, on_reply done) {
     default:
         inner_.execute(what, std::move(done));
     }
-}
-
-// It is done when the users of the device can see it.
-void target::resized(const reply& end, const on_reply& done) {
-    if (!end.ok) {
-        done(end);
-        return;
-    }
-    volumes_.follow([done, end](const result<>& followed) {
-        reply told = end;
-        if (!followed) {
-            told.ok = false;
-            told.text =
-                "The volume has its new size, and the device has not: " + followed.error().what;
-            told.remedy = "drbdadm resize again, while less is written";
-        }
-        done(told);
-    });
 }
 
 void target::force_down(on_reply done) {

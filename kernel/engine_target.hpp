@@ -8,6 +8,7 @@
 //   down --force             the volumes are taken from their users, who get I/O errors; then
 //                            down, and if that is refused or takes too long, without waiting for
 //                            disk and peer. Not held up by what else is under way.
+//   resize                   the replica, then see engine_resizes.hpp
 //   resource-options         the replica, then the CPU mask
 //
 // One of the first three at a time: the next waits for the answer of the one before.
@@ -18,6 +19,7 @@
 #include <vector>
 
 #include "kernel/control/target.hpp"
+#include "kernel/engine_resizes.hpp"
 #include "kernel/engine_volumes.hpp"
 #include "kernel/host/event_loop.hpp"
 #include "kernel/host/recent_log.hpp"
@@ -26,10 +28,10 @@ namespace lockstep::engine {
 
 class target final : public control::target {
 public:
-    target(host::event_loop& loop, control::target& inner, volumes& volumes,
-           const host::recent_log& log, std::function<void()> options_changed)
-        : loop_(loop), inner_(inner), volumes_(volumes), log_(log),
-          options_changed_(std::move(options_changed)) {}
+    target(host::event_loop& loop, control::target& inner, const replica::resource& resource,
+           volumes& volumes, const host::recent_log& log, std::function<void()> options_changed)
+        : loop_(loop), inner_(inner), volumes_(volumes), resizes_(loop, resource, volumes),
+          log_(log), options_changed_(std::move(options_changed)) {}
     ~target() override { loop_.clear_timer(patience_); }
 
     control::snapshot look() const override;
@@ -48,7 +50,6 @@ private:
     void begin(std::function<void()> step);
     void ended();
     void promote(const control::request& what, const on_reply& done);
-    void resized(const control::reply& end, const on_reply& done);
     void take_back(const error& why, const on_reply& done);
     void demote(const control::request& what, const on_reply& done);
     void tear_down();
@@ -57,6 +58,7 @@ private:
     host::event_loop& loop_;
     control::target& inner_;
     volumes& volumes_;
+    resizes resizes_;
     const host::recent_log& log_;
     std::function<void()> options_changed_;
     bool busy_ = false;

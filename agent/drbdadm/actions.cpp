@@ -268,7 +268,7 @@ int connect_peer(const session& run, const config::resource& owner) {
 
 int resize_disk(const session& run, const config::resource& owner, const config::volume& row,
                 bool quiet) {
-    run_request request = plain_request(owner, run.backend.resize(owner, row), patience::brief);
+    run_request request = plain_request(owner, run.backend.resize(owner, row), patience::medium);
     request.standard_error = quiet ? output::hide : output::pass;
     const int code = run.runner.run(request).code;
     if (code != 0) {

@@ -46,4 +46,13 @@ resource_status resource::status() const {
     return view_status(*machinery_);
 }
 
+bool resource::awaits_peer_size(std::uint32_t minor) const {
+    for (const auto& [number, each] : machinery_->volumes) {
+        if (each->minor == minor) {
+            return each->at_peer.size_asked;
+        }
+    }
+    return false;
+}
+
 } // namespace lockstep::replica

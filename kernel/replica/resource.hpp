@@ -109,6 +109,8 @@ public:
     outcome recover_primary(const per_peer<recovery_facts>& before);
 
     resource_status status() const;
+    // resize() ends when the peer is asked. Its answer may change the size once more.
+    bool awaits_peer_size(std::uint32_t minor) const;
 
 private:
     std::unique_ptr<machinery> machinery_;

@@ -3,10 +3,12 @@
     resize_scenarios.py STAGE     prints TAP
 """
 
+import contextlib
 import os
+import subprocess
 import sys
 
-from nodes import Cluster, after, main, resource_text, run, run_scenarios
+from nodes import SLOWNESS, Cluster, after, main, resource_text, run, run_scenarios, until
 from pair import ended, expect
 
 MIB = 1 << 20
@@ -17,11 +19,10 @@ KNOWN = "/var/lib/drbd/drbd-minor-0.lkbd"
 class GrowingPair:
     def __init__(self, cluster):
         self.nodes = [cluster.node("alpha"), cluster.node("beta")]
+        self.faults = self.nodes[1].add_faulty_disk("sdc1", MIB)
         for node in self.nodes:
             node.add_disk("sdb1", OLD)
             node.start()
-            node.write("/etc/drbd.conf", resource_text("r0", self.nodes,
-                                                       net="verify-alg crc32c;"))
 
     @property
     def alpha(self):
@@ -33,12 +34,13 @@ class GrowingPair:
             os.truncate(path, size)
             run("losetup", "--set-capacity", loop)
 
-    def fresh(self):
+    def fresh(self, meta_of_beta="internal"):
         for node in self.nodes:
             node.try_run("umount", "/mnt/r0")
             node.try_run("drbdadm", "down", "r0")
         self.set_disks(OLD)
-        for node in self.nodes:
+        for node, meta in zip(self.nodes, ("internal", meta_of_beta)):
+            node.write("/etc/drbd.conf", resource_text("r0", self.nodes, net="verify-alg crc32c;", meta=meta))
             node.run("drbdadm", "--", "--force", "create-md", "r0")
             node.run("drbdadm", "up", "r0")
         self.alpha.wait_for("Connected")
@@ -141,10 +143,40 @@ def a_smaller_size_is_taken_when_asked_for(pair):
     ended(pair.alpha.try_run("drbdadm", "resize", "r0"), 10, "(131)", "Need one Primary")
 
 
+def the_command_ends_when_a_slow_peer_has_agreed(pair):
+    """Whoever grows a file system next finds the room for it."""
+    alpha, beta = pair.nodes
+    pair.fresh(meta_of_beta="/dev/sdc1")
+    pair.set_disks(NEW)
+    beta.hang(pair.faults, True)
+    with subprocess.Popen(alpha.command("sh", "-c", "drbdadm resize r0 2>&1 && blockdev --getsize64 /dev/drbd0"),
+                          stdout=subprocess.PIPE, text=True) as typed:
+        with contextlib.suppress(subprocess.TimeoutExpired):
+            typed.wait(6)  # longer than cmd-timeout-short
+        beta.hang(pair.faults, False)
+        said = typed.communicate(timeout=30 * SLOWNESS)[0]
+    expect(said == f"{data_bytes(NEW)}\n", f"after the resize: {said}")
+    pair.in_sync()
+
+
+def a_peer_that_does_not_answer_is_named_and_the_device_grows_later(pair):
+    alpha, beta = pair.nodes
+    pair.fresh(meta_of_beta="/dev/sdc1")
+    pair.set_disks(NEW)
+    beta.hang(pair.faults, True)
+    try:
+        ended(alpha.try_run("drbdadm", "resize", "r0"), 20, "The peer has not answered")
+    finally:
+        beta.hang(pair.faults, False)
+    until(lambda: pair.size() == data_bytes(NEW), "the device grows")
+    pair.in_sync()
+
+
 SCENARIOS = [a_device_grows_under_a_mounted_filesystem,
              a_crashed_node_attaches_after_an_online_resize,
              a_disk_that_grew_while_it_was_down_is_found, attach_remembers_how_large_the_disk_is,
-             a_smaller_size_is_taken_when_asked_for]
+             a_smaller_size_is_taken_when_asked_for, the_command_ends_when_a_slow_peer_has_agreed,
+             a_peer_that_does_not_answer_is_named_and_the_device_grows_later]
 
 
 def scenarios():
