@@ -13,7 +13,7 @@ import signal
 import subprocess
 
 import acknowledged_writer
-from nodes import Failed, until
+from nodes import SLOWNESS, Failed, until
 from pair import expect
 
 BLOCKS = (16 << 20) // acknowledged_writer.BLOCK
@@ -68,7 +68,7 @@ def contents(node):
     size = BLOCKS * acknowledged_writer.BLOCK
     done = subprocess.run(
         node.command("dd", f"if={DEVICE}", "bs=1M", f"count={size >> 20}", "iflag=direct",
-                     "status=none"), capture_output=True, timeout=60)
+                     "status=none"), capture_output=True, timeout=60 * SLOWNESS)
     expect(done.returncode == 0, f"{DEVICE} can't be read: {done.stderr.decode()}")
     return done.stdout
 
@@ -103,4 +103,4 @@ class Writer:
         # As a group: nsenter is only the parent of the writer in the node.
         with contextlib.suppress(ProcessLookupError):
             os.killpg(self.process.pid, signal.SIGKILL)
-        self.process.communicate(timeout=30)
+        self.process.communicate(timeout=30 * SLOWNESS)

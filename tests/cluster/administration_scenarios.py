@@ -16,7 +16,7 @@ import time
 import uuid
 import zlib
 
-from nodes import Cluster, after, main, resource_text, run, run_scenarios, until
+from nodes import SLOWNESS, Cluster, after, main, resource_text, run, run_scenarios, until
 from pair import DISK, Pair, ended, expect
 
 BIGGER = 96 << 20
@@ -245,7 +245,7 @@ def one_minor_is_worked_on_by_one_at_a_time(pair):
         waiting = subprocess.Popen(node.command("drbdadm", "--", "--force", "create-md", "r0"),
                                    stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         holder.communicate("\n")
-        expect(waiting.wait(timeout=20) == 0, "it did not wait for the lock")
+        expect(waiting.wait(timeout=20 * SLOWNESS) == 0, "it did not wait for the lock")
     finally:
         holder.kill()
         holder.wait()
@@ -401,7 +401,7 @@ def io_is_frozen_and_let_go(pair):
         expect(" C s---d" in node.run("drbdsetup", "proc"), node.run("drbdsetup", "proc"))
         expect(writer.poll() is None, "a write was completed while I/O was suspended")
         node.run("drbdadm", "resume-io", "r0")
-        expect(writer.wait(timeout=20) == 0, "the write failed")
+        expect(writer.wait(timeout=20 * SLOWNESS) == 0, "the write failed")
     finally:
         writer.kill()
         writer.wait()

@@ -6,7 +6,7 @@ file systems for logs and state, a disk that vanishes. Each gets a clear word, a
 
 import signal
 
-from nodes import main, run, until
+from nodes import SLOWNESS, main, run, until
 from pair import ended, expect, run_pair
 
 STRANGER = r"""
@@ -33,7 +33,7 @@ def a_stranger_on_the_port_is_named_and_takes_nobodys_place(pair):
     before = len(log_of(pair.alpha))
     for _ in range(3):
         run("ip", "netns", "exec", pair.alpha.cluster.hub, "python3", "-c", STRANGER,
-            pair.alpha.address, timeout=30)
+            pair.alpha.address, timeout=30 * SLOWNESS)
     pair.write(pair.alpha, seek=1)
     pair.beta.run("drbdadm", "up", "r0")
     pair.in_sync()

@@ -5,7 +5,7 @@ import json
 import subprocess
 from typing import Any
 
-from nodes import Failed, Node, until
+from nodes import SLOWNESS, Failed, Node, until
 
 CHROMIUM = ("exec chromium --headless --no-sandbox --disable-gpu --disable-background-networking "
             "--user-data-dir=$(mktemp -d) --remote-debugging-pipe about:blank 3<&0 4>&1 1>&2")
@@ -27,7 +27,7 @@ class Browser:
         return self
 
     def __exit__(self, *_: object) -> None:
-        self.process.communicate(b'{"id": 2, "method": "Browser.close"}\0', timeout=120)
+        self.process.communicate(b'{"id": 2, "method": "Browser.close"}\0', timeout=120 * SLOWNESS)
 
     def call(self, method: str, **parameters: object) -> dict[str, Any]:
         question = {"id": 1, "method": method, "params": parameters, **self.session}

@@ -9,7 +9,7 @@ import subprocess
 import sys
 
 from daemon_nodes import DEVICE, ENVIRONMENT, LOG
-from nodes import after, main, resource_text, run, run_scenarios, until
+from nodes import SLOWNESS, after, main, resource_text, run, run_scenarios, until
 from pacemaker_nodes import PacemakerCluster
 from pair import expect
 
@@ -111,7 +111,7 @@ def links_that_fail_at_once_leave_one_constraint_against_all(it):
         f"UP_TO_DATE_NODES={without}", "/usr/lib/drbd/crm-fence-peer.9.sh", "--timeout", "60"),
         stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) for without in ["0x5", "0x3"] * 4]
     it.write()
-    codes = [each.wait(120) for each in calls]
+    codes = [each.wait(120 * SLOWNESS) for each in calls]
     expect(set(codes) <= {4, 5, 7}, f"the handlers end by {codes}")
     expect(it.permitted() == {"alpha"}, f"the constraint permits {it.permitted()}")
     constraints = it.alpha.run("cibadmin", "--query", "--scope", "constraints")

@@ -86,7 +86,7 @@ class Lines:
     def close(self):
         if not self.process.stdin.closed:
             self.process.stdin.close()
-        if self.process.wait(10) != 0:
+        if self.process.wait(10 * SLOWNESS) != 0:
             raise Failed(f"exit {self.process.returncode} at its end: {self.all[-12:]}")
 
 

@@ -83,7 +83,7 @@ class Probe:
 
     def stop(self):
         self.process.stdin.close()
-        code = self.process.wait(20)
+        code = self.process.wait(20 * SLOWNESS)
         self.reader.join()
         self.process.stdout.close()
         self.test.assertEqual(code, 0)

@@ -4,7 +4,7 @@ the cluster's environment has to say (ENVIRONMENT)."""
 import json
 
 from corosync_nodes import Lines
-from nodes import resource_text, until
+from nodes import SLOWNESS, resource_text, until
 
 FENCING = "fencing resource-and-stonith;"
 HANDLERS = 'fence-peer "lockstep fence-peer";'
@@ -48,7 +48,7 @@ class Daemons:
 
     def kill_daemon(self, node):
         node.run("sh", "-c", "kill -KILL $(pidof lockstepd lockstepd-later)")
-        self.running.pop(node).process.wait(10)
+        self.running.pop(node).process.wait(10 * SLOWNESS)
 
     def power_off(self, node):
         node.power_off()

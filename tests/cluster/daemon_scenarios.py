@@ -8,7 +8,7 @@ import sys
 
 from corosync_nodes import CorosyncCluster, Lines
 from daemon_nodes import DEVICE, ENVIRONMENT, HANDLERS, Daemons, is_in_group
-from nodes import main, run_scenarios, until
+from nodes import SLOWNESS, main, run_scenarios, until
 from pair import expect
 
 DISK = 24 << 20
@@ -73,7 +73,7 @@ def the_dead_primary_comes_back_as_a_secondary(it):
     it.until_record(it.gamma, primary=2, in_sync=[1, 2])
     waiting = Lines(it.alpha.command("lockstep", "--wait", "4", "promote", "r0"))
     until(lambda: it.resource(it.alpha)["waits-for"] == "other-primary", "alpha says why it waits")
-    expect(waiting.process.wait(20) == 1, "alpha is not promoted beside beta")
+    expect(waiting.process.wait(20 * SLOWNESS) == 1, "alpha is not promoted beside beta")
     until(lambda: it.resource(it.alpha)["waits-for"] == "not-wanted", "and the wish is forgotten")
 
 

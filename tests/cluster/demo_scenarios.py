@@ -10,7 +10,7 @@ import subprocess
 import sys
 
 import leftovers
-from nodes import Cluster, Failed, main, run, run_scenarios, until
+from nodes import SLOWNESS, Cluster, Failed, main, run, run_scenarios, until
 from pair import expect
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -57,7 +57,7 @@ class Demo:
             raise Failed(f"it never said {step!r}:\n{''.join(seen)}")
         process.send_signal(number)
         process.stdout.close()
-        code = process.wait(60)
+        code = process.wait(60 * SLOWNESS)
         expect(code != 0, f"{step!r}: it ended as if nothing had happened")
         until(lambda: not self.left(), f"nothing to be left of {step!r}: {self.left()}", 30)
 
@@ -75,7 +75,7 @@ def killed_with_a_mounted_filesystem_and_one_node_down_it_leaves_nothing(demo):
 
 
 def what_keep_leaves_can_be_typed_into_and_taken_away(demo):
-    done = run(*demo.command, "--keep", stdin=subprocess.DEVNULL, timeout=300)
+    done = run(*demo.command, "--keep", stdin=subprocess.DEVNULL, timeout=300 * SLOWNESS)
     # What the demo proves counts as proven here.
     lines = done.stdout.splitlines()
     print(*(each for each in lines if each.startswith("ok ")), sep="\n", flush=True)

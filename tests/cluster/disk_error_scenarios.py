@@ -12,7 +12,7 @@ import sys
 from account import Account, Writer, contents
 from corosync_nodes import CorosyncCluster
 from daemon_nodes import DEVICE, ENVIRONMENT, HANDLERS, Daemons
-from nodes import after, main, run_scenarios, until
+from nodes import SLOWNESS, after, main, run_scenarios, until
 from pair import expect
 
 DISK = 24 << 20
@@ -187,7 +187,7 @@ def a_write_waits_until_the_record_is_without_the_disk(it):
               "I/O is frozen")
         expect(writer.poll() is None, "a write was completed that the record does not allow")
         it.start_daemon(it.alpha)
-        expect(writer.wait(timeout=30) == 0, "the write failed")
+        expect(writer.wait(timeout=30 * SLOWNESS) == 0, "the write failed")
     finally:
         writer.kill()
     it.until_record(it.gamma, primary=1, in_sync=[2])
@@ -229,7 +229,7 @@ def the_only_disk_that_has_everything_fails(it):
         expect(writer.poll() is None, "a write has ended")
         it.heal()
         it.alpha.run("drbdadm", "attach", "r0")
-        expect(writer.wait(timeout=30) == 0, "the write failed")
+        expect(writer.wait(timeout=30 * SLOWNESS) == 0, "the write failed")
     finally:
         writer.kill()
     it.until_record(it.gamma, primary=1, in_sync=[1, 2])

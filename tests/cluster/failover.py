@@ -214,7 +214,7 @@ class Failover(UseOfDevice):
             node.power_off()
             for program in (self.daemons.pop(node, None), self.users.pop(node, None)):
                 if program is not None:
-                    program.wait(10)
+                    program.wait(10 * SLOWNESS)
 
     def kill(self, node, program):
         """lockstepd, lockstep-engine or corosync, as a crash ends them."""
@@ -222,7 +222,7 @@ class Failover(UseOfDevice):
         node.run("pkill", "-KILL", "-x", program)
         until(lambda: not self.runs(node, program), f"the end of {program}")
         if program == "lockstepd":
-            self.daemons.pop(node).wait(10)
+            self.daemons.pop(node).wait(10 * SLOWNESS)
 
     def cut(self, network, node):
         """Between this node and all others nothing passes."""

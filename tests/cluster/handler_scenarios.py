@@ -7,7 +7,7 @@ data disk and its metadata disk can be made to fail.
 import subprocess
 import sys
 
-from nodes import Cluster, main, run_scenarios, until
+from nodes import SLOWNESS, Cluster, main, run_scenarios, until
 from pair import DISK, Pair, ended, expect
 
 LOG = "/tmp/engine.log"
@@ -161,7 +161,7 @@ def commands_do_not_wait_for_a_fence_peer_that_waits(pair):
         except subprocess.TimeoutExpired:
             pass
         pair.alpha.run("touch", "/tmp/goes.fence-peer")
-        expect(writer.wait(timeout=20) == 0, "the write failed")
+        expect(writer.wait(timeout=20 * SLOWNESS) == 0, "the write failed")
     finally:
         writer.kill()
         pair.beta.link(True)
@@ -236,7 +236,7 @@ def our_own_failed_disk_is_asked_about_if_the_handler_knows_reasons(pair):
     within({"DRBD_FENCE_REASON": "own-disk"}, pair.called(pair.alpha, "fence-peer"))
     expect(writer.poll() is None and pair.frozen(), "I/O is not frozen")
     pair.alpha.run("touch", "/tmp/goes.fence-peer")
-    expect(writer.wait(timeout=20) == 0, "the write failed")
+    expect(writer.wait(timeout=20 * SLOWNESS) == 0, "the write failed")
     pair.alpha.wait_for("Connected", "Diskless/UpToDate")
     pair.reattach(pair.alpha)
     # One that knows nothing of them would shoot the peer.

@@ -11,7 +11,7 @@ import subprocess
 import sys
 import urllib.parse
 
-from nodes import main, until
+from nodes import SLOWNESS, main, until
 from pair import ended, expect, run_pair
 
 PORT = 9942
@@ -51,7 +51,7 @@ class Monitored:
     def __exit__(self, *_):
         for node, program in self.programs:
             node.try_run("pkill", "-x", program.args[0])
-            program.wait(20)
+            program.wait(20 * SLOWNESS)
 
     def start(self, node, *words):
         program = subprocess.Popen(node.command(*words), stdout=subprocess.DEVNULL,

@@ -311,15 +311,13 @@ class Node:
 
     def command(self, *command):
         """The words that run a command in the node, for Popen."""
-        return [*self._enter(), "env", "-i", *self._environment(), *map(str, command)]
-
-    def _environment(self) -> list[str]:
-        return [f"PATH={PATH}", "HOME=/root", "LC_ALL=C", "TERM=" + os.environ.get("TERM", "dumb"),
-                *self.cluster.environment]
+        # Behind nsenter: what it preloads belongs into the node.
+        environment = ["env", "-i", f"PATH={PATH}", "HOME=/root", "LC_ALL=C",
+                       "TERM=" + os.environ.get("TERM", "dumb"), *self.cluster.environment]
+        return [*self._enter(), *environment, *map(str, command)]
 
     def try_run(self, *command, seconds=60, stdin=None):
-        return subprocess.run([*self._enter(), *map(str, command)], stdout=subprocess.PIPE,
-                              env=dict(each.split("=", 1) for each in self._environment()),
+        return subprocess.run(self.command(*command), stdout=subprocess.PIPE,
                               stderr=subprocess.STDOUT, text=True, errors="replace",
                               timeout=seconds * SLOWNESS, input=stdin if stdin is not None else "")
 

@@ -21,7 +21,7 @@ from pathlib import Path
 import boot_scenarios
 import shutdown_scenarios
 from kept import kept
-from nodes import TREE, after, main, run, run_scenarios
+from nodes import SLOWNESS, TREE, after, main, run, run_scenarios
 from pair import expect
 
 DISK = 64 << 20
@@ -101,7 +101,7 @@ class Machine:
                    "--", "chroot", f"{self.work}/root", "env", "-i",
                    "PATH=/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL=C", "HOME=/root",
                    "DEBIAN_FRONTEND=noninteractive", "bash", "-c", script,
-                   check=False, stdin=subprocess.DEVNULL, timeout=120)
+                   check=False, stdin=subprocess.DEVNULL, timeout=120 * SLOWNESS)
 
     def run(self, script):
         done = self.try_run(script)

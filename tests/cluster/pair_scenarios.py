@@ -5,7 +5,7 @@
 
 import subprocess
 
-from nodes import after, main, until
+from nodes import SLOWNESS, after, main, until
 from pair import ended, expect, run_pair
 
 # --- the first session ---
@@ -176,7 +176,7 @@ def fence_peer_decides_over_frozen_writes(pair):
     expect(writer.poll() is None, "a write was completed while it should be frozen")
     pair.alpha.run("touch", "/tmp/answer")
     try:
-        expect(writer.wait(timeout=20) == 0, "the write failed")
+        expect(writer.wait(timeout=20 * SLOWNESS) == 0, "the write failed")
     finally:
         pair.alpha.shell("rm -f /tmp/asked /tmp/answer")
     pair.alpha.wait_for("WFConnection", "UpToDate/Outdated")

@@ -10,7 +10,7 @@ import sys
 from corosync_nodes import CorosyncCluster, Lines
 from daemon_nodes import Daemons
 from daemon_scenarios import DISK
-from nodes import main, run_scenarios, until
+from nodes import SLOWNESS, main, run_scenarios, until
 from pair import expect
 
 # A file system, and a program whose number and place tell where it runs and that it is still the same.
@@ -252,7 +252,7 @@ while True:
     it.gamma.run("sh", "-c", "kill -TERM $(pidof lockstepd)")
     listener.wait("STOPPING=1")
     listener.process.kill()
-    it.running[it.gamma].process.wait(10)
+    it.running[it.gamma].process.wait(10 * SLOWNESS)
     it.start_daemon(it.gamma)
 
 

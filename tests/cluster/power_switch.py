@@ -13,7 +13,7 @@ import os
 import socket
 import threading
 
-from nodes import NETWORK, Failed
+from nodes import NETWORK, SLOWNESS, Failed
 
 CLONE_NEWNET = 0x40000000
 
@@ -76,7 +76,7 @@ class PowerSwitch:
 
     def __enter__(self):
         self.thread.start()
-        if not self.ready.wait(10):
+        if not self.ready.wait(10 * SLOWNESS):
             raise Failed("the power switch is not ready")
         return self
 

@@ -12,7 +12,7 @@ import re
 import subprocess
 import sys
 
-from nodes import Cluster, main, run_scenarios, until
+from nodes import SLOWNESS, Cluster, main, run_scenarios, until
 from pair import ended, expect
 
 DISK = 20970496 << 10
@@ -208,7 +208,7 @@ def the_init_script_shows_each_step_and_goes_on(session):
                                 stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                                 stderr=subprocess.STDOUT) for node in session.both]
     for node, process in zip(session.both, started):
-        said = process.communicate(timeout=60)[0]
+        said = process.communicate(timeout=60 * SLOWNESS)[0]
         expect(process.returncode == 1, f"exit {process.returncode}\n{said}")
         matches(r"(?s)Starting DRBD resources:\[ .*d\(drbd0\).*n\(drbd0\) \]\n\.*", said)
         for each in ("(119) No valid meta-data signature found.", "[drbd0] cmd ",

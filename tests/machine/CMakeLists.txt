@@ -1,9 +1,9 @@
-# Whole Debian machines, with Lockstep from its package; their image is made once. One pair at a time: it uses
+# Whole Debian machines, with Lockstep from its package; their image is made once. Two pairs at a time: they use
 # what the scenarios beside it leave of the processors.
 add_test(NAME machine
          COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/machine_scenarios.py ${CMAKE_BINARY_DIR}
                  ${LOCKSTEP_KEPT}/machine-images)
-set_tests_properties(machine PROPERTIES LABELS machine TIMEOUT 1800 COST 300 RESOURCE_LOCK machines)
+set_tests_properties(machine PROPERTIES LABELS machine TIMEOUT 1800 COST 400)
 add_test(NAME machine_ublk
          COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/ublk_scenarios.py ${CMAKE_BINARY_DIR}
                  ${LOCKSTEP_KEPT}/machine-images)

@@ -11,7 +11,9 @@ from nodes import first_of, run_scenarios, until
 from package_scenarios import debian, make_package, needs_of
 
 MIB = 1 << 20
+# An emulated machine on a busy one may be silent for seconds.
 HOSTS = """
+    net {{ ping-timeout 50; socket-check-timeout 5; }}
     on alpha {{ address 10.76.0.11:{port}; }}
     on beta {{ address 10.76.0.12:{port}; }}
 """

@@ -10,7 +10,7 @@ import subprocess
 import sys
 import time
 
-from scenario import (DRBD_MAJOR, LOOP_MAJOR, Server, check, device_numbers, equal,
+from scenario import (DRBD_MAJOR, LOOP_MAJOR, SLOWNESS, Server, check, device_numbers, equal,
                       loop_attribute, our_loops, run, tool, until)
 
 
@@ -301,7 +301,7 @@ def a_forced_withdrawal_ends_under_a_mounted_file_system(make):
     tool("mount", server.node(), point)
     began = time.monotonic()
     server.do("force")
-    check(time.monotonic() - began < 8, "it took too long")
+    check(time.monotonic() - began < 8 * SLOWNESS, "it took too long")
     check(at_rest(server), "the node is not at rest")
     try:
         with open(f"{point}/new", "w") as file:
@@ -326,9 +326,9 @@ def a_forced_withdrawal_ends_while_io_is_frozen(make):
     time.sleep(0.3)
     began = time.monotonic()
     server.do("force")
-    check(time.monotonic() - began < 8, "it took too long")
+    check(time.monotonic() - began < 8 * SLOWNESS, "it took too long")
     check(at_rest(server), "the node is not at rest")
-    seen = writer.communicate(timeout=10)[1]
+    seen = writer.communicate(timeout=10 * SLOWNESS)[1]
     check("Input/output error" in seen, seen)
     equal(server.ask("idle"), "no", "idle, with a request in the engine")
     server.do("resume")
@@ -345,7 +345,7 @@ def a_demotion_with_io_frozen_is_refused_in_bounded_time(make):
     answer = server.ask("withdraw", 15)
     check(answer.startswith("in use"), answer)
     server.do("resume")
-    equal(writer.wait(10), 0, "the writer")
+    equal(writer.wait(10 * SLOWNESS), 0, "the writer")
     until(lambda: server.ask("withdraw") == "ok", "withdrawn afterwards")
 
 
@@ -382,7 +382,7 @@ def a_killed_engine_under_load_ends_its_clients_with_errors(make):
                             stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
     until(lambda: int(server.ask("count").split()[0]) > 1000, "the load runs")
     server.kill()
-    check(load.wait(20) != 0, "fio noticed nothing")
+    check(load.wait(20 * SLOWNESS) != 0, "fio noticed nothing")
     until(lambda: device_numbers(server.node()) is None and our_loops() == [], "all is gone")
 
 
@@ -404,7 +404,7 @@ def a_killed_engine_with_frozen_io_lets_its_writers_go(make):
                                "oflag=direct"], stderr=subprocess.PIPE, text=True)
     time.sleep(0.3)
     server.kill()
-    seen = writer.communicate(timeout=10)[1]
+    seen = writer.communicate(timeout=10 * SLOWNESS)[1]
     check("Input/output error" in seen, seen)
     until(lambda: device_numbers(server.node()) is None and our_loops() == [], "all is gone")
 

@@ -7,7 +7,7 @@ import socket
 import subprocess
 import sys
 
-from scenario import Server, check, equal, run, tool, until
+from scenario import SLOWNESS, Server, check, equal, run, tool, until
 
 
 def nbdinfo_sees_size_flags_and_block_sizes(make):
@@ -148,7 +148,7 @@ def a_client_refuses_demotion_and_its_leaving_allows_it(make):
     answer = server.ask("withdraw")
     equal(answer, "in use: 1 NBD client", "withdraw")
     client.stdin.close()
-    client.wait(20)
+    client.wait(20 * SLOWNESS)
     until(lambda: server.ask("withdraw") == "ok", "withdrawn once the client is gone")
     until(lambda: server.ask("idle") == "yes", "nothing is left")
 
@@ -163,7 +163,7 @@ def a_forced_withdrawal_disconnects_clients_even_with_io_frozen(make):
     check(not os.path.exists(server.socket), "the socket is still there")
     client.stdin.write("quit\n")
     client.stdin.close()
-    client.wait(20)
+    client.wait(20 * SLOWNESS)
     server.do("resume")
     until(lambda: server.ask("idle") == "yes", "nothing is left")
     server.do("publish")
@@ -224,7 +224,7 @@ def garbage_from_a_client_hurts_nobody_else(make):
     client.stdin.write("write -P 1 0 4k\nread -P 1 0 4k\n")
     client.stdin.close()
     seen = client.stdout.read()
-    equal(client.wait(20), 0, seen)
+    equal(client.wait(20 * SLOWNESS), 0, seen)
 
 
 TESTS = [
