@@ -23,7 +23,8 @@ ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 CONFIGURATION = f"{ROOT}/.clang-tidy"
 CACHE = os.path.join(os.environ.get("XDG_CACHE_HOME", os.path.expanduser("~/.cache")),
                      "lockstep-clang-tidy")
-FILES_MAX = 25
+FILES_MAX = 32
+SMALL_ROOM_FILES = 12
 # The path-sensitive checks, and that of products, are for what ships: tests multiply small constants.
 # And the former look at so many states of a function at most: ten times as many take ten times as
 # long and found nothing more.
@@ -55,8 +56,8 @@ def flags_of(entry):
 
 
 def batches(build, parts):
-    """Sources that can be read together, some at a time: those that ship all in one row, tests with
-    their directory."""
+    """Sources that can be read together, some at a time: those of a directory, and those of small rooms
+    with their neighbours. A new source changes only these, and what is remembered of all others holds."""
     with open(f"{build}/compile_commands.json", encoding="utf-8") as file:
         entries = json.load(file)
     flags = {}
@@ -66,8 +67,11 @@ def batches(build, parts):
                 # Compiled in several ways, it is read in the plainest.
                 flags[source] = min(flags.get(source, flags_of(entry)), flags_of(entry), key=len)
     groups = collections.defaultdict(list)
+    sizes = collections.Counter(os.path.dirname(relative(source)) for source in flags)
     for source in sorted(flags, key=relative):
-        where = None if relative(source).startswith(ANALYZED) else os.path.dirname(source)
+        where = os.path.dirname(relative(source))
+        if where.startswith(ANALYZED) and sizes[where] <= SMALL_ROOM_FILES:
+            where = os.path.dirname(where)
         # What follows cmocka.h can't use the name fail: such a source stands alone.
         groups[source if TEST.search(content(source)) else where].append(source)
     out = []

@@ -10,7 +10,7 @@ where=$2 tree=$3
 shift 3
 real=$(mktemp -d)
 written=$(mktemp -d)
-mount --bind "$tree" "$real"
+mount --rbind "$tree" "$real" # its build may be a mount of its own
 mount -t tmpfs tmpfs "$written"
 mount -t tmpfs tmpfs "$tree"
 while [ "$1" != -- ]; do
