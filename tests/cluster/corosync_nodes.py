@@ -113,7 +113,8 @@ class CorosyncNode(Node):
     def start_corosync(self):
         """It is ready some time after that. It spins through the last millisecond of each of its timers, which is
         most of its work here, unless it may oversleep that; a real-time process never does."""
-        self.run("sh", "-c", "echo 1000000 >/proc/self/timerslack_ns; exec corosync")
+        # Its own option for a priority would give that to the whole process group of the test.
+        self.run("sh", "-c", "echo 1000000 >/proc/self/timerslack_ns; exec nice -n -20 corosync")
 
     def wait_for_corosync(self):
         """Until it answers; the others are another matter."""
@@ -201,7 +202,6 @@ class CorosyncCluster(Cluster):
 }}
 system {{
     sched_rr: {"yes" if self.real_time else "no"}
-    priority: max
 }}
 logging {{
     to_stderr: no

@@ -174,13 +174,13 @@ class Node:
         mount = f"{path}.mount"
         os.makedirs(mount)
         self.helpers.append(subprocess.Popen(
-            ["nbdkit", "--foreground", "--exit-with-parent", "--unix", f"{path}.sock",
+            ["nbdkit", "--foreground", "--exit-with-parent", "--unix", f"{path}.sock", "--pidfile", f"{path}.pid",
              "--filter=pause", "--filter=error", "file", f"{path}.raw",
              f"pause-control={path}.pause", "error=EIO",
              "error-pwrite-rate=100%", f"error-pwrite-file={path}.write",
              "error-pread-rate=100%", f"error-pread-file={path}.read"],
             stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL))
-        until(lambda: os.path.exists(f"{path}.sock"), "nbdkit")
+        until(lambda: os.path.exists(f"{path}.pid"), "nbdkit")  # its socket is there before it listens
         self.helpers.append(subprocess.Popen(
             ["nbdfuse", mount, f"nbd+unix:///?socket={path}.sock"],
             stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL))

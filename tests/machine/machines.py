@@ -101,7 +101,7 @@ class Machine:
                 state = self.channel.call("systemctl is-system-running", 10)[1].strip()
             return self._ended() or state in ("running", "degraded")
 
-        until(is_up, f"{self.name} boots", 600)
+        until(is_up, f"{self.name} boots", 400)
         found = self.run("systemctl list-units --failed --plain --no-legend | cut -d' ' -f1").strip()
         if found != failed:
             raise Failed(f"{self.name} is {state}: {found or 'nothing'} has failed")
@@ -144,8 +144,9 @@ class Machine:
             "socket,id=data,path=data.sock,server=on,wait=off",
             "-device", "virtserialport,chardev=data,name=data", *more]
         with open(self.folder / "qemu.log", "wb") as log:
+            # Linux shares the processors by sessions, and each daemon of the scenarios beside it has one.
             self.process = subprocess.Popen(command, cwd=self.folder, stdin=subprocess.DEVNULL,
-                                            stdout=log, stderr=log)
+                                            stdout=log, stderr=log, start_new_session=True)
         until(lambda: (self.folder / "data.sock").exists() or self._ended(), "QEMU starts", 60)
 
     def _ended(self) -> bool:

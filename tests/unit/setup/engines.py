@@ -109,9 +109,9 @@ class FrozenDisk:
         quiet = {"stdin": subprocess.DEVNULL, "stdout": subprocess.DEVNULL,
                  "stderr": subprocess.DEVNULL}
         self.server = subprocess.Popen(["nbdkit", "--foreground", "--exit-with-parent", "--unix",
-                                        path, *self.filters, "file", f"{directory}/{name}.raw",
-                                        *more], **quiet)
-        until(lambda: os.path.exists(path), "nbdkit")
+                                        path, "--pidfile", f"{path}.pid", *self.filters, "file",
+                                        f"{directory}/{name}.raw", *more], **quiet)
+        until(lambda: os.path.exists(f"{path}.pid"), "nbdkit")  # its socket is there before it listens
         self.fuse = subprocess.Popen(["nbdfuse", self.mount, f"nbd+unix:///?socket={path}"],
                                      **quiet)
         served = f"{self.mount}/nbd"
