@@ -9,7 +9,7 @@ import re
 import sys
 import time
 
-from nodes import Cluster, main, run_scenarios, until
+from nodes import SLOWNESS, Cluster, main, run_scenarios, until
 from pair import Pair, expect
 
 AGENTS = "/usr/lib/ocf/resource.d"
@@ -35,7 +35,7 @@ class Answer:
 
 def call(node, action, **parameters):
     """With `limit` in ms. Parameters of Pacemaker's own begin with CRM_meta_."""
-    limit = parameters.pop("limit", 20000)
+    limit = round(parameters.pop("limit", 20000) * SLOWNESS)
     words = {"drbd_resource": "r0", "CRM_meta_timeout": limit, "CRM_meta_notify": "true",
              "CRM_meta_clone_max": 2, **parameters}
     began = time.monotonic()
@@ -140,7 +140,7 @@ def start_waits_for_the_peer_as_long_as_it_is_told(pair):
     for limit, least, most in ((3, 3, 10), ("", 0, 3)):
         answers(pair.alpha, "stop", 0)
         took = answers(pair.alpha, "start", 0, wfc_timeout=limit).seconds
-        expect(least <= took < most, f"with wfc_timeout={limit} it took {took:.1f} s")
+        expect(least <= took < most * SLOWNESS, f"with wfc_timeout={limit} it took {took:.1f} s")
     answers(pair.beta, "start", 0)
 
 

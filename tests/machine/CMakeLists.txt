@@ -1,5 +1,4 @@
-# Whole Debian machines, with Lockstep from its package; their image is made once. Two pairs at a time: they use
-# what the scenarios beside it leave of the processors.
+# Whole Debian machines, with Lockstep from its package; their image is made once. Two pairs at a time.
 add_test(NAME machine
          COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/machine_scenarios.py ${CMAKE_BINARY_DIR}
                  ${LOCKSTEP_KEPT}/machine-images)

@@ -144,9 +144,8 @@ class Machine:
             "socket,id=data,path=data.sock,server=on,wait=off",
             "-device", "virtserialport,chardev=data,name=data", *more]
         with open(self.folder / "qemu.log", "wb") as log:
-            # Linux shares the processors by sessions, and each daemon of the scenarios beside it has one.
             self.process = subprocess.Popen(command, cwd=self.folder, stdin=subprocess.DEVNULL,
-                                            stdout=log, stderr=log, start_new_session=True)
+                                            stdout=log, stderr=log)
         until(lambda: (self.folder / "data.sock").exists() or self._ended(), "QEMU starts", 60)
 
     def _ended(self) -> bool:
