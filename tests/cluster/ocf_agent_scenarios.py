@@ -140,7 +140,7 @@ def start_waits_for_the_peer_as_long_as_it_is_told(pair):
     for limit, least, most in ((3, 3, 10), ("", 0, 3)):
         answers(pair.alpha, "stop", 0)
         took = answers(pair.alpha, "start", 0, wfc_timeout=limit).seconds
-        expect(least <= took < most * SLOWNESS, f"with wfc_timeout={limit} it took {took:.1f} s")
+        expect(least <= took < most, f"with wfc_timeout={limit} it took {took:.1f} s")
     answers(pair.beta, "start", 0)
 
 

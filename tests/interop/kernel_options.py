@@ -4,7 +4,7 @@ brain.
     kernel_options.py STAGE LAB-DIRECTORY [NAME]     prints TAP
 """
 
-from kernel_pair import DISK, expect, run_kernel_pair
+from kernel_pair import DISK, data_bytes, expect, run_kernel_pair
 from nodes import main, until
 
 
@@ -133,10 +133,23 @@ def split_brain_is_refused_and_either_side_can_give_in(pair):
         pair.equal()
 
 
+def the_kernel_answers_each_resize(pair):
+    """Also one that changes nothing: the command waits for that."""
+    pair.synced()
+    pair.primary(pair.ours)
+    for words, size in ((["--size=32M"], 32 << 20), ([], data_bytes(DISK)), ([], data_bytes(DISK))):
+        pair.ours.run("drbdsetup", "resize", "0", "--assume-clean", *words)
+        found = int(pair.ours.run("blockdev", "--getsize64", "/dev/drbd0"))
+        expect(found == size and int(pair.theirs.run("cat /sys/block/drbd0/size")) * 512 == size,
+               f"{size} bytes were asked for, ours has {found}")
+        pair.connected()
+    pair.secondary(pair.ours)
+
+
 SCENARIOS = [two_primaries_that_write_the_same_blocks_stay_equal,
              a_write_counts_that_overtakes_the_disk_of_the_kernel,
              discards_and_zeroes_reach_the_other_side, either_side_goes_on_without_its_disk,
-             split_brain_is_refused_and_either_side_can_give_in]
+             split_brain_is_refused_and_either_side_can_give_in, the_kernel_answers_each_resize]
 
 
 if __name__ == "__main__":
