@@ -155,7 +155,8 @@ def the_command_ends_when_a_slow_peer_has_agreed(pair):
             typed.wait(6)  # longer than cmd-timeout-short
         beta.hang(pair.faults, False)
         said = typed.communicate(timeout=30 * SLOWNESS)[0]
-    expect(said == f"{data_bytes(NEW)}\n", f"after the resize: {said}")
+    # A resize that waits for the peer may say so first.
+    expect(said.splitlines()[-1:] == [str(data_bytes(NEW))], f"after the resize: {said}")
     pair.in_sync()
 
 
