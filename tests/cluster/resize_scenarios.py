@@ -156,7 +156,8 @@ def the_command_ends_when_a_slow_peer_has_agreed(pair):
         beta.hang(pair.faults, False)
         said = typed.communicate(timeout=30 * SLOWNESS)[0]
     # A resize that waits for the peer may say so first.
-    expect(said.splitlines()[-1:] == [str(data_bytes(NEW))], f"after the resize: {said}")
+    rest = [line for line in said.splitlines(keepends=True) if ": accepted, pending because " not in line]
+    expect(rest == [f"{data_bytes(NEW)}\n"], f"after the resize: {said}")
     pair.in_sync()
 
 
