@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Builds what ships, and builds and runs the unit tests, in another Debian than this machine's: with its
-# compiler and its libraries.
+# compiler and its libraries. Unoptimised: `./check machines` has the build that takes three times as long.
 #   tests/other_debian.sh                     in Debian 13
 #   tests/other_debian.sh --build             only builds it there
 #   tests/other_debian.sh SUITE COMMAND...    this command there, at the top of the tree
@@ -75,13 +75,12 @@ build() {
     run_there bash -ec '
         . tests/support/prepare.sh
         prepare_packages "$@"
-        # Each source alone, as nowhere else: it includes what it needs.
-        build_options=-DLOCKSTEP_UNITY=OFF prepare_build release tested_alone
-        prepare_stage release' there "${packages[@]}"
+        prepare_build unoptimised tested_alone
+        prepare_stage unoptimised' there "${packages[@]}"
 }
 
 run_tests() {
-    run_there python3 tests/run_tests.py unit build/release 6 '^unit$' -LE '^alone$'
+    run_there python3 tests/run_tests.py unit build/unoptimised 6 '^unit$' -LE '^alone$'
 }
 
 # Of what is in the tree, and of the system there.

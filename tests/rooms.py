@@ -2,8 +2,8 @@
 
     rooms.py BUILD
 
-Every header compiles alone: most are the first include of a source that is compiled alone in Debian 13
-(tests/other_debian.sh), the others are compiled here. And a room sees no other room than the table in
+Every header compiles alone: most are the first include of a source that is compiled alone
+(`./check machines`), the others are compiled here. And a room sees no other room than the table in
 doc/architecture.md allows it. Within the engine's core the same page says which mechanisms ask which
 others.
 """
@@ -184,7 +184,7 @@ def main():
     borders, pairs = borders_open(files, compiler)
     questions, links = questions_open(files)
     print("\n".join(alone + borders + questions))
-    print(f"{headers} headers compile alone" if not alone else f"{len(alone)} do not")
+    print(f"{headers} headers compile alone, or begin a source" if not alone else f"{len(alone)} do not")
     print(f"{pairs} forbidden includes fail" if not borders else f"{len(borders)} do not")
     print(f"{links} links between mechanisms are as the page says" if not questions
           else f"{len(questions)} are not")
