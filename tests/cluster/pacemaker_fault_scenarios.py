@@ -249,7 +249,9 @@ def programs_are_replaced_while_the_service_runs(it):
     for node in (it.other(first), first):
         it.step(f"{node.name} gets new programs")
         it.forbid("has an error")
-        node.shell(f"cp -a --remove-destination {it.cluster.stage}/usr /")
+        # As dpkg does it: a monitor that found a program missing would have the replica restarted.
+        node.shell(f"cd {it.cluster.stage} && find usr -type f -executable | "
+                   "while read -r each; do cp -a $each /$each.new && mv /$each.new /$each || exit; done")
         expect(it.replaced(node) == {"lockstepd", "lockstep-engine"}, f"old: {it.replaced(node)}")
         type_on_both(it)
         it.goes_on()
