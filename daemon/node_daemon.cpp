@@ -127,7 +127,7 @@ void node_daemon::broadcast(const arbiter::message& what) {
 
 void node_daemon::store(const arbiter::ledger_state& state) {
     // As the group writes: an earlier version can take over as long as there is one in the group.
-    const auto saved = store_.save(state, arbiter_->book().format());
+    const auto saved = store_.save(state, arbiter::state_format(arbiter_->book().format()));
     if (saved) {
         defer([this] { arbiter_->stored(); });
         return;

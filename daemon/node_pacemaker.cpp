@@ -59,6 +59,9 @@ void node_daemon::follow_with_pacemaker() {
 std::optional<std::string> node_daemon::constraint_wishes() const {
     std::string lines;
     for (const auto& [name, served] : resources_->all()) {
+        if (served->is_mesh()) {
+            continue; // its engines refuse whom a constraint would keep away
+        }
         if (!arbiter_->book().state().resources.contains(name)) {
             const auto& engine = served->engine();
             if (engine && engine->connected && engine->up_to_date && engine->peer_up_to_date) {

@@ -92,7 +92,8 @@ result<> node_daemon::serve_resources() {
 
 void node_daemon::serve(const configured_resource& configured, const resource_policy& policy,
                         bool dropped) {
-    const auto peer = node_called(configured.peer_names);
+    const bool is_pair = configured.mesh.empty();
+    const auto peer = is_pair ? node_called(configured.peer_names) : node_id{0};
     if (!peer) {
         log_error(fmt::format("resource {}: its other host ({}) is no node of corosync's "
                               "nodelist: nothing is done for it",
@@ -100,9 +101,9 @@ void node_daemon::serve(const configured_resource& configured, const resource_po
         return;
     }
     if (!configured.protects) {
-        log_error(fmt::format("resource {}: without protocol C and fencing resource-and-stonith "
-                              "acknowledged writes can be lost with a node",
-                              configured.name));
+        log_error(fmt::format(
+            "resource {}: without {} acknowledged writes can be lost with a node", configured.name,
+            is_pair ? "protocol C and fencing resource-and-stonith" : "quorum majority"));
     }
     resource_terms terms;
     terms.arbitration.name = configured.name;
@@ -110,10 +111,15 @@ void node_daemon::serve(const configured_resource& configured, const resource_po
     terms.arbitration.peer = *peer;
     terms.arbitration.lease = settings_.lease_ms * millisecond;
     terms.arbitration.outdate_limit = settings_.outdate_limit_ms * millisecond;
-    terms.arbitration.fencing_device = fencer_->has_device(*peer);
+    terms.arbitration.fencing_device = is_pair && fencer_->has_device(*peer);
     terms.arbitration.link_dropped = dropped;
     terms.arbitration.automatic = policy.by == promotion::self;
     terms.arbitration.peer_boots_within = settings_.boot_limit_ms * millisecond;
+    for (const configured_host& each : configured.mesh) {
+        terms.arbitration.mesh.push_back(
+            {node_called(each.names).value_or(0), 1U << each.node_id, each.has_disk});
+    }
+    terms.has_disk = configured.has_disk;
     terms.policy = policy;
     terms.protects = configured.protects;
     terms.two_primaries = configured.two_primaries;
@@ -138,8 +144,10 @@ void node_daemon::facts(const std::string& resource, const engines::engine_facts
         reload();
     }
     resources_->engine(resource, now_is);
-    if (resources_->find(resource) != nullptr) {
-        handlers_->engine(resource, now_is);
+    if (const local_resource* const local = resources_->find(resource)) {
+        engines::engine_facts told = now_is;
+        told.primary &= !local->is_mesh(); // that calls quorum-lost itself
+        handlers_->engine(resource, told);
     }
 }
 

@@ -1,5 +1,8 @@
 #include "daemon/resource_table.hpp"
 
+#include <algorithm>
+#include <cstdlib>
+
 #include <optional>
 
 #include "agent/config/local_address.hpp"
@@ -17,9 +20,28 @@ bool says(const config::option_list& list, std::string_view option, std::string_
 
 // Protocol C is what the engine takes where nothing is said.
 bool protects(const config::resource& resource) {
+    if (resource.is_mesh()) {
+        return says(resource.resource_options, "quorum", "majority");
+    }
     const bool loses =
         says(resource.net_options, "protocol", "A") || says(resource.net_options, "protocol", "B");
     return !loses && says(resource.disk_options, "fencing", "resource-and-stonith");
+}
+
+bool has_disk(const config::host_section& host) {
+    return std::ranges::none_of(host.volumes, &config::volume::diskless);
+}
+
+std::vector<configured_host> other_hosts(const config::resource& resource) {
+    std::vector<configured_host> all;
+    for (const auto& host : resource.hosts) {
+        if (resource.is_mesh() && host.get() != resource.me && host->node_id) {
+            all.push_back({host->names,
+                           static_cast<unsigned>(std::strtoul(host->node_id->c_str(), nullptr, 10)),
+                           has_disk(*host)});
+        }
+    }
+    return all;
 }
 
 // As this node sees it.
@@ -61,8 +83,8 @@ result<configured_resources> read_resources(const std::string& file, const std::
         config::select_peer(*each, std::nullopt, false, found);
         const auto* const peer = each->peer;
         known.all.push_back({each->name, peer != nullptr ? peer->names : std::vector<std::string>{},
-                             protects(*each),
-                             says(each->net_options, "allow-two-primaries", "yes")});
+                             protects(*each), says(each->net_options, "allow-two-primaries", "yes"),
+                             other_hosts(*each), has_disk(*each->me)});
     }
     if (!found.usable()) {
         return fail(found.text(), file, "drbdadm dump shows what is read");

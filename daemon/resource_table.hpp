@@ -11,11 +11,19 @@
 
 namespace lockstep::daemon {
 
+struct configured_host {
+    std::vector<std::string> names;
+    unsigned node_id = 0;
+    bool has_disk = true;
+};
+
 struct configured_resource {
     std::string name;
     std::vector<std::string> peer_names; // of the other host; empty: not exactly one
     bool protects = false; // protocol C and fencing resource-and-stonith: no write can be missed
     bool two_primaries = false; // allowed: who is primary is a cluster file system's matter
+    std::vector<configured_host> mesh{}; // the other hosts, if it has several connections
+    bool has_disk = true;
 };
 
 struct configured_resources {

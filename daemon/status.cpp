@@ -109,6 +109,9 @@ json resource_of(const status_sources& from, const std::string& name) {
     constexpr std::array<std::string_view, 3> promotions = {"manual", "self", "pacemaker"};
     entry["promotion"] = promotions.at(static_cast<std::size_t>(known.by));
     entry["protects"] = known.protects && !known.two_primaries;
+    if (here.is_mesh()) {
+        entry["has-all-hosts"] = here.has_all_hosts();
+    }
     entry["waits-for"] = why.word;
     entry["explanation"] = why.why;
     entry["failed-disks"] = lost_disks_of(from, name);

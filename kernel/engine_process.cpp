@@ -435,7 +435,7 @@ void process::shut_down() {
     bool clean = wait_until([this] { return server_->closed(); }, end_wait);
     clean = wait_until([this] { return front_ends_->idle(); }, end_wait) && clean;
     ports_->disconnect();
-    ports_->wire(replica::only_peer).quiesce();
+    ports_->quiesce_links();
     clean =
         wait_until(
             [this] {

@@ -72,6 +72,8 @@ private:
     void rename_by_volume(const std::function<void()>& then);
     device::volume_names names_of(replica::volume_number volume) const;
 
+    std::optional<std::uint32_t> peer_of(const replica::helper_call& call) const;
+
     // engine_succession.cpp
     std::string recovery_obstacle() const;
     void keep_recovery_note();
@@ -89,9 +91,10 @@ private:
     std::optional<bool> device_open(replica::volume_number volume) const override;
     void create_device(replica::volume_number volume, std::uint32_t minor, on_done done) override;
     void remove_device(replica::volume_number volume, std::uint32_t minor, on_done done) override;
-    result<> set_addresses(const std::string& local, const std::string& peer) override;
-    void clear_addresses() override;
-    std::string link_obstacle() const override;
+    result<> set_addresses(replica::peer_id id, const std::string& local,
+                           const std::string& peer) override;
+    void clear_addresses(replica::peer_id id) override;
+    std::string link_obstacle(replica::peer_id id) const override;
     void describe_device(control::volume_snapshot& into) const override;
     result<> restart() override;
     void leave() override;
@@ -101,9 +104,10 @@ private:
     bool in_use(replica::volume_number volume) override;
     void size_changed(replica::volume_number volume) override;
     void role_changed() override;
+    void demote_by_force() override { target_->demote_by_force(); }
     void disk_released(replica::volume_number volume) override;
     void changed() override;
-    host::helper_facts facts_for_helper() override;
+    host::helper_facts facts_for_helper(const replica::helper_call& call) override;
     void helper_called(const replica::helper_call& call) override;
     void helper_ended(const replica::helper_call& call, int exit_code) override;
 
@@ -118,8 +122,7 @@ private:
     bool may_have_successor_ = false;
     bool is_recovering_ = false; // the note of the engine before still holds
     bool prepared_ = false;
-    std::string claimed_local_;
-    std::string claimed_peer_;
+    std::multimap<replica::peer_id, std::string> claimed_addresses_;
     std::map<replica::volume_number, device_of_volume> devices_;
 
     std::unique_ptr<host::keeper> keeper_;

@@ -128,38 +128,44 @@ void process::remove_device(replica::volume_number volume, std::uint32_t minor, 
     });
 }
 
-result<> process::set_addresses(const std::string& local, const std::string& peer) {
+result<> process::set_addresses(replica::peer_id id, const std::string& local,
+                                const std::string& peer) {
     const auto ours = host::parse_socket_address(local);
     const auto theirs = host::parse_socket_address(peer);
     if (!ours || !theirs) {
         return tl::unexpected(!ours ? ours.error() : theirs.error());
     }
-    clear_addresses();
+    clear_addresses(id);
     if (auto claimed = claims_.take("address-" + ours->text(), 102); !claimed) {
         return claimed;
     }
-    claimed_local_ = "address-" + ours->text();
+    claimed_addresses_.emplace(id, "address-" + ours->text());
     if (auto claimed = claims_.take("peer-" + theirs->text(), 103); !claimed) {
-        clear_addresses();
+        clear_addresses(id);
         return claimed;
     }
-    claimed_peer_ = "peer-" + theirs->text();
-    auto set = ports_->wire(replica::only_peer).set_addresses(*ours, *theirs);
+    claimed_addresses_.emplace(id, "peer-" + theirs->text());
+    auto set = ports_->wire(id).set_addresses(*ours, *theirs);
     if (!set) {
-        clear_addresses();
+        clear_addresses(id);
     }
     return set;
 }
 
-void process::clear_addresses() {
-    ports_->wire(replica::only_peer).close();
-    ports_->wire(replica::only_peer).clear_addresses();
-    claims_.release(std::exchange(claimed_local_, {}));
-    claims_.release(std::exchange(claimed_peer_, {}));
+void process::clear_addresses(replica::peer_id id) {
+    ports_->wire(id).close();
+    ports_->wire(id).clear_addresses();
+    while (const auto taken = claimed_addresses_.extract(id)) {
+        if (std::ranges::none_of(claimed_addresses_, [&](const auto& other) {
+                return other.second == taken.mapped();
+            })) {
+            claims_.release(taken.mapped());
+        }
+    }
 }
 
-std::string process::link_obstacle() const {
-    return ports_->wire(replica::only_peer).obstacle();
+std::string process::link_obstacle(replica::peer_id id) const {
+    return ports_->wire(id).obstacle();
 }
 
 // --- host::port_hooks ---
@@ -199,25 +205,33 @@ void process::changed() {
     }
 }
 
-host::helper_facts process::facts_for_helper() {
+std::optional<std::uint32_t> process::peer_of(const replica::helper_call& call) const {
+    const replica::resource_status now = resource_->status();
+    return call.peer || !now.is_mesh ? now.peers[call.peer.value_or(replica::only_peer)].node_id
+                                     : std::nullopt;
+}
+
+host::helper_facts process::facts_for_helper(const replica::helper_call& call) {
+    const replica::peer_id id = call.peer.value_or(replica::only_peer);
     host::helper_facts facts;
     for (const auto& [volume, device] : devices_) {
         facts.volumes.push_back({volume, device.minor, device.backing_device});
     }
-    if (const auto& local = ports_->wire(replica::only_peer).local()) {
+    if (const auto& local = ports_->wire(id).local()) {
         facts.my_family = local->family;
         facts.my_address = local->host;
     }
-    if (const auto& peer = ports_->wire(replica::only_peer).peer()) {
+    if (const auto& peer = ports_->wire(id).peer();
+        peer && (peer_of(call) || !resource_->status().is_mesh)) {
         facts.peer_family = peer->family;
         facts.peer_address = peer->host;
     }
     const replica::resource_status now = resource_->status();
-    state::connection connection = now.peers[replica::only_peer].connection;
+    state::connection connection = now.peers[id].connection;
     if (connection == state::connection::wf_report_params && !now.volumes.empty()) {
-        connection = now.volumes.front().at[replica::only_peer].state.connection;
+        connection = now.volumes.front().at[id].state.connection;
         for (const replica::volume_status& each : now.volumes) {
-            connection = std::min(connection, each.at[replica::only_peer].state.connection);
+            connection = std::min(connection, each.at[id].state.connection);
         }
     }
     facts.connection = std::string(state::name(connection));
@@ -225,13 +239,10 @@ host::helper_facts process::facts_for_helper() {
     facts.peer_up_to_date = !now.volumes.empty();
     for (const replica::volume_status& each : now.volumes) {
         facts.own_up_to_date &= each.state.disk == state::disk::up_to_date;
-        facts.peer_up_to_date &=
-            each.at[replica::only_peer].state.peer_disk == state::disk::up_to_date;
+        facts.peer_up_to_date &= each.at[id].state.peer_disk == state::disk::up_to_date;
     }
     if (const control::snapshot seen = replica_target_->look(); seen.numbered) {
-        const control::numbered_peer* peer = seen.named_peer();
-        facts.node_ids = {seen.numbered->node_id,
-                          peer != nullptr ? std::optional(peer->node_id) : std::nullopt};
+        facts.node_ids = {seen.numbered->node_id, peer_of(call)};
     }
     return facts;
 }
@@ -250,7 +261,7 @@ void process::helper_called(const replica::helper_call& call) {
         minor = found->second.minor;
     }
     if (server_ != nullptr) {
-        server_->clients().helper_called(call.name, volume_of(call), minor);
+        server_->clients().helper_called(call.name, volume_of(call), minor, peer_of(call));
     }
 }
 
@@ -260,7 +271,8 @@ void process::helper_ended(const replica::helper_call& call, int exit_code) {
         minor = found->second.minor;
     }
     if (server_ != nullptr) {
-        server_->clients().helper_ended(call.name, volume_of(call), minor, exit_code);
+        server_->clients().helper_ended(call.name, volume_of(call), minor, exit_code,
+                                        peer_of(call));
     }
 }
 

@@ -86,6 +86,17 @@ void target::force_down(on_reply done) {
     });
 }
 
+void target::forced_demotion::run(host::deferred& self) {
+    target& of = static_cast<forced_demotion&>(self).of;
+    if (const control::snapshot now = of.inner_.look(); now.fails_io && !now.volumes.empty()) {
+        request what;
+        what.what = command::secondary;
+        what.minor = now.volumes.front().minor;
+        what.force = true;
+        of.execute(what, [](const reply&) {});
+    }
+}
+
 void target::tear_down() {
     if (tearing_down_) {
         return;

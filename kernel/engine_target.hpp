@@ -32,18 +32,29 @@ public:
            volumes& volumes, const host::recent_log& log, std::function<void()> options_changed)
         : loop_(loop), inner_(inner), volumes_(volumes), resizes_(loop, resource, volumes),
           log_(log), options_changed_(std::move(options_changed)) {}
-    ~target() override { loop_.clear_timer(patience_); }
+    ~target() override {
+        loop_.clear_timer(patience_);
+        loop_.remove(demotion_);
+    }
 
     control::snapshot look() const override;
     void execute(const control::request& what, on_reply done) override;
 
     // `down --force`.
     void force_down(on_reply done);
+    // `secondary --force`, from the loop.
+    void demote_by_force() { loop_.defer(demotion_); }
 
 private:
     struct patience : host::timer {
         explicit patience(target& of_) : timer(over), of(of_) {}
         static void over(host::timer& self) { static_cast<patience&>(self).of.tear_down(); }
+        target& of;
+    };
+
+    struct forced_demotion : host::deferred {
+        explicit forced_demotion(target& of_) : deferred(run), of(of_) {}
+        static void run(host::deferred& self);
         target& of;
     };
 
@@ -65,6 +76,7 @@ private:
     std::deque<std::function<void()>> waiting_;
     std::vector<on_reply> waiting_forced_;
     bool tearing_down_ = false;
+    forced_demotion demotion_{*this};
     patience patience_{*this}; // until what can be done politely has been done
 };
 

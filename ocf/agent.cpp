@@ -112,7 +112,9 @@ result<> agent::prepare() {
     if (auto good = check_driver(how_.with, driver); !good) {
         return good;
     }
-    if (auto good = check_clone(how_, driver); !good) {
+    // A file that is wrong on this node must not stop the resource on the others.
+    const bool may_be_mesh = !configured_ || configured_->is_mesh;
+    if (auto good = check_clone(how_, driver, may_be_mesh); !good) {
         return good;
     }
     if (misconfigured_) {

@@ -58,11 +58,12 @@ result<configured_resource> read_configuration(const std::string& file, const st
     }
     configured_resource known;
     known.stacked = configured->stacked;
+    known.is_mesh = configured->is_mesh();
     const config::option* const two =
         config::find_last_option(configured->net_options, "allow-two-primaries");
     known.two_primaries = two != nullptr && two->value.value_or("yes") != "no";
     for (const auto& host : configured->hosts) {
-        if (host.get() != configured->me && configured->hosts.size() > 2) {
+        if (host.get() != configured->me && configured->hosts.size() > 2 && !known.is_mesh) {
             known.peers_to_choose.insert(host->names.begin(), host->names.end());
         }
     }

@@ -11,6 +11,7 @@ namespace lockstep::ocf {
 struct configured_resource {
     bool stacked = false; // on another resource, on this node
     bool two_primaries = false;
+    bool is_mesh = false; // all of its hosts are replicated to
     // Names of the other nodes, if there are several: drbdadm has to be told which one is meant.
     std::set<std::string> peers_to_choose;
 };

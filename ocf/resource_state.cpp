@@ -4,6 +4,8 @@
 #include <charconv>
 #include <string_view>
 
+#include "kernel/control/protocol/state_words.hpp"
+
 namespace lockstep::ocf {
 
 namespace {
@@ -21,6 +23,18 @@ state::disk disk_of(const std::string* word) {
         }
     }
     return state::disk::unknown;
+}
+
+peer_state peer_of(const control::snapshot& view) {
+    peer_state peer;
+    peer.connected = peer.client = !view.volumes.empty();
+    peer.primary = view.peer_role == state::role::primary;
+    for (const control::volume_snapshot& each : view.volumes) {
+        peer.connected &= each.state.connection >= state::connection::connected;
+        peer.client &= control::peer_is_client(view, each);
+        peer.disks.push_back(each.state.peer_disk);
+    }
+    return peer;
 }
 
 } // namespace
@@ -45,18 +59,14 @@ resource_state state_of(const control::snapshot& engine) {
     now.primary = engine.role == state::role::primary;
     now.client = !engine.volumes.empty() &&
                  std::ranges::all_of(engine.volumes, &control::volume_snapshot::client);
-    peer_state peer;
-    peer.connected = !engine.volumes.empty() &&
-                     std::ranges::all_of(engine.volumes, [](const control::volume_snapshot& each) {
-                         return each.state.connection >= state::connection::connected;
-                     });
-    peer.primary = engine.peer_role == state::role::primary;
+    now.quorate = std::ranges::all_of(engine.volumes, &control::volume_snapshot::has_quorum);
     for (const control::volume_snapshot& each : engine.volumes) {
         now.disks.push_back(each.state.disk);
         now.minors.push_back(each.minor);
-        peer.disks.push_back(each.state.peer_disk);
     }
-    now.peers.push_back(std::move(peer));
+    for (const control::snapshot* view : engine.views()) {
+        now.peers.push_back(peer_of(*view));
+    }
     return now;
 }
 

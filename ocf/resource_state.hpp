@@ -23,7 +23,7 @@ struct peer_state {
 struct resource_state {
     bool running = false;
     bool primary = false;
-    bool quorate = true; // as far as the engine itself counts: DRBD 9 can
+    bool quorate = true; // as far as the engine itself counts
     bool client = false; // without disks, by intention
     std::vector<state::disk> disks;
     std::vector<std::uint32_t> minors; // of the same volumes

@@ -59,7 +59,7 @@ result<> check_names(const parameters& with) {
     return {};
 }
 
-result<> check_clone(const call& how, const config::version_numbers& driver) {
+result<> check_clone(const call& how, const config::version_numbers& driver, bool is_mesh) {
     const clone_facts& clone = how.clone;
     // Parameters are checked before there is a clone.
     const bool must_be_clone = how.by_pacemaker && how.what != action::validate_all;
@@ -79,7 +79,7 @@ result<> check_clone(const call& how, const config::version_numbers& driver) {
     if (promoted > nodes_of_8) {
         return misconfigured("more than two nodes can't be promoted", "set promoted-max=1");
     }
-    const bool takes_more_nodes = driver[0] >= 9 && promoted <= 1;
+    const bool takes_more_nodes = (is_mesh || driver[0] >= 9) && promoted <= 1;
     if (!takes_more_nodes && clone.clone_max.value_or(nodes_of_8) > nodes_of_8) {
         return misconfigured("this resource has two replicas, and the clone more",
                              "set clone-max=2");

@@ -14,7 +14,7 @@ namespace lockstep::ocf {
 result<> check_names(const parameters& with);
 
 // The clone's options and notifications.
-result<> check_clone(const call& how, const config::version_numbers& driver);
+result<> check_clone(const call& how, const config::version_numbers& driver, bool is_mesh = false);
 
 result<> check_driver(const parameters& with, const config::version_numbers& driver);
 

@@ -105,6 +105,23 @@ void host(writer& out, const host_section& row) {
     out.close();
 }
 
+void connection_section(writer& out, const connection& row) {
+    out.open("connection");
+    for (const connection::end& one : row.ends) {
+        out.line(one.address ? fmt::format("host {} address {};", config_word(one.name),
+                                           address_text(*one.address))
+                             : fmt::format("host {};", config_word(one.name)));
+    }
+    options_section(out, "net", row.net_options);
+    options_section(out, "disk", row.disk_options);
+    for (const connection::volume_options& one : row.volumes) {
+        out.open(fmt::format("volume {}", one.volume));
+        options_section(out, "disk", one.list);
+        out.close();
+    }
+    out.close();
+}
+
 std::string_view usage_text(usage_count value) {
     switch (value) {
     case usage_count::yes:
@@ -178,6 +195,9 @@ std::string dump_resource(const resource& owner, const std::string& node_name) {
     }
     for (const auto& row : owner.hosts) {
         host(out, *row);
+    }
+    for (const connection& each : owner.connections) {
+        connection_section(out, each);
     }
     sections(out, owner);
     out.close();

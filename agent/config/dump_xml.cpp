@@ -99,6 +99,27 @@ void host_element(writer& out, const host_section& host) {
     out.line("</host>");
 }
 
+void connection_element(writer& out, const connection& row) {
+    out.line("<connection>");
+    out.enter();
+    for (const connection::end& one : row.ends) {
+        const socket_address address = one.address.value_or(socket_address{});
+        out.line(
+            fmt::format(R"(<host name="{}"><address family="{}" port="{}">{}</address></host>)",
+                        xml_text(one.name), xml_text(address.family), xml_text(address.port),
+                        xml_text(address.host)));
+    }
+    section_element(out, "net", row.net_options);
+    section_element(out, "disk", row.disk_options);
+    for (const connection::volume_options& one : row.volumes) {
+        out.line(fmt::format(R"(<volume vnr="{}">)", one.volume));
+        section_element(out, "disk", one.list);
+        out.line("</volume>");
+    }
+    out.leave();
+    out.line("</connection>");
+}
+
 void global_element(writer& out, const global_options& global) {
     if (global.minor_count == 0 && !global.disable_ip_verification &&
         global.dialog_refresh_s == default_globals.dialog_refresh_s) {
@@ -146,6 +167,9 @@ std::string dump_xml_resource(const resource& owner) {
     }
     for (const auto& host : owner.hosts) {
         host_element(out, *host);
+    }
+    for (const connection& each : owner.connections) {
+        connection_element(out, each);
     }
     section_elements(out, owner);
     out.leave();

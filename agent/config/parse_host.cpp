@@ -188,6 +188,12 @@ socket_address parser::parse_plain_address() {
 
 socket_address parser::parse_address(const std::vector<std::string>& on_hosts) {
     socket_address out = parse_plain_address();
+    claim_address(out, on_hosts);
+    expect(';');
+    return out;
+}
+
+void parser::claim_address(const socket_address& out, const std::vector<std::string>& on_hosts) {
     const std::string place = out.host + ":" + out.port;
     // A loopback address may be used by every host for itself.
     if (out.host.substr(0, 4) == "127." || out.host == "::1") {
@@ -197,8 +203,6 @@ socket_address parser::parse_address(const std::vector<std::string>& on_hosts) {
     } else {
         claim(state_.everywhere, "IP", place);
     }
-    expect(';');
-    return out;
 }
 
 // proxy on HOST { inside ADDRESS; outside ADDRESS; options { … } }

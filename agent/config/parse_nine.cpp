@@ -1,17 +1,20 @@
-// What DRBD 9 added and a resource of two nodes can use, brought to the form of 8.4; and the
-// blocks of `drbdsetup show`.
+// What DRBD 9 added, for a pair brought to the form of 8.4; and the blocks of `drbdsetup show`.
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <set>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include "agent/config/parser.hpp"
+#include "kernel/options/version_9.hpp"
 
 namespace lockstep::config {
 
 namespace {
+
+constexpr std::size_t hosts_max = 32;
 
 // "8.4" or "8.4.11"
 std::optional<version_numbers> version_of(std::string_view text) {
@@ -59,7 +62,7 @@ bool parser::parse_statement_of_9(resource& owner) {
 // connection [NAME] { host A …; host B …; path { … } net { … } disk { … } volume N { … } }
 void parser::parse_connection(resource& owner) {
     const position start = statement_;
-    claim_once("connection section", owner.name + ":connection");
+    connections_.emplace_back().at = start;
     next();
     if (is_string()) {
         if (!state_.from_show) {
@@ -81,6 +84,7 @@ void parser::parse_connection(resource& owner) {
             break;
         }
     }
+    end_connection();
     if (state_.stopped || state_.from_show) {
         return;
     }
@@ -126,8 +130,16 @@ bool parser::parse_connection_statement(resource& owner, unsigned& hosts, unsign
         }
         return true;
     }
+    if (state_.from_show && name == "_is_standalone") {
+        connections_.back().is_standalone = true;
+        expect(';');
+        return true;
+    }
     if (state_.from_show && (name == "_peer_node_id" || name == "_cstate" || name == "_name")) {
         expect_value();
+        if (name == "_peer_node_id") {
+            connections_.back().peer_node_id = token_.text;
+        }
         expect(';');
         return true;
     }
@@ -149,10 +161,23 @@ void parser::replace(option_list& into, option_list from) {
     }
 }
 
-void parser::apply_connection(resource& owner) {
-    replace(owner.net_options, std::move(connection_.net_options));
-    replace(owner.disk_options, std::move(connection_.disk_options));
+void parser::end_connection() {
+    connections_.back().net_options = std::move(connection_.net_options);
+    connections_.back().disk_options = std::move(connection_.disk_options);
     connection_ = {};
+}
+
+void parser::apply_connection(resource& owner) {
+    if (connections_.size() > 1 || state_.from_show) {
+        owner.connections = connections_;
+    }
+    if (connections_.size() > 1) {
+        connections_.clear();
+    }
+    for (const connection& only : connections_) {
+        replace(owner.net_options, only.net_options);
+        replace(owner.disk_options, only.disk_options);
+    }
 }
 
 bool parser::parse_path_statement(resource& owner, unsigned& hosts) {
@@ -161,6 +186,7 @@ bool parser::parse_path_statement(resource& owner, unsigned& hosts) {
     if (state_.from_show && (kind == key::this_host || kind == key::remote_host)) {
         host_section& host = shown_host(owner, kind == key::remote_host);
         host.address = parse_plain_address();
+        connections_.back().ends.push_back({{}, host.address, {}, statement_});
         expect(';');
         return true;
     }
@@ -174,10 +200,11 @@ bool parser::parse_path_statement(resource& owner, unsigned& hosts) {
 
 // host NAME; host NAME port N; host NAME address ADDRESS;
 void parser::parse_connection_host() {
-    connection_host found{expect_string(), {}, {}, statement_};
+    connection::end found{expect_string(), {}, {}, statement_};
     next();
     if (word() == key::address) {
-        found.address = parse_address({found.name});
+        found.address = parse_plain_address();
+        expect(';');
     } else if (token_.kind == token_kind::word && token_.text == "port") {
         found.port = expect_number();
         bounded(*found.port, "port", 1, 65535);
@@ -185,32 +212,113 @@ void parser::parse_connection_host() {
     } else if (!token_.is(';')) {
         expected("address | port | ;");
     }
-    connection_hosts_.push_back(std::move(found));
+    connections_.back().ends.push_back(std::move(found));
 }
 
 void parser::apply_connection_hosts(resource& owner) {
-    for (connection_host& one : connection_hosts_) {
-        const auto host = std::find_if(owner.hosts.begin(), owner.hosts.end(),
-                                       [&](const auto& row) { return row->has_name(one.name); });
-        if (host == owner.hosts.end()) {
-            state_.diag.error(one.at, fmt::format("in resource {}: the connection names host {}, "
-                                                  "for which there is no section 'on {} {{ ... }}'",
-                                                  owner.name, one.name, one.name));
-            continue;
+    std::set<std::string> claimed;
+    for (connection& each : owner.is_mesh() ? owner.connections : connections_) {
+        if (each.only_names_hosts && !owner.is_mesh()) {
+            continue; // a pair has no choice
         }
-        if (one.address) {
-            (*host)->address = std::move(one.address);
-        }
-        if (one.port && (*host)->address) {
-            (*host)->address->port = *one.port;
+        for (connection::end& one : each.ends) {
+            const auto found = std::ranges::find_if(
+                owner.hosts, [&](const auto& row) { return row->has_name(one.name); });
+            if (found == owner.hosts.end()) {
+                state_.diag.error(one.at,
+                                  fmt::format("in resource {}: the connection names host {}, for "
+                                              "which there is no section 'on {} {{ ... }}'",
+                                              owner.name, one.name, one.name));
+                continue;
+            }
+            host_section& host = **found;
+            if (host.address) {
+                claimed.insert(one.name + host.address->setup_text());
+            }
+            if (one.address && claimed.insert(one.name + one.address->setup_text()).second) {
+                statement_ = one.at;
+                claim_address(*one.address, {one.name});
+            }
+            one.host = &host;
+            one.address = one.address ? one.address : host.address;
+            if (one.port && one.address) {
+                one.address->port = *one.port;
+            }
+            if (!owner.is_mesh() || !host.address) {
+                host.address = one.address;
+            }
         }
     }
-    connection_hosts_.clear();
+}
+
+void parser::complete_mesh(resource& owner) {
+    const auto refuse = [&](const position& at, const std::string& why) {
+        state_.diag.error(at, fmt::format("in resource {}: {}", owner.name, why));
+    };
+    for (const auto& host : owner.hosts) {
+        if (!host->node_id || host->proxy || !host->stacked_on.empty()) {
+            refuse(
+                host->at,
+                "with several connections each host has a node-id, no proxy, and is not stacked");
+        }
+        for (volume& row : host->volumes) {
+            row.is_in_mesh = true;
+        }
+    }
+    std::set<std::set<const host_section*>> seen;
+    for (const connection& each : owner.connections) {
+        std::set<const host_section*> hosts;
+        for (const connection::end& one : each.ends) {
+            hosts.insert(one.host);
+            if (one.host != nullptr && !one.address) {
+                refuse(one.at,
+                       fmt::format("host {} has no address, here or in its section", one.name));
+            }
+        }
+        if (!hosts.contains(nullptr) && (hosts.size() != 2 || !seen.insert(hosts).second)) {
+            refuse(each.at, "a connection has two different hosts, and these have no second one");
+        }
+        for (const connection::volume_options& one : each.volumes) {
+            if (!owner.hosts.empty() && owner.hosts.front()->find_volume(one.volume) == nullptr) {
+                refuse(one.at,
+                       fmt::format("the connection has options for volume {}, which does not exist",
+                                   one.volume));
+            }
+        }
+    }
+}
+
+// Whether they mean something is known only when the resource has been read.
+void parser::judge_quorum_options(const resource& owner) {
+    std::vector<const option_list*> lists{&owner.resource_options};
+    if (const resource* common =
+            owner.template_common ? owner.template_common.get() : state_.doc.common.get()) {
+        lists.push_back(&common->resource_options);
+    }
+    for (const auto& host : owner.hosts) {
+        lists.push_back(&host->resource_options);
+    }
+    for (const option_list* list : lists) {
+        for (const option& row : *list) {
+            const word_of_9* const known = find_word_of_9(section_9::resource_options, row.name);
+            if (known == nullptr || !known->acts_in_mesh) {
+                continue;
+            }
+            const auto normal =
+                options::normalise(*options::find(options::object::resource, row.name), *row.value);
+            if (owner.is_mesh() && !normal) {
+                state_.diag.error(row.at, normal.error().text());
+            } else if (!owner.is_mesh() && *row.value != known->what_happens) {
+                statement_ = row.at;
+                tell_no_effect(row.name, known->reason);
+            }
+        }
+    }
 }
 
 // volume N { disk { … } }: options of the peer device, those of the volume in 8.4.
 void parser::parse_connection_volume() {
-    peer_options found{parse_volume_number(), {}, statement_};
+    connection::volume_options found{parse_volume_number(), {}, statement_};
     expect('{');
     while (!state_.stopped && !next().is('}')) {
         if (word() != key::disk) {
@@ -219,11 +327,14 @@ void parser::parse_connection_volume() {
         expect('{');
         merge(found.list, parse_option_block(disk_section, connection_));
     }
-    peer_options_.push_back(std::move(found));
+    connections_.back().volumes.push_back(std::move(found));
 }
 
 void parser::apply_peer_options(resource& owner) {
-    for (const peer_options& one : peer_options_) {
+    if (connections_.empty()) {
+        return;
+    }
+    for (const connection::volume_options& one : connections_.front().volumes) {
         bool known = false;
         for (const auto& host : owner.hosts) {
             for (volume& row : host->volumes) {
@@ -239,7 +350,7 @@ void parser::apply_peer_options(resource& owner) {
                                                   owner.name, one.volume));
         }
     }
-    peer_options_.clear();
+    connections_.clear();
 }
 
 // require-drbd-module-version-{eq,ne,gt,ge,lt,le} X.Y.Z; compared with the version of the engine's
@@ -274,7 +385,7 @@ bool parser::parse_required_version() {
 // connection-mesh { hosts A B; net { … } }
 void parser::parse_mesh(resource& owner) {
     const position start = statement_;
-    claim_once("connection section", owner.name + ":connection");
+    connections_.emplace_back().at = start;
     expect('{');
     std::vector<std::string> names;
     while (!state_.stopped && !next().is('}')) {
@@ -287,11 +398,24 @@ void parser::parse_mesh(resource& owner) {
             return expected("hosts | net");
         }
     }
-    if (!state_.stopped && names.size() != 2) {
-        state_.diag.error(start, fmt::format("in resource {}: a connection-mesh of {} hosts; two "
-                                             "are supported, and a third can vote without a "
-                                             "section here",
-                                             owner.name, names.size()));
+    end_connection();
+    const connection shared = std::move(connections_.back());
+    connections_.pop_back();
+    if (!state_.stopped && (names.size() < 2 || names.size() > hosts_max)) {
+        state_.diag.error(
+            start,
+            fmt::format("in resource {}: a connection-mesh of {} hosts; 2 to {} are possible",
+                        owner.name, names.size(), hosts_max));
+        return;
+    }
+    for (std::size_t one = 0; one < names.size() && names.size() <= hosts_max &&
+                              connections_.size() < hosts_max * hosts_max;
+         ++one) {
+        for (std::size_t other = one + 1; other < names.size(); ++other) {
+            connections_.push_back(shared);
+            connections_.back().only_names_hosts = true;
+            connections_.back().ends = {{names[one], {}, {}, start}, {names[other], {}, {}, start}};
+        }
     }
 }
 

@@ -283,6 +283,11 @@ bool parser::parse_word_of_9(const option_section& section, option_list& into) {
     const word_of_9* known = section.nine && token_.kind == token_kind::word
                                  ? find_word_of_9(*section.nine, token_.text)
                                  : nullptr;
+    if (state_.from_show && token_.text == "_name") {
+        expect_value();
+        expect(';');
+        return true;
+    }
     if (known == nullptr) {
         return false;
     }
@@ -301,7 +306,7 @@ bool parser::parse_word_of_9(const option_section& section, option_list& into) {
     if (!known->only_value.empty() && *row.value != known->only_value) {
         state_.diag.error(row.at, fmt::format("{} {} is not possible here: {}", row.name,
                                               *row.value, known->reason));
-    } else if (!known->reason.empty() && known->only_value.empty() &&
+    } else if (!known->reason.empty() && !known->acts_in_mesh && known->only_value.empty() &&
                *row.value != known->what_happens) {
         tell_no_effect(row.name, known->reason);
     }

@@ -9,8 +9,7 @@ namespace lockstep::config {
 // The opening brace has been read.
 std::unique_ptr<resource> parser::parse_resource(std::string name, bool is_common) {
     state_.in_resource.clear();
-    peer_options_.clear();
-    connection_hosts_.clear();
+    connections_.clear();
     connection_ = {};
     auto owner = std::make_unique<resource>();
     owner->name = std::move(name);
@@ -199,6 +198,12 @@ void parser::finish_resource(resource& owner, int start_line, bool is_common) {
     apply_peer_options(owner);
     compare_volumes(owner);
     compare_node_ids(owner);
+    if (owner.is_mesh()) {
+        complete_mesh(owner);
+    }
+    if (!is_common) {
+        judge_quorum_options(owner);
+    }
 }
 
 void parser::inherit_volumes(const resource& owner, host_section& host) {

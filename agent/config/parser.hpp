@@ -140,6 +140,10 @@ private:
     void apply_peer_options(resource& owner);
     void apply_connection_hosts(resource& owner);
     void apply_connection(resource& owner);
+    void end_connection();
+    void claim_address(const socket_address& out, const std::vector<std::string>& on_hosts);
+    void complete_mesh(resource& owner);
+    void judge_quorum_options(const resource& owner);
     void check_complete(const resource& owner, const host_section& host);
     void missing(const resource& owner, const host_section& host, std::string_view word);
     void compare_volumes(const resource& owner);
@@ -165,23 +169,10 @@ private:
     token refused_;      // the one at which parsing stopped
     bool again_ = false; // `next` gives the current token once more
     int depth_ = 0;      // of braces
-    position statement_; // where the statement being parsed began
-    // volume N { disk { … } } of this resource's connection {}; its volumes may come later.
-    struct peer_options {
-        unsigned volume;
-        option_list list;
-        position at;
-    };
-    std::vector<peer_options> peer_options_;
-    // The hosts of its connection {} or path {}; their sections may come later, too.
-    struct connection_host {
-        std::string name;
-        std::optional<socket_address> address;
-        std::optional<std::string> port;
-        position at;
-    };
-    std::vector<connection_host> connection_hosts_;
-    resource connection_; // the options of its connection {}
+    position statement_; // Of the resource that is being read; the sections of their hosts may come
+                         // later.
+    std::vector<connection> connections_;
+    resource connection_; // the options of the last one
 };
 
 // The sections of options, shared by the files above.

@@ -1,8 +1,8 @@
 // Reads drbd.conf files into a document.
 //
 // The language is that of DRBD 8.4, which includes 8.3's (syncer {}, no-… flags, protocol outside
-// of net {}), and of DRBD 9 what a resource of two nodes can use: node-id, connection {} with
-// hosts or one path, connection-mesh {}, its options. Everything is brought to the form of 8.4.
+// of net {}), and of DRBD 9 node-id, connection {} with hosts or one path, connection-mesh {},
+// and its options. A pair is brought to the form of 8.4.
 #pragma once
 
 #include <memory>

@@ -143,7 +143,8 @@ void select_hosts(document& doc, const node_identity& node, diagnostics& found, 
 
 void select_peer(resource& owner, const std::optional<std::string>& wanted, bool required,
                  diagnostics& found) {
-    if (owner.ignored || owner.me == nullptr || owner.peer != nullptr) {
+    if (owner.ignored || owner.me == nullptr || owner.peer != nullptr ||
+        (owner.is_mesh() && !owner.me->this_host)) {
         return;
     }
     const auto complain = [&](const std::string& text) {

@@ -48,7 +48,8 @@ struct proxy_section {
 
 struct volume {
     unsigned number = 0;
-    bool implicit = false; // written without `volume 0 { }`
+    bool is_in_mesh = false; // and so has metadata of v09
+    bool implicit = false;   // written without `volume 0 { }`
     std::optional<std::string> device;
     std::optional<unsigned> minor;
     std::optional<std::string> disk; // a path; "none" for an intentionally diskless node
@@ -85,12 +86,40 @@ struct host_section {
     const volume* find_volume(unsigned number) const;
 };
 
+// connection {} of DRBD 9; or two hosts of a connection-mesh.
+struct connection {
+    struct end {
+        std::string name;
+        std::optional<socket_address> address; // complete when its resource has been read
+        std::optional<std::string> port;
+        position at;
+        const host_section* host = nullptr; // likewise
+    };
+    struct volume_options {
+        unsigned volume;
+        option_list list;
+        position at;
+    };
+
+    std::vector<end> ends;
+    bool only_names_hosts = false; // connection-mesh
+    option_list net_options;
+    option_list disk_options;
+    std::vector<volume_options> volumes;
+    position at;
+    // Of `drbdsetup show`, whose first end is this host.
+    std::string peer_node_id;
+    bool is_standalone = false;
+};
+
 // resource {} and common {} alike.
 struct resource {
     std::string name;
     position start;
     std::vector<volume> volumes; // given at resource level, inherited by every host
     std::vector<std::unique_ptr<host_section>> hosts;
+    // Only if there are several: what the one of a pair says is in the resource and its hosts.
+    std::vector<connection> connections;
     option_list net_options;
     option_list disk_options;
     option_list resource_options;
@@ -112,6 +141,8 @@ struct resource {
     bool stacked = false; // stacked on this node
     // It has errors of its own: document::set_aside takes it away.
     bool unusable = false;
+
+    bool is_mesh() const { return !connections.empty(); }
 };
 
 enum class usage_count : unsigned char { yes, no, ask };

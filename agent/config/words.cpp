@@ -148,7 +148,7 @@ constexpr std::array reserved{
 constexpr std::string_view quorum =
     "it is lockstepd that counts votes; with 'fencing resource-and-stonith' and the handler "
     "fence-peer \"lockstep fence-peer\" a node without a majority stops writing";
-constexpr std::string_view three_nodes = "it matters with three or more nodes only";
+
 constexpr std::string_view other_driver = "it tunes a driver that is not used here";
 constexpr std::string_view no_auto_promote =
     "opening a device does not promote it; drbdadm, lockstepd or Pacemaker do";
@@ -161,17 +161,20 @@ constexpr std::array resource_words{
     word_of_9{"on-no-quorum",
               "the writes of a node without a majority wait until it has one, they do not fail",
               {},
-              "suspend-io"},
+              "suspend-io",
+              true},
     word_of_9{"on-suspended-primary-outdated",
               "a frozen Primary that was replaced stays frozen until it is demoted",
               {},
-              "disconnect"},
-    word_of_9{"peer-ack-delay", three_nodes},
-    word_of_9{"peer-ack-window", three_nodes},
-    word_of_9{"quorum", quorum, {}, "off"},
-    word_of_9{"quorum-minimum-redundancy", "one current replica is enough to go on", {}, "off"},
-    word_of_9{"twopc-retry-timeout", three_nodes},
-    word_of_9{"twopc-timeout", three_nodes},
+              "disconnect",
+              true},
+    word_of_9{"peer-ack-delay", other_driver},
+    word_of_9{"peer-ack-window", other_driver},
+    word_of_9{"quorum", quorum, {}, "off", true},
+    word_of_9{
+        "quorum-minimum-redundancy", "one current replica is enough to go on", {}, "off", true},
+    word_of_9{"twopc-retry-timeout", other_driver},
+    word_of_9{"twopc-timeout", other_driver},
 };
 
 constexpr std::array net_words{
@@ -188,12 +191,12 @@ constexpr std::array net_words{
 };
 
 constexpr std::array disk_words{
-    word_of_9{"bitmap", three_nodes},
+    word_of_9{"bitmap", "'disk none' says that a host has no disk"},
     word_of_9{"block-size", "the block size follows the backing device"},
     word_of_9{"discard-granularity", "the granularity follows the backing device"},
     word_of_9{"max-bio-size", other_driver},
-    word_of_9{"resync-without-replication", three_nodes},
-    word_of_9{"tiebreaker", three_nodes},
+    word_of_9{"resync-without-replication", other_driver},
+    word_of_9{"tiebreaker", "each host without a disk is one", {}, "yes"},
 };
 
 // lockstepd calls them by drbdadm.

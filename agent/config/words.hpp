@@ -89,6 +89,7 @@ struct word_of_9 {
     std::string_view reason; // why the engine does not get it; empty: it is used nevertheless
     std::string_view only_value = {};
     std::string_view what_happens = {}; // the value that is true here anyway: nothing is said of it
+    bool acts_in_mesh = false;          // then the reason is for pairs
 };
 
 enum class section_9 : unsigned char { resource_options, net, disk, handlers };

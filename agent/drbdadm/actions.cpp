@@ -29,6 +29,16 @@ run_request plain_request(const config::resource& owner, command_words words, pa
     return out;
 }
 
+// An option of ours: drbdmeta does not get it.
+std::optional<std::string> given_max_peers(const session& run) {
+    constexpr std::string_view option = "--max-peers=";
+    std::optional<std::string> last;
+    for (const setup_option& given : run.request.passed) {
+        last = given.text.starts_with(option) ? given.text.substr(option.size()) : last;
+    }
+    return last;
+}
+
 // drbdmeta would only say that it needs a disk.
 int call_meta(const session& run, const subject& on, std::string_view command) {
     if (on.row->diskless()) {
@@ -38,29 +48,22 @@ int call_meta(const session& run, const subject& on, std::string_view command) {
                    on.owner->name, on.row->number, command);
         return exit_usage;
     }
-    return call(run, *on.owner, run.backend.meta(command, *on.row), patience::extended);
-}
-
-// Metadata of two nodes have room for one peer. An option of ours: drbdmeta does not get it.
-int refuse_more_peers(const session& run) {
-    constexpr std::string_view option = "--max-peers=";
-    for (const setup_option& given : run.request.passed) {
-        if (given.text.compare(0, option.size(), option) == 0 &&
-            given.text.substr(option.size()) != "1") {
-            fmt::print(stderr,
-                       "{}: --max-peers {}: metadata of version v08 have room for one peer\n"
-                       "Leave the option out, or say --max-peers 1.\n",
-                       run.request.program, given.text.substr(option.size()));
-            return exit_usage;
-        }
+    command_words words = run.backend.meta(command, *on.row);
+    if (on.row->is_in_mesh && command == "create-md") {
+        words.push_back(given_max_peers(run).value_or(std::to_string(on.owner->hosts.size() - 1)));
     }
-    return 0;
+    return call(run, *on.owner, std::move(words), patience::extended);
 }
 
 // The metadata carry a random number that names the device; it survives being made anew.
 int create_metadata(const session& run, const subject& on, std::string_view command) {
-    if (const int refused = refuse_more_peers(run)) {
-        return refused;
+    if (const std::string peers = given_max_peers(run).value_or("1");
+        !on.row->is_in_mesh && peers != "1") {
+        fmt::print(stderr,
+                   "{}: --max-peers {}: metadata of version v08 have room for one peer\n"
+                   "Leave the option out, or say --max-peers 1.\n",
+                   run.request.program, peers);
+        return exit_usage;
     }
     run_request before =
         plain_request(*on.owner, run.backend.device_uuid(*on.row, std::nullopt), patience::brief);
@@ -340,6 +343,8 @@ int perform_on_resource(session& run, const command& what, const subject& on) {
         return list_if_adjustable(run, on);
     case action::with_connection:
         return refuse_apart_from_connection(run, what, on);
+    case action::forget_peer:
+        return forget_peer(run, on);
     case action::proxy:
         return tell_proxy(run, what, on);
     case action::new_resource:
@@ -360,7 +365,11 @@ int perform(session& run, const command& what, const subject& on) {
     }
     LOCKSTEP_CHECK(on.owner != nullptr);
     LOCKSTEP_CHECK(on.row != nullptr || !what.each_volume);
-    if (run.layout_83) {
+    if (on.owner->is_mesh() && on.owner->me != nullptr) {
+        if (const auto code = perform_in_mesh(run, what, on)) {
+            return *code;
+        }
+    } else if (run.layout_83) {
         if (const auto code = perform_83(run, what, on)) {
             return *code;
         }

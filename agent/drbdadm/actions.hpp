@@ -18,6 +18,17 @@ void print_status_head_83(const session& run);
 void print_status_foot_83();
 int print_status_83(const session& run, const config::resource& owner);
 
+// mesh_actions.cpp: nothing if it is done as for a pair.
+std::optional<int> perform_in_mesh(session& run, const command& what, const subject& on);
+int forget_peer(const session& run, const subject& on);
+// What brings the peers of the running resource, which may be null, to those that are configured.
+struct mesh_step {
+    stage when;
+    command_words words;
+};
+std::vector<mesh_step> plan_peers(const session& run, const config::resource& owner,
+                                  const config::resource* running);
+
 // adjust.cpp
 int perform_adjust(session& run, const subject& on);
 // Prints the resource's name if adjust would change anything.

@@ -109,7 +109,13 @@ public:
     }
 
     void volume(const volume_difference& what) {
-        if (what.detach) {
+        if (what.detach && what.wanted != nullptr && what.wanted->is_in_mesh &&
+            what.wanted->diskless()) {
+            command_words words = run_.backend.setup("detach", *what.running);
+            words.emplace_back("--diskless");
+            add(stage::prerequisite, "detach",
+                [words](session& run, config::resource& owner) { return call(run, owner, words); });
+        } else if (what.detach) {
             add_for_running("detach", *what.running);
         }
         if (what.remove_minor) {
@@ -135,6 +141,17 @@ public:
                 [](const session& run, const config::resource& owner, const config::volume& row) {
                     return resize_disk(run, owner, row, false);
                 });
+        }
+    }
+
+    // A disk needs to know its peers, also if they are not to be connected yet.
+    void peers(bool connects) {
+        for (const mesh_step& each : plan_peers(run_, owner_, now_)) {
+            if (connects || each.when < stage::net_prerequisite) {
+                add(each.when, each.words.at(1), [each](session& run, config::resource& owner) {
+                    return call(run, owner, each.words, patience::medium);
+                });
+            }
         }
     }
 
@@ -192,7 +209,9 @@ int list_if_adjustable(session& run, const subject& on) {
         fmt::print(stderr, "{}: {}\n", run.request.program, shown.error().text());
         return exit_exec_error;
     }
-    if (!compare(*on.owner, (*shown)->find_resource(on.owner->name)).nothing()) {
+    const config::resource* now = (*shown)->find_resource(on.owner->name);
+    if (!compare(*on.owner, now).nothing() ||
+        (on.owner->is_mesh() && !plan_peers(run, *on.owner, now).empty())) {
         fmt::print("{}\n", on.owner->name);
     }
     return 0;
@@ -205,6 +224,16 @@ int perform_adjust(session& run, const subject& on) {
         return exit_exec_error;
     }
     const config::resource* now = (*shown)->find_resource(on.owner->name);
+    const bool runs_otherwise = now != nullptr && now->me != nullptr &&
+                                (on.owner->is_mesh() ? now->me->node_id != on.owner->me->node_id
+                                                     : now->connections.size() > 1);
+    if (runs_otherwise) {
+        fmt::print(stderr,
+                   "{}: {} can't change its node-id, or between two hosts and more, while it runs\n"
+                   "Take it down first; for its metadata see replicas.md in the manual.\n",
+                   run.request.program, on.owner->name);
+        return exit_config_invalid;
+    }
     const resource_difference what = compare(*on.owner, now);
     planner plan(run, *on.owner, std::move(*shown), now);
     plan.resource(what);
@@ -213,7 +242,9 @@ int perform_adjust(session& run, const subject& on) {
             plan.volume(row);
         }
     }
-    if (!is_asked(run, "--skip-net")) {
+    if (on.owner->is_mesh()) {
+        plan.peers(!is_asked(run, "--skip-net"));
+    } else if (!is_asked(run, "--skip-net")) {
         plan.net(what);
     }
     return 0;

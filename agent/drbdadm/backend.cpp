@@ -1,4 +1,5 @@
 #include "agent/drbdadm/backend.hpp"
+#include "agent/drbdadm/mesh_peers.hpp"
 
 #include <fmt/format.h>
 
@@ -23,6 +24,10 @@ void add_options(command_words& words, options::section where, const config::opt
         words.push_back(row.value ? fmt::format("--{}={}", row.name, *row.value)
                                   : fmt::format("--{}", row.name));
     }
+}
+
+config::option_list options_of_disk(const config::volume& row) {
+    return row.is_in_mesh ? options_for(options::object::disk, row.disk_options) : row.disk_options;
 }
 
 std::string peer_text(const config::resource& owner) {
@@ -60,7 +65,22 @@ void backend::add_passed(command_words& words) const {
     }
 }
 
+command_words backend::numbered(std::string_view command, const command_words& arguments,
+                                const config::option_list& options) const {
+    command_words words = start(command);
+    words.insert(words.end(), arguments.begin(), arguments.end());
+    for (const config::option& row : options) {
+        words.push_back(fmt::format("--{}={}", row.name, *row.value));
+    }
+    return words;
+}
+
 command_words backend::new_resource(const config::resource& owner, scope how) const {
+    if (owner.is_mesh() && how != scope::change) {
+        return numbered(how == scope::create ? "new-resource" : "resource-options",
+                        {owner.name, how == scope::create ? *owner.me->node_id : "--set-defaults"},
+                        options_for(options::object::resource, owner.resource_options));
+    }
     command_words words = start(how == scope::create ? "new-resource" : "resource-options");
     words.push_back(owner.name);
     if (how == scope::reset) {
@@ -76,6 +96,9 @@ command_words backend::new_resource(const config::resource& owner, scope how) co
 command_words backend::new_minor(const config::resource& owner, const config::volume& row) const {
     command_words words = start("new-minor");
     words.insert(words.end(), {owner.name, minor_text(row), std::to_string(row.number)});
+    if (row.is_in_mesh && row.diskless()) {
+        words.emplace_back("--diskless");
+    }
     return words;
 }
 
@@ -83,7 +106,7 @@ command_words backend::attach(const config::volume& row) const {
     command_words words = start("attach");
     words.insert(words.end(), {minor_text(row), row.disk.value_or(""), row.metadata_device(),
                                row.meta_index.value_or("internal")});
-    add_options(words, options::section::disk, row.disk_options, false);
+    add_options(words, options::section::disk, options_of_disk(row), false);
     add_passed(words);
     return words;
 }
@@ -93,7 +116,7 @@ command_words backend::disk_options(const config::volume& row, scope how) const 
     words.push_back(minor_text(row));
     if (how == scope::reset) {
         words.emplace_back("--set-defaults");
-        add_options(words, options::section::disk, row.disk_options, true);
+        add_options(words, options::section::disk, options_of_disk(row), true);
     }
     add_passed(words);
     return words;
@@ -190,7 +213,8 @@ command_words backend::apply_al(const config::volume& row) const {
     if (index == "flexible") {
         index = "flex-external";
     }
-    return {names_.drbdmeta, minor_text(row), "v08", row.metadata_device(), index, "apply-al"};
+    return {names_.drbdmeta,       minor_text(row), row.is_in_mesh ? "v09" : "v08",
+            row.metadata_device(), index,           "apply-al"};
 }
 
 command_words backend::device_uuid(const config::volume& row,

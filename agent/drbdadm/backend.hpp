@@ -45,6 +45,10 @@ public:
     command_words wait_connect(const config::resource& owner, const config::volume& row,
                                bool stacked_mode) const;
     command_words show(const config::resource& owner) const;
+    // In the grammar of DRBD 9; without passed options.
+    command_words numbered(std::string_view command, const command_words& arguments,
+                           const config::option_list& options) const;
+    void add_passed(command_words& words) const;
     // COMMAND MINOR or COMMAND RESOURCE.
     command_words setup(std::string_view command, const config::volume& row) const;
     command_words setup(std::string_view command, const config::resource& owner) const;
@@ -69,7 +73,6 @@ public:
 private:
     command_words start(std::string_view command) const;
     command_words start(std::string_view command, const config::volume& row) const;
-    void add_passed(command_words& words) const;
 
     programs names_;
     std::vector<setup_option> passed_;

@@ -171,6 +171,7 @@ constexpr std::array table{
     for_experts(per_resource("new-path", with_connection)),
     for_experts(per_resource("del-peer", disconnect, passed_options::disconnect)),
     for_experts(per_resource("del-path", with_connection)),
+    for_experts(per_resource("forget-peer", forget_peer)),
 
     for_engine("before-resync-target", true),
     for_engine("after-resync-target", true),

@@ -54,6 +54,7 @@ enum class action : unsigned char {
     new_minor,
     del_minor,
     peer_role,
+    forget_peer,
     with_connection, // of DRBD 9: here a part of connect
     handler,
 };

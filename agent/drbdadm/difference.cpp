@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "agent/config/local_address.hpp"
+#include "agent/drbdadm/mesh_peers.hpp"
 #include "kernel/options/table.hpp"
 
 namespace lockstep::drbdadm {
@@ -68,7 +69,10 @@ volume_difference compare_volume(const config::volume& wanted, const config::vol
     if (has_disk(wanted)) {
         out.resize = !same_disk_option(wanted, running, "size");
         out.disk_options =
-            !same_options(options::section::disk, wanted.disk_options, running.disk_options);
+            wanted.is_in_mesh
+                ? !drbdadm::same_options(options::object::disk, wanted.disk_options,
+                                         running.disk_options)
+                : !same_options(options::section::disk, wanted.disk_options, running.disk_options);
     }
     return out;
 }
@@ -153,6 +157,11 @@ resource_difference compare(const config::resource& wanted, const config::resour
     static const std::vector<config::volume> none;
     out.volumes =
         compare_volumes(wanted.me->volumes, running->me == nullptr ? none : running->me->volumes);
+    if (wanted.is_mesh()) {
+        out.resource_options = !same_options(options::object::resource, wanted.resource_options,
+                                             running->resource_options);
+        return out;
+    }
     out.resource_options = !same_options(options::section::resource, wanted.resource_options,
                                          running->resource_options);
     out.connect = running->me == nullptr || !same_endpoints(wanted, *running);

@@ -103,6 +103,14 @@ bool caller_limits_time() {
 
 // Since 8.3.2 the engine says which peer it is about.
 const config::host_section* peer_of(const config::resource& owner) {
+    if (const char* const node_id = ::getenv("DRBD_PEER_NODE_ID");
+        node_id != nullptr && owner.is_mesh()) {
+        for (const auto& host : owner.hosts) {
+            if (host->node_id == node_id) {
+                return host.get();
+            }
+        }
+    }
     const char* address = ::getenv("DRBD_PEER_ADDRESS");
     const char* family = ::getenv("DRBD_PEER_AF");
     if (owner.peer != nullptr || address == nullptr || family == nullptr) {

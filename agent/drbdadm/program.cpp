@@ -234,6 +234,11 @@ result<subject> find_subject(const session& run, const std::string& name) {
         }
         on.row = nullptr;
     }
+    if (const char* const number = ::getenv("DRBD_VOLUME");
+        number != nullptr && what.action == action::handler && what.needs_volume &&
+        on.row == nullptr) {
+        on.row = config::find_target(run.doc, fmt::format("{}/{}", name, number)).row;
+    }
     auto& volumes = on.owner->me->volumes;
     if (what.needs_volume && on.row == nullptr && !volumes.empty() && volumes.front().implicit) {
         on.row = &volumes.front();
@@ -274,9 +279,24 @@ std::optional<int> stop_unconfigured(const session& run, const std::string& name
     return call(run, owner, run.backend.setup("down", owner), patience::medium);
 }
 
+// RESOURCE:PEER[/VOLUME], of a resource with several connections: the rest without the peer.
+std::string take_peer(session& run, const std::string& typed) {
+    const std::size_t colon = typed.find(':');
+    const config::resource* const owner = run.doc.find_resource(typed.substr(0, colon));
+    if (colon == std::string::npos || owner == nullptr || !owner->is_mesh()) {
+        return typed;
+    }
+    const std::size_t slash = std::min(typed.find('/', colon), typed.size());
+    run.request.peer = typed.substr(colon + 1, slash - colon - 1);
+    return owner->name + typed.substr(slash);
+}
+
 int perform_on_named(session& run) {
     int worst = 0;
-    for (const std::string& name : run.request.names) {
+    const auto given_peer = run.request.peer;
+    for (const std::string& typed : run.request.names) {
+        run.request.peer = given_peer;
+        const std::string name = take_peer(run, typed);
         const auto on = find_subject(run, name);
         if (!on) {
             if (const auto stopped = stop_unconfigured(run, name)) {

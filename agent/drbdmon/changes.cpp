@@ -1,4 +1,5 @@
 #include "agent/drbdmon/changes.hpp"
+#include "agent/drbdmon/peers.hpp"
 
 #include <algorithm>
 #include <array>
@@ -32,14 +33,19 @@ changes::states changes::states_of(const std::vector<control::snapshot>& now) {
     states all;
     for (const control::snapshot& each : now) {
         all[each.resource + " role"] = state::name(each.role);
-        all[each.resource + " peer"] = state::name(each.peer_role);
+        for (const control::snapshot* view : each.views()) {
+            all[each.resource + peer_suffix(*view) + " peer"] = state::name(view->peer_role);
+        }
         for (const control::volume_snapshot& volume : each.volumes) {
             const std::string name = each.volumes.size() == 1
                                          ? each.resource
                                          : fmt::format("{}/{}", each.resource, volume.volume);
-            all[name + " connection"] = state::name(volume.state.connection);
             all[name + " disk"] = state::name(volume.state.disk);
-            all[name + " peer's disk"] = state::name(volume.state.peer_disk);
+            for (const control::snapshot* view : each.views()) {
+                const state::volume_state& there = same_volume(*view, volume).state;
+                all[name + peer_suffix(*view) + " connection"] = state::name(there.connection);
+                all[name + peer_suffix(*view) + " peer's disk"] = state::name(there.peer_disk);
+            }
         }
     }
     return all;

@@ -8,6 +8,7 @@
 
 #include <fmt/format.h>
 
+#include "agent/drbdmon/peers.hpp"
 #include "agent/health/health.hpp"
 
 namespace lockstep::drbdmon {
@@ -77,7 +78,7 @@ line progress_of(const volume_snapshot& of, std::size_t columns) {
 }
 
 std::string_view connection_of(const snapshot& resource, const volume_snapshot& volume) {
-    return resource.has_net ? state::name(volume.state.connection) : "no peer";
+    return resource.has_net || resource.is_mesh ? state::name(volume.state.connection) : "no peer";
 }
 
 line row_of(const snapshot& resource, const volume_snapshot& volume, const std::string& name,
@@ -101,10 +102,13 @@ block block_of(const snapshot& resource, bool is_chosen, std::size_t columns) {
         const std::string name = resource.volumes.size() == 1
                                      ? resource.resource
                                      : fmt::format("{}/{}", resource.resource, each.volume);
-        made.lines.push_back(
-            row_of(resource, each, name, is_chosen ? look::chosen : colour, columns));
-        if (each.progress.running) {
-            made.lines.push_back(progress_of(each, columns));
+        for (const snapshot* view : resource.views()) {
+            const volume_snapshot& there = same_volume(*view, each);
+            made.lines.push_back(row_of(*view, there, name + peer_suffix(*view),
+                                        is_chosen ? look::chosen : colour, columns));
+            if (there.progress.running) {
+                made.lines.push_back(progress_of(there, columns));
+            }
         }
         if (!each.waiting_for.empty()) {
             const std::vector<line> why = wrapped(each.waiting_for, columns, look::warning);

@@ -302,6 +302,9 @@ constexpr auto table_of_9 = std::to_array<command_row>({
         .arguments(a_peer)
         .section(all_of(options::object::connection))
         .asks(command::new_peer),
+    row_maker("forget-peer", on_resource, "Frees the bitmaps of a node that is no peer any more.")
+        .arguments(a_peer)
+        .asks(command::forget_peer),
     row_maker("del-peer", on_resource, "Disconnects, and takes the peer away.")
         .arguments(a_peer)
         .options(force_options)

@@ -57,8 +57,11 @@ result<control::snapshot> what_is_meant(const session& now) {
     if (!seen) {
         return seen;
     }
-    const control::numbered_peer* peer = seen->named_peer();
-    if (asked.peer_node_id && (peer == nullptr || peer->node_id != asked.peer_node_id)) {
+    if (const control::snapshot* const view = seen->towards(asked.peer_node_id)) {
+        control::snapshot meant = *view;
+        meant.further.clear();
+        seen = std::move(meant);
+    } else if (asked.peer_node_id) {
         return fail("", "unknown connection", "drbdsetup show tells the node-id of the peer.",
                     code_invalid_request);
     }
@@ -138,9 +141,13 @@ int run_command_of_9(const session& now) {
     if (request == command::disconnect && !meant->has_net) {
         return exit_ok;
     }
-    return control::needs_minor(*request)
-               ? run_as(now, for_minor(now.asked, meant->volumes.front().minor), &run_change)
-               : run_change(now);
+    invocation passed = control::needs_minor(*request)
+                            ? for_minor(now.asked, meant->volumes.front().minor)
+                            : now.asked;
+    if (!meant->is_mesh) {
+        passed.peer_node_id.reset(); // an engine from before an upgrade would refuse it
+    }
+    return run_as(now, passed, &run_change);
 }
 
 } // namespace lockstep::drbdsetup

@@ -35,7 +35,7 @@ json device_json(const control::volume_snapshot& from) {
             {"client", from.client},
             // Not known counts as no, as in the original.
             {"open", from.open_is_known && from.open},
-            {"quorum", true},
+            {"quorum", from.has_quorum},
             {"size", from.size_sectors / 2},
             {"read", from.read_kib},
             {"written", from.written_kib},
@@ -140,20 +140,25 @@ json resource_json(const control::snapshot& from) {
             devices.back()["waiting-for"] = volume.waiting_for;
         }
     }
+    json connections = json::array();
+    for (const control::snapshot* view : from.views()) {
+        if (view->has_peer()) {
+            connections.push_back(connection_json(*view));
+        }
+    }
     const char ordering = from.volumes.empty() ? 'f' : from.volumes.front().write_ordering;
-    return {
-        {"name", from.resource},
-        {"node-id", from.numbered ? static_cast<int>(from.numbered->node_id) : -1},
-        {"role", state::name(from.role)},
-        {"suspended", from.suspended()},
-        {"suspended-user", from.suspended_user},
-        {"suspended-no-data", from.suspended_no_data},
-        {"suspended-fencing", from.suspended_fencing},
-        {"suspended-quorum", false},
-        {"force-io-failures", false},
-        {"write-ordering", control::write_ordering_word(ordering)},
-        {"devices", devices},
-        {"connections", from.has_peer() ? json::array({connection_json(from)}) : json::array()}};
+    return {{"name", from.resource},
+            {"node-id", from.numbered ? static_cast<int>(from.numbered->node_id) : -1},
+            {"role", state::name(from.role)},
+            {"suspended", from.suspended()},
+            {"suspended-user", from.suspended_user},
+            {"suspended-no-data", from.suspended_no_data},
+            {"suspended-fencing", from.suspended_fencing},
+            {"suspended-quorum", from.suspended_quorum},
+            {"force-io-failures", from.fails_io},
+            {"write-ordering", control::write_ordering_word(ordering)},
+            {"devices", devices},
+            {"connections", connections}};
 }
 
 template <class Options>
@@ -276,8 +281,10 @@ json shown_numbered(const control::snapshot& from, bool with_defaults) {
             put_options(added, "disk", settings_of_9(volume.disk, with_defaults));
         }
     }
-    if (node.peer) {
-        object["connections"].push_back(shown_connection(from, *node.peer, with_defaults));
+    for (const control::snapshot* view : from.views()) {
+        if (const control::numbered_peer* peer = view->named_peer()) {
+            object["connections"].push_back(shown_connection(*view, *peer, with_defaults));
+        }
     }
     return object;
 }

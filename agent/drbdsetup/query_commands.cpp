@@ -69,6 +69,16 @@ result<volume_view> view_of_minor(const session& now) {
     return volume_view{std::move(*state), copy};
 }
 
+std::string disks_text(const volume_view& of) {
+    std::string text = disk_text(of.volume);
+    for (const control::snapshot& towards : of.resource.further) {
+        if (const control::volume_snapshot* there = find_volume(towards, of.volume.minor)) {
+            text.insert(text.size() - 1, fmt::format("/{}", state::name(there->state.peer_disk)));
+        }
+    }
+    return text;
+}
+
 } // namespace
 
 format::superblock superblock_of(const control::volume_snapshot& from) {
@@ -93,7 +103,7 @@ int run_word(const session& now) {
     }
     const control::volume_snapshot& volume = view->volume;
     now.terminal.print(command == "cstate"   ? connection_text(volume)
-                       : command == "dstate" ? disk_text(volume)
+                       : command == "dstate" ? disks_text(*view)
                                              : role_text(volume));
     return exit_ok;
 }

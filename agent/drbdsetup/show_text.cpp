@@ -147,8 +147,10 @@ void show_numbered(shown& out, const control::snapshot& from, const control::num
         out.close();
     }
     out.close();
-    if (node.peer) {
-        show_connection(out, from, *node.peer);
+    for (const control::snapshot* view : from.views()) {
+        if (const control::numbered_peer* peer = view->named_peer()) {
+            show_connection(out, *view, *peer);
+        }
     }
     out.close();
     out.separate();

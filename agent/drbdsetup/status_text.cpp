@@ -90,8 +90,10 @@ public:
         for (const control::volume_snapshot& volume : from_.volumes) {
             device(volume);
         }
-        if (from_.has_peer()) {
-            connection();
+        for (const control::snapshot* view : from_.views()) {
+            if (view->has_peer()) {
+                connection(*view);
+            }
         }
         if (style_.in_words) {
             in_words();
@@ -104,8 +106,8 @@ private:
     void resource();
     void device(const control::volume_snapshot& volume);
     void device_statistics(const control::volume_snapshot& volume);
-    void connection();
-    void peer_device(const control::volume_snapshot& volume);
+    void connection(const control::snapshot& view);
+    void peer_device(const control::snapshot& view, const control::volume_snapshot& volume);
     void tell_reason(const std::string& waiting_for);
     void in_words();
     bool all_of_9() const { return style_.verbose && from_.numbered; }
@@ -142,8 +144,8 @@ void painter::resource() {
     if (style_.verbose || from_.suspended()) {
         field(4, "suspended", control::suspended_words(from_));
     }
-    if (all_of_9()) {
-        field(4, "force-io-failures", "no");
+    if (all_of_9() || from_.fails_io) {
+        field(4, "force-io-failures", from_.fails_io ? "yes" : "no");
     }
     if (style_.statistics && style_.verbose) {
         out_.end_line();
@@ -170,7 +172,9 @@ void painter::device(const control::volume_snapshot& volume) {
     }
     if (all_of_9()) {
         field(6, "backing_dev", control::backing_device_word(volume));
-        field(6, "quorum", "yes");
+    }
+    if (all_of_9() || !volume.has_quorum) {
+        field(6, "quorum", volume.has_quorum ? "yes" : "no");
     }
     // Worth a word: a Primary that nobody uses.
     const bool idle = from_.role == state::role::primary && volume.open_is_known && !volume.open;
@@ -216,46 +220,46 @@ void painter::tell_reason(const std::string& waiting_for) {
     }
 }
 
-void painter::connection() {
-    const bool connected = from_.connection >= state::connection::wf_report_params;
-    const control::numbered_peer* named = from_.named_peer();
+void painter::connection(const control::snapshot& view) {
+    const bool connected = view.connection >= state::connection::wf_report_params;
+    const control::numbered_peer* named = view.named_peer();
     out_.add(2, named != nullptr ? named->name : "peer");
     if (named != nullptr && style_.verbose) {
         field(6, "node-id", named->node_id);
     }
     if (style_.verbose || !connected) {
-        coloured(6, "connection", control::connection_word(from_.connection),
-                 shade_of_connection(from_.connection), true);
+        coloured(6, "connection", control::connection_word(view.connection),
+                 shade_of_connection(view.connection), true);
     }
     if (style_.verbose || connected) {
-        coloured(6, "role", state::name(from_.peer_role), shade_of(from_.peer_role), false);
+        coloured(6, "role", state::name(view.peer_role), shade_of(view.peer_role), false);
     }
     bool congested = false;
-    for (const control::volume_snapshot& volume : from_.volumes) {
+    for (const control::volume_snapshot& volume : view.volumes) {
         congested = congested || volume.congested;
     }
     if (style_.verbose || congested) {
         field(6, "congested", congested ? "yes" : "no");
     }
     if (all_of_9()) {
-        const control::in_flight sectors = control::in_flight_of(from_);
+        const control::in_flight sectors = control::in_flight_of(view);
         field(6, "ap-in-flight", sectors.application);
         field(6, "rs-in-flight", sectors.resync);
     }
-    if (style_.verbose && from_.peer_was_met) {
-        field(6, "read-lease", from_.read_lease_ms);
-        field(6, "peer-read-lease", from_.peer_read_lease_ms);
+    if (style_.verbose && view.peer_was_met) {
+        field(6, "read-lease", view.read_lease_ms);
+        field(6, "peer-read-lease", view.peer_read_lease_ms);
     }
     out_.end_line();
-    tell_reason(from_.link_waits_for);
+    tell_reason(view.link_waits_for);
     if (style_.verbose || style_.statistics || connected) {
-        for (const control::volume_snapshot& volume : from_.volumes) {
-            peer_device(volume);
+        for (const control::volume_snapshot& volume : view.volumes) {
+            peer_device(view, volume);
         }
     }
 }
 
-void painter::peer_device(const control::volume_snapshot& volume) {
+void painter::peer_device(const control::snapshot& view, const control::volume_snapshot& volume) {
     const state::connection replication = volume.state.connection;
     int indent = 4;
     if (style_.verbose || !alone_) {
@@ -263,7 +267,7 @@ void painter::peer_device(const control::volume_snapshot& volume) {
         indent = 8;
     }
     const state::connection usual =
-        from_.numbered ? state::connection::connected : state::connection::wf_report_params;
+        view.numbered ? state::connection::connected : state::connection::wf_report_params;
     if (style_.verbose || replication > usual) {
         coloured(indent, "replication", control::replication_word(replication),
                  shade_of_replication(replication), concerns_local_data(replication));
@@ -274,8 +278,8 @@ void painter::peer_device(const control::volume_snapshot& volume) {
         replication > state::connection::wf_report_params) {
         coloured(indent, "peer-disk", state::name(disk), shade_of(disk), false);
         indent = 8;
-        if (from_.numbered && disk == state::disk::diskless) {
-            field(indent, "peer-client", control::peer_is_client(from_, volume) ? "yes" : "no");
+        if (view.numbered && disk == state::disk::diskless) {
+            field(indent, "peer-client", control::peer_is_client(view, volume) ? "yes" : "no");
         }
         if (volume.progress.running && volume.progress.total_bits != 0) {
             field(indent, "done", control::percent_done(volume.progress));

@@ -86,6 +86,14 @@ wait_end reached(std::string_view command, const control::volume_snapshot& volum
     return done ? wait_end::done : wait_end::not_yet;
 }
 
+// The nodes of a mesh are connected before they choose a source, which may be a third one.
+bool awaits_resync(std::string_view command, const control::volume_snapshot& volume) {
+    const auto [worse, better] = std::minmax(volume.state.disk, volume.state.peer_disk);
+    return command == "wait-sync" && volume.state.connection >= state::connection::connected &&
+           worse >= state::disk::inconsistent && worse < better &&
+           better == state::disk::up_to_date;
+}
+
 const control::volume_snapshot* volume_in(const control::snapshot& state, std::uint32_t minor) {
     for (const control::volume_snapshot& volume : state.volumes) {
         if (volume.minor == minor) {
@@ -121,7 +129,15 @@ public:
                                     {},
                                     code_minor_invalid});
             }
-            if (finished(state->resource, *volume)) {
+            const auto is_finished = [&](const control::snapshot* view) {
+                const control::volume_snapshot* const there = volume_in(*view, now_.asked.minor);
+                const bool is_meant =
+                    !now_.asked.peer_node_id || view == state->towards(now_.asked.peer_node_id);
+                return !is_meant || there == nullptr ||
+                       (finished(state->resource, *there) &&
+                        !(state->is_mesh && awaits_resync(now_.asked.row->name, *there)));
+            };
+            if (std::ranges::all_of(state->views(), is_finished)) {
                 return exit_ok;
             }
             if (!deadline) {

@@ -1,4 +1,6 @@
 #include "agent/health/health.hpp"
+#include "kernel/control/protocol/promotion.hpp"
+#include "kernel/control/protocol/state_words.hpp"
 
 #include <algorithm>
 
@@ -150,11 +152,96 @@ health connected(const snapshot& of) {
     return {urgency::none, "Safe: both nodes have everything."};
 }
 
+// The peers towards which that holds for some volume: "beta, gamma".
+template <class Condition>
+std::string peers_where(const snapshot& of, Condition holds) {
+    std::string all;
+    for (const snapshot* view : of.views()) {
+        if (view->named_peer() != nullptr &&
+            any_volume(*view, [&](const volume_snapshot& each) { return holds(*view, each); })) {
+            all += (all.empty() ? "" : ", ") + view->named_peer()->name;
+        }
+    }
+    return all;
+}
+
+std::optional<health> stopped_mesh(const snapshot& of) {
+    const auto given_up = [&of](std::string_view why) {
+        return peers_where(of, [why](const snapshot& view, const volume_snapshot&) {
+            return view.gave_up == why;
+        });
+    };
+    if (is_primary(of) && !given_up("superseded").empty()) {
+        return health{urgency::at_once,
+                      "Other nodes have newer data, and this one serves nothing: end what uses it, "
+                      "drbdadm secondary --force, and drbdadm connect."};
+    }
+    if (const std::string who = given_up("split-brain"); !who.empty()) {
+        return health{urgency::at_once,
+                      fmt::format("This node and {} have written apart: somebody has to say whose "
+                                  "changes are lost, by drbdadm connect --discard-my-data there.",
+                                  who)};
+    }
+    if (any_volume(of, [](const volume_snapshot& each) { return !each.has_quorum; })) {
+        return health{urgency::at_once, "No quorum: this node serves nothing until more of the "
+                                        "others are connected, with their disks."};
+    }
+    if (of.suspended()) {
+        return frozen(of);
+    }
+    if (any_volume(of, lacks_disk)) {
+        return health{urgency::at_once,
+                      fmt::format("One copy less: {} is missing here. Mend it, and drbdadm attach.",
+                                  names_of(of, lacks_disk))};
+    }
+    if (control::promotion_of(of).score == 0) {
+        return health{urgency::at_once,
+                      "No node that can be reached has current data. For a new resource: drbdadm "
+                      "primary --force, on the node whose disk is to count."};
+    }
+    return std::nullopt;
+}
+
+health of_mesh(const snapshot& of) {
+    if (const auto stopped = stopped_mesh(of)) {
+        return *stopped;
+    }
+    const std::string away = peers_where(of, [](const snapshot&, const volume_snapshot& each) {
+        return each.state.connection < connection::connected;
+    });
+    if (!away.empty()) {
+        return {urgency::soon,
+                fmt::format("Not connected: {}. The loss of one more node may stop the service.",
+                            away)};
+    }
+    if (any_volume(of, is_behind)) {
+        std::string progress;
+        for (const snapshot* view : of.views()) {
+            progress += progress_of(*view);
+        }
+        return {urgency::soon, fmt::format("This copy is being brought up to date{}.", progress)};
+    }
+    const std::string behind =
+        peers_where(of, [](const snapshot& view, const volume_snapshot& each) {
+            return each.state.peer_disk != disk::up_to_date && !control::peer_is_client(view, each);
+        });
+    if (!behind.empty()) {
+        return {
+            urgency::soon,
+            fmt::format("Without a disk that has everything: {}. drbdadm status there says more.",
+                        behind)};
+    }
+    return {urgency::none, "Safe: all nodes are connected, and each disk has everything."};
+}
+
 } // namespace
 
 health health_of(const snapshot& of) {
     if (of.volumes.empty()) {
         return {urgency::at_once, "It has no volume: drbdadm up."};
+    }
+    if (of.is_mesh) {
+        return of_mesh(of);
     }
     if (of.gave_up == "superseded") {
         return {

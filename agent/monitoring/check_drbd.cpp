@@ -50,6 +50,12 @@ words states_of(const control::snapshot& resource) {
         all.emplace_back(state::name(each.state.disk));
         all.emplace_back(state::name(each.state.peer_disk));
     }
+    for (const control::snapshot& view : resource.further) {
+        for (const control::volume_snapshot& each : view.volumes) {
+            all.emplace_back(state::name(each.state.connection));
+            all.emplace_back(state::name(each.state.peer_disk));
+        }
+    }
     return all;
 }
 

@@ -124,8 +124,11 @@ void add_peer_volume(metrics& to, const volume_snapshot& from, const std::string
 }
 
 void add_connection(metrics& to, const snapshot& from, const std::string& name) {
-    // A resource has one peer, which status calls by these words as well.
-    const std::string peer = name + ",conn_name=\"peer\",peer_node_id=\"0\"";
+    // The peer of a pair has no name, and status calls it by these words as well.
+    const control::numbered_peer* const named = from.is_mesh ? from.named_peer() : nullptr;
+    const std::string peer = fmt::format(R"({},conn_name="{}",peer_node_id="{}")", name,
+                                         named != nullptr ? label_text(named->name) : "peer",
+                                         named != nullptr ? named->node_id : 0);
     std::uint64_t application = 0;
     std::uint64_t resync = 0;
     bool congested = false;
@@ -149,6 +152,7 @@ void add_volume(metrics& to, const volume_snapshot& from, const std::string& nam
         fmt::format("{},volume=\"{}\",minor=\"{}\"", name, from.volume, from.minor);
     const bool is_diskless = from.state.disk == state::disk::diskless;
     to.word("drbd_device_state", "State of the disk", labels, disks, state::name(from.state.disk));
+    to.flag("drbd_device_quorum", "Whether enough nodes are connected", labels, from.has_quorum);
     to.flag("drbd_device_client", "Whether it is without a disk by intention", labels, from.client);
     to.flag("drbd_device_unintentionaldiskless", "Whether it has lost its disk", labels,
             is_diskless && !from.client);
@@ -226,8 +230,10 @@ std::string metrics_text(const node_view& now) {
         const std::string name = fmt::format("name=\"{}\"", label_text(each.resource));
         all.flag("lockstep_engine_answers", "Whether the engine of a resource answers", name, true);
         add_resource(all, each, name);
-        if (each.has_net) {
-            add_connection(all, each, name);
+        for (const snapshot* view : each.views()) {
+            if (view->has_net || (view->is_mesh && view->has_peer())) {
+                add_connection(all, *view, name);
+            }
         }
         for (const volume_snapshot& volume : each.volumes) {
             add_volume(all, volume, name);

@@ -2,6 +2,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "agent/drbdmon/peers.hpp"
 #include "agent/health/health.hpp"
 
 namespace lockstep::monitoring {
@@ -13,7 +14,11 @@ using json = nlohmann::json;
 json volume_for_page(const control::snapshot& resource, const control::volume_snapshot& from) {
     json entry;
     entry["minor"] = from.minor;
-    entry["connection"] = resource.has_net ? state::name(from.state.connection) : "no peer";
+    if (resource.is_mesh && resource.named_peer() != nullptr) {
+        entry["peer"] = resource.named_peer()->name;
+    }
+    entry["connection"] =
+        resource.has_net || resource.is_mesh ? state::name(from.state.connection) : "no peer";
     entry["disk"] = state::name(from.state.disk);
     entry["peerDisk"] = state::name(from.state.peer_disk);
     entry["writtenKib"] = from.written_kib;
@@ -51,7 +56,10 @@ std::string page_state(const drbdmon::scene& now) {
         resources.push_back(
             resource_for_page(each.resource, state::name(each.role), health_of(each)));
         for (const control::volume_snapshot& volume : each.volumes) {
-            resources.back()["volumes"].push_back(volume_for_page(each, volume));
+            for (const control::snapshot* view : each.views()) {
+                resources.back()["volumes"].push_back(
+                    volume_for_page(*view, drbdmon::same_volume(*view, volume)));
+            }
         }
     }
     return all.dump(-1, ' ', false, json::error_handler_t::replace);

@@ -1,4 +1,5 @@
 #include "daemon/arbiter/arbiter.hpp"
+#include "daemon/arbiter/mesh_arbiter.hpp"
 
 #include <algorithm>
 
@@ -7,7 +8,13 @@ namespace lockstep::arbiter {
 // One resource's way to the rest of the arbiter.
 struct arbiter::seat final : resource_ports {
     seat(arbiter& in, const resource_settings& settings)
-        : of(in), name(settings.name), device(settings.fencing_device), resource(settings, *this) {}
+        : of(in), name(settings.name), device(settings.fencing_device) {
+        if (settings.mesh.empty()) {
+            resource = &pair.emplace(settings, *this);
+        } else {
+            resource = &mesh.emplace(settings, *this);
+        }
+    }
 
     const resource_record* record() const override { return of.book_.committed_resource(name); }
     const node_set& members() const override { return of.book_.members(); }
@@ -27,7 +34,9 @@ struct arbiter::seat final : resource_ports {
     const std::string name;
     bool device;
     instant wakes = never;
-    resource_arbiter resource;
+    std::optional<resource_arbiter> pair;
+    std::optional<mesh_arbiter> mesh;
+    role_arbiter* resource = nullptr; // the one of these that there is
 };
 
 arbiter::arbiter(node_id self, const std::optional<ledger_state>& kept, std::uint64_t nonce,
@@ -38,9 +47,9 @@ arbiter::~arbiter() = default;
 
 void arbiter::serve(const resource_settings& settings) {
     auto& place = seats_[settings.name];
-    if (place) {
+    if (place && place->pair.has_value() == settings.mesh.empty()) {
         place->device = settings.fencing_device;
-        place->resource.configure(settings);
+        place->resource->configure(settings);
         take_up();
     } else {
         const auto kept = book_.state().resources.find(settings.name);
@@ -57,15 +66,21 @@ void arbiter::serve_no_more(const std::string& resource) {
 }
 
 // Whatever is told to one of them, it may be the first after a standstill.
-resource_arbiter* arbiter::find(const std::string& name) {
+role_arbiter* arbiter::find(const std::string& name) {
     look_at_clock();
     const auto found = seats_.find(name);
-    return found != seats_.end() ? &found->second->resource : nullptr;
+    return found != seats_.end() ? found->second->resource : nullptr;
 }
 
-const resource_arbiter* arbiter::resource(const std::string& name) const {
+resource_arbiter* arbiter::find_pair(const std::string& name) {
+    look_at_clock();
     const auto found = seats_.find(name);
-    return found != seats_.end() ? &found->second->resource : nullptr;
+    return found != seats_.end() && found->second->pair ? &*found->second->pair : nullptr;
+}
+
+const role_arbiter* arbiter::resource(const std::string& name) const {
+    const auto found = seats_.find(name);
+    return found != seats_.end() ? found->second->resource : nullptr;
 }
 
 // --- the group and the disk ---
@@ -94,11 +109,11 @@ void arbiter::alone() {
 
 void arbiter::delivered(node_id from, const message& what) {
     if (const auto* asked = std::get_if<outdate_request>(&what)) {
-        if (resource_arbiter* const resource = find(asked->resource)) {
+        if (resource_arbiter* const resource = find_pair(asked->resource)) {
             resource->told(from, *asked);
         }
     } else if (const auto* done = std::get_if<outdate_answer>(&what)) {
-        if (resource_arbiter* const resource = find(done->resource)) {
+        if (resource_arbiter* const resource = find_pair(done->resource)) {
             resource->told(from, *done);
         }
     } else {
@@ -135,16 +150,16 @@ void arbiter::take_up() {
     look_at_clock();
     if (std::exchange(moved_, false)) {
         for (auto& [name, each] : seats_) {
-            each->resource.view_moved();
+            each->resource->view_moved();
         }
     }
     for (const auto& [name, accepted] : std::exchange(judged_, {})) {
-        if (resource_arbiter* const resource = find(name)) {
+        if (role_arbiter* const resource = find(name)) {
             resource->judged(accepted);
         }
     }
     for (const std::string& name : std::exchange(committed_, {})) {
-        if (resource_arbiter* const resource = find(name)) {
+        if (role_arbiter* const resource = find(name)) {
             resource->record_committed();
         }
     }
@@ -171,7 +186,7 @@ void arbiter::ask_to_fence(node_id node) {
 // cannot go on without.
 void arbiter::fence_to_decide() {
     const bool wanted = std::any_of(seats_.begin(), seats_.end(), [](const auto& each) {
-        return each.second->device && each.second->resource.wants_majority();
+        return each.second->device && each.second->pair && each.second->pair->wants_majority();
     });
     if (!wanted) {
         return;
@@ -195,7 +210,9 @@ void arbiter::fenced(node_id node, bool done) {
 
 void arbiter::tell_fenced(node_id node, bool done) {
     for (auto& [name, each] : seats_) {
-        each->resource.fenced(node, done);
+        if (each->pair) {
+            each->pair->fenced(node, done);
+        }
     }
 }
 
@@ -220,7 +237,9 @@ void arbiter::look_at_clock() {
     const standstill missed{wakes_, now - wakes_ + second};
     wakes_ = never;
     for (auto& [name, each] : seats_) {
-        each->resource.stood_still(missed);
+        if (each->pair) {
+            each->pair->stood_still(missed);
+        }
         each->wakes = each->wakes == never ? never : std::max(each->wakes, now);
     }
 }
@@ -229,21 +248,21 @@ void arbiter::timer() {
     look_at_clock();
     for (auto& [name, each] : seats_) {
         if (each->wakes <= ports_.now()) {
-            each->resource.timer();
+            each->resource->timer();
         }
     }
     take_up();
 }
 
 void arbiter::abandon(const std::string& resource) {
-    if (resource_arbiter* const found = find(resource)) {
+    if (role_arbiter* const found = find(resource)) {
         found->abandon();
     }
     take_up();
 }
 
 void arbiter::part(const std::string& resource, bool wanted) {
-    if (resource_arbiter* const found = find(resource)) {
+    if (role_arbiter* const found = find(resource)) {
         found->part(wanted);
     }
     take_up();
@@ -252,7 +271,7 @@ void arbiter::part(const std::string& resource, bool wanted) {
 // --- one resource's events ---
 
 void arbiter::engine(const std::string& resource, const engine_facts& now) {
-    if (resource_arbiter* const found = find(resource)) {
+    if (role_arbiter* const found = find(resource)) {
         found->engine(now);
     }
     take_up();
@@ -260,77 +279,79 @@ void arbiter::engine(const std::string& resource, const engine_facts& now) {
 
 void arbiter::fence_asked(const std::string& resource, std::uint64_t request, fence_cause cause,
                           std::uint64_t link) {
-    if (resource_arbiter* const found = find(resource)) {
+    if (resource_arbiter* const found = find_pair(resource)) {
         found->fence_asked(request, cause, link);
+    } else if (seats_.contains(resource)) {
+        ports_.answer(resource, request, fence_answer::void_now);
     }
     take_up();
 }
 
 void arbiter::fence_given_up(const std::string& resource, std::uint64_t request) {
-    if (resource_arbiter* const found = find(resource)) {
+    if (resource_arbiter* const found = find_pair(resource)) {
         found->fence_given_up(request);
     }
     take_up();
 }
 
 void arbiter::outdated(const std::string& resource, bool done) {
-    if (resource_arbiter* const found = find(resource)) {
+    if (resource_arbiter* const found = find_pair(resource)) {
         found->outdated(done);
     }
     take_up();
 }
 
 void arbiter::promoted(const std::string& resource, bool done) {
-    if (resource_arbiter* const found = find(resource)) {
+    if (role_arbiter* const found = find(resource)) {
         found->promoted(done);
     }
     take_up();
 }
 
 void arbiter::peer_noted(const std::string& resource) {
-    if (resource_arbiter* const found = find(resource)) {
+    if (resource_arbiter* const found = find_pair(resource)) {
         found->peer_noted();
     }
     take_up();
 }
 
 void arbiter::peer_checked(const std::string& resource, bool answered) {
-    if (resource_arbiter* const found = find(resource)) {
+    if (resource_arbiter* const found = find_pair(resource)) {
         found->peer_checked(answered);
     }
     take_up();
 }
 
 void arbiter::want_primary(const std::string& resource, bool wanted, bool by_hand) {
-    if (resource_arbiter* const found = find(resource)) {
+    if (role_arbiter* const found = find(resource)) {
         found->want_primary(wanted, by_hand);
     }
     take_up();
 }
 
 void arbiter::steps_down(const std::string& resource, bool begun) {
-    if (resource_arbiter* const found = find(resource)) {
+    if (role_arbiter* const found = find(resource)) {
         found->steps_down(begun);
     }
     take_up();
 }
 
 void arbiter::link_dropped(const std::string& resource) {
-    if (resource_arbiter* const found = find(resource)) {
+    if (role_arbiter* const found = find(resource)) {
         found->link_dropped();
     }
     take_up();
 }
 
 void arbiter::connect_failed(const std::string& resource) {
-    if (resource_arbiter* const found = find(resource)) {
+    if (resource_arbiter* const found = find_pair(resource)) {
         found->connect_failed();
     }
     take_up();
 }
 
 void arbiter::demoted(const std::string& resource) {
-    if (resource_arbiter* const found = find(resource)) {
+    if (role_arbiter* const found = find(resource)) {
         found->demoted();
     }
     take_up();

@@ -74,7 +74,7 @@ public:
     // --- what is known ---
 
     ledger& book() { return book_; }
-    const resource_arbiter* resource(const std::string& name) const;
+    const role_arbiter* resource(const std::string& name) const;
     bool is_off(node_id node) const { return off_.contains(node); } // for certain
 
 private:
@@ -89,7 +89,8 @@ private:
     void judged(std::string_view resource, bool accepted) override;
     void problem(const std::string& what) override { ports_.problem(what); }
 
-    resource_arbiter* find(const std::string& name);
+    role_arbiter* find(const std::string& name);
+    resource_arbiter* find_pair(const std::string& name);
     void look_at_clock();
     void take_up();
     void ask_to_fence(node_id node);

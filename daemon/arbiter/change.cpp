@@ -87,6 +87,10 @@ bool apply(resource_record& to, const join_set& by, const circumstances& now) {
     return true;
 }
 
+bool apply(resource_record& to, const join_by_quorum&, const circumstances& now) {
+    return to.in_sync.insert(now.proposer).second;
+}
+
 bool apply(resource_record& to, const claim& by, const circumstances& now) {
     if (!to.in_sync.contains(now.proposer) || !primary_gives_way(to, now)) {
         return false;
@@ -199,6 +203,7 @@ std::string text(const change& what) {
             [](const found_set& it) { return fmt::format("first member {}", it.member); },
             [](const leave_set& it) { return fmt::format("leave {}", it.node); },
             [](const join_set& it) { return fmt::format("join {}", it.node); },
+            [](const join_by_quorum&) { return std::string("join by quorum"); },
             [](const claim& it) {
                 return fmt::format("claim{}{}", it.alone ? " alone" : "",
                                    it.by_hand ? " by hand" : "");

@@ -29,6 +29,9 @@ struct leave_set {
 struct join_set {
     node_id node = 0;
 };
+// The proposer has them, by the word of a quorum of engines: for a resource with more than two
+// hosts.
+struct join_by_quorum {};
 // The proposer becomes primary. `alone`: and the only member, for it has lost the others.
 // `by_hand`: somebody wants it there.
 struct claim {
@@ -57,7 +60,7 @@ struct set_nodes {
 struct finish_nodes {};
 
 using change = std::variant<create_resource, remove_resource, found_set, leave_set, join_set, claim,
-                            resign, set_held, move_to, set_nodes, finish_nodes>;
+                            resign, set_held, move_to, set_nodes, finish_nodes, join_by_quorum>;
 
 // What a proposal's judges look at besides the record.
 struct circumstances {

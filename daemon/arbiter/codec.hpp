@@ -16,10 +16,15 @@ namespace lockstep::arbiter {
 // The newest that this version writes, and the oldest that it reads. A test builds daemons of a
 // later version, to have both in one cluster.
 #ifndef LOCKSTEP_CODEC_FORMAT
-#define LOCKSTEP_CODEC_FORMAT 1
+#define LOCKSTEP_CODEC_FORMAT 2
 #endif
 constexpr std::uint8_t codec_format = LOCKSTEP_CODEC_FORMAT;
 constexpr std::uint8_t codec_format_oldest = 1;
+// It has one more kind of change. The state is the same, and stays one that older versions read.
+constexpr std::uint8_t codec_format_of_mesh = 2;
+constexpr std::uint8_t state_format(std::uint8_t of_group = codec_format) {
+    return of_group == codec_format_of_mesh ? 1 : of_group;
+}
 // Names of resources, as drbd.conf allows them, and lists: more is not believed.
 constexpr std::size_t name_bytes_max = 127;
 constexpr std::size_t entries_max = 10'000;
@@ -28,7 +33,7 @@ constexpr std::size_t entries_max = 10'000;
 std::vector<std::byte> encode(const message& what, std::uint8_t format = codec_format);
 result<message> decode_message(const_byte_span bytes);
 
-std::vector<std::byte> encode(const ledger_state& state, std::uint8_t format = codec_format);
+std::vector<std::byte> encode(const ledger_state& state, std::uint8_t format = state_format());
 result<ledger_state> decode_state(const_byte_span bytes);
 
 } // namespace lockstep::arbiter

@@ -428,6 +428,9 @@ bool ledger::judge(const proposal& what) {
 }
 
 bool ledger::propose(const std::string& resource, const change& what) {
+    if (std::holds_alternative<join_by_quorum>(what) && format() < codec_format_of_mesh) {
+        return false;
+    }
     const auto found = state_.resources.find(resource);
     const bool is_new = found == state_.resources.end();
     if (!open() || (!is_new && committed_resource(resource) == nullptr)) {

@@ -13,10 +13,11 @@
 #include "daemon/arbiter/lost_peer.hpp"
 #include "daemon/arbiter/peer_link.hpp"
 #include "daemon/arbiter/resource_ports.hpp"
+#include "daemon/arbiter/role_arbiter.hpp"
 
 namespace lockstep::arbiter {
 
-class resource_arbiter {
+class resource_arbiter final : public role_arbiter {
 public:
     resource_arbiter(resource_settings settings, resource_ports& ports);
     resource_arbiter(const resource_arbiter&) = delete; // its parts know its settings
@@ -24,24 +25,23 @@ public:
 
     // --- what happens ---
 
-    void engine(const engine_facts& now);
+    void engine(const engine_facts& now) override;
     // The handler asks, and waits; or waits no longer. It may be faster than what the engine says
     // of its link.
     // link: the engine's number of the connection that it is about; 0: not told.
     void fence_asked(std::uint64_t request, fence_cause cause, std::uint64_t link = 0);
     void fence_given_up(std::uint64_t request);
-    void record_committed();
-    void view_moved();
-    // Our last proposal is void, or is the record now, which is not committed yet.
-    void judged(bool accepted);
+    void record_committed() override;
+    void view_moved() override;
+    void judged(bool accepted) override;
     void told(node_id from, const outdate_request& what);
     void told(node_id from, const outdate_answer& what);
     // The engine's disk is outdated, as engine() has said meanwhile; or that could not be done. To
     // each command.
     void outdated(bool done);
     void fenced(node_id node, bool done);
-    void promoted(bool done);
-    void timer();
+    void promoted(bool done) override;
+    void timer() override;
     // The engine has heard that its peer is out, or did not hear it.
     void peer_noted();
     // The peer has answered the engine; or not, or the engine can't ask.
@@ -51,50 +51,22 @@ public:
 
     // --- what is wanted ---
 
-    // This node is to be primary, as the placement says or, `by_hand`, a person; or is not any
-    // more.
-    void want_primary(bool wanted, bool by_hand = false);
-    // The daemon itself demotes the engine, which is no wish of a person's; or could not do it.
-    void steps_down(bool begun);
-    // The engine has done what it was told to by demote_with_errors.
-    void demoted();
-    // The same of drop_link, or it could not do it.
-    void link_dropped();
+    void want_primary(bool wanted, bool by_hand = false) override;
+    void steps_down(bool begun) override;
+    void demoted() override;
+    void link_dropped() override;
     void connect_failed();
-    // A Primary that waits for a majority is not to wait any longer: whoever waits for it gets
-    // errors.
-    void abandon();
-    // This node leaves its peer, or stays with it.
-    void part(bool wanted);
-    void configure(const resource_settings& settings); // of the same resource
+    void abandon() override;
+    void part(bool wanted) override;
+    void configure(const resource_settings& settings) override;
     // Something is asked for that only a majority can give.
     bool wants_majority() const { return wanted_ || questions_.about_peer(); }
 
     // --- what is known ---
 
-    // What this node waits for before it is primary, or before its writes go on: the first of them.
-    enum class reason : std::uint8_t {
-        nothing,
-        not_wanted,
-        no_engine,
-        no_majority,        // or its record is not committed yet
-        other_primary,      // in the view
-        link_shows_primary, // whatever the record says
-        not_in_sync,        // the record is without this node
-        disk,               // that of the engine is not UpToDate
-        link,               // is to be dropped first
-        commit,             // of what was proposed
-        lease,              // that of the primary before may not have run out
-        promotion,          // the engine is at it
-        outdating,          // the peer is asked to
-        fencing,            // the device is at work
-        peer_data,          // the peer may have more than this node, which has been off
-    };
-    reason waits_for() const { return waits_for_; }
-    // It was told to promote the engine, and that has not ended: the device may not be there yet.
-    bool is_promoting() const { return commanded_; }
-    // Its disk has what was flushed, and that is enough once the peer has lost its power, too.
-    bool may_follow_peer() const;
+    reason waits_for() const override { return waits_for_; }
+    bool is_promoting() const override { return commanded_; }
+    bool may_follow_peer() const override;
 
 private:
     // Each does the first thing that is due, and says whether it was something to wait for.

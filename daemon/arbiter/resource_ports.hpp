@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include "daemon/arbiter/change.hpp"
 #include "daemon/arbiter/message.hpp"
@@ -33,6 +34,17 @@ struct standstill {
     }
 };
 
+// Of an engine with several peers. A set of them has a bit for each node-id of drbd.conf.
+struct mesh_facts {
+    std::uint32_t connected = 0;
+    std::uint32_t up_to_date = 0;
+    bool some_stand_alone = false;
+    bool was_superseded = false; // for that reason
+    instant unsettled = 0;       // when a link was lost last, or the disks here became UpToDate
+
+    friend bool operator==(const mesh_facts&, const mesh_facts&) = default;
+};
+
 // What the engine of this node says of itself and of its link.
 struct engine_facts {
     bool running = false;
@@ -59,8 +71,17 @@ struct engine_facts {
     instant separated = 0;        // since when there is no link
     // For so long the engine of the last peer completes reads after that; 0: nobody knows.
     instant peer_lease = 0;
+    bool lacks_quorum = false; // by its own count
+    mesh_facts mesh{};
 
     friend bool operator==(const engine_facts&, const engine_facts&) = default;
+};
+
+// Another host of a resource that has more than two.
+struct mesh_host {
+    node_id node = 0;      // 0: corosync has none of its name
+    std::uint32_t bit = 0; // in mesh_facts
+    bool has_disk = true;
 };
 
 struct resource_settings {
@@ -80,6 +101,7 @@ struct resource_settings {
     // After an outage of all: for so long the peer may take to be back, before it is turned off for
     // a promotion that nobody asked for by hand.
     instant peer_boots_within = 0;
+    std::vector<mesh_host> mesh{}; // in the place of `peer`
 };
 
 // What fence-peer tells the engine: the exit codes of DRBD's handlers.

@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <cstdlib>
 
 #include <fmt/format.h>
 
@@ -27,6 +28,10 @@ public:
           command_(handler_of(resource, "fence-peer")), into_(into) {}
 
     void run() {
+        if (its_.is_mesh()) {
+            check_quorum();
+            return;
+        }
         check_policy();
         if (fencing_of(its_) == options::fencing::dont_care) {
             return; // no handler is called
@@ -42,6 +47,25 @@ public:
     }
 
 private:
+    void check_quorum() {
+        const config::option* const given =
+            config::find_last_option(its_.resource_options, "quorum");
+        const std::string votes = given != nullptr ? given->value.value_or("off") : "off";
+        const auto disks = std::ranges::count_if(its_.hosts, [](const auto& host) {
+            return !std::ranges::all_of(host->volumes, &config::volume::diskless);
+        });
+        if (votes != "majority" && votes != "all" &&
+            std::strtol(votes.c_str(), nullptr, 10) <= disks / 2) {
+            error(fmt::format(
+                      "quorum is {}: when links are lost two nodes may write, each for itself",
+                      votes),
+                  "options { quorum majority; }");
+        } else if (votes != "majority" && by_ == manager::lockstepd) {
+            error(fmt::format("quorum is {}, with which the daemons promote nothing", votes),
+                  "options { quorum majority; }");
+        }
+    }
+
     void check_policy() {
         switch (fencing_of(its_)) {
         case options::fencing::dont_care:

@@ -148,6 +148,7 @@ void resource_view::set(engine& of, const event_line& event) {
         break;
     case event_object::device:
         set_disk(of.disks[*event.volume], event.field("disk"));
+        set_if_told(of.disks[*event.volume].lacks_quorum, event, "quorum", "no");
         if (const auto minor = number_of(event, "minor")) {
             of.minors[*event.volume] = *minor;
         }
@@ -244,6 +245,20 @@ bool resource_view::is_connected(const engine& known_engine) {
     });
 }
 
+arbiter::mesh_facts resource_view::mesh_of(const engine& known_engine) {
+    arbiter::mesh_facts now;
+    for (const auto& [number, other] : known_engine.peers) {
+        const std::uint32_t bit = number < 32 ? 1U << number : 0;
+        const bool is_good =
+            some_and_all(other.volumes, [](const auto& each) { return each.second.up_to_date; });
+        now.connected |= other.is_linked ? bit : 0;
+        now.up_to_date |= other.is_linked && is_good ? bit : 0;
+        now.some_stand_alone |= other.stands_alone;
+        now.was_superseded |= other.superseded;
+    }
+    return now;
+}
+
 engine_facts resource_view::state_of(const engine& known_engine) {
     engine_facts now;
     now.running = true;
@@ -277,6 +292,8 @@ engine_facts resource_view::state_of(const engine& known_engine) {
     }
     now.split_brain = known_engine.split_brain;
     now.started = known_engine.started;
+    now.lacks_quorum = std::ranges::any_of(
+        known_engine.disks, [](const auto& each) { return each.second.lacks_quorum; });
     return now;
 }
 
@@ -308,6 +325,12 @@ void resource_view::look(const std::string& resource, instant now) {
     // What is gone with the connection counts until there is another one.
     const auto lease = found != engines_.end() ? lease_of(found->second) : std::nullopt;
     facts.peer_lease = lease.value_or(past.facts.peer_lease);
+    if (found != engines_.end() && found->second.peers.size() > 1) {
+        facts.mesh = mesh_of(found->second);
+        const bool is_unsettled = (past.facts.mesh.connected & ~facts.mesh.connected) != 0 ||
+                                  (facts.up_to_date && !past.facts.up_to_date);
+        facts.mesh.unsettled = is_unsettled ? now : past.facts.mesh.unsettled;
+    }
     past.linked = linked;
     past.facts = facts;
     changed_.insert(resource);

@@ -48,6 +48,7 @@ private:
         bool up_to_date = false;
         bool maybe_up_to_date = false;
         bool consistent = false;
+        bool lacks_quorum = false;
     };
     struct volume_link {
         bool replicates = false;
@@ -94,6 +95,7 @@ private:
     static void set_disk(volume_disk& disk, const std::string* word); // null: not told
     static void remove(engine& of, const event_line& event);
     static bool is_connected(const engine& known_engine);
+    static arbiter::mesh_facts mesh_of(const engine& known_engine);
     static engine_facts state_of(const engine& known_engine);
     static std::optional<instant> lease_of(const engine& known_engine);
 

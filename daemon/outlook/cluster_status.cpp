@@ -36,6 +36,9 @@ cluster_status::resource resource_of(const json& from) {
     resource.promotion = from.value("promotion", "");
     resource.protects = from.value("protects", true);
     resource.recorded = from.contains("record");
+    if (from.contains("has-all-hosts")) {
+        resource.has_all_hosts = from.at("has-all-hosts").get<bool>();
+    }
     std::vector<std::uint32_t> in_sync;
     if (resource.recorded) {
         from.at("record").at("held").get_to(resource.held);

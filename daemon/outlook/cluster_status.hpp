@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -37,6 +38,7 @@ struct cluster_status {
             promotion; // as in lockstep.conf; empty: this node has no replica, and can't tell
         bool protects = true; // one Primary, protocol C, fencing resource-and-stonith
         std::vector<replica> replicas;
+        std::optional<bool> has_all_hosts{}; // of a mesh that this node belongs to
     };
 
     std::string self;

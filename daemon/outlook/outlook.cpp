@@ -44,6 +44,16 @@ std::optional<outlook> short_of_votes(const cluster_status& cluster, const std::
 
 outlook with_two_copies(const cluster_status& cluster, const cluster_status::resource& resource,
                         const replica& primary, const replica& other) {
+    if (!resource.has_all_hosts.value_or(
+            resource.replicas.size() <= 2 ||
+            std::ranges::all_of(resource.replicas, &replica::connected))) {
+        return {false, fmt::format("Not safe: a host or a disk is missing, and one more may cost "
+                                   "the quorum. See drbdadm status {}.",
+                                   resource.name)};
+    }
+    if (!resource.protects && resource.has_all_hosts.has_value()) {
+        return {false, "Not safe: a failover needs quorum majority in drbd.conf."};
+    }
     if (!resource.protects) {
         return {false, "Not safe: a failover could lose writes. That needs one Primary, protocol C "
                        "and fencing resource-and-stonith in drbd.conf."};
@@ -54,8 +64,15 @@ outlook with_two_copies(const cluster_status& cluster, const cluster_status::res
         }
     }
     const std::string died = fmt::format("if {} died now", called(cluster, primary.node));
-    const std::string next = called(cluster, other.node);
-    if (!other.able) {
+    const auto is_heir = [](const replica& each) {
+        return !each.primary && each.current && each.connected && each.able;
+    };
+    std::string heirs;
+    for (const replica& each : resource.replicas) {
+        heirs += is_heir(each) ? (heirs.empty() ? "" : " or ") + called(cluster, each.node) : "";
+    }
+    const std::string next = heirs.empty() ? called(cluster, other.node) : heirs;
+    if (!other.able && heirs.empty()) {
         return {false, fmt::format("Not safe: {}, {} would have the data, and not run it. Mend "
                                    "what its line names, or end its standby: lockstep online.",
                                    died, next)};

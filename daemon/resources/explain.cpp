@@ -40,13 +40,15 @@ constexpr std::array<line, causes> lines = {{
      "power",
      "start the peer, or mend the link to it; if it will not come back: drbdadm primary --force, "
      "and what only the peer has is lost"},
+    {"no-quorum", "the engine is connected to too few of the other hosts",
+     "drbdadm status names those that are missing: start them, or mend their links and disks"},
     {"primary", "this node is primary", ""},
     {"not-wanted", "nobody has asked for this node to be primary",
      "lockstep promote; or promotion self in lockstep.conf"},
     {"pacemaker", "Pacemaker decides where it is promoted", "crm resource, pcs resource"},
     {"not-protected",
      "without protocol C and fencing resource-and-stonith acknowledged writes could be lost",
-     "both in drbd.conf; or lockstep promote"},
+     "both in drbd.conf, with more than two hosts quorum majority; or lockstep promote"},
     {"two-primaries", "with allow-two-primaries nothing is promoted by itself", "drbdadm primary"},
     {"held", "it is on hold: nothing is promoted by itself", "lockstep release"},
     {"trouble", "it could not run here", "mend that; it is tried again by itself"},
@@ -207,8 +209,8 @@ bool has_data(const arbiter::engine_facts& engine) {
 
 cause cause_of(const known_of_resource& known) {
     // The arbiter's reasons but the first two have causes, in the same order.
-    static_assert(static_cast<int>(reason::peer_data) - static_cast<int>(reason::no_engine) ==
-                  static_cast<int>(cause::peer_data));
+    static_assert(static_cast<int>(reason::no_quorum) - static_cast<int>(reason::no_engine) ==
+                  static_cast<int>(cause::no_quorum));
     if (known.engine.split_brain) {
         return cause::split_brain;
     }

@@ -29,6 +29,7 @@ enum class cause : std::uint8_t {
     outdating,
     fencing,
     peer_data,
+    no_quorum,
     // Nothing is waited for.
     primary,
     manual,
@@ -49,7 +50,7 @@ enum class cause : std::uint8_t {
     suspended,
     unanswered,
 };
-constexpr std::size_t causes = 30;
+constexpr std::size_t causes = 31;
 
 struct known_of_resource {
     known_of_resource(const arbiter::node_set& group, const placement::reports::of_nodes& said)

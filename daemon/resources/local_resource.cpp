@@ -24,6 +24,8 @@ constexpr unsigned doublings_max = 6;
 constexpr instant well_after = 600 * second;
 constexpr instant command_again_after = second;
 constexpr instant outdated_seen_within = second;
+// The survivors of a Primary compare its last writes. For so long the best place stays the best.
+constexpr instant reconciled_within = 3 * second;
 // Of a node that leaves. Longer than any lease; the machine may be about to lose its power.
 constexpr instant taken_over_within = 10 * second;
 
@@ -91,8 +93,13 @@ local_resource::~local_resource() = default;
 
 void local_resource::configure(resource_terms terms) {
     const bool differ = !promoter::are_same(terms.policy.services, terms_.policy.services);
+    const bool was_mesh = is_mesh();
     terms_ = std::move(terms);
     node_.arbiter.serve(terms_.arbitration);
+    if (was_mesh != is_mesh() && engine_) {
+        duty_.want_primary = false; // its arbiter is a new one
+        node_.arbiter.engine(name(), *engine_);
+    }
     services_changed_ |= differ;
     // The first services of one that serves already. Others change when they are started again.
     if (services_changed_ && services_->facts().steps.empty() && is_free_of_services()) {
@@ -135,6 +142,21 @@ bool local_resource::is_primary() const {
     return is_promoted() && recorded != nullptr && recorded->primary == node_.self;
 }
 
+bool local_resource::has_peer_among(const node_set& nodes) const {
+    return nodes.contains(terms_.arbitration.peer) ||
+           std::ranges::any_of(terms_.arbitration.mesh, [&nodes](const arbiter::mesh_host& each) {
+               return nodes.contains(each.node);
+           });
+}
+
+bool local_resource::has_all_hosts() const {
+    return engine_ && (engine_->up_to_date || !terms_.has_disk) &&
+           std::ranges::all_of(terms_.arbitration.mesh, [this](const arbiter::mesh_host& each) {
+               return ((each.has_disk ? engine_->mesh.up_to_date : engine_->mesh.connected) &
+                       each.bit) != 0;
+           });
+}
+
 bool local_resource::is_free() const {
     const chain_state services = services_->facts().state;
     return !(engine_ && engine_->primary) &&
@@ -163,9 +185,11 @@ bool local_resource::is_automatic() const {
 // A Primary without a disk of its own is able: it works through the peer's.
 bool local_resource::is_able() const {
     const auto* const resource = node_.arbiter.resource(name());
-    const bool has_data = engine_ && (engine_->primary || engine_->up_to_date ||
-                                      (resource != nullptr && resource->may_follow_peer()));
-    return has_data && engine_->running && trouble_.empty() && node_.leaving == departure::none;
+    const bool has_data =
+        engine_ && (engine_->primary || engine_->up_to_date || reconciled_by_ != never ||
+                    (resource != nullptr && resource->may_follow_peer()));
+    return has_data && engine_->running && !engine_->lacks_quorum && trouble_.empty() &&
+           node_.leaving == departure::none;
 }
 
 // Without a majority the record as it was.
@@ -215,7 +239,15 @@ void local_resource::engine(const arbiter::engine_facts& now) {
     if (!now.up_to_date && std::exchange(outdated_by_, never) != never) {
         node_.arbiter.outdated(name(), true);
     }
+    if (is_mesh() && engine_ && engine_->up_to_date && !now.up_to_date) {
+        wake_at(reconciled_by_, node_.ports.now() + reconciled_within);
+    }
     engine_ = now;
+    if (is_mesh()) {
+        // Any peer will do.
+        engine_->connected = now.mesh.connected != 0;
+        engine_->peer_up_to_date = now.mesh.up_to_date != 0;
+    }
     look();
 }
 
@@ -292,7 +324,7 @@ void local_resource::wake_at(instant& alarm, instant when) {
 
 instant local_resource::wakes() const {
     return std::min({again_at_, patient_until_, successor_late_at_, promote_again_at_,
-                     demote_again_at_, outdated_by_});
+                     demote_again_at_, outdated_by_, reconciled_by_});
 }
 
 void local_resource::timer() {
@@ -317,6 +349,7 @@ void local_resource::timer() {
     }
     successor_is_late_ |= is_due(successor_late_at_);
     is_due(patient_until_);
+    is_due(reconciled_by_);
     look();
 }
 
@@ -331,7 +364,7 @@ placement::local_situation local_resource::situation() const {
     now.holds = now.decided && recorded->primary == now.self;
     now.recorded = last_record() != nullptr;
     now.engine_primary = is_promoted();
-    now.engine_connected = engine_ && engine_->connected;
+    now.engine_connected = engine_ && (is_mesh() ? !engine_->lacks_quorum : engine_->connected);
     now.asked_to_promote = !promoting_.empty();
     now.asked_to_demote = !demoting_.empty() || node_.leaving != departure::none;
     now.was_wanted = duty_.want_primary;
@@ -359,7 +392,9 @@ void local_resource::look() {
         trouble_.clear(); // it may stay what it is
         again_at_ = never;
     }
-    if (next.demote && !could_not_step_down_ && is_free_of_services()) {
+    if (next.demote && engine_->lacks_quorum) {
+        node_.arbiter.abandon(name()); // services that wait for the device would never stop
+    } else if (next.demote && !could_not_step_down_ && is_free_of_services()) {
         step_down();
     }
     if (node_.majority_lost && now.majority) {
@@ -414,11 +449,21 @@ arbiter::instant local_resource::settled_at() const {
             return never;
         }
     }
-    const node_id peer = terms_.arbitration.peer;
-    const bool heard = engine_->connected || node_.arbiter.book().members().contains(peer) ||
-                       node_.arbiter.is_off(peer);
     const auto settling = static_cast<instant>(settling_time().count());
+    if (is_mesh()) {
+        const bool all_heard =
+            std::ranges::all_of(terms_.arbitration.mesh, [this](const arbiter::mesh_host& each) {
+                return !each.has_disk || (engine_->mesh.connected & each.bit) != 0 ||
+                       is_heard(each.node);
+            });
+        return all_heard ? 0 : std::max(engine_->mesh.unsettled, engine_->started) + settling;
+    }
+    const bool heard = engine_->connected || is_heard(terms_.arbitration.peer);
     return heard ? 0 : std::max(engine_->separated, engine_->started) + settling;
+}
+
+bool local_resource::is_heard(node_id other) const {
+    return node_.arbiter.book().members().contains(other) || node_.arbiter.is_off(other);
 }
 
 void local_resource::services_run() {

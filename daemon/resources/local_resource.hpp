@@ -45,6 +45,7 @@ struct resource_terms {
     resource_policy policy;
     bool protects = false;      // no acknowledged write can be missed
     bool two_primaries = false; // allowed: who is primary is a cluster file system's matter
+    bool has_disk = true;
 };
 
 // A majority that is lost for less than this is not missed by services: a view is formed anew
@@ -89,6 +90,9 @@ public:
 
     const std::string& name() const { return terms_.arbitration.name; }
     const resource_terms& terms() const { return terms_; }
+    bool is_mesh() const { return !terms_.arbitration.mesh.empty(); }
+    bool has_peer_among(const node_set& nodes) const;
+    bool has_all_hosts() const; // of a mesh: connected, and with disks that are UpToDate
     const std::optional<arbiter::engine_facts>& engine() const { return engine_; }
     bool is_promoted() const; // the engine, and its device can be used
     bool is_primary() const;  // likewise, and the record says so
@@ -113,6 +117,7 @@ private:
     void serve(bool wanted);
     bool is_free_of_services() const;
     arbiter::instant settled_at() const;
+    bool is_heard(node_id other) const;
     void step_down();
     void stepped_down(const engines::command_end& how);
     void run(engines::command what, engines::engine_commands::on_end ended);
@@ -150,6 +155,8 @@ private:
     arbiter::instant demote_again_at_ = arbiter::never;
     // Outdated, as the command says, and not seen yet.
     arbiter::instant outdated_by_ = arbiter::never;
+    // In a mesh: its disk has been UpToDate a moment ago.
+    arbiter::instant reconciled_by_ = arbiter::never;
 
     const std::shared_ptr<const bool> alive_ = std::make_shared<const bool>(true);
 };

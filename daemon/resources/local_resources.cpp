@@ -96,7 +96,7 @@ void local_resources::majority_may_differ() {
 void local_resources::lost(const node_set& nodes) {
     for (const auto& [name, resource] : all_) {
         if (resource->engine() && resource->engine()->connected &&
-            nodes.contains(resource->terms().arbitration.peer)) {
+            resource->has_peer_among(nodes)) {
             node_.ports.run(name, engines::command::check_peer, [](const engines::command_end&) {});
         }
     }

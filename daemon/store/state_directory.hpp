@@ -27,7 +27,8 @@ public:
     // The same for a program that does not hold the directory, beside the daemon that does.
     static result<std::optional<arbiter::ledger_state>> look_into(const std::string& path);
     // Durable when it returns. After an error the disk holds this state or the one before, whole.
-    result<> save(const arbiter::ledger_state& state, std::uint8_t format = arbiter::codec_format);
+    result<> save(const arbiter::ledger_state& state,
+                  std::uint8_t format = arbiter::state_format());
 
     // The resources whose link was dropped for a promotion, and is to be connected again.
     result<std::set<std::string>> dropped() const;

@@ -1,6 +1,7 @@
 #include "kernel/control/event_stream.hpp"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 #include <fmt/format.h>
@@ -62,7 +63,7 @@ event resource_event(const snapshot& from, with_statistics wanted) {
     fields.info("role", state::name(from.role));
     fields.info("suspended", suspended_words(from));
     if (from.numbered) {
-        fields.info("force-io-failures", "no");
+        fields.info("force-io-failures", yes_no(from.fails_io));
     }
     fields.info("may_promote", yes_no(chance.possible));
     fields.info("promotion_score", fmt::to_string(chance.score));
@@ -107,7 +108,7 @@ event device_event(const snapshot& whole, const volume_snapshot& from, with_stat
     fields.info("backing_dev", backing_device_word(from));
     fields.info("disk", state::name(from.state.disk));
     fields.info("client", yes_no(from.client));
-    fields.info("quorum", "yes");
+    fields.info("quorum", yes_no(from.has_quorum));
     fields.info("open", open_word(from));
     fields.statistic("size", from.size_sectors / 2);
     fields.statistic("read", from.read_kib);
@@ -196,8 +197,8 @@ bool is_nameless(const event& what) {
     return of_peer && !what.has_connection;
 }
 
-std::pair<event_object, std::uint32_t> identity_of(const event& what) {
-    return {what.object, what.volume.value_or(0)};
+std::tuple<event_object, std::uint32_t, std::uint32_t> identity_of(const event& what) {
+    return {what.object, what.volume.value_or(0), what.peer_node_id.value_or(0)};
 }
 
 void order_of_destruction(std::vector<event>& events) {
@@ -220,16 +221,23 @@ std::vector<event> describe(const snapshot& from, std::int64_t time_us, with_sta
     std::vector<event> events;
     events.reserve(3 + 2 * from.volumes.size());
     events.push_back(resource_event(from, wanted));
-    events.push_back(connection_event(from, wanted));
+    const auto views = from.views();
+    for (const snapshot* each : views) {
+        events.push_back(connection_event(*each, wanted));
+    }
     for (const volume_snapshot& volume : from.volumes) {
         events.push_back(device_event(from, volume, wanted));
     }
-    for (const volume_snapshot& volume : from.volumes) {
-        events.push_back(peer_device_event(from, volume, wanted));
+    for (const snapshot* each : views) {
+        for (const volume_snapshot& volume : each->volumes) {
+            events.push_back(peer_device_event(*each, volume, wanted));
+        }
     }
-    if (const numbered_peer* peer = from.named_peer();
-        peer != nullptr && !peer->local_address.empty()) {
-        events.push_back(path_event(from, *peer));
+    for (const snapshot* each : views) {
+        if (const numbered_peer* peer = each->named_peer();
+            peer != nullptr && !peer->local_address.empty()) {
+            events.push_back(path_event(*each, *peer));
+        }
     }
     if (from.numbered) {
         std::erase_if(events, is_nameless);

@@ -253,35 +253,39 @@ void server::publish(const event& what) {
     }
 }
 
-void server::publish_helper(event what) {
+void server::publish_helper(event what, std::optional<std::uint32_t> peer) {
     if (watchers_ == 0) {
         return;
     }
     what.object = event_object::helper;
     what.resource = greeting_.resource;
-    name_peer(what, engine_.look());
+    const snapshot now = engine_.look();
+    if (const snapshot* const view = now.is_mesh ? now.towards(peer) : &now) {
+        name_peer(what, *view);
+    }
     what.time_us = sockets_.wall_clock_us();
     publish(what);
 }
 
 void server::helper_called(std::string_view name, std::optional<std::uint32_t> volume,
-                           std::optional<std::uint32_t> minor) {
+                           std::optional<std::uint32_t> minor, std::optional<std::uint32_t> peer) {
     event called;
     called.kind = event_kind::call;
     called.volume = volume;
     called.minor = minor;
     called.fields = {{"helper", std::string(name)}};
-    publish_helper(std::move(called));
+    publish_helper(std::move(called), peer);
 }
 
 void server::helper_ended(std::string_view name, std::optional<std::uint32_t> volume,
-                          std::optional<std::uint32_t> minor, int status) {
+                          std::optional<std::uint32_t> minor, int status,
+                          std::optional<std::uint32_t> peer) {
     event ended;
     ended.kind = event_kind::response;
     ended.volume = volume;
     ended.minor = minor;
     ended.fields = {{"helper", std::string(name)}, {"status", fmt::format("{}", status)}};
-    publish_helper(std::move(ended));
+    publish_helper(std::move(ended), peer);
 }
 
 } // namespace lockstep::control

@@ -67,9 +67,10 @@ public:
     // A handler was started, or ended with `status` (its exit code; 0..255). For a volume's
     // handler volume and minor are given.
     void helper_called(std::string_view name, std::optional<std::uint32_t> volume,
-                       std::optional<std::uint32_t> minor);
+                       std::optional<std::uint32_t> minor, std::optional<std::uint32_t> peer = {});
     void helper_ended(std::string_view name, std::optional<std::uint32_t> volume,
-                      std::optional<std::uint32_t> minor, int status);
+                      std::optional<std::uint32_t> minor, int status,
+                      std::optional<std::uint32_t> peer = {});
 
     std::size_t clients() const { return sessions_.size(); }
     std::size_t watchers() const { return watchers_; }
@@ -91,7 +92,7 @@ private:
     // As `exists` events, and the "exists -" that ends them.
     std::string all_that_exists();
     void publish(const event& what);
-    void publish_helper(event what);
+    void publish_helper(event what, std::optional<std::uint32_t> peer);
 
     target& engine_;
     transport& sockets_;

@@ -42,11 +42,12 @@ result<> check_whose(const superblock_v09& value, node_ids configured) {
             peers.push_back(id);
         }
     }
-    if (peers.size() > 1) {
+    if (peers.size() > 1 && !configured.has_several) {
         return fail(fmt::format("this disk would have the nodes {} as peers, and one is possible",
                                 fmt::join(peers, ", ")),
                     "superblock",
-                    "take away who is not to be the peer: drbdmeta MINOR v09 DISK INDEX "
+                    "configure them all, or take away who is not to be the peer: drbdmeta MINOR "
+                    "v09 DISK INDEX "
                     "forget-peer --node-id NUMBER",
                     attach_error::md_invalid);
     }
@@ -57,7 +58,8 @@ void take_ids(superblock_v09& value, node_ids configured) {
     if (configured.own) {
         value.node_id = static_cast<std::int32_t>(*configured.own);
     }
-    if (!configured.peer || value.peers.at(*configured.peer).bitmap_index >= 0) {
+    if (configured.has_several || !configured.peer ||
+        value.peers.at(*configured.peer).bitmap_index >= 0) {
         return;
     }
     value.peers.at(*configured.peer).bitmap_index = 0;
@@ -125,7 +127,7 @@ std::uint32_t record_of_peer(const superblock_v09& value) {
     return first_unseen.value_or(0);
 }
 
-void put_pair(superblock_v09& stored, const superblock& value, bool with_fencing) {
+static void put_node(superblock_v09& stored, const superblock& value) {
     static_cast<superblock&>(stored) = value;
     stored.magic = magic_v09;
     stored.uuids = {.current = value.uuids.current};
@@ -134,6 +136,11 @@ void put_pair(superblock_v09& stored, const superblock& value, bool with_fencing
     if (value.has(md_flag::primary_ind)) {
         stored.flags |= md_flag::crashed_primary;
     }
+}
+
+void put_pair(superblock_v09& stored, const superblock& value, bool with_fencing) {
+    put_node(stored, value);
+    stored.position = 0;
     put_past(stored, value.uuids.history);
     const std::uint32_t peer = record_of_peer(stored);
     const bool has_number = stored.peers.at(peer).bitmap_index >= 0;
@@ -154,11 +161,23 @@ result<pair_superblock> pair_superblock::decode(const_byte_span block, node_ids 
     return check_peers(value).and_then([&] { return check_whose(value, configured); }).map([&] {
         take_ids(value, configured);
         made.found_ = as_v08(value);
+        made.has_several_ = configured.has_several;
+        for (const peer_record& each : value.peers) {
+            const bool lacks_all =
+                each.bitmap_index >= 0 && (each.flags & peer_flag::full_sync) != 0;
+            made.found_.flags |= lacks_all ? md_flag::full_sync : 0;
+        }
         made.remembers_fencing_ =
             configured.own && !configured.peer &&
             (value.peers.at(record_of_peer(value)).flags & peer_flag::fencing) != 0;
         return made;
     });
+}
+
+void pair_superblock::open_to_several(const superblock& value, node_ids configured) {
+    take_ids(*v09_, configured);
+    put_pair(*v09_, value, false);
+    has_several_ = true;
 }
 
 std::uint32_t pair_superblock::bitmap_index() const {
@@ -182,7 +201,15 @@ void pair_superblock::encode(const superblock& value, bool with_fencing, byte_sp
         return;
     }
     superblock_v09 stored = *v09_;
-    put_pair(stored, value, with_fencing || remembers_fencing_);
+    if (has_several_) {
+        put_node(stored, value);
+        for (peer_record& each : stored.peers) {
+            each.flags |=
+                each.bitmap_index >= 0 && value.has(md_flag::full_sync) ? peer_flag::full_sync : 0;
+        }
+    } else {
+        put_pair(stored, value, with_fencing || remembers_fencing_);
+    }
     format::encode(stored, block);
 }
 

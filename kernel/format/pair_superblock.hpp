@@ -25,6 +25,7 @@ namespace lockstep::format {
 struct node_ids {
     std::optional<std::uint32_t> own;
     std::optional<std::uint32_t> peer;
+    bool has_several = false; // peers: `peer` says nothing then
 };
 
 // The record that says how the one peer stands.
@@ -47,6 +48,11 @@ public:
     // The peer had to be fenced, and is not configured yet to say whether that is still so.
     bool remembers_fencing() const { return remembers_fencing_; }
 
+    // With several peers the caller keeps history, records and position itself. Of the view of v08
+    // what is about this node still counts, and "full sync" stands for all peers.
+    void open_to_several(const superblock& value, node_ids configured);
+    superblock_v09& records() { return *v09_; }
+
     // The two of v08 have become these: v09 keeps those that they push out.
     void remember(const std::array<std::uint64_t, 2>& youngest);
     // The youngest first; nothing of v08.
@@ -64,6 +70,7 @@ private:
     superblock found_;
     std::optional<superblock_v09> v09_;
     bool remembers_fencing_ = false;
+    bool has_several_ = false;
 };
 
 } // namespace lockstep::format

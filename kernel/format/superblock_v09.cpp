@@ -13,7 +13,8 @@ void encode(const superblock_v09& value, byte_span block) {
     out.put(value.la_size_sectors);
     out.put(value.uuids.current);
     out.put(value.members);
-    out.put_zeros(24);
+    out.put_zeros(16);
+    out.put(value.position);
     out.put(value.device_uuid);
     out.put(value.flags);
     out.put(value.magic);
@@ -52,7 +53,8 @@ superblock_v09 decode_superblock_v09(const_byte_span block) {
     value.la_size_sectors = in.take<std::uint64_t>();
     value.uuids.current = in.take<std::uint64_t>();
     value.members = in.take<std::uint64_t>();
-    in.take_bytes(24);
+    in.take_bytes(16);
+    value.position = in.take<std::uint64_t>();
     value.device_uuid = in.take<std::uint64_t>();
     value.flags = in.take<std::uint32_t>();
     value.magic = in.take<std::uint32_t>();

@@ -51,11 +51,12 @@ struct peer_link::listener : operation {
         }
         own.arm();
         if (socket.valid()) {
-            own.of.accepted(std::move(socket), own.from);
+            own.of.accepted(own.address, std::move(socket), own.from);
         }
     }
 
     owned_fd fd;
+    std::string address;
     sockaddr_storage from = {};
     unsigned from_size = 0;
     bool closed = false;
@@ -193,7 +194,25 @@ void peer_link::prepare(int socket) const {
     set_option(socket, IPPROTO_TCP, TCP_NODELAY, 1);
 }
 
+void peer_link::share_ports_with(peer_link& other) {
+    group_.push_back(&other);
+    other.group_.push_back(this);
+}
+
+bool peer_link::is_reached_at(const std::string& address) const {
+    return local_ && local_->text() == address;
+}
+
 void peer_link::listen() {
+    awaits_peer_ = true;
+    for (const peer_link* each : group_) {
+        if (std::ranges::any_of(each->listeners_, [this](const auto& one) {
+                return !one->closed && is_reached_at(one->address);
+            })) {
+            obstacle_.reset();
+            return;
+        }
+    }
     auto socket = listening_socket();
     if (!socket) {
         if (!obstacle_ || obstacle_->code != socket.error().code) {
@@ -206,6 +225,7 @@ void peer_link::listen() {
     obstacle_.reset();
     listeners_.push_back(std::make_unique<listener>(*this));
     listeners_.back()->fd = std::move(*socket);
+    listeners_.back()->address = local_->text();
     listeners_.back()->arm();
 }
 
@@ -217,12 +237,20 @@ std::string peer_link::obstacle() const {
 void peer_link::stop_listening() {
     loop_.clear_timer(listen_timer_);
     obstacle_.reset();
-    for (const auto& one : listeners_) {
-        if (!one->closed) {
-            one->closed = true;
-            // Ends its listening at once: the next one may bind before this is closed.
-            ::shutdown(one->fd.get(), SHUT_RDWR);
-            loop_.cancel(*one);
+    awaits_peer_ = false;
+    const auto is_needed = [this](const listener& one) {
+        return std::ranges::any_of(group_, [&one](const peer_link* each) {
+            return each->awaits_peer_ && each->is_reached_at(one.address);
+        });
+    };
+    for (const peer_link* each : group_) {
+        for (const auto& one : each->listeners_) {
+            if (!one->closed && !is_needed(*one)) {
+                one->closed = true;
+                // Ends its listening at once: the next one may bind before this is closed.
+                ::shutdown(one->fd.get(), SHUT_RDWR);
+                loop_.cancel(*one);
+            }
         }
     }
 }
@@ -231,11 +259,17 @@ void peer_link::listen_timer_fired(timer& self) {
     static_cast<clock&>(self).of.listen();
 }
 
-void peer_link::accepted(owned_fd socket, const sockaddr_storage& from) {
-    if (!peer_ || !same_host(*peer_, from)) {
+void peer_link::accepted(const std::string& address, owned_fd socket,
+                         const sockaddr_storage& from) {
+    const auto meant = std::ranges::find_if(group_, [&](const peer_link* each) {
+        return each->is_reached_at(address) && same_host(*each->peer_, from);
+    });
+    if (meant == group_.end()) {
         if (strangers_.pass(loop_.now())) {
-            std::string text = "refused a connection from " + host_text(from) + ": the peer is " +
-                               (peer_ ? peer_->host : std::string("not configured"));
+            std::string text =
+                "refused a connection from " + host_text(from) +
+                (peer_ && group_.size() == 1 ? ": the peer is " + peer_->host
+                                             : ", with which this node is not told to connect");
             if (const std::uint64_t more = strangers_.take_withheld(); more != 0) {
                 text += " (and " + std::to_string(more) + " such lines before were not logged)";
             }
@@ -243,7 +277,7 @@ void peer_link::accepted(owned_fd socket, const sockaddr_storage& from) {
         }
         return;
     }
-    setup_.accepted(hold(std::move(socket)));
+    (*meant)->setup_.accepted((*meant)->hold(std::move(socket)));
 }
 
 // --- open and close ---

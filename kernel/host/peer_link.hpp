@@ -25,6 +25,11 @@ public:
     peer_link(const peer_link&) = delete;
     peer_link& operator=(const peer_link&) = delete;
 
+    // Links with the same local address have one listening socket, and are told apart by the
+    // address
+    // that a connection comes from. Both are closed before either is destroyed.
+    void share_ports_with(peer_link& other);
+
     // Takes the addresses for open().
     result<> set_addresses(const socket_address& local, const socket_address& peer);
     void clear_addresses();
@@ -82,7 +87,8 @@ private:
     void listen();
     void stop_listening();
     result<owned_fd> listening_socket() const;
-    void accepted(owned_fd socket, const sockaddr_storage& from);
+    bool is_reached_at(const std::string& address) const;
+    void accepted(const std::string& address, owned_fd socket, const sockaddr_storage& from);
     void prepare(int socket) const;
     socket_id hold(owned_fd socket);
     held_socket* find(socket_id socket);
@@ -97,6 +103,8 @@ private:
     options::net_options net_;
     link_setup setup_{*this};
     bool open_ = false;
+    bool awaits_peer_ = false;
+    std::vector<peer_link*> group_{this};
 
     socket_id last_id_ = no_socket;
     std::vector<held_socket> held_;

@@ -15,7 +15,11 @@ public:
     replica_link(event_loop& loop, peer_link::on_log log) : wire_(loop, *this, std::move(log)) {}
 
     // From now on its events are delivered.
-    void connect_to(replica::peer_handle peer) { peer_.emplace(peer); }
+    void connect_to(replica::peer_handle peer) {
+        if (!peer_) {
+            peer_.emplace(peer);
+        }
+    }
     // No more of them: the link is closed.
     void disconnect();
     peer_link& wire() { return wire_; }

@@ -35,8 +35,7 @@ replica_ports::replica_ports(const parts& use, port_hooks& hooks)
                      resource_->disk_done(request, error);
                  }
              }),
-      links_{{replica_link(use.loop, [this](replica::log_level level,
-                                            std::string_view text) { log(level, text); })}},
+
       marks_(use.claims.directory()), note_(use.note), faults_(use.faults) {}
 
 replica_ports::~replica_ports() {
@@ -46,8 +45,33 @@ replica_ports::~replica_ports() {
 
 void replica_ports::connect_to(replica::resource& resource) {
     resource_ = &resource;
-    links_[replica::only_peer].connect_to(resource.peer(replica::only_peer));
+
     loop_.set_deadline_source(this);
+}
+
+replica::link_ports& replica_ports::link_to(replica::peer_id peer) {
+    const auto [found, is_new] = links_.try_emplace(
+        peer, loop_, [this](replica::log_level level, std::string_view text) { log(level, text); });
+    for (auto& [id, other] : links_) {
+        if (is_new && id != peer) {
+            found->second.wire().share_ports_with(other.wire());
+        }
+    }
+    return found->second;
+}
+
+// A peer asks for its link while it is being made. It is there before the link gets addresses.
+peer_link& replica_ports::wire(replica::peer_id peer) {
+    if (resource_ != nullptr) {
+        links_.at(peer).connect_to(resource_->peer(peer));
+    }
+    return links_.at(peer).wire();
+}
+
+void replica_ports::quiesce_links() {
+    for (auto& [id, each] : links_) {
+        each.wire().quiesce();
+    }
 }
 
 void replica_ports::submit(replica::disk_request& request) {
@@ -77,7 +101,7 @@ void replica_ports::show_minor_busy(std::uint32_t minor, bool busy) {
 void replica_ports::disconnect() {
     resource_ = nullptr;
     loop_.set_deadline_source(nullptr);
-    for (replica_link& each : links_) {
+    for (auto& [id, each] : links_) {
         each.disconnect();
     }
 }
@@ -132,7 +156,7 @@ void replica_ports::role_changed(state::role /*role*/) {
 
 void replica_ports::run_helper(const replica::helper_call& call) {
     hooks_.helper_called(call);
-    helpers_.run(call, hooks_.facts_for_helper(), [this, call](int exit_code) {
+    helpers_.run(call, hooks_.facts_for_helper(call), [this, call](int exit_code) {
         hooks_.helper_ended(call, exit_code);
         if (resource_ != nullptr) {
             resource_->helper_done(call.id, exit_code);

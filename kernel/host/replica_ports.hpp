@@ -3,6 +3,7 @@
 
 #include <array>
 #include <functional>
+#include <map>
 #include <memory>
 
 #include "kernel/host/event_loop.hpp"
@@ -29,9 +30,10 @@ public:
     virtual bool in_use(replica::volume_number volume) = 0;
     virtual void size_changed(replica::volume_number volume) = 0;
     virtual void role_changed() = 0;
+    virtual void demote_by_force() = 0;
     virtual void disk_released(replica::volume_number volume) = 0;
     virtual void changed() = 0;
-    virtual helper_facts facts_for_helper() = 0;
+    virtual helper_facts facts_for_helper(const replica::helper_call& call) = 0;
     virtual void helper_called(const replica::helper_call& call) = 0;
     virtual void helper_ended(const replica::helper_call& call, int exit_code) = 0;
 };
@@ -58,7 +60,9 @@ public:
     void disconnect();
 
     volume_disks& disks() { return disks_; }
-    peer_link& wire(replica::peer_id peer) { return links_[peer].wire(); }
+    peer_link& wire(replica::peer_id peer);
+    // After disconnect(): runs the loop until the kernel holds nothing of the links.
+    void quiesce_links();
     fault_injection& faults() { return faults_; }
 
     instant now() const override { return loop_.now(); }
@@ -67,11 +71,12 @@ public:
     void submit(replica::disk_request& request) override;
     void release_disk(replica::volume_number volume) override;
     std::optional<replica::disk_properties> measure_disk(replica::volume_number volume) override;
-    replica::link_ports& link_to(replica::peer_id peer) override { return links_[peer]; }
+    replica::link_ports& link_to(replica::peer_id peer) override;
     void io_done(replica::io_request& request, int error) override;
     bool in_use(replica::volume_number volume) override { return hooks_.in_use(volume); }
     void size_changed(replica::volume_number volume, std::uint64_t sectors) override;
     void role_changed(state::role role) override;
+    void demote_by_force() override { hooks_.demote_by_force(); }
     bool minor_is_busy(std::uint32_t minor) override { return marks_.is_busy(minor); }
     void show_minor_busy(std::uint32_t minor, bool busy) override;
     void keep_note(const std::string& text) override { note_.keep(text); }
@@ -99,7 +104,7 @@ private:
     replica::resource* resource_ = nullptr;
     helper_calls helpers_;
     volume_disks disks_;
-    replica::per_peer<replica_link> links_;
+    std::map<replica::peer_id, replica_link> links_;
     resync_marks marks_;
     run_note note_;
     fault_injection faults_;

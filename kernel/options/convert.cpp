@@ -8,6 +8,7 @@
 
 #include "kernel/base/check.hpp"
 #include "kernel/options/table.hpp"
+#include "kernel/options/version_9.hpp"
 
 namespace lockstep::options {
 
@@ -103,6 +104,11 @@ constexpr std::array net_bindings{
 constexpr std::array resource_bindings{
     bind<&resource_options::cpu_mask>("cpu-mask"),
     bind<&resource_options::on_no_data_accessible>("on-no-data-accessible"),
+    bind<&resource_options::quorum>("quorum"),
+    bind<&resource_options::quorum_minimum_redundancy>("quorum-minimum-redundancy"),
+    bind<&resource_options::on_no_quorum>("on-no-quorum"),
+    bind<&resource_options::on_suspended_primary_outdated>("on-suspended-primary-outdated"),
+
 };
 
 // Numbers, booleans and words all become a number in the struct.
@@ -147,8 +153,9 @@ const binding<T>& binding_of(const std::array<binding<T>, Size>& all, std::strin
 template <class T, std::size_t Size>
 result<> set_in(const std::array<binding<T>, Size>& all, section where, T& into,
                 std::string_view name, std::string_view text) {
-    const option_row* row = find(where, name);
-    if (row == nullptr) {
+    const option_row* row =
+        where == section::resource ? find(object::resource, name) : find(where, name);
+    if (row == nullptr || std::ranges::count(all, name, &binding<T>::name) == 0) {
         return fail(fmt::format("{} is not an option of {}", name, section_name(where)), {},
                     "drbdsetup xml-help lists the options of each command", 10);
     }

@@ -110,9 +110,18 @@ struct net_options {
 };
 
 // options {}: one per resource.
+// Or a number of nodes, 1 to 32.
+enum class node_count : std::uint8_t { off = 0, majority = 33, all = 34 };
+enum class on_outdated_primary : std::uint8_t { disconnect, force_secondary };
+
 struct resource_options {
     std::string cpu_mask;
     on_no_data on_no_data_accessible = on_no_data::io_error;
+    // Of DRBD 9.
+    node_count quorum = node_count::off;
+    node_count quorum_minimum_redundancy = node_count::off;
+    on_no_data on_no_quorum = on_no_data::suspend_io;
+    on_outdated_primary on_suspended_primary_outdated = on_outdated_primary::disconnect;
 
     bool operator==(const resource_options&) const = default;
 };

@@ -252,7 +252,22 @@ constexpr option_row only_default(option_row row, std::string_view preset,
     return row;
 }
 
-constexpr std::string_view no_quorum = "an engine counts no votes; lockstepd does, or use fencing";
+constexpr std::array<std::string_view, 32> numerals{
+    "1",  "2",  "3",  "4",  "5",  "6",  "7",  "8",  "9",  "10", "11", "12", "13", "14", "15", "16",
+    "17", "18", "19", "20", "21", "22", "23", "24", "25", "26", "27", "28", "29", "30", "31", "32"};
+constexpr auto node_count_words = [] {
+    std::array<word_value, 3 + numerals.size()> all{
+        w("off", node_count::off), w("majority", node_count::majority), w("all", node_count::all)};
+    for (std::size_t at = 0; at < numerals.size(); ++at) {
+        all.at(3 + at) = {numerals.at(at), static_cast<int>(at + 1)};
+    }
+    return all;
+}();
+constexpr std::array on_outdated_primary_words{
+    w("disconnect", on_outdated_primary::disconnect),
+    w("force-secondary", on_outdated_primary::force_secondary),
+};
+
 constexpr std::string_view no_auto_promote =
     "opening a device promotes nobody; drbdadm primary does";
 constexpr std::string_view acks_at_once = "a peer ack follows each epoch at once";
@@ -280,17 +295,13 @@ constexpr std::array resource_rows_of_9{
     meaningless(
         number_row(R, "max-io-depth", "8000", 4, 4294967295, '1', "", "Most requests under way."),
         "the memory of the engine limits them"),
-    only_default(text_row(R, "quorum", longest_text, "Nodes that a Primary needs."), "off",
-                 no_quorum),
-    meaningless(word_row(R, "on-no-quorum", "suspend-io", on_no_data_words,
-                         "What a request gets without them."),
-                no_quorum),
-    only_default(
-        text_row(R, "quorum-minimum-redundancy", longest_text, "Good disks that a Primary needs."),
-        "off", no_quorum),
-    only_default(text_row(R, "on-suspended-primary-outdated", longest_text,
-                          "What a frozen Primary does that meets newer data."),
-                 "disconnect", "it stays frozen until drbdadm secondary --force"),
+    word_row(R, "quorum", "off", node_count_words, "Nodes that a Primary needs."),
+    word_row(R, "on-no-quorum", "suspend-io", on_no_data_words,
+             "What a request gets without them."),
+    word_row(R, "quorum-minimum-redundancy", "off", node_count_words,
+             "Good disks that a Primary needs."),
+    word_row(R, "on-suspended-primary-outdated", "disconnect", on_outdated_primary_words,
+             "What a frozen Primary does that meets newer data."),
 };
 
 constexpr std::array connection_rows_of_9{
@@ -301,8 +312,7 @@ constexpr std::array connection_rows_of_9{
     text_row(N, "_name", 255, "What the peer is called."),
 };
 
-constexpr option_row bitmap_row = meaningless(
-    boolean_row(D, "bitmap", "yes", "Count what the peer lacks."), "that is always counted");
+constexpr option_row bitmap_row = boolean_row(D, "bitmap", "yes", "The peer is to have a disk.");
 
 object object_of(const option_row& row) {
     if (row.section == R) {

@@ -23,6 +23,13 @@ std::string xml_help(const option_row& row) {
                            "\t\t<default>{}</default>\n\t</option>\n",
                            row.name, row.default_text);
     case kind::word: {
+        if (row.name.starts_with("quorum")) {
+            return fmt::format(
+                "\t<option name=\"{}\" type=\"numeric-or-symbol\">\n\t\t<min>1</min>\n"
+                "\t\t<max>32</max>\n\t\t<default>off</default>\n\t\t<symbol>off</symbol>\n"
+                "\t\t<symbol>majority</symbol>\n\t\t<symbol>all</symbol>\n\t</option>\n",
+                row.name);
+        }
         std::string out = fmt::format("\t<option name=\"{}\" type=\"handler\">\n", row.name);
         for (const word_value& entry : row.words) {
             out += fmt::format("\t\t<handler>{}</handler>\n", entry.word);

@@ -6,7 +6,7 @@ lockstep_room(kernel/replica
           option_checks.cpp outcome.cpp peer_handle.cpp promotion.cpp resource.cpp
           recovery.cpp resync_order.cpp size_changes.cpp state_changes.cpp state_consequences.cpp
           status_view.cpp volume_removal.cpp
-          application/read_path.cpp application/transfer_log.cpp application/write_admission.cpp
+          application/read_path.cpp peer/transfer_log.cpp application/write_admission.cpp
           application/write_completion.cpp application/write_path.cpp
           application/write_waiting.cpp
           disk/activity_log.cpp disk/attach.cpp disk/bitmap.cpp disk/disks.cpp disk/local_disk.cpp
@@ -22,6 +22,10 @@ lockstep_room(kernel/replica
           peer/write_conflicts.cpp
           peer/connect_commit.cpp peer/handshake_input.cpp peer/numbered_reports.cpp peer/offer.cpp
           peer/peer_acks.cpp peer/peer_proposals.cpp peer/resize_commit.cpp peer/two_phase_commit.cpp
+          peer_set.cpp disk/local_disk_bitmaps.cpp mesh/disk_commands.cpp mesh/election.cpp
+          mesh/follower.cpp mesh/leader.cpp mesh/links.cpp mesh/mesh.cpp mesh/open_writes.cpp
+          mesh/records.cpp mesh/reports.cpp mesh/resyncs.cpp mesh/sizes.cpp mesh/standing.cpp
+          mesh/stream.cpp mesh/verifies.cpp mesh/voters.cpp
   DEPENDS kernel/base kernel/options kernel/format kernel/wire kernel/state
   LIBRARIES fmt::fmt
   PRIVATE OpenSSL::Crypto)

@@ -9,6 +9,10 @@
 #include "kernel/replica/command_target.hpp"
 #include "kernel/replica/disk/attach_job.hpp"
 #include "kernel/replica/machinery.hpp"
+#include "kernel/replica/mesh/disk_commands.hpp"
+#include "kernel/replica/mesh/election.hpp"
+#include "kernel/replica/mesh/mesh.hpp"
+#include "kernel/replica/mesh/sizes.hpp"
 #include "kernel/replica/option_checks.hpp"
 #include "kernel/replica/promotion.hpp"
 #include "kernel/replica/recovery.hpp"
@@ -35,6 +39,10 @@ void outdate_negotiating(volume& target, const on_outcome& done) {
 
 // Lifts what froze I/O, whatever it was, and answers for the peer and the disk that are not there.
 outcome go_on(machinery& all) {
+    if (all.mesh) {
+        mesh::resume_io(all);
+        return {};
+    }
     if (all.common.suspended() && all.peer.is_connected() && !all.peer.all_volumes_met()) {
         // The peer, which lets us wait, goes by the generations that it has been told, and would
         // not hear of one that is made now.
@@ -43,9 +51,9 @@ outcome go_on(machinery& all) {
     }
     all.generations.make_due();
     if (all.peer.is_connected()) {
-        all.epochs.send_again();
+        all.peer.transfers.send_again();
     } else {
-        all.epochs.give_up_peer();
+        all.peer.transfers.give_up_peer();
     }
     const bool without_data = all.common.suspended_no_data;
     all.fencing.overruled();
@@ -63,7 +71,7 @@ outcome go_on(machinery& all) {
 
 } // namespace
 
-outcome resource::add_volume(volume_number number, std::uint32_t minor) {
+outcome resource::add_volume(volume_number number, std::uint32_t minor, bool is_client) {
     machinery& all = *machinery_;
     if (all.find(number) != nullptr) {
         return refused(161, fmt::format("Volume {} exists already", number),
@@ -73,20 +81,18 @@ outcome resource::add_volume(volume_number number, std::uint32_t minor) {
         return refused(162, "the peer's protocol version carries volume 0 only",
                        "disconnect first; such a peer can't have this volume");
     }
-    auto made = std::make_unique<volume>(all, all.peer, all.clock, number, minor, [&all, number] {
-        if (volume* found = all.find(number)) {
-            all.peer.resync.tick(found->at_peer);
-            all.peer.verify.tick(found->at_peer);
-            all.peer.congestion.tick(found->at_peer);
-        }
-    });
+    auto made = std::make_unique<volume>(all, all.peer, all.clock, number, minor);
+    all.introduce_peers(*made);
+    made->mesh.is_client = is_client;
     made->state = all.common;
     made->at_peer.state = all.peer.common;
     made->state.disk = disk::diskless;
     made->at_peer.state.peer_disk = disk::unknown;
     volume& added = *made;
     all.volumes.emplace(number, std::move(made));
-    if (all.peer.link.up && !all.peer.handshake.before_parameters()) {
+    if (all.mesh) {
+        all.mesh->is_due = true;
+    } else if (all.peer.link.up && !all.peer.handshake.before_parameters()) {
         all.peer.handshake.send_added(added.at_peer);
     }
     all.world.changed();
@@ -130,8 +136,19 @@ void resource::detach(volume_number number, bool force, on_outcome done) {
     }
 }
 
+void resource::become_client(volume_number number) {
+    if (volume* const found = machinery_->find(number);
+        found != nullptr && found->disk == nullptr) {
+        found->mesh.is_client = true;
+    }
+    if (machinery_->mesh) {
+        machinery_->mesh->is_due = true;
+        machinery_->settle();
+    }
+}
+
 void resource::primary(bool force, on_outcome done) {
-    promote(*machinery_, force, std::move(done));
+    (machinery_->mesh ? mesh::promote : promote)(*machinery_, force, std::move(done));
     machinery_->settle();
 }
 
@@ -146,12 +163,12 @@ outcome resource::recover_primary(const per_peer<recovery_facts>& before) {
 }
 
 void resource::secondary(on_outcome done) {
-    demote(*machinery_, false, std::move(done));
+    (machinery_->mesh ? mesh::demote : demote)(*machinery_, false, std::move(done));
     machinery_->settle();
 }
 
 void resource::secondary_with_errors(on_outcome done) {
-    demote(*machinery_, true, std::move(done));
+    (machinery_->mesh ? mesh::demote : demote)(*machinery_, true, std::move(done));
     machinery_->settle();
 }
 
@@ -164,6 +181,10 @@ void resource::outdate(volume_number number, on_outcome done) {
         return;
     }
     with_known_disk(*machinery_, number, done, [this, done](volume& target) {
+        if (machinery_->mesh) {
+            mesh::outdate(target, done);
+            return;
+        }
         if (target.state.disk == disk::negotiating) {
             outdate_negotiating(target, done);
             return;
@@ -178,6 +199,10 @@ void resource::invalidate(volume_number number, on_outcome done) {
     with_known_disk(all, number, done, [&all, done](volume& target) {
         if (target.disk == nullptr) {
             done(no_disk());
+            return;
+        }
+        if (all.mesh) {
+            mesh::invalidate(target, done);
             return;
         }
         if (!target.at_peer.connected()) {
@@ -221,6 +246,10 @@ void resource::new_current_uuid(volume_number number, bool clear_bitmap, on_outc
             done(no_disk());
             return;
         }
+        if (all.mesh) {
+            mesh::new_current_uuid(target, clear_bitmap, done);
+            return;
+        }
         local_disk& own = *target.disk;
         const bool skip = target.at_peer.state.connection == connection::connected &&
                           all.peer.link.rules.version >= 90 &&
@@ -258,8 +287,10 @@ void resource::resize(volume_number number, const disk_properties& properties,
     machinery& all = *machinery_;
     // In the middle of a handshake the two have just agreed on a size.
     all.peer.handshake.when_over([&all, number, properties, arguments, done = std::move(done)] {
-        with_volume(all, number, done,
-                    [&](volume& target) { all.sizes.resize(target, properties, arguments, done); });
+        with_volume(all, number, done, [&](volume& target) {
+            all.mesh ? mesh::resize(target, arguments, done)
+                     : all.sizes.resize(target, properties, arguments, done);
+        });
     });
     all.settle();
 }
@@ -304,7 +335,9 @@ void resource::change_activity_log(volume_number number, const options::disk_opt
             return;
         }
         const bool busy = target.move != nullptr || target.resizing || target.leaving ||
-                          target.at_peer.state.connection > connection::connected;
+                          std::ranges::any_of(target.at, [](const peer_volume* each) {
+                              return each->state.connection > connection::connected;
+                          });
         if (busy) {
             done(refused(124, "al-extents and al-updates can't change during a resync or a resize",
                          "wait until it has ended"));
@@ -321,6 +354,14 @@ void resource::change_activity_log(volume_number number, const options::disk_opt
 }
 
 outcome resource::change_resource_options(const options::resource_options& options) {
+    if (outcome begun =
+            options.quorum != options::node_count::off ? mesh::begin(*machinery_) : outcome{};
+        !begun.ok) {
+        return begun;
+    }
+    if (machinery_->mesh) {
+        machinery_->mesh->is_due = true;
+    }
     machinery_->resource_options = options;
     machinery_->world.changed();
     machinery_->settle();

@@ -154,7 +154,7 @@ void fencing::not_even_consistent() {
     all_.states.change_all(state::state_change{}.with_suspended_fencing(false),
                            state::change_kind::hard);
     if (!all_.common.suspended()) {
-        all_.epochs.give_up_peer();
+        all_.peer.transfers.give_up_peer();
         all_.writes.thawed();
     }
 }
@@ -285,10 +285,10 @@ void fencing::fail_frozen_requests() {
         supersede();
     }
     if (superseded_) {
-        if (all_.peer.is_connected() && !all_.epochs.drained()) {
+        if (all_.peer.is_connected() && !all_.peer.transfers.drained()) {
             all_.peer.sent.connect_again("writes that the peer may lack were given up");
         }
-        all_.epochs.give_up_peer();
+        all_.peer.transfers.give_up_peer();
         all_.writes.thawed();
     }
 }
@@ -365,7 +365,7 @@ void fencing::thaw_if_settled() {
         return;
     }
     all_.generations.make_due();
-    all_.epochs.send_again(); // not yet done if there was no data when they connected
+    all_.peer.transfers.send_again(); // not yet done if there was no data when they connected
     all_.states.change_all(state::state_change{}.with_suspended_fencing(false),
                            state::change_kind::hard);
     all_.writes.thawed();

@@ -32,6 +32,16 @@ void helpers::call_for_volume(std::string_view name, volume& target,
     start(std::move(out), std::move(done));
 }
 
+void helpers::call_for_peer(std::string_view name, peer_volume& there,
+                            std::function<void(int)> done) {
+    helper_call out;
+    out.name = name;
+    out.for_volume = true;
+    out.volume = there.number;
+    out.peer = there.peer.id;
+    start(std::move(out), std::move(done));
+}
+
 void helpers::call_for_resource(std::string_view name, std::string_view reason,
                                 std::function<void(int)> done) {
     helper_call out;

@@ -13,6 +13,7 @@ namespace lockstep::replica {
 
 class machinery;
 struct volume;
+struct peer_volume;
 
 class helpers {
 public:
@@ -21,6 +22,7 @@ public:
     // `done` gets the exit code; empty if nobody waits for it. The handler never holds up anything
     // but what waits in `done`.
     void call_for_volume(std::string_view name, volume& target, std::function<void(int)> done);
+    void call_for_peer(std::string_view name, peer_volume& there, std::function<void(int)> done);
     void call_for_resource(std::string_view name, std::string_view reason,
                            std::function<void(int)> done);
     // For a caller who has more than one under way. Its number, which `done` hears again.

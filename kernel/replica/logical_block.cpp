@@ -78,4 +78,10 @@ void agree_on_block(peer_volume& target, role peer_role, connection next) {
     }
 }
 
+void take_block_of_data(volume& target, std::uint32_t bytes) {
+    if (!may_be_in_use(target)) {
+        set_block(target, bytes);
+    }
+}
+
 } // namespace lockstep::replica

@@ -10,6 +10,8 @@ struct peer_volume;
 
 // As the metadata of a disk that is being attached have it.
 void take_block_of_disk(volume& target);
+// As that node of a mesh has it, whose data this one takes.
+void take_block_of_data(volume& target, std::uint32_t bytes);
 // As it is agreed on with a peer whose data have been compared with ours.
 void agree_on_block(peer_volume& target, state::role peer_role, state::connection next);
 

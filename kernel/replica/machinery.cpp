@@ -1,4 +1,5 @@
 #include "kernel/replica/machinery.hpp"
+#include "kernel/replica/mesh/mesh.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -20,20 +21,21 @@ machinery::machinery(std::string given_name, ports& out, memory_pools pools,
       resource_options(given), application_pool(pools.application_requests_max, pools.filling),
       peer_pool(pools.peer_requests_max, pools.filling), continuity(*this),
       peer(*this, only_peer, read_lease_ms), states(*this), generations(*this), helpers(*this),
-      fencing(*this), disks(*this), epochs(*this, pools.application_requests_max), writes(*this),
-      reads(*this), moves(*this), sizes(*this), order(*this), commands(*this), removal(*this),
+      fencing(*this), disks(*this), writes(*this), reads(*this), moves(*this), sizes(*this),
+      order(*this), commands(*this), removal(*this),
       idle_deadline_(clock, [this] { answer_idle(false); }) {}
 
 bool machinery::idle() const {
-    return epochs.drained() && std::ranges::all_of(volumes, [](const auto& entry) {
-               return write_path::idle(*entry.second);
-           });
+    return std::ranges::all_of(
+               peers, [](const replica::peer* each) { return each->transfers.drained(); }) &&
+           std::ranges::all_of(volumes,
+                               [](const auto& entry) { return write_path::idle(*entry.second); });
 }
 
 void machinery::wait_idle(std::function<void(bool)> done) {
-    epochs.hurry();
+    hurry_peers();
     waiting_idle_.push_back(std::move(done));
-    if (!idle() && common.suspended() && !fencing.superseded()) {
+    if (!idle() && common.suspended() && !fencing.superseded() && !mesh) {
         answer_idle(false);
     } else if (!idle_deadline_.armed()) {
         idle_deadline_.arm(now() + idle_wait_max);
@@ -88,18 +90,31 @@ void machinery::settle(volume& target) {
     }
 }
 
+void machinery::hurry_peers() {
+    for (replica::peer* each : peers) {
+        each->transfers.hurry();
+    }
+}
+
+void machinery::run_deferred() {
+    while (!deferred_.empty()) {
+        auto action = std::move(deferred_.front());
+        deferred_.pop_front();
+        action();
+    }
+}
+
 void machinery::settle() {
     if (settling_) {
         return;
     }
     settling_ = true;
     bool again = true;
+    bool is_first_round = true;
     while (again) {
-        while (!deferred_.empty()) {
-            auto action = std::move(deferred_.front());
-            deferred_.pop_front();
-            action();
-        }
+        run_deferred();
+        const bool mesh_has_moved =
+            mesh && mesh::settle(*this, std::exchange(is_first_round, false));
         peer.lease.settle();
         for (auto& [number, each] : volumes) {
             settle(*each);
@@ -113,12 +128,15 @@ void machinery::settle() {
         removal.settle();
         writes.serve_waiting();
         peer.reads.serve_waiting();
-        peer.link.resume_receiving();
-        again = !deferred_.empty() || std::ranges::any_of(volumes, [](const auto& entry) {
-            const volume& each = *entry.second;
-            return each.check_gate || each.retry_overlaps || each.retry_slots || each.retry_data ||
-                   each.retry_pump || each.retry_written;
-        });
+        for (replica::peer* each : peers) {
+            each->link.resume_receiving();
+        }
+        again = !deferred_.empty() || mesh_has_moved || (mesh && mesh->is_due) ||
+                std::ranges::any_of(volumes, [](const auto& entry) {
+                    const volume& each = *entry.second;
+                    return each.check_gate || each.retry_overlaps || each.retry_slots ||
+                           each.retry_data || each.retry_pump || each.retry_written;
+                });
     }
     std::erase_if(buried_, [](const auto& disk) { return disk->outstanding() == 0; });
     settling_ = false;
@@ -164,7 +182,9 @@ void machinery::log(log_level level, const volume& about, std::string_view text)
 }
 
 void machinery::log(log_level level, const peer_volume& about, std::string_view text) const {
-    log(level, about.own, text);
+    mesh&& about.peer.node_ids
+        ? log(level, about.own, fmt::format("node {}: {}", about.peer.node_ids->peer, text))
+        : log(level, about.own, text);
 }
 
 } // namespace lockstep::replica

@@ -16,7 +16,6 @@
 #include <vector>
 
 #include "kernel/replica/application/read_path.hpp"
-#include "kernel/replica/application/transfer_log.hpp"
 #include "kernel/replica/application/write_path.hpp"
 #include "kernel/replica/command_queue.hpp"
 #include "kernel/replica/continuity.hpp"
@@ -24,6 +23,7 @@
 #include "kernel/replica/fencing.hpp"
 #include "kernel/replica/generations.hpp"
 #include "kernel/replica/helpers.hpp"
+#include "kernel/replica/mesh/facts.hpp"
 #include "kernel/replica/peer/peer.hpp"
 #include "kernel/replica/ports.hpp"
 #include "kernel/replica/resource.hpp"
@@ -63,13 +63,12 @@ public:
 
     // In the order in which they may be constructed: each only stores the reference.
     replica::continuity continuity;
-    replica::peer peer;
+    replica::peer peer; // the first one: a pair has no other
     state_changes states;
     replica::generations generations;
     replica::helpers helpers;
     replica::fencing fencing;
     disk_management disks;
-    transfer_log epochs;
     write_path writes;
     read_path reads;
     metadata_moves moves;
@@ -78,21 +77,37 @@ public:
     command_queue commands;
     volume_removal removal;
 
+    std::optional<std::uint32_t> node_id;
+    std::vector<std::unique_ptr<replica::peer>> later_peers;
+    std::vector<replica::peer*> peers{&peer}; // all, by peer_id
+    std::uint64_t arrivals = 0;               // of their requests
+    // Null in a pair. In a mesh states, generations, fencing and commands have nothing to decide.
+    std::unique_ptr<mesh::resource_facts> mesh;
+    // Gives the volume a peer volume for each of them that has none.
+    void introduce_peers(volume& target);
+    // Asks all peers to flush now.
+    void hurry_peers();
+
     volume* find(volume_number number) const;
     instant now() const { return world.now(); }
     // A Primary whose data does not count any more is being demoted: what is frozen will never be
     // written.
     bool fails_all() const { return demoting() && fencing.superseded(); }
+    bool fails_all(const volume& target) const {
+        return mesh ? target.mesh.office.service == mesh::service::fails : fails_all();
+    }
     // I/O is to be frozen until some data is back that nobody has now.
     bool awaits_data() const;
 
     // Runs `action` at the end of the event.
     void defer(std::function<void()> action) { deferred_.push_back(std::move(action)); }
+    void run_deferred();
     // Runs what was put off, until nothing is left. Every event ends with it.
     void settle();
 
     // No request of the application is taken any more: the last ones end, to become Secondary.
     bool demoting() const { return demotions > 0; }
+    unsigned promotions = 0; // of a pair, under way
     // They may overlap, and one may fail while the other still counts on an idle device.
     unsigned demotions = 0;
     // That demotion does not wait for what is frozen, whenever it comes to that.
@@ -133,14 +148,19 @@ private:
 template <class Use>
 void peer::each_volume(Use use) const {
     for (auto& [number, each] : all.volumes) {
-        use(each->at_peer);
+        use(of(*each));
     }
 }
 
 template <class Holds>
 bool peer::any_volume(Holds holds) const {
     return std::ranges::any_of(all.volumes,
-                               [&](const auto& entry) { return holds(entry.second->at_peer); });
+                               [&](const auto& entry) { return holds(of(*entry.second)); });
+}
+
+// Those of a pair are the volume's, which the peer may change.
+inline const options::disk_options& peer_volume::sync_options() const {
+    return own_sync_options && peer.all.mesh ? *own_sync_options : own.options;
 }
 
 } // namespace lockstep::replica

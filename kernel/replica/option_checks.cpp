@@ -9,6 +9,7 @@
 #include "kernel/options/digests.hpp"
 #include "kernel/replica/digests.hpp"
 #include "kernel/replica/machinery.hpp"
+#include "kernel/replica/mesh/mesh.hpp"
 
 namespace lockstep::replica {
 
@@ -48,22 +49,25 @@ outcome check_algorithms(const options::net_options& net) {
     return {};
 }
 
-bool any_volume(const machinery& all, connection from, connection to) {
-    return std::ranges::any_of(all.volumes, [&](const auto& entry) {
-        const connection now = entry.second->at_peer.state.connection;
+bool any_volume(const peer& with, connection from, connection to) {
+    return with.any_volume([&](const peer_volume& each) {
+        const connection now = each.state.connection;
         return now >= from && now <= to;
     });
 }
 
-bool resync_runs(const machinery& all) {
-    return any_volume(all, connection::sync_source, connection::sync_target) ||
-           any_volume(all, connection::paused_sync_s, connection::paused_sync_t);
+bool resync_runs(const peer& with) {
+    return any_volume(with, connection::sync_source, connection::sync_target) ||
+           any_volume(with, connection::paused_sync_s, connection::paused_sync_t);
 }
 
 } // namespace
 
 outcome check_disk_options(const machinery& all, const volume& target,
                            const options::disk_options& wanted) {
+    if (auto judged = all.mesh ? mesh::check_options(wanted) : outcome{}; !judged.ok) {
+        return judged;
+    }
     if (wanted.fencing == options::fencing::resource_and_stonith && all.peer.has_net &&
         all.peer.net.protocol == options::protocol::a) {
         return refuse_stonith();
@@ -76,6 +80,9 @@ outcome check_disk_options(const machinery& all, const volume& target,
 }
 
 outcome check_net_options(const machinery& all, const options::net_options& wanted) {
+    if (auto judged = all.mesh ? mesh::check_options(wanted) : outcome{}; !judged.ok) {
+        return judged;
+    }
     if (auto refused = check_algorithms(wanted); !refused.ok) {
         return refused;
     }
@@ -97,28 +104,28 @@ outcome check_net_options(const machinery& all, const options::net_options& want
     return {};
 }
 
-outcome check_net_change(const machinery& all, const options::net_options& wanted) {
-    const bool talks = all.peer.link.up && !all.peer.handshake.before_parameters();
-    if (talks && !all.peer.link.rules.has_ack_flags() &&
-        (wanted.protocol != all.peer.net.protocol ||
-         wanted.allow_two_primaries != all.peer.net.allow_two_primaries ||
-         wanted.data_integrity_alg != all.peer.net.data_integrity_alg)) {
+outcome check_net_change(const peer& with, const options::net_options& wanted) {
+    const bool talks = with.link.up && !with.handshake.before_parameters();
+    if (talks && !with.link.rules.has_ack_flags() &&
+        (wanted.protocol != with.net.protocol ||
+         wanted.allow_two_primaries != with.net.allow_two_primaries ||
+         wanted.data_integrity_alg != with.net.data_integrity_alg)) {
         return refused(163,
                        "protocol, allow-two-primaries and data-integrity-alg can't change while "
                        "connected with this peer",
                        "disconnect, and connect with the new options");
     }
-    if (!wanted.allow_two_primaries && all.common.role == role::primary &&
-        all.peer.common.peer_role == role::primary) {
+    if (!wanted.allow_two_primaries && with.all.common.role == role::primary &&
+        with.common.peer_role == role::primary) {
         return refused(164, "allow-two-primaries can't be taken away while both are Primary",
                        "demote one of the nodes first");
     }
-    if (wanted.csums_alg != all.peer.net.csums_alg && resync_runs(all)) {
+    if (wanted.csums_alg != with.net.csums_alg && resync_runs(with)) {
         return refused(148, "csums-alg can't change while a resync runs",
                        "wait until the resync is finished");
     }
-    if (wanted.verify_alg != all.peer.net.verify_alg &&
-        any_volume(all, connection::verify_s, connection::verify_t)) {
+    if (wanted.verify_alg != with.net.verify_alg &&
+        any_volume(with, connection::verify_s, connection::verify_t)) {
         return refused(149, "verify-alg can't change while a verify runs",
                        "wait until the verify is finished");
     }

@@ -8,12 +8,13 @@
 namespace lockstep::replica {
 
 class machinery;
+class peer;
 struct volume;
 
 outcome check_disk_options(const machinery& all, const volume& target,
                            const options::disk_options& wanted);
 outcome check_net_options(const machinery& all, const options::net_options& wanted);
 // Besides that, for a connection that is configured.
-outcome check_net_change(const machinery& all, const options::net_options& wanted);
+outcome check_net_change(const peer& with, const options::net_options& wanted);
 
 } // namespace lockstep::replica

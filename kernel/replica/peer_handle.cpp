@@ -6,6 +6,7 @@
 
 #include "kernel/replica/command_target.hpp"
 #include "kernel/replica/machinery.hpp"
+#include "kernel/replica/mesh/links.hpp"
 #include "kernel/replica/option_checks.hpp"
 #include "kernel/replica/promotion.hpp"
 
@@ -35,14 +36,14 @@ void peer_handle::link_lost(channel, int error) {
         return;
     }
     if (peer_.common.connection == connection::disconnecting) {
-        all.states.disconnect_at_once({}, parting::by_command);
+        peer_.disconnect_at_once({}, parting::by_command);
     } else if (peer_.common.connection == connection::tear_down) {
         all.states.peer_left();
     } else {
         const std::string what = error == 0 ? "the peer closed the connection"
                                             : std::generic_category().message(std::abs(error));
-        all.states.drop_link(error == 0 ? connection::broken_pipe : connection::network_failure,
-                             what + std::string(peer_.handshake.where_it_ended()));
+        peer_.drop_link(error == 0 ? connection::broken_pipe : connection::network_failure,
+                        what + std::string(peer_.handshake.where_it_ended()));
     }
     all.settle();
 }
@@ -87,8 +88,11 @@ outcome peer_handle::connect(const connect_arguments& arguments) {
     }
     peer_.handshake.set_discard_my_data(arguments.discard_my_data);
     peer_.handshake.set_tentative(arguments.tentative);
-    peer_.node_ids = arguments.node_ids;
-    outcome begun = begin_connecting(all, arguments.net);
+    if (!peer_.is_configured) {
+        peer_.node_ids = arguments.node_ids;
+    }
+    outcome begun =
+        all.mesh ? mesh::connect(peer_, arguments.net) : begin_connecting(all, arguments.net);
     if (begun.ok) {
         all.settle();
     }
@@ -98,16 +102,22 @@ outcome peer_handle::connect(const connect_arguments& arguments) {
 void peer_handle::disconnect(bool force, on_outcome done) {
     machinery& all = peer_.all;
     if (force) {
-        all.states.disconnect_at_once("disconnect --force", parting::by_command);
+        peer_.disconnect_at_once("disconnect --force", parting::by_command);
         all.settle();
         done({});
         return;
     }
-    disconnect_politely(all, std::move(done));
+    all.mesh ? mesh::disconnect(peer_, std::move(done)) : disconnect_politely(all, std::move(done));
     all.settle();
 }
 
 void peer_handle::check_peer(on_outcome done) {
+    // Nodes that are lost together are found out together.
+    for (peer* each : peer_.all.peers) {
+        if (each != &peer_) {
+            each->keepalive.probe();
+        }
+    }
     peer_.keepalive.ping([done = std::move(done)](bool answered) {
         constexpr int code = static_cast<int>(verdict::need_connection);
         done(answered ? outcome{}
@@ -116,7 +126,9 @@ void peer_handle::check_peer(on_outcome done) {
 }
 
 void peer_handle::outdate_peer() {
-    peer_.all.fencing.peer_is_excluded();
+    if (!peer_.all.mesh) {
+        peer_.all.fencing.peer_is_excluded();
+    }
     peer_.all.settle();
 }
 
@@ -124,6 +136,11 @@ void peer_handle::invalidate_remote(volume_number number, on_outcome done) {
     machinery& all = peer_.all;
     with_known_disk(all, number, done, [&all, &meant = peer_, done](volume& target) {
         const peer_volume& there = meant.of(target);
+        if (all.mesh) {
+            done(refused(162, "invalidate-remote is possible for a pair only",
+                         "on the node that is to be overwritten: drbdadm invalidate"));
+            return;
+        }
         if (target.disk == nullptr) {
             done(no_disk());
             return;
@@ -153,8 +170,9 @@ void peer_handle::pause_sync(volume_number number, on_outcome done) {
             done(refused(134, "Sync-pause flag is already set", "resume-sync clears it"));
             return;
         }
-        done(outcome_of(peer_.all.states.change(
-            target, state::state_change{}.with_paused_user(true), state::change_kind::soft)));
+        done(outcome_of(peer_.all.states.change(peer_.of(target),
+                                                state::state_change{}.with_paused_user(true),
+                                                state::change_kind::soft)));
     });
 }
 
@@ -173,8 +191,9 @@ void peer_handle::resume_sync(volume_number number, on_outcome done) {
                                        : "nothing is paused"));
             return;
         }
-        done(outcome_of(peer_.all.states.change(
-            target, state::state_change{}.with_paused_user(false), state::change_kind::soft)));
+        done(outcome_of(peer_.all.states.change(peer_.of(target),
+                                                state::state_change{}.with_paused_user(false),
+                                                state::change_kind::soft)));
     });
 }
 
@@ -193,7 +212,7 @@ outcome peer_handle::change_net_options(const options::net_options& options) {
     if (auto refused = check_net_options(all, options); !refused.ok) {
         return refused;
     }
-    if (auto refused = check_net_change(all, options); !refused.ok) {
+    if (auto refused = check_net_change(peer_, options); !refused.ok) {
         return refused;
     }
     peer_.net = options;

@@ -70,6 +70,11 @@ public:
     void verify(volume_number volume, std::uint64_t start_sector, std::uint64_t stop_sector,
                 on_outcome done);
     outcome change_net_options(const options::net_options& options);
+    // Of `rates` those of a resync count. is_client: the peer has no disk, by design.
+    outcome change_volume_options(volume_number volume, const options::disk_options& rates,
+                                  bool is_client);
+    // It stands alone. What it lacks is counted on, until resource::forget_peer().
+    void remove();
 
     // What changes most often of the status, without the rest.
     state::volume_state state_of(volume_number volume) const;

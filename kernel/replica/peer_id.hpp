@@ -1,16 +1,16 @@
 // Which of the other nodes of a resource is meant.
 #pragma once
 
-#include <array>
 #include <cstddef>
 #include <cstdint>
+#include <vector>
 
 namespace lockstep::replica {
 
 // Counts the peers of a resource from 0.
 enum class peer_id : std::uint8_t {};
 
-constexpr std::size_t peers_max = 1;
+constexpr std::size_t peers_max = 31;
 // Said by whatever counts on a resource being a pair, as the rules and the tools of DRBD 8.4 do.
 constexpr peer_id only_peer{0};
 
@@ -20,10 +20,10 @@ struct pair_ids {
     std::uint32_t peer = 0;
 };
 
-// One value for each peer, without an allocation.
+// One value for each peer; there is always a first one.
 template <class Value>
 struct per_peer {
-    std::array<Value, peers_max> values{};
+    std::vector<Value> values = std::vector<Value>(1);
 
     Value& operator[](peer_id id) { return values[static_cast<std::size_t>(id)]; }
     const Value& operator[](peer_id id) const { return values[static_cast<std::size_t>(id)]; }

@@ -88,12 +88,13 @@ struct io_request;
 // A call of a user's program by way of `drbdadm NAME TARGET`.
 struct helper_call {
     std::uint64_t id = 0;
-    std::string name;         // "fence-peer"
-    bool for_volume = false;  // target is minor-N, else the resource's name
-    volume_number volume = 0; // if for_volume
-    std::string reason;       // ours: why fence-peer is called; DRBD_FENCE_REASON
-    std::uint64_t link = 0;   // ours: the connection that it is about; LOCKSTEP_LINK
-    bool unlimited = false;   // until limit_helper()
+    std::string name;            // "fence-peer"
+    bool for_volume = false;     // target is minor-N, else the resource's name
+    volume_number volume = 0;    // if for_volume
+    std::string reason;          // ours: why fence-peer is called; DRBD_FENCE_REASON
+    std::uint64_t link = 0;      // ours: the connection that it is about; LOCKSTEP_LINK
+    std::optional<peer_id> peer; // that it is about; in a pair that goes without saying
+    bool unlimited = false;      // until limit_helper()
 };
 
 // The link to one peer.
@@ -142,6 +143,8 @@ public:
     virtual bool in_use(volume_number volume) = 0;
     virtual void size_changed(volume_number volume, std::uint64_t sectors) = 0;
     virtual void role_changed(state::role role) = 0;
+    // Takes the devices from their users, and demotes: on-suspended-primary-outdated.
+    virtual void demote_by_force() = 0;
 
     // resync-after between resources. Whether another engine of this node shows that its minor
     // syncs, and the same of ours.

@@ -329,7 +329,12 @@ private:
 } // namespace
 
 void promote(machinery& all, bool force, on_outcome done) {
-    std::make_shared<promotion>(all, force, std::move(done))->begin();
+    ++all.promotions;
+    const auto ended = [&all, done = std::move(done)](outcome result) {
+        --all.promotions;
+        done(std::move(result));
+    };
+    std::make_shared<promotion>(all, force, ended)->begin();
 }
 
 // A peer that was fenced may have crashed as Primary, and lost its cache. Within one generation the

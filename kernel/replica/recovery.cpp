@@ -48,6 +48,9 @@ std::string_view recovery_obstacle(const machinery& all) {
     if (all.common.role != role::primary || all.volumes.empty()) {
         return "it is not Primary";
     }
+    if (all.mesh) {
+        return "it has more than one peer, or a quorum";
+    }
     if (all.fencing.superseded()) {
         return "its data does not count any more";
     }

@@ -2,8 +2,11 @@
 // resync) asks of our disk. Both come from fixed pools.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
+#include <memory>
+#include <vector>
 
 #include "kernel/replica/buffer_pool.hpp"
 #include "kernel/replica/interval_set.hpp"
@@ -18,11 +21,14 @@ struct volume;
 struct peer_volume;
 struct epoch;
 struct peer_epoch;
+struct app_request;
 
 // The list of whoever makes the request wait (overlap, activity log, freeze ...).
 struct in_waiting {};
 // The epoch it belongs to.
 struct in_epoch {};
+// In a mesh: the writes that have had no PEER_ACK.
+struct in_stream {};
 // All requests of a volume that are not finished: for disk failures and for status.
 struct in_volume {};
 
@@ -35,7 +41,9 @@ enum class net_part : std::uint8_t { none, queued, sent, acknowledged, failed };
 enum class wanted_ack : std::uint8_t { none, receive, write };
 
 // What becomes of a request at one peer.
-struct peer_half {
+struct peer_half : list_hook<in_epoch> {
+    app_request* request = nullptr; // while it is in a list
+    epoch* of = nullptr;            // of a write
     net_part net = net_part::none;
     wanted_ack ack = wanted_ack::none;
     bool net_done = true;           // covered by a barrier ack, or the peer has no part in it
@@ -50,8 +58,41 @@ struct peer_half {
     bool under_way() const { return net == net_part::queued || net == net_part::sent; }
 };
 
+// One for each peer. They stay where they are when a peer is added.
+class peer_halves {
+public:
+    peer_half& operator[](peer_id id) {
+        return id == only_peer ? first_ : *others_[static_cast<std::size_t>(id) - 1];
+    }
+    const peer_half& operator[](peer_id id) const {
+        return id == only_peer ? first_ : *others_[static_cast<std::size_t>(id) - 1];
+    }
+    template <class Holds>
+    bool any(Holds holds) const {
+        return holds(first_) ||
+               (!others_.empty() &&
+                std::ranges::any_of(others_, [&](const auto& each) { return holds(*each); }));
+    }
+
+    void grow_to(std::size_t peers) {
+        while (others_.size() + 1 < peers) {
+            others_.push_back(std::make_unique<peer_half>());
+        }
+    }
+    void reset() {
+        first_ = {};
+        for (const auto& each : others_) {
+            *each = {};
+        }
+    }
+
+private:
+    peer_half first_;
+    std::vector<std::unique_ptr<peer_half>> others_;
+};
+
 // One part of an io_request: at most max_io_bytes, and inside one activity log extent.
-struct app_request : list_hook<in_waiting>, list_hook<in_epoch>, list_hook<in_volume> {
+struct app_request : list_hook<in_waiting>, list_hook<in_stream>, list_hook<in_volume> {
     volume* target = nullptr;
     io_request* parent = nullptr;
     io_request::operation op = io_request::operation::read;
@@ -64,7 +105,7 @@ struct app_request : list_hook<in_waiting>, list_hook<in_epoch>, list_hook<in_vo
     buffer_ref left_to_disk; // the memory of a read that a disk was given up with
 
     local_part local = local_part::none;
-    per_peer<peer_half> at;
+    peer_halves at;
     bool disk_was_lost = false; // before its bits were set because the peer lacks it
     std::uint8_t failures = 0;  // of our disk, while that has stayed UpToDate
     bool disk_is_gone = false;  // that of which `local` speaks; another may be attached since
@@ -77,11 +118,14 @@ struct app_request : list_hook<in_waiting>, list_hook<in_epoch>, list_hook<in_vo
     bool extent_held = false;   // a reference in the activity log
     std::uint64_t ticket = 0;   // of the activity log
     std::uint64_t block_id = 0; // what the peer echoes; 0 while unused
+    // In a mesh: where a write ends in the stream; how many were completed before a flush.
+    std::uint64_t position = 0;
+    bool is_void = false; // all disks that it went to are lost: it begins again
     interval_set::node interval;
-    epoch* of = nullptr;
     disk_request disk;
     instant begun = 0;
 
+    bool is_in_stream() const { return list_hook<in_stream>::linked(); }
     bool is_write() const {
         return op != io_request::operation::read && op != io_request::operation::flush;
     }

@@ -13,8 +13,8 @@ resource::resource(std::string name, ports& ports, memory_pools memory,
 resource::~resource() = default;
 
 peer_handle resource::peer(peer_id id) {
-    LOCKSTEP_CHECK(id == machinery_->peer.id);
-    return peer_handle(machinery_->peer);
+    LOCKSTEP_CHECK(static_cast<std::size_t>(id) < machinery_->peers.size());
+    return peer_handle(*machinery_->peers[static_cast<std::size_t>(id)]);
 }
 
 void resource::disk_done(disk_request& request, int error) {

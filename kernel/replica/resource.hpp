@@ -61,6 +61,13 @@ public:
 
     peer_handle peer(peer_id id);
 
+    // --- nodes with numbers. With a second peer, or a quorum, they are a mesh: mesh/mesh.hpp ---
+    void set_node_id(std::uint32_t own);
+    outcome add_peer(std::uint32_t node_id);
+    std::optional<peer_id> find_peer(std::uint32_t node_id) const;
+    // Of a node that is no peer any more: its bitmaps are free, and it has no vote.
+    void forget_peer(std::uint32_t node_id, on_outcome done);
+
     // --- events of the outside world ---
     void disk_done(disk_request& request, int error);
     void helper_done(std::uint64_t id, int exit_code);
@@ -73,7 +80,8 @@ public:
     void submit(io_request& request);
 
     // --- commands (drbdsetup's) ---
-    outcome add_volume(volume_number volume, std::uint32_t minor);
+    // is_client: it is to have no disk.
+    outcome add_volume(volume_number volume, std::uint32_t minor, bool is_client = false);
     // Diskless and Secondary it may leave; the connection goes on.
     void remove_volume(volume_number volume, on_outcome done);
     // What remove_volume() would say now: whoever has to clear up before it asks first.
@@ -82,6 +90,8 @@ public:
     void attach(volume_number volume, const disk_properties& properties,
                 const options::disk_options& options, on_outcome done);
     void detach(volume_number volume, bool force, on_outcome done);
+    // Without a disk now, it is to stay so.
+    void become_client(volume_number volume);
     void primary(bool force, on_outcome done);
     void secondary(on_outcome done);
     // The same, and what waits to hear of the peer does not hold it up: it gets I/O errors.

@@ -17,15 +17,13 @@ constexpr int error_cycle = 133;
 // How soon a change in another resource is noticed.
 constexpr instant poll_time = nanoseconds_per_second / 2;
 
-bool is_held_back(const volume& one) {
-    return one.at_peer.state.sync_paused_after || one.at_peer.state.sync_paused_peer ||
-           one.at_peer.state.sync_paused_user;
-}
-
 bool is_busy(const volume& one) {
-    const bool syncs = one.at_peer.state.connection >= connection::sync_source &&
-                       one.at_peer.state.connection <= connection::paused_sync_t;
-    return syncs || is_held_back(one);
+    return std::ranges::any_of(one.at, [](const peer_volume* each) {
+        const state::peer_part& now = each->state;
+        const bool syncs = now.connection >= connection::sync_source &&
+                           now.connection <= connection::paused_sync_t;
+        return syncs || now.sync_paused_after || now.sync_paused_peer || now.sync_paused_user;
+    });
 }
 
 const volume* find_minor(const machinery& all, std::int32_t minor) {
@@ -84,10 +82,12 @@ void resync_order::look() {
                 continue;
             }
             const bool wait = !may_sync(*each);
-            if (wait != each->at_peer.state.sync_paused_after) {
-                all_.states.change(*each, state::state_change{}.with_paused_after(wait),
-                                   state::change_kind::hard);
-                moved = true;
+            for (peer_volume* there : each->at) {
+                if (wait != there->state.sync_paused_after) {
+                    all_.states.change(*there, state::state_change{}.with_paused_after(wait),
+                                       state::change_kind::hard);
+                    moved = true;
+                }
             }
         }
     }

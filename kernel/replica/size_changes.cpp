@@ -321,7 +321,7 @@ void size_changes::change(volume& target, std::uint64_t sectors, bool clean,
         });
         return;
     }
-    if (!own.bits.resize(sectors, clean ? bitmap::fill::clear : bitmap::fill::set)) {
+    if (!own.resize_bitmaps(sectors, clean ? bitmap::fill::clear : bitmap::fill::set)) {
         all_.log(log_level::error, target, "there is no memory for a bitmap of that size");
         done(false);
         return;

@@ -45,11 +45,13 @@ public:
     void resize(volume& target, const disk_properties& properties,
                 const resize_arguments& arguments, on_outcome done);
 
-private:
-    void resync_what_is_behind(peer_volume& target);
     // Takes a size that is not smaller than usable data; new bits are set unless `clean`. `done`
     // when it is stored. With a disk only while its requests are held.
     void change(volume& target, std::uint64_t sectors, bool clean, std::function<void(bool)> done);
+
+private:
+    void resync_what_is_behind(peer_volume& target);
+
     void announce(volume& target, std::uint64_t sectors);
     void agree_with_peer(peer_volume& target, const wire::sizes& sizes, bool grown_backing);
     void answer_peer(peer_volume& target, const state::sizes_decision& decision, bool no_resync);

@@ -9,6 +9,7 @@
 
 #include "kernel/replica/change_notes.hpp"
 #include "kernel/replica/machinery.hpp"
+#include "kernel/replica/mesh/mesh.hpp"
 #include "kernel/state/attach_state.hpp"
 
 namespace lockstep::replica {
@@ -29,6 +30,9 @@ bool sends_out_of_sync(const state::peer_part& now) {
 }
 
 bool takes_requests(const volume& target, std::uint32_t protocol_version) {
+    if (target.owner->mesh) {
+        return target.mesh.office.service == mesh::service::runs;
+    }
     switch (target.at_peer.state.connection) {
     case connection::wf_report_params:
         if (!target.at_peer.lacks_it()) {
@@ -151,6 +155,10 @@ verdict state_changes::try_change_all(const state::state_change& wanted,
 
 verdict state_changes::change(volume& target, const state::state_change& wanted,
                               state::change_kind kind) {
+    if (all_.mesh) {
+        mesh::set_disk(target, state::apply(target.at_peer.whole_state(), wanted).disk);
+        return verdict::success;
+    }
     const auto changed =
         state::change(target.at_peer.whole_state(), wanted, kind, context(&target));
     if (changed.accepted() && changed.code != verdict::nothing_to_do) {
@@ -161,10 +169,18 @@ verdict state_changes::change(volume& target, const state::state_change& wanted,
 
 verdict state_changes::change(peer_volume& target, const state::state_change& wanted,
                               state::change_kind kind) {
+    if (all_.mesh) {
+        mesh::set_state(target, state::apply(target.whole_state(), wanted).towards_peer());
+        return verdict::success;
+    }
     return change(target.own, wanted, kind);
 }
 
 verdict state_changes::change_all(const state::state_change& wanted, state::change_kind kind) {
+    if (all_.mesh) {
+        mesh::set_common(all_, state::apply(all_.common_state(), wanted));
+        return verdict::success;
+    }
     if (kind != state::change_kind::hard) {
         const verdict refused = try_change_all(wanted, kind);
         if (refused < verdict::success) {
@@ -263,7 +279,7 @@ void state_changes::apply(std::vector<moved>& together) {
         if (each.before == each.after) {
             continue;
         }
-        log_change(*each.target, each.before, each.after);
+        log_change(each.target->at_peer, each.before, each.after);
         at_change(*each.target, each.before, each.after);
         const volume_number number = each.target->number;
         all_.defer([this, number, before = each.before, after = each.after] {
@@ -275,7 +291,7 @@ void state_changes::apply(std::vector<moved>& together) {
     all_.world.changed();
 }
 
-void state_changes::log_change(const volume& target, const state::volume_state& before,
+void state_changes::log_change(const peer_volume& target, const state::volume_state& before,
                                const state::volume_state& after) const {
     fmt::memory_buffer text;
     const auto add = [&](const char* what, auto from, auto to) {
@@ -308,7 +324,7 @@ void state_changes::at_change(volume& target, const state::volume_state& before,
                               const state::volume_state& after) {
     if (sends_data(before) != sends_data(after) ||
         sends_out_of_sync(before) != sends_out_of_sync(after)) {
-        all_.epochs.close_current();
+        all_.peer.transfers.close_current();
         all_.peer.acks.lose_count();
     }
     note_change(target, before, after);

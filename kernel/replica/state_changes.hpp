@@ -55,6 +55,9 @@ public:
     // What only a peer that has the volume can say or do.
     void forget_peer_of(peer_volume& target);
 
+    void log_change(const peer_volume& target, const state::volume_state& before,
+                    const state::volume_state& after) const;
+
     // Sends what the peer must know.
     void send_state(peer_volume& target);
     // All that the peer needs for a disk of ours that is Negotiating.
@@ -86,8 +89,7 @@ private:
     void after_sync(volume& target, const state::volume_state& before,
                     const state::volume_state& after);
     void share(std::vector<moved>& together);
-    void log_change(const volume& target, const state::volume_state& before,
-                    const state::volume_state& after) const;
+
     void clean_up_link();
     void set_connection(state::connection value);
 

@@ -76,7 +76,7 @@ void state_changes::after_thaw(const state::volume_state& before,
             }
             // Suspended by hand as well, no more is kept for the peer: see clean_up_link().
             if (!all_.common.suspended_fencing && !all_.common.suspended_no_data) {
-                all_.epochs.give_up_peer();
+                all_.peer.transfers.give_up_peer();
             }
             all_.writes.thawed();
         }
@@ -102,7 +102,7 @@ void state_changes::after_thaw(const state::volume_state& before,
 
 void state_changes::thaw_alone() {
     all_.generations.make_due();
-    all_.epochs.give_up_peer();
+    all_.peer.transfers.give_up_peer();
     change_all(state::state_change{}.with_suspended_fencing(false), state::change_kind::hard);
     all_.writes.thawed();
 }
@@ -115,7 +115,7 @@ void state_changes::thaw_with_data(const state::volume_state& frozen) {
     if (frozen.suspended_no_data && !all_.awaits_data()) {
         all_.generations.make_due();
         change_all(state::state_change{}.with_suspended_no_data(false), state::change_kind::hard);
-        all_.epochs.send_again();
+        all_.peer.transfers.send_again();
         all_.writes.thawed();
     }
 }
@@ -125,10 +125,10 @@ void state_changes::thaw_with_data(const state::volume_state& frozen) {
 void state_changes::thaw_with_peer(const state::volume_state& frozen, bool on_one_disk) {
     thaw_with_data(frozen);
     if (frozen.suspended_fencing && (on_one_disk || all_.fencing.holds_for_disk())) {
-        all_.epochs.send_again();
+        all_.peer.transfers.send_again();
     } else if (frozen.suspended_fencing && !all_.awaits_data() && !all_.fencing.holds()) {
         all_.generations.make_due();
-        all_.epochs.send_again();
+        all_.peer.transfers.send_again();
         change_all(state::state_change{}.with_suspended_fencing(false), state::change_kind::hard);
         all_.writes.thawed();
     }
@@ -285,7 +285,7 @@ void state_changes::clean_up_link() {
     all_.peer.resizes.link_lost();
     all_.peer.acks.link_lost();
     all_.commands.link_lost();
-    all_.epochs.link_lost();
+    all_.peer.transfers.link_lost();
     all_.peer.writes.link_lost();
     all_.reads.link_lost();
     all_.peer.lease.link_lost();
@@ -295,7 +295,7 @@ void state_changes::clean_up_link() {
     // Frozen for want of the peer, the log is kept: it may come back and get it again. Suspended by
     // hand nothing waits for the peer: what it lacks is marked now, for the handshake to see.
     if (!all_.common.suspended_fencing && !all_.common.suspended_no_data) {
-        all_.epochs.give_up_peer();
+        all_.peer.transfers.give_up_peer();
     }
     for (auto& [number, each] : all_.volumes) {
         if (each->disk != nullptr && each->state.disk >= disk::inconsistent) {

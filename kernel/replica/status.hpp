@@ -39,6 +39,7 @@ struct peer_volume_status {
     std::uint64_t resync_in_flight_sectors = 0;      // asked for, for a resync or a verify
     std::uint64_t out_of_sync_kib = 0;
     bool congested = false;
+    std::uint64_t bitmap_uuid = 0;
     progress_status progress;
 };
 
@@ -48,6 +49,8 @@ struct volume_status {
     state::own_part state;
     options::disk_options disk_options;
     bool attached = false;
+    bool has_quorum = true;
+    bool lacks_data = false;   // a Primary of a mesh reaches none that its users could go on with
     bool was_degraded = false; // degr-wfc-timeout is the one that counts
     std::uint64_t size_sectors = 0;
     std::uint32_t logical_block_bytes = 512;
@@ -90,6 +93,7 @@ enum class parting : std::uint8_t {
 struct peer_status {
     state::role role = state::role::unknown;
     state::connection connection = state::connection::standalone;
+    std::optional<std::uint32_t> node_id; // while it is configured by that
     bool has_net = false;                 // connect was given
     std::uint64_t link = 0;               // counts the connections that were made
     parting parted = parting::by_command; // while StandAlone
@@ -109,6 +113,9 @@ struct resource_status {
     bool suspended_user = false;
     bool suspended_no_data = false;
     bool suspended_fencing = false;
+    bool suspended_quorum = false;
+    bool fails_io = false; // a Primary that has met newer data, until it is demoted
+    bool is_mesh = false;
     options::resource_options resource;
     per_peer<peer_status> peers;
     std::vector<volume_status> volumes; // by volume number

@@ -19,10 +19,18 @@ bool has_progress(state::connection value) {
            is_verify(value);
 }
 
+bool lacks_quorum(const volume& target) {
+    return target.state.role == state::role::primary && !target.mesh.has_quorum;
+}
+
 std::string waiting_for(const machinery& all, const volume& target) {
-    if (target.state.suspended_fencing && all.fencing.superseded()) {
+    if ((target.state.suspended_fencing && all.fencing.superseded()) ||
+        (all.mesh && all.mesh->is_superseded)) {
         return "frozen: this node's data does not count any more; stop what uses the device and "
                "demote this node";
+    }
+    if (lacks_quorum(target)) {
+        return "no quorum: too few of the other nodes are connected";
     }
     if (target.state.suspended_fencing) {
         return all.fencing.asking() ? "waiting for the fence-peer handler"
@@ -35,6 +43,10 @@ std::string waiting_for(const machinery& all, const volume& target) {
     }
     if (target.state.suspended_user) {
         return "frozen by suspend-io; use resume-io";
+    }
+    if (target.mesh.office.roster.in_step != 0 &&
+        target.mesh.office.service == mesh::service::waits) {
+        return "waiting for the other nodes to store with whom this one writes";
     }
     if (all.peer.lease.holds(target)) {
         return "reads wait for the peer to answer (read lease)";
@@ -90,7 +102,7 @@ progress_status progress_of(const peer_volume& there) {
         return out;
     }
     const bool verify = is_verify(now);
-    const std::uint64_t left = verify ? there.run.left_bits : there.own.disk->bits.weight();
+    const std::uint64_t left = verify ? there.run.left_bits : there.bits().weight();
     const auto progress =
         there.marks.progress(there.peer.all.now(), std::min(left, there.marks.total_bits()));
     out.running = true;
@@ -109,14 +121,32 @@ progress_status progress_of(const peer_volume& there) {
     return out;
 }
 
+// Those of a resync that has ended are never answered.
+std::uint32_t requests_of(const peer_volume& there) {
+    std::uint32_t count = 0;
+    const auto& requests = there.own.peer_requests;
+    for (peer_request* each = requests.front(); each != nullptr; each = requests.after(*each)) {
+        count += each->target == &there && !peer_requests::is_asked(each->interval) ? 1 : 0;
+    }
+    return count;
+}
+
 peer_volume_status view_peer_volume(const peer_volume& there) {
     peer_volume_status out;
     out.state = there.state;
-    out.out_of_sync_kib = there.own.disk != nullptr ? there.own.disk->bits.weight() * 4 : 0;
+    if (there.own.disk != nullptr) {
+        out.bitmap_uuid = there.peer.all.mesh && there.own.has_disk() && there.peer.node_ids
+                              ? there.own.disk->stored_form()
+                                    .records()
+                                    .peers.at(there.peer.node_ids->peer)
+                                    .bitmap_uuid
+                              : there.own.disk->super.uuids.bitmap;
+    }
+    out.out_of_sync_kib = there.own.disk != nullptr ? there.bits().weight() * 4 : 0;
     out.sent_kib = there.counters.sent_sectors / 2;
     out.received_kib = there.counters.received_sectors / 2;
     out.pending = there.counters.net_pending + there.run.in_flight;
-    out.unacked = there.counters.unacked;
+    out.unacked = there.peer.all.mesh ? requests_of(there) : there.counters.unacked;
     out.application_in_flight_sectors = there.application_in_flight_sectors;
     out.resync_in_flight_sectors = there.run.in_flight_sectors;
     out.congested = there.peer.link.queued_bytes(channel::data) > (1U << 20);
@@ -128,6 +158,7 @@ peer_status view_peer(const peer& other) {
     peer_status out;
     out.role = other.common.peer_role;
     out.connection = other.common.connection;
+    out.node_id = other.is_configured ? std::optional(other.node_ids->peer) : std::nullopt;
     out.has_net = other.has_net;
     out.link = other.link.serial;
     out.parted = other.parted;
@@ -147,7 +178,13 @@ volume_status view_volume(const machinery& all, const volume& target) {
     out.volume = target.number;
     out.minor = target.minor;
     out.state = target.state;
-    out.at[target.at_peer.peer.id] = view_peer_volume(target.at_peer);
+    out.lacks_data = all.mesh && (target.mesh.office.lacks_data || all.mesh->is_superseded);
+    out.has_quorum = target.mesh.has_quorum;
+
+    out.at.values.resize(target.at.size());
+    for (const peer_volume* each : target.at) {
+        out.at[each->peer.id] = view_peer_volume(*each);
+    }
     out.disk_options = target.options;
     out.was_degraded = target.was_degraded;
     out.attached = target.disk != nullptr && target.attaching == nullptr;
@@ -188,10 +225,21 @@ resource_status view_status(const machinery& all) {
     out.suspended_user = all.common.suspended_user;
     out.suspended_no_data = all.common.suspended_no_data;
     out.suspended_fencing = all.common.suspended_fencing;
-    out.peers[all.peer.id] = view_peer(all.peer);
+    out.is_mesh = all.mesh != nullptr;
+    out.fails_io = all.mesh && all.mesh->is_superseded &&
+                   all.resource_options.on_suspended_primary_outdated ==
+                       options::on_outdated_primary::force_secondary;
+    out.peers.values.resize(all.peers.size());
+    for (const peer* each : all.peers) {
+        out.peers[each->id] = view_peer(*each);
+    }
     out.resource = all.resource_options;
     for (const auto& [number, each] : all.volumes) {
         out.volumes.push_back(view_volume(all, *each));
+        out.suspended_quorum |=
+            lacks_quorum(*each) && !out.fails_io &&
+            all.resource_options.on_no_quorum == options::on_no_data::suspend_io;
+        out.suspended |= out.suspended_quorum;
     }
     return out;
 }

@@ -34,9 +34,8 @@ struct volume_counters {
 
 struct volume {
     volume(machinery& all, replica::peer& with, timers& clock, volume_number which,
-           std::uint32_t device_minor, std::function<void()> on_resync_tick)
-        : owner(&all), number(which), minor(device_minor),
-          at_peer(*this, with, clock, which, std::move(on_resync_tick)) {}
+           std::uint32_t device_minor)
+        : owner(&all), number(which), minor(device_minor), at_peer(*this, with, clock, which) {}
 
     machinery* owner;
     volume_number number;
@@ -140,8 +139,12 @@ struct volume {
     bool retry_pump = false;      // new requests may begin
     bool retry_written = false;   // a request of the peer has ended
 
-    // At the only peer there is.
+    mesh::volume_facts mesh;
+
+    // At the first peer: a pair has no other.
     peer_volume at_peer;
+    std::vector<std::unique_ptr<peer_volume>> at_later_peers;
+    std::vector<peer_volume*> at{&at_peer}; // all, by peer_id
 
     bool has_disk(state::disk least = state::disk::inconsistent) const {
         return disk != nullptr && state.disk >= least;

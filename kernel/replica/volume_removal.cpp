@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "kernel/replica/machinery.hpp"
+#include "kernel/replica/mesh/reports.hpp"
 
 namespace lockstep::replica {
 
@@ -58,7 +59,7 @@ void volume_removal::remove(volume_number number, on_outcome done) {
 
 void volume_removal::ask(volume_number number, const on_outcome& done) {
     volume& target = *all_.find(number);
-    if (!target.at_peer.connected()) {
+    if (all_.mesh || !target.at_peer.connected()) {
         leaving_.push_back({number, done});
         return;
     }
@@ -71,7 +72,7 @@ void volume_removal::ask(volume_number number, const on_outcome& done) {
 // A promotion came in between: the peer learns of the volume as of a new one.
 void volume_removal::stay(volume& target, const on_outcome& done) {
     target.removing = false;
-    if (all_.peer.link.up && !all_.peer.handshake.before_parameters() &&
+    if (!all_.mesh && all_.peer.link.up && !all_.peer.handshake.before_parameters() &&
         !target.at_peer.connected()) {
         all_.peer.handshake.send_added(target.at_peer);
     }
@@ -92,6 +93,9 @@ void volume_removal::settle() {
         if (!may_leave(all_, target).ok) {
             stay(target, one.done);
             continue;
+        }
+        if (all_.mesh) {
+            mesh::tell_of_removal(target);
         }
         all_.order.forget(target);
         all_.volumes.erase(one.number);

@@ -194,19 +194,6 @@ void suspend_where_needed(const volume_state& before, volume_state& at,
     }
 }
 
-connection with_pause(connection value, bool paused) {
-    switch (value) {
-    case connection::sync_source:
-    case connection::paused_sync_s:
-        return paused ? connection::paused_sync_s : connection::sync_source;
-    case connection::sync_target:
-    case connection::paused_sync_t:
-        return paused ? connection::paused_sync_t : connection::sync_target;
-    default:
-        return value;
-    }
-}
-
 sanitize_note later_of(sanitize_note a, sanitize_note b) {
     return b == sanitize_note::none ? a : b;
 }

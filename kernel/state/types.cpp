@@ -36,7 +36,7 @@ struct verdict_line {
     std::string_view remedy;
 };
 
-constexpr std::array<verdict_line, 25> verdict_lines = {{
+constexpr std::array<verdict_line, 26> verdict_lines = {{
     {verdict::no_need, "No cluster-wide state change needed", ""},
     {verdict::cluster_wide_success, "Success, agreed with the peer", ""},
     {verdict::nothing_to_do, "Nothing to do", ""},
@@ -89,6 +89,9 @@ constexpr std::array<verdict_line, 25> verdict_lines = {{
     {verdict::outdate_without_connection,
      "Need a connection for a graceful disconnect/outdate peer",
      "Connect first, or disconnect with --force."},
+    {verdict::no_quorum, "No quorum",
+     "Connect more nodes. If the others are lost for good: drbdsetup resource-options RESOURCE "
+     "--quorum=off."},
 }};
 
 const verdict_line* line_of(verdict value) {
@@ -174,6 +177,19 @@ std::string_view text(verdict value) {
 std::string_view remedy(verdict value) {
     const verdict_line* line = line_of(value);
     return line == nullptr ? std::string_view("") : line->remedy;
+}
+
+connection with_pause(connection value, bool paused) {
+    switch (value) {
+    case connection::sync_source:
+    case connection::paused_sync_s:
+        return paused ? connection::paused_sync_s : connection::sync_source;
+    case connection::sync_target:
+    case connection::paused_sync_t:
+        return paused ? connection::paused_sync_t : connection::sync_target;
+    default:
+        return value;
+    }
 }
 
 } // namespace lockstep::state

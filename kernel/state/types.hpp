@@ -55,6 +55,9 @@ constexpr bool is_verify(connection value) {
     return value == connection::verify_s || value == connection::verify_t;
 }
 
+// A resync that runs, as paused or not; anything else as it is.
+connection with_pause(connection value, bool paused);
+
 // DRBD's spellings: "Primary", "UpToDate", "WFBitMapS". Out of range: "?".
 std::string_view name(role value);
 std::string_view name(disk value);
@@ -136,6 +139,7 @@ enum class verdict : std::int32_t {
     concurrent_change = -19,
     other_volume_peer_primary = -20,
     outdate_without_connection = -21,
+    no_quorum = -25, // of DRBD 9
 };
 
 // DRBD's sentence for a code, as "State change failed: (-N) TEXT" shows it.

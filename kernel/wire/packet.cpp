@@ -33,11 +33,13 @@ struct row {
     command code;
     std::string_view name;
     place where;
-    std::uint8_t fixed;
+    std::uint16_t fixed;
     tail rest = tail::none;
     std::uint8_t since = 0; // first version that has it
     std::uint8_t until = 255;
 };
+
+constexpr std::uint8_t no_version = 255;
 
 using c = command;
 
@@ -108,6 +110,10 @@ constexpr std::array rows{
     row{c::peer_dagtag, "PEER_DAGTAG", place::data, 12, tail::none, 118},
     row{c::rs_cancel_ahead, "RS_CANCEL_AHEAD", place::meta, 24, tail::none, 118},
     row{c::enable_replication, "ENABLE_REPLICATION", place::data, 4, tail::none, 100},
+    row{c::node_report, "NODE_REPORT", place::data, 20, tail::none, no_version},
+    row{c::replica_report, "REPLICA_REPORT", place::data, 605, tail::none, no_version},
+    row{c::roster, "ROSTER", place::data, 304, tail::none, no_version},
+    row{c::in_step_notice, "IN_STEP_NOTICE", place::meta, 8, tail::none, no_version},
     row{c::initial_meta, "INITIAL_META", place::fresh, 0},
     row{c::initial_data, "INITIAL_DATA", place::fresh, 0},
     row{c::connection_features, "CONNECTION_FEATURES", place::data, 72},
@@ -202,6 +208,15 @@ bool whole_payload_is_fixed(tail rest) {
     return rest == tail::queue_limits || rest == tail::controller;
 }
 
+// Reports take the place of all by which a pair agrees on states.
+bool is_in_mesh(const row& r) {
+    constexpr std::array of_pairs{c::sizes, c::state, c::out_of_sync, c::superseded,
+                                  c::retry_write};
+    return r.since == no_version || r.code == c::dagtag || r.code == c::peer_ack ||
+           (r.since <= version_max && r.until > version_max &&
+            std::ranges::count(of_pairs, r.code) == 0);
+}
+
 std::string unknown(command code) {
     return fmt::format("unknown packet {:#06x}", static_cast<unsigned>(code));
 }
@@ -263,6 +278,10 @@ result<> check_command(command code, socket_kind socket, const protocol& rules) 
     if (!fits(r->where, socket)) {
         return fail(
             fmt::format("{}: command does not belong on the {} socket", r->name, name(socket)));
+    }
+    if (rules.is_mesh) {
+        return is_in_mesh(*r) ? result<>{}
+                              : fail(fmt::format("{}: command is not used in a mesh", r->name));
     }
     if (rules.version < r->since || rules.version > r->until) {
         return fail(

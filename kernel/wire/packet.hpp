@@ -80,6 +80,11 @@ enum class command : std::uint16_t {
     // DRBD 9 sends it to a peer of 8.4, too: from now on it takes writes during the resync. That is
     // how 8.4 has always done it.
     enable_replication = 0x59,
+    // Ours, in a mesh.
+    node_report = 0x4c01,
+    replica_report = 0x4c02,
+    roster = 0x4c03,
+    in_step_notice = 0x4c04,
     initial_meta = 0xfff1,
     initial_data = 0xfff2,
     connection_features = 0xfffe,

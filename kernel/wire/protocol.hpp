@@ -55,6 +55,8 @@ struct protocol {
     std::uint32_t features = 0; // feature::*, those of both sides
     // In whichever language. That of 8.4 it speaks with some slips; see state::to_drbd_9().
     bool peer_is_drbd_9 = false;
+    // Both are Lockstep nodes of a mesh: see mesh_payloads.hpp.
+    bool is_mesh = false;
 
     bool operator==(const protocol&) const = default;
 

@@ -75,9 +75,15 @@ class Engine:
         size = size or bench.size
         fill(self.image, data or size)
         os.truncate(self.image, size)
-        run(f"{bench.stage}/usr/sbin/drbdmeta", "--force", "0", "v08", self.image, "internal",
-            "create-md", env=self.environment)
         bench.cleanup.callback(self.stop)
+        self.bring_up()
+
+    def create_metadata(self, version: str, *peers: str) -> None:
+        run(f"{self.bench.stage}/usr/sbin/drbdmeta", "--force", "0", version, self.image, "internal",
+            "create-md", *peers, env=self.environment)
+
+    def bring_up(self) -> None:
+        self.create_metadata("v08")
         self.setup("new-resource", "r0")
         self.setup("new-minor", "r0", "0", "0")
         self.setup("attach", "0", self.image, self.image, "internal", "--al-extents=1237",

@@ -7,7 +7,7 @@ endforeach()
 
 # The nodes run what is installed in the build's stage: `prepare_stage` of tests/support/prepare.sh.
 # Each test has its own nodes and networks, and waits most of the time: they run beside each other.
-foreach(story IN ITEMS pair pacemaker)
+foreach(story IN ITEMS pair three pacemaker)
   add_test(NAME demo_${story}
            COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/demo.py ${CMAKE_BINARY_DIR}/stage ${story} --tap)
   set_tests_properties(demo_${story} PROPERTIES LABELS cluster TIMEOUT 300 RESOURCE_LOCK demo)
@@ -38,6 +38,11 @@ set_tests_properties(administration PROPERTIES LABELS cluster TIMEOUT 300)
 add_test(NAME tools_9
          COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/tools_9_scenarios.py ${CMAKE_BINARY_DIR}/stage)
 set_tests_properties(tools_9 PROPERTIES LABELS cluster TIMEOUT 300)
+foreach(name IN ITEMS mesh mesh_tools_9 mesh_daemon mesh_pacemaker)
+  add_test(NAME ${name}
+           COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${name}_scenarios.py ${CMAKE_BINARY_DIR}/stage)
+  set_tests_properties(${name} PROPERTIES LABELS cluster TIMEOUT 400)
+endforeach()
 add_test(NAME starters
          COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/starters_scenarios.py
                  ${CMAKE_BINARY_DIR}/stage)

@@ -1,5 +1,5 @@
 """Shows the main job on an embedded cluster, step by step; with `pacemaker`, as that does it; with `pair`,
-the device alone."""
+the device alone; with `three`, on three nodes."""
 
 import argparse
 import os
@@ -10,9 +10,10 @@ from demo_cluster import ClusterStory
 from demo_pacemaker import PacemakerStory
 from demo_pair import PairStory
 from demo_steps import Steps
+from demo_three import ThreeStory
 from nodes import Failed, main, until
 
-STORIES = {"cluster": ClusterStory, "pacemaker": PacemakerStory, "pair": PairStory}
+STORIES = {"cluster": ClusterStory, "pacemaker": PacemakerStory, "pair": PairStory, "three": ThreeStory}
 
 
 def keep(story):

@@ -21,6 +21,10 @@ def expect(condition, text):
         raise Failed(text)
 
 
+def same(found, wanted):
+    expect(found == wanted, f"found:\n{found}\nwanted:\n{wanted}")
+
+
 def ended(done, code, *words):
     expect(done.returncode == code, f"exit {done.returncode}, expected {code}\n{done.stdout}")
     for each in words:

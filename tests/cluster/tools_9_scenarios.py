@@ -9,7 +9,7 @@ import shutil
 import sys
 
 from nodes import Cluster, main, run_scenarios, until
-from pair import Pair, ended, expect
+from pair import Pair, ended, same
 
 CONFIGURATION = """global {{ usage-count no; cmd-timeout-short 60; }}
 resource r0 {{
@@ -25,17 +25,21 @@ resource r0 {{
 """
 
 
+def install_drbdadm_9(cluster):
+    original = shutil.copy("/usr/sbin/drbdadm", cluster.directory)
+    for node in cluster.nodes:
+        # It speaks 9 where modinfo finds no module.
+        node.shell("ln -sf /bin/false /usr/sbin/modinfo; mv /usr/sbin/drbdadm /usr/sbin/drbdadm-ours; "
+                   f"cp '{original}' /usr/sbin/drbdadm")
+
+
 class PairOf9(Pair):
     """drbdadm is the original there, also for the handlers; ours is drbdadm-ours."""
 
     def __init__(self, cluster):
         super().__init__(cluster)
         self.nodes = (self.alpha, self.beta)
-        original = shutil.copy("/usr/sbin/drbdadm", cluster.directory)
-        for node in self.nodes:
-            # It speaks 9 where modinfo finds no module.
-            node.shell("ln -sf /bin/false /usr/sbin/modinfo; mv /usr/sbin/drbdadm /usr/sbin/drbdadm-ours; "
-                       f"cp '{original}' /usr/sbin/drbdadm")
+        install_drbdadm_9(cluster)
         self.configure()
 
     def configure(self, options="", net="", disk="", port=7789):
@@ -62,10 +66,6 @@ class PairOf9(Pair):
         sums = [node.shell("set -o pipefail; dd if=/dev/sdb1 bs=1M count=16 iflag=direct status=none | cksum")
                 for node in self.nodes]
         same(*sums)
-
-
-def same(found, wanted):
-    expect(found == wanted, f"found:\n{found}\nwanted:\n{wanted}")
 
 
 def peer_device(node):
@@ -141,7 +141,6 @@ def a_peer_device_is_named_by_peer_and_volume(pair):
 
 def what_a_pair_cannot_have_is_refused_by_name(pair):
     for words, code, text in (
-            ("new-peer r0 2 --_name=gamma", 10, "node 1 is the peer already"),
             ("new-peer r0 3 --_name=alpha", 10, "another node-id"),
             ("new-peer r0 32 --_name=gamma", 20, "from 0 to 31"),
             ("new-path r0 1 10.78.1.11:7789 10.78.1.12:7789", 10, "one path"),
@@ -151,7 +150,6 @@ def what_a_pair_cannot_have_is_refused_by_name(pair):
             ("disconnect r0 2", 10, "unknown connection"),
             ("verify r0 1 7", 10, "unknown volume"),
             ("new-resource r0 2", 10, "another node-id"),
-            ("resource-options r0 --quorum=majority", 20, "counts no votes"),
             ("resource-options r0 --auto-promote=yes", 20, "drbdadm primary"),
             ("cstate r1 1", 10, "(158)")):
         ended(pair.alpha.try_run("drbdsetup", *words.split()), code, text)
@@ -160,6 +158,8 @@ def what_a_pair_cannot_have_is_refused_by_name(pair):
 
 def fencing_belongs_to_the_connection(pair):
     pair.adjust(net="fencing resource-and-stonith;")
+    for words in ("new-peer r0 2 --_name=gamma", "resource-options r0 --quorum=majority"):
+        ended(pair.alpha.try_run("drbdsetup", *words.split()), 10, "fencing is possible for a pair only")
     pair.beta.run("drbdadm", "detach", "r0")
     pair.write(pair.alpha, seek=5)  # that drbdadm cannot be asked about a disk
     pair.beta.run("drbdadm", "attach", "r0")

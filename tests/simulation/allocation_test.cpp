@@ -4,7 +4,7 @@
 #include "world.hpp"
 
 // Last: it makes a macro of the name fail.
-#include "unit/cmocka.hpp"
+#include "mesh_story.hpp"
 
 using namespace lockstep;
 using namespace lockstep::simulation;
@@ -57,6 +57,27 @@ void requests_are_served_without_allocation(
     assert_int_equal(after - before, 0);
 }
 
+void three_replicas_are_served_without_allocation(void**) {
+    mesh_story it;
+    const auto serve_block = [&it](std::uint64_t block) {
+        it.submit(0, 0, mesh_world::operation::read, block * 8, 8);
+        it.submit(0, 0, mesh_world::operation::flush, 0, 0);
+        it.write(0, block);
+    };
+    for (std::uint64_t block = 50; block < 60; ++block) {
+        serve_block(block); // everything has been used once
+    }
+    support::count_allocations_while(replica_scope::inside);
+    const auto before = support::allocation_count();
+    for (std::uint64_t block = 0; block < 50; ++block) {
+        serve_block(block);
+    }
+    const auto after = support::allocation_count();
+    support::count_allocations_while(nullptr);
+    assert_int_equal(it.completed, 180);
+    assert_int_equal(after - before, 0);
+}
+
 void protocol_a_is_served_without_allocation(void**) {
     requests_are_served_without_allocation(options::protocol::a);
 }
@@ -78,6 +99,7 @@ void reads_under_a_lease_are_served_without_allocation(void**) {
 
 int main() {
     const CMUnitTest tests[] = {
+        cmocka_unit_test(three_replicas_are_served_without_allocation),
         cmocka_unit_test(protocol_a_is_served_without_allocation),
         cmocka_unit_test(protocol_b_is_served_without_allocation),
         cmocka_unit_test(protocol_c_is_served_without_allocation),

@@ -52,7 +52,7 @@ void mark(const metadata_place& at, const format::superblock& value,
 format::pair_superblock read_stored(const metadata_place& at) {
     std::array<std::byte, format::block_bytes> block{};
     at.device->read_now(layout_of(at).superblock_offset, block);
-    const auto found = format::pair_superblock::decode(block);
+    const auto found = format::pair_superblock::decode(block, {{}, {}, at.is_in_mesh});
     LOCKSTEP_CHECK(found.has_value());
     return *found;
 }
@@ -138,7 +138,7 @@ void follow_growth(const metadata_place& at, std::uint64_t sectors) {
     std::vector<std::byte> bits(
         format::bitmap_bytes_on_disk(value.la_size_sectors, layout_of(at).peers));
     at.device->read_now(layout_of(at).bitmap_offset, bits);
-    const metadata_place end{at.device, at.where, sectors, at.v09_bitmaps};
+    const metadata_place end{at.device, at.where, sectors, at.v09_bitmaps, at.is_in_mesh};
     const auto layout = layout_of(end);
     write_empty_log(end);
     at.device->write_now(layout.bitmap_offset, bits);

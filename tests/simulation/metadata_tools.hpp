@@ -11,6 +11,7 @@ struct metadata_place {
     format::placement where;
     std::uint64_t data_sectors = 0; // of the data device, as it is or was
     std::uint32_t v09_bitmaps = 0;  // 0: v08
+    bool is_in_mesh = false;
 };
 
 format::geometry layout_of(const metadata_place& at);

@@ -47,7 +47,7 @@ void network::establish(connection& link, unsigned side, unsigned resolver) {
         return;
     }
     link.established[side] = true;
-    nodes_[side]->link_established(side == resolver);
+    nodes_[side]->link_established(side == resolver, ids_[side]);
     schedule_deliver(link, side, 0);
     schedule_deliver(link, side, 1);
 }
@@ -100,7 +100,7 @@ void network::end_for(connection& link, unsigned side, int error) {
     const channel which = random_.percent(50) ? channel::data : channel::meta;
     let_go(link, side);
     open_[side] = false;
-    nodes_[side]->link_lost(which, error);
+    nodes_[side]->link_lost(which, error, ids_[side]);
 }
 
 void network::crash(unsigned side, bool noticed) {
@@ -163,7 +163,8 @@ void network::pump(connection& link, unsigned side, std::size_t which) {
         room = std::min<std::size_t>(room, random_.between(1, 5000));
     }
     std::array<replica::output_segment, 16> segments;
-    const std::size_t count = nodes_[side]->peer().gather(static_cast<channel>(which), segments);
+    const std::size_t count =
+        nodes_[side]->peer(ids_[side]).gather(static_cast<channel>(which), segments);
     std::size_t size = 0;
     for (std::size_t index = 0; index < count; ++index) {
         size = std::min(size + segments[index].size, room);
@@ -190,7 +191,7 @@ void network::pump(connection& link, unsigned side, std::size_t which) {
         std::max(out.last_arrival, events_.now() + random_.below(faults.delay_max + 1));
     out.last_arrival = when;
     events_.at(when, [this, &link, side, which] { arrive(link, side, which); });
-    nodes_[side]->sent(static_cast<channel>(which), size);
+    nodes_[side]->sent(static_cast<channel>(which), size, ids_[side]);
     if (of_[side] == &link) {
         want_send(side, static_cast<channel>(which));
     }
@@ -274,15 +275,15 @@ void network::deliver(connection& link, unsigned to, std::size_t which) {
     }
     const channel name = static_cast<channel>(which);
     const const_byte_span offered(in.arrived.data() + in.taken, part);
-    const byte_span target = nodes_[to]->peer().receive_target(name);
+    const byte_span target = nodes_[to]->peer(ids_[to]).receive_target(name);
     std::size_t taken = 0;
     if (!target.empty() && random_.percent(50)) {
         taken = std::min(part, target.size());
         std::copy_n(offered.begin(), taken, target.begin());
-        nodes_[to]->received_in_place(name, taken);
+        nodes_[to]->received_in_place(name, taken, ids_[to]);
     } else {
         in.stalled = true; // unless it takes all; want_receive() may come meanwhile
-        taken = nodes_[to]->receive(name, offered);
+        taken = nodes_[to]->receive(name, offered, ids_[to]);
         if (taken == part) {
             in.stalled = false;
         }

@@ -56,7 +56,11 @@ public:
     network_dialect dialect;
     // May change what a side sends, before it arrives.
     std::function<void(unsigned from, channel which, std::vector<std::byte>& bytes)> tamper;
-    void attach(unsigned side, node* who) { nodes_[side] = who; }
+    // `other`: what that node calls the one at the other side.
+    void attach(unsigned side, node* who, replica::peer_id other = replica::only_peer) {
+        nodes_[side] = who;
+        ids_[side] = other;
+    }
 
     // ports::open_link() and the like, of one side.
     virtual void open(unsigned side);
@@ -111,6 +115,7 @@ private:
     event_queue& events_;
     random_source& random_;
     std::array<node*, 2> nodes_{};
+    std::array<replica::peer_id, 2> ids_{};
     std::array<bool, 2> open_{};
     std::vector<std::unique_ptr<connection>> made_; // a history has a few
     std::array<connection*, 2> of_{};               // what each side holds

@@ -16,7 +16,12 @@ constexpr int exit_too_late = 124;
 
 node::node(event_queue& events, random_source& random, network& net, unsigned side,
            const node_settings& settings)
-    : events_(events), random_(random), net_(net), side_(side), settings_(settings),
+    : node(events, random, side, settings) {
+    net_ = &net;
+}
+
+node::node(event_queue& events, random_source& random, unsigned side, const node_settings& settings)
+    : events_(events), random_(random), side_(side), settings_(settings),
       peer_memory_(allocate(settings.peer_pool_bytes)),
       client_memory_(allocate(client_pool_bytes)) {
     for (volume_number number = 0; number < settings.volumes; ++number) {
@@ -54,16 +59,45 @@ void node::start_engine() {
     ++incarnation_;
     awake_at_ = 0;
     sizes_.assign(settings_.volumes, 0);
-    net_.attach(side_, this);
+    cables_.clear();
+    if (net_ != nullptr) {
+        net_->attach(side_, this);
+        cables_[only_peer].net = net_;
+        cables_[only_peer].side = side_;
+    }
     resource_ = std::make_unique<replica::resource>(
         name(), *this,
         replica::memory_pools{*peer_pool_, application_requests_max, peer_requests_max,
                               replica::pool_filling::as_needed},
         settings_.resource, settings_.read_lease_ms);
+    if (net_ == nullptr) {
+        resource_->set_node_id(side_);
+        LOCKSTEP_CHECK(resource_->change_resource_options(settings_.resource).ok);
+    }
     const volume_number present = settings_.volumes - settings_.volumes_later;
     for (volume_number number = 0; number < present; ++number) {
         LOCKSTEP_CHECK(add_volume(number));
     }
+}
+
+replica::outcome node::add_peer(unsigned node_id, network& by) {
+    replica::outcome added = resource_->add_peer(node_id);
+    if (const auto id = resource_->find_peer(node_id)) {
+        cables_[*id].net = &by;
+        cables_[*id].side = side_ < node_id ? 0 : 1;
+        by.attach(cables_[*id].side, this, *id);
+    }
+    return added;
+}
+
+void node::demote_by_force() {
+    const replica_scope scope(false);
+    events_.after(1'000'000, [this, life = incarnation_] {
+        if (life == incarnation_) {
+            device_in_use = false;
+            resource_->secondary_with_errors([](const replica::outcome&) {});
+        }
+    });
 }
 
 void node::crash(bool noticed) {
@@ -93,7 +127,11 @@ void node::crash_disks(void (disk::*how)()) {
 void node::end_engine(bool noticed, void (disk::*its_disks)()) {
     LOCKSTEP_CHECK(alive());
     ++incarnation_;
-    net_.crash(side_, noticed);
+    for (auto& [id, each] : cables_) {
+        if (each.net != nullptr) {
+            each.net->crash(each.side, noticed);
+        }
+    }
     crash_disks(its_disks);
     resource_.reset();
     helpers_open_.clear();
@@ -121,7 +159,7 @@ format::placement node::where_metadata_is() const {
 
 metadata_place node::metadata_at(volume_number volume) {
     const metadata_place end{&metadata_disk(volume), where_metadata_is(),
-                             data_disk(volume).sectors(), settings_.v09_bitmaps};
+                             data_disk(volume).sectors(), settings_.v09_bitmaps, net_ == nullptr};
     metadata_place found = end;
     const auto& before = grown_from_[volume];
     for (auto known = before.rbegin(); known != before.rend() && !has_metadata(found); ++known) {
@@ -174,6 +212,10 @@ replica::disk_properties node::properties_now(volume_number volume) {
     if (settings_.node_id) {
         properties.node_id = *settings_.node_id + side_;
         properties.peer_node_id = *settings_.node_id + 1 - side_;
+    }
+    if (net_ == nullptr) {
+        properties.node_id = side_;
+        properties.peer_node_id = status().peers[only_peer].node_id;
     }
     return properties;
 }

@@ -28,6 +28,7 @@ struct node_settings {
     options::disk_options disk;
     options::resource_options resource;
     bool external_metadata = false;
+    bool is_client = false;        // has no disk by design
     std::uint32_t v09_bitmaps = 0; // the metadata have room for so many peers; 0: they are of v08
     std::optional<std::uint32_t> node_id; // of A; B has the next one
     std::uint64_t device_sectors = 0;     // of the data device, with internal metadata
@@ -70,10 +71,35 @@ private:
     bool outer_;
 };
 
-class node final : public replica::ports, private replica::link_ports, private disk_user {
+// One end of a network.
+struct cable final : replica::link_ports {
+    network* net = nullptr;
+    unsigned side = 0;
+
+    void open_link(const options::net_options&) override {
+        const replica_scope scope(false);
+        net->open(side);
+    }
+    void close_link() override {
+        const replica_scope scope(false);
+        net->close(side);
+    }
+    void want_send(channel which) override {
+        const replica_scope scope(false);
+        net->want_send(side, which);
+    }
+    void want_receive(channel which) override {
+        const replica_scope scope(false);
+        net->want_receive(side, which);
+    }
+};
+
+class node final : public replica::ports, private disk_user {
 public:
     node(event_queue& events, random_source& random, network& net, unsigned side,
          const node_settings& settings);
+    // Of a mesh: `side` is its node id, and it has no peer before add_peer().
+    node(event_queue& events, random_source& random, unsigned side, const node_settings& settings);
     ~node() override;
 
     unsigned side() const { return side_; }
@@ -93,13 +119,16 @@ public:
     void lose_cache();
 
     replica::resource& machine() { return *resource_; }
-    replica::peer_handle peer() const { return resource_->peer(only_peer); }
+    replica::peer_handle peer(replica::peer_id id = only_peer) const { return resource_->peer(id); }
+    replica::outcome add_peer(unsigned node_id, network& by);
     replica::resource_status status() const { return resource_->status(); }
     // What of it changes most often; cheap enough to be asked after each event.
     state::volume_state state(volume_number volume = 0) const { return peer().state_of(volume); }
 
     // Commands with the administrator's habits: apply-al before attach.
-    bool add_volume(volume_number volume) { return resource_->add_volume(volume, volume).ok; }
+    bool add_volume(volume_number volume) {
+        return resource_->add_volume(volume, volume, settings_.is_client).ok;
+    }
     void attach(volume_number volume, replica::on_outcome done);
     replica::outcome connect(bool discard_my_data = false);
 
@@ -149,25 +178,25 @@ public:
     std::function<void(std::uint64_t id)> on_helper_killed; // it took too long
 
     // Events of the network.
-    void link_established(bool resolve_conflicts) {
+    void link_established(bool resolve_conflicts, replica::peer_id id = only_peer) {
         const replica_scope scope(true);
-        peer().link_established(resolve_conflicts);
+        peer(id).link_established(resolve_conflicts);
     }
-    void link_lost(channel which, int error) {
+    void link_lost(channel which, int error, replica::peer_id id = only_peer) {
         const replica_scope scope(true);
-        peer().link_lost(which, error);
+        peer(id).link_lost(which, error);
     }
-    std::size_t receive(channel which, const_byte_span bytes) {
+    std::size_t receive(channel which, const_byte_span bytes, replica::peer_id id = only_peer) {
         const replica_scope scope(true);
-        return peer().receive(which, bytes);
+        return peer(id).receive(which, bytes);
     }
-    void received_in_place(channel which, std::size_t count) {
+    void received_in_place(channel which, std::size_t count, replica::peer_id id = only_peer) {
         const replica_scope scope(true);
-        peer().received_in_place(which, count);
+        peer(id).received_in_place(which, count);
     }
-    void sent(channel which, std::size_t bytes) {
+    void sent(channel which, std::size_t bytes, replica::peer_id id = only_peer) {
         const replica_scope scope(true);
-        peer().sent(which, bytes);
+        peer(id).sent(which, bytes);
     }
 
     // The machine does nothing for a while: a stopped process, a paused guest. Its disks and its
@@ -192,29 +221,14 @@ public:
     void submit(replica::disk_request& request) override;
     void release_disk(volume_number) override {}
     std::optional<replica::disk_properties> measure_disk(volume_number volume) override;
-    replica::link_ports& link_to(replica::peer_id) override { return *this; }
-    void open_link(const options::net_options&) override {
-        const replica_scope scope(false);
-        net_.open(side_);
-    }
-    void close_link() override {
-        const replica_scope scope(false);
-        net_.close(side_);
-    }
-    void want_send(channel which) override {
-        const replica_scope scope(false);
-        net_.want_send(side_, which);
-    }
-    void want_receive(channel which) override {
-        const replica_scope scope(false);
-        net_.want_receive(side_, which);
-    }
+    replica::link_ports& link_to(replica::peer_id id) override { return cables_[id]; }
     void io_done(replica::io_request& request, int error) override;
     bool in_use(volume_number) override { return device_in_use; }
     void size_changed(volume_number volume, std::uint64_t sectors) override {
         sizes_[volume] = sectors;
     }
     void role_changed(state::role) override {}
+    void demote_by_force() override;
     bool minor_is_busy(std::uint32_t minor) override { return busy_elsewhere.contains(minor); }
     void show_minor_busy(std::uint32_t minor, bool busy) override;
     void keep_note(const std::string& text) override { note_ = text; }
@@ -248,7 +262,8 @@ private:
 
     event_queue& events_;
     random_source& random_;
-    network& net_;
+    network* net_ = nullptr; // of a pair
+    std::map<replica::peer_id, cable> cables_;
     unsigned side_;
     node_settings settings_;
     std::vector<backing_pair> disks_;

@@ -12,6 +12,7 @@ struct run_options {
     std::uint64_t seed = 1;
     std::uint32_t steps = 0; // 0: drawn from the seed
     bool verbose = false;
+    bool mesh = false;
     // Not left to chance: a device that the activity log covers a tenth of; devices that grow;
     // sequences of commands; engines that are replaced under their clients; how each round ends.
     bool wide = false;
@@ -45,5 +46,8 @@ run_result run_random(const run_options& options);
 // Of a cluster, with its daemons; of the options only the seed, `verbose`, `wide`, `growing`,
 // `recovering`, `edges`, `dense` and `swarm` have a meaning there.
 run_result run_cluster(const run_options& options);
+// Of three to five replicas; only the seed, `steps` and `verbose` have a meaning there.
+run_result run_mesh(const run_options& options);
+run_result run_mesh_cluster(const run_options& options);
 
 } // namespace lockstep::simulation

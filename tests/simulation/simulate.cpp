@@ -49,7 +49,8 @@ void say_seed(int signal) {
 
 // What repeats one of them.
 std::string command_of(const run_options& options, const std::string& program, bool cluster) {
-    const std::array<std::pair<bool, std::string_view>, 14> flags = {{
+    const std::array<std::pair<bool, std::string_view>, 15> flags = {{
+        {options.mesh, "--mesh"},
         {cluster, "--cluster"},
         {options.wide, "--wide"},
         {options.growing, "--growing"},
@@ -104,6 +105,7 @@ int main(int argc, char** argv) try {
     std::string seed = "1";
     bool cluster = false;
     app.add_flag("--cluster", cluster, "three to five nodes with daemons, in place of a pair");
+    app.add_flag("--mesh", options.mesh, "three to five replicas, in place of a pair");
     app.add_option("--seed", seed, "first seed, or `random`");
     app.add_option("--count", count, "seeds to run; without --seconds 1");
     app.add_option("--seconds", seconds, "stop after so much time, however many seeds are left");
@@ -133,6 +135,11 @@ int main(int argc, char** argv) try {
     app.add_flag("--verbose", options.verbose, "print the logs of both nodes");
     app.add_flag("--ignore-flush", options.ignore_flush, "sabotage: disks do not flush");
     app.add_flag("--ignore-fua", options.ignore_fua, "sabotage: disks do not honour FUA");
+    for (const char* each : {"--wide", "--growing", "--commands", "--recovering", "--edges",
+                             "--dense", "--swarm", "--congested", "--foreign", "--numbered",
+                             "--v09", "--story", "--ignore-flush", "--ignore-fua"}) {
+        app.get_option("--mesh")->excludes(each);
+    }
     CLI11_PARSE(app, argc, argv);
     if (options.node_id && !options.v09 && !options.numbered) {
         return app.exit(CLI::RequiresError("--node-id", "--v09 or --numbered"));
@@ -154,7 +161,9 @@ int main(int argc, char** argv) try {
         }
         running_seed = options.seed;
         setitimer(ITIMER_PROF, &time_max, nullptr);
-        const auto result = cluster ? run_cluster(options) : run_random(options);
+        const auto run = options.mesh ? (cluster ? run_mesh_cluster : run_mesh)
+                                      : (cluster ? run_cluster : run_random);
+        const auto result = run(options);
         ++all.runs;
         all.requests += result.requests;
         all.crashes += result.crashes;

@@ -1,6 +1,7 @@
 // Which structure a packet's payload has, for code that treats all packets alike.
 #pragma once
 
+#include "kernel/wire/mesh_payloads.hpp"
 #include "kernel/wire/payloads.hpp"
 
 namespace lockstep::support {
@@ -95,6 +96,14 @@ auto with_payload_type(wire::command code, Visitor&& visit) {
     case data_reply:
     case rs_data_reply:
         return visit(payload_type<wire::data_header>{});
+    case node_report:
+        return visit(payload_type<wire::node_report>{});
+    case replica_report:
+        return visit(payload_type<wire::replica_report>{});
+    case roster:
+        return visit(payload_type<wire::roster>{});
+    case in_step_notice:
+        return visit(payload_type<wire::in_step_notice>{});
     case trim:
     case zeroes:
         return visit(payload_type<wire::discard>{});

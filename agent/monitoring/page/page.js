@@ -2,7 +2,7 @@
 
 /** @typedef {{permille: number, speedKib: number, text: string}} Sync */
 /** @typedef {{minor: number, connection: string, disk: string, peerDisk: string, writtenKib: number,
- *             waitsFor?: string, sync?: Sync}} Volume */
+ *             peer?: string, waitsFor?: string, sync?: Sync}} Volume */
 /** @typedef {{name: string, role: string, urgency: number, sentence: string, volumes: Volume[]}} Resource */
 
 const URGENCIES = ["safe", "not protected", "needs somebody"];
@@ -26,8 +26,8 @@ function element(tag, ...content) {
 }
 
 /** @type {(volume: Volume) => HTMLElement} */
-function volumeLine({minor, connection, disk, peerDisk, waitsFor, sync}) {
-  const words = [`drbd${minor}`, connection, `${disk}/${peerDisk}`, waitsFor, sync?.text];
+function volumeLine({minor, peer, connection, disk, peerDisk, waitsFor, sync}) {
+  const words = [`drbd${minor}`, peer, connection, `${disk}/${peerDisk}`, waitsFor, sync?.text];
   const line = element("p", ...words.filter(Boolean).map(each => element("span", each)));
   line.className = "volume";
   if (sync) line.append(Object.assign(element("progress"), {max: 1000, value: sync.permille}));
@@ -52,10 +52,11 @@ function showResources(resources) {
 /** @type {(volumes: Volume[]) => void} */
 function showGraph(volumes) {
   const at = performance.now() / 1000;
-  const sum = of => volumes.reduce((all, each) => all + of(each), 0) / 1024;
+  const sum = (of, among = volumes) => among.reduce((all, each) => all + of(each), 0) / 1024;
+  const devices = [...new Map(volumes.map(each => [each.minor, each])).values()]; // once, not for each peer
   // A counter begins anew with its engine.
   const grown = each => Math.max(0, each.writtenKib - (before.writtenKib.get(each.minor) ?? Infinity));
-  const now = {at, written: sum(grown) / (at - before.at), synced: sum(each => each.sync?.speedKib ?? 0)};
+  const now = {at, written: sum(grown, devices) / (at - before.at), synced: sum(each => each.sync?.speedKib ?? 0)};
   before = {at, writtenKib: new Map(volumes.map(each => [each.minor, each.writtenKib]))};
   samples = [...samples.filter(each => at - each.at <= GRAPH_SECONDS), now];
   const top = Math.ceil(Math.max(1, ...samples.flatMap(each => [each.written, each.synced])));

@@ -57,9 +57,34 @@ std::optional<options::section> section_of(command what) {
 
 } // namespace
 
+replica::peer_id resource_target::commands::peer_of(const request& what) const {
+    return what.peer_node_id ? resource_.find_peer(*what.peer_node_id).value_or(replica::only_peer)
+                             : replica::only_peer;
+}
+
+// Of a peer with a number it says only that; numbered_target knows the rest.
 snapshot resource_target::commands::look() const {
-    snapshot seen = to_snapshot(resource_.status(), places_, local_address_, peer_address_);
-    seen.link_waits_for = around_.link_obstacle();
+    const replica::resource_status status = resource_.status();
+    std::vector<snapshot> views;
+    for (std::uint32_t node_id = 0; node_id <= max_node_id; ++node_id) {
+        if (const auto id = resource_.find_peer(node_id)) {
+            views.push_back(look_towards(status, *id));
+            views.back().numbered.emplace().peer.emplace().node_id = node_id;
+        }
+    }
+    if (views.empty()) {
+        return look_towards(status, replica::only_peer);
+    }
+    snapshot seen = std::move(views.front());
+    seen.further.assign(std::move_iterator(views.begin() + 1), std::move_iterator(views.end()));
+    return seen;
+}
+
+snapshot resource_target::commands::look_towards(const replica::resource_status& status,
+                                                 replica::peer_id id) const {
+    const path known = paths_.contains(id) ? paths_.at(id) : path{};
+    snapshot seen = to_snapshot(status, places_, known.local, known.peer, id);
+    seen.link_waits_for = around_.link_obstacle(id);
     for (volume_snapshot& volume : seen.volumes) {
         const auto number = static_cast<replica::volume_number>(volume.volume);
         const std::optional<bool> open = around_.device_open(number);
@@ -104,6 +129,9 @@ void resource_target::commands::execute(const request& what, on_reply done) {
             done(std::move(end));
         };
     }
+    if (what.what >= command::set_node_id) {
+        return change_peers(what, done);
+    }
     switch (what.what) {
     case command::new_minor:
         return new_minor(what, done);
@@ -114,15 +142,15 @@ void resource_target::commands::execute(const request& what, on_reply done) {
     case command::connect:
         return connect(what, done);
     case command::disconnect:
-        return disconnect(what.force, done);
+        return disconnect(what, done);
     case command::net_options:
         return net_options(what, done);
     case command::restart_engine:
         return done(to_reply(around_.restart().error()));
     case command::check_peer:
-        return resource_.peer(replica::only_peer).check_peer(answering(done));
+        return resource_.peer(peer_of(what)).check_peer(answering(done));
     case command::outdate_peer:
-        resource_.peer(replica::only_peer).outdate_peer();
+        resource_.peer(peer_of(what)).outdate_peer();
         return answering(done)({});
     case command::resource_options:
         return resource_options(what, done);
@@ -159,7 +187,7 @@ void resource_target::commands::run_on_volume(const request& what, replica::volu
     switch (what.what) {
     case command::primary:
         if (what.peer_outdated) {
-            resource_.peer(replica::only_peer).outdate_peer();
+            resource_.peer(peer_of(what)).outdate_peer();
         }
         return resource_.primary(what.force, std::move(end));
     case command::secondary:
@@ -168,11 +196,11 @@ void resource_target::commands::run_on_volume(const request& what, replica::volu
     case command::invalidate:
         return resource_.invalidate(volume, std::move(end));
     case command::invalidate_remote:
-        return resource_.peer(replica::only_peer).invalidate_remote(volume, std::move(end));
+        return resource_.peer(peer_of(what)).invalidate_remote(volume, std::move(end));
     case command::pause_sync:
-        return resource_.peer(replica::only_peer).pause_sync(volume, std::move(end));
+        return resource_.peer(peer_of(what)).pause_sync(volume, std::move(end));
     case command::resume_sync:
-        return resource_.peer(replica::only_peer).resume_sync(volume, std::move(end));
+        return resource_.peer(peer_of(what)).resume_sync(volume, std::move(end));
     case command::suspend_io:
         return resource_.suspend_io(std::move(end));
     case command::resume_io:
@@ -180,7 +208,7 @@ void resource_target::commands::run_on_volume(const request& what, replica::volu
     case command::outdate:
         return resource_.outdate(volume, std::move(end));
     case command::verify:
-        return resource_.peer(replica::only_peer)
+        return resource_.peer(peer_of(what))
             .verify(volume, what.start_sector, what.stop_sector, std::move(end));
     case command::new_current_uuid:
         return resource_.new_current_uuid(volume, what.clear_bitmap, std::move(end));
@@ -214,7 +242,7 @@ void resource_target::commands::new_minor(const request& what, const on_reply& d
         if (!made) {
             return done(to_reply(made.error()));
         }
-        const replica::outcome added = resource_.add_volume(volume, what.minor);
+        const replica::outcome added = resource_.add_volume(volume, what.minor, what.by_intention);
         if (!added.ok) {
             around_.remove_device(volume, what.minor,
                                   [added, done](const result<>&) { done(to_reply(added)); });
@@ -251,7 +279,7 @@ void resource_target::commands::del_minor(const replica::volume_status& volume,
 
 void resource_target::commands::del_resource(const on_reply& done) {
     const replica::resource_status status = resource_.status();
-    if (status.peers[replica::only_peer].connection != state::connection::standalone) {
+    if (std::ranges::any_of(status.peers, &replica::peer_status::has_net)) {
         return done(refusal(code_net_configured, "Device has a net-config (use disconnect first)",
                             "drbdsetup disconnect, or drbdsetup down to do it all."));
     }
@@ -324,6 +352,7 @@ void resource_target::commands::detach(const request& what, replica::volume_numb
                      [this, volume, done = std::move(done)](const replica::outcome& end) {
                          if (end.ok) {
                              diskless_by_intention_.insert(volume);
+                             resource_.become_client(volume);
                              observed_();
                          }
                          done(to_reply(end));
@@ -348,16 +377,16 @@ void resource_target::commands::resize(const request& what, replica::volume_numb
 void resource_target::commands::connect(const request& what, const on_reply& done) {
     const replica::resource_status status = resource_.status();
     // In the kernel's order: it looks for the addresses first, also in this resource.
-    if (status.peers[replica::only_peer].has_net &&
-        (what.local_address == local_address_ || what.peer_address == peer_address_)) {
-        const bool local = what.local_address == local_address_;
+    if (status.peers[peer_of(what)].has_net && (what.local_address == paths_[peer_of(what)].local ||
+                                                what.peer_address == paths_[peer_of(what)].peer)) {
+        const bool local = what.local_address == paths_[peer_of(what)].local;
         return done(refusal(local ? code_local_address : code_peer_address,
                             local ? "Local address(port) already in use."
                                   : "Remote address(port) already in use.",
                             "This resource is connected with it already: drbdsetup net-options "
                             "changes its options, drbdsetup disconnect ends it."));
     }
-    if (status.peers[replica::only_peer].connection != state::connection::standalone) {
+    if (status.peers[peer_of(what)].connection != state::connection::standalone) {
         return done(refusal(code_net_configured, "Device has a net-config (use disconnect first)",
                             "To change options of the connection: drbdsetup net-options; to "
                             "change its addresses: drbdsetup disconnect, then connect again."));
@@ -368,12 +397,13 @@ void resource_target::commands::connect(const request& what, const on_reply& don
     if (!options) {
         return done(to_reply(options.error()));
     }
-    const result<> claimed = around_.set_addresses(what.local_address, what.peer_address);
+    const result<> claimed =
+        around_.set_addresses(peer_of(what), what.local_address, what.peer_address);
     if (!claimed) {
         return done(to_reply(claimed.error()));
     }
-    local_address_ = what.local_address;
-    peer_address_ = what.peer_address;
+    paths_[peer_of(what)].local = what.local_address;
+    paths_[peer_of(what)].peer = what.peer_address;
     replica::connect_arguments arguments;
     arguments.net = *options;
     arguments.discard_my_data = what.discard_my_data;
@@ -381,24 +411,26 @@ void resource_target::commands::connect(const request& what, const on_reply& don
     if (what.node_id && what.peer_node_id) {
         arguments.node_ids = {*what.node_id, *what.peer_node_id};
     }
-    const replica::outcome end = resource_.peer(replica::only_peer).connect(arguments);
+    const replica::outcome end = resource_.peer(peer_of(what)).connect(arguments);
     if (!end.ok) {
-        around_.clear_addresses();
+        around_.clear_addresses(peer_of(what));
     }
     reply told = to_reply(end);
-    if (const std::string obstacle = around_.link_obstacle(); end.ok && !obstacle.empty()) {
+    if (const std::string obstacle = around_.link_obstacle(peer_of(what));
+        end.ok && !obstacle.empty()) {
         told.info.push_back("not yet reachable for the peer, tried again each second: " + obstacle);
     }
     done(told);
 }
 
-void resource_target::commands::disconnect(bool force, const on_reply& done) {
-    resource_.peer(replica::only_peer).disconnect(force, [this, done](const replica::outcome& end) {
-        if (end.ok) {
-            around_.clear_addresses();
-        }
-        done(to_reply(end));
-    });
+void resource_target::commands::disconnect(const request& what, const on_reply& done) {
+    resource_.peer(peer_of(what))
+        .disconnect(what.force, [this, what, done](const replica::outcome& end) {
+            if (end.ok) {
+                around_.clear_addresses(peer_of(what));
+            }
+            done(to_reply(end));
+        });
 }
 
 void resource_target::commands::disk_options(const request& what,
@@ -417,10 +449,9 @@ void resource_target::commands::disk_options(const request& what,
 
 void resource_target::commands::net_options(const request& what, const on_reply& done) {
     const replica::resource_status status = resource_.status();
-    const result<options::net_options> options =
-        changed_options(options::section::net, status.peers[replica::only_peer].net,
-                        what.set_defaults, what.settings);
-    if (options && !status.peers[replica::only_peer].has_net) {
+    const result<options::net_options> options = changed_options(
+        options::section::net, status.peers[peer_of(what)].net, what.set_defaults, what.settings);
+    if (options && !status.peers[peer_of(what)].has_net) {
         if (what.set_defaults) {
             net_to_come_.clear();
         }
@@ -430,7 +461,7 @@ void resource_target::commands::net_options(const request& what, const on_reply&
     if (!options) {
         return done(to_reply(options.error()));
     }
-    done(to_reply(resource_.peer(replica::only_peer).change_net_options(*options)));
+    done(to_reply(resource_.peer(peer_of(what)).change_net_options(*options)));
 }
 
 void resource_target::commands::resource_options(const request& what, const on_reply& done) {
@@ -440,6 +471,29 @@ void resource_target::commands::resource_options(const request& what, const on_r
         return done(to_reply(options.error()));
     }
     done(to_reply(resource_.change_resource_options(*options)));
+}
+
+void resource_target::commands::change_peers(const request& what, const on_reply& done) {
+    switch (what.what) {
+    case command::set_node_id:
+        resource_.set_node_id(*what.node_id);
+        return done(reply{});
+    case command::new_peer:
+        return done(to_reply(resource_.add_peer(*what.peer_node_id)));
+    case command::del_peer:
+        resource_.peer(peer_of(what)).remove();
+        return done(reply{});
+    case command::forget_peer:
+        return resource_.forget_peer(*what.peer_node_id, answering(done));
+    default:
+        break;
+    }
+    const auto rates = options_from<options::disk_options>(what.settings);
+    done(rates
+             ? to_reply(resource_.peer(peer_of(what))
+                            .change_volume_options(static_cast<replica::volume_number>(what.volume),
+                                                   *rates, what.by_intention))
+             : to_reply(rates.error()));
 }
 
 } // namespace lockstep::control

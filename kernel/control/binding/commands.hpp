@@ -26,6 +26,11 @@ public:
     void disk_released(replica::volume_number volume);
 
 private:
+    snapshot look_towards(const replica::resource_status& status, replica::peer_id id) const;
+    // The one that the request names; else that of a pair.
+    replica::peer_id peer_of(const request& what) const;
+    // Those of DRBD 9, as numbered_target has checked them.
+    void change_peers(const request& what, const on_reply& done);
     // A volume by the minor of the request; nothing if there is none.
     std::optional<replica::volume_status> volume_of(const request& what) const;
 
@@ -39,7 +44,7 @@ private:
                 const on_reply& done);
     void resize(const request& what, replica::volume_number volume, const on_reply& done);
     void connect(const request& what, const on_reply& done);
-    void disconnect(bool force, const on_reply& done);
+    void disconnect(const request& what, const on_reply& done);
     void disk_options(const request& what, const replica::volume_status& volume,
                       const on_reply& done);
     void net_options(const request& what, const on_reply& done);
@@ -50,7 +55,7 @@ private:
     // Nothing is waited for, and nothing refused.
     void force_down(const on_reply& done);
     void detach(const request& what, replica::volume_number volume, on_reply done);
-    void down_link(const on_reply& done);
+    void down_links(std::size_t from, const on_reply& done);
     void down_disks(std::uint32_t from, const on_reply& done);
     void down_minors(const on_reply& done);
 
@@ -63,8 +68,11 @@ private:
     std::set<replica::volume_number> creating_;
     std::map<std::uint32_t, std::string> opening_; // disks, by volume number
     std::set<std::uint32_t> diskless_by_intention_;
-    std::string local_address_;
-    std::string peer_address_;
+    struct path {
+        std::string local;
+        std::string peer;
+    };
+    std::map<replica::peer_id, path> paths_;
     // Set before there is a connection, as 8.3's syncer does; connect's own settings override them.
     std::vector<option_setting> net_to_come_;
 };

@@ -9,22 +9,23 @@ void resource_target::commands::down(const on_reply& done) {
         if (!end.ok) {
             return done(to_reply(end));
         }
-        down_link(done);
+        down_links(0, done);
     });
 }
 
-void resource_target::commands::down_link(const on_reply& done) {
-    if (resource_.status().peers[replica::only_peer].connection == state::connection::standalone) {
+void resource_target::commands::down_links(std::size_t from, const on_reply& done) {
+    const auto id = static_cast<replica::peer_id>(from);
+    if (from == resource_.status().peers.values.size()) {
         return down_disks(0, done);
     }
-    resource_.peer(replica::only_peer).disconnect(false, [this, done](const replica::outcome& end) {
+    resource_.peer(id).disconnect(false, [this, from, id, done](const replica::outcome& end) {
         // Between the look and the command the connection may have ended by itself.
         const bool already = end.code == static_cast<int>(state::verdict::already_standalone);
         if (!end.ok && !already) {
             return done(to_reply(end));
         }
-        around_.clear_addresses();
-        down_disks(0, done);
+        around_.clear_addresses(id);
+        down_links(from + 1, done);
     });
 }
 
@@ -73,14 +74,19 @@ void resource_target::commands::down_minors(const on_reply& done) {
 
 void resource_target::commands::force_down(const on_reply& done) {
     const auto ignored = [](const replica::outcome&) {};
-    resource_.peer(replica::only_peer).disconnect(true, ignored);
-    around_.clear_addresses();
+    for (std::size_t each = 0; each < resource_.status().peers.values.size(); ++each) {
+        resource_.peer(static_cast<replica::peer_id>(each)).disconnect(true, ignored);
+        around_.clear_addresses(static_cast<replica::peer_id>(each));
+    }
     for (const replica::volume_status& volume : resource_.status().volumes) {
         resource_.detach(volume.volume, true, ignored);
     }
     // Without a disk and a peer there is nothing to wait for: what is frozen ends with errors. No
     // disk is left to remember that this node is no Primary any more; it attaches as after a crash.
     resource_.resume_io(ignored);
+    if (resource_.status().is_mesh) {
+        resource_.secondary_with_errors(ignored); // or for want of a quorum
+    }
     for (const replica::volume_status& volume : resource_.status().volumes) {
         around_.remove_device(volume.volume, volume.minor, [](const result<>&) {});
     }

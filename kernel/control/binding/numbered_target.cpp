@@ -1,6 +1,7 @@
 #include "kernel/control/binding/numbered_target.hpp"
 
 #include <algorithm>
+#include <iterator>
 
 #include <fmt/format.h>
 
@@ -44,10 +45,15 @@ result<setting_list> merged(object of, setting_list kept, const request& what) {
     return kept;
 }
 
+bool is_for_engine(object of, const options::option_row& row) {
+    return options::find(row.section, row.name) != nullptr ||
+           (of == object::resource && row.effect == options::effect::acts);
+}
+
 // All options of the object that an engine has in that section: as they are kept, or their default.
 void add_settings(request& into, options::section where, object of, const setting_list& kept) {
     for (const options::option_row& row : options::rows(of)) {
-        if (row.section != where || options::find(where, row.name) == nullptr) {
+        if (row.section != where || !is_for_engine(of, row)) {
             continue;
         }
         const auto given = std::ranges::find(kept, row.name, &option_setting::name);
@@ -62,28 +68,65 @@ void add_disk_settings(request& into, numbered_peer peer, std::uint32_t volume) 
     add_settings(into, options::section::disk, object::peer_device, peer.volume_settings[volume]);
 }
 
-std::optional<numbered_peer> without_lost_volumes(std::optional<numbered_peer> peer,
-                                                  const snapshot& now) {
-    if (peer) {
-        std::erase_if(peer->volume_settings, [&now](const auto& entry) {
-            return std::ranges::count(now.volumes, entry.first, &volume_snapshot::volume) == 0;
-        });
-    }
-    return peer;
+void forget_lost_volumes(numbered_peer& peer, const snapshot& now) {
+    std::erase_if(peer.volume_settings, [&now](const auto& entry) {
+        return std::ranges::count(now.volumes, entry.first, &volume_snapshot::volume) == 0;
+    });
 }
 
-request step(command what) {
+// It needs a peer, and can mean the only one without naming it.
+bool is_about_peer(command what) {
+    constexpr std::array all{command::disconnect, command::invalidate_remote,
+                             command::pause_sync, command::resume_sync,
+                             command::verify,     command::check_peer};
+    return std::ranges::count(all, what) != 0;
+}
+
+request step(command what, std::optional<std::uint32_t> peer = {}) {
     request made;
+    made.peer_node_id = peer;
     made.what = what;
     return made;
+}
+
+std::deque<request> checks_of_connected_peers(const snapshot& now) {
+    std::deque<request> all;
+    for (const snapshot* view : now.views()) {
+        if (view->wire_version != 0) {
+            all.push_back(step(command::check_peer, view->named_peer()->node_id));
+        }
+    }
+    return all;
 }
 
 } // namespace
 
 snapshot numbered_target::look() const {
     snapshot seen = inner_.look();
+    if (!node_) {
+        return seen;
+    }
+    std::vector<snapshot> views = std::exchange(seen.further, {});
+    views.insert(views.begin(), seen);
+    // A peer that is being added, or taken away, is not shown.
+    std::erase_if(views, [this](const snapshot& each) {
+        return each.named_peer() == nullptr || !peers_.contains(each.named_peer()->node_id);
+    });
+    for (snapshot& each : views) {
+        each.numbered = {node_->node_id, node_->settings, peers_.at(each.named_peer()->node_id)};
+    }
     seen.numbered = node_;
+    if (!views.empty()) {
+        seen = views.front();
+        seen.further.assign(views.begin() + 1, views.end());
+    }
     return seen;
+}
+
+bool numbered_target::has_net(const numbered_peer& peer) const {
+    const snapshot now = look();
+    const snapshot* const view = now.towards(peer.node_id);
+    return view != nullptr && view->has_net;
 }
 
 void numbered_target::execute(const request& what, on_reply done) {
@@ -133,32 +176,51 @@ result<numbered_target::plan> numbered_target::plan_for(const request& what) {
         return resource_options(what);
     case command::new_peer:
         return new_peer(what);
+    case command::forget_peer:
+        if (!what.peer_node_id) {
+            return invalid("the node-id is missing", {});
+        }
+        return plan{{what}, {}};
     case command::attach:
     case command::disk_options:
-        return plan{{for_disk(what)}, {}};
+        return disk_command(what);
     case command::del_minor:
-        return plan{{what},
-                    [this] { node_->peer = without_lost_volumes(node_->peer, inner_.look()); }};
+        return plan{{what}, [this] {
+                        for (auto& [id, each] : peers_) {
+                            forget_lost_volumes(each, inner_.look());
+                        }
+                    }};
     case command::connect:
         return invalid("the resource was made with a node-id",
                        "Say drbdsetup connect RESOURCE PEER-NODE-ID.");
     default:
         break;
     }
-    if (what.what < command::set_node_id && what.what != command::net_options) {
+    if (what.what < command::set_node_id && what.what != command::net_options &&
+        (!is_about_peer(what.what) || peers_.empty())) {
         return plan{{what}, {}};
     }
-    if (!node_->peer || (what.peer_node_id && what.peer_node_id != node_->peer->node_id)) {
+    if (!what.peer_node_id && peers_.size() > 1) {
+        if (what.what == command::check_peer) {
+            return plan{checks_of_connected_peers(look()), {}};
+        }
+        return invalid("the resource has several peers",
+                       "Name it, and the node-id of the peer, as for DRBD 9.");
+    }
+    const auto meant = what.peer_node_id ? peers_.find(*what.peer_node_id) : peers_.begin();
+    if (meant == peers_.end()) {
         return invalid("unknown connection", "drbdsetup show tells the node-id of the peer.");
     }
-    return plan_for_peer(what, *node_->peer);
+    request named = what;
+    named.peer_node_id = meant->first;
+    return is_about_peer(what.what) ? plan{{named}, {}} : plan_for_peer(named, meant->second);
 }
 
 result<numbered_target::plan> numbered_target::plan_for_peer(const request& what,
                                                              const numbered_peer& peer) {
     switch (what.what) {
     case command::del_peer:
-        return del_peer(what);
+        return del_peer(what, peer);
     case command::new_path:
     case command::del_path:
         return change_path(what, peer);
@@ -178,7 +240,8 @@ result<numbered_target::plan> numbered_target::resource_options(const request& w
         .map([&](const setting_list& kept) {
             request change = step(command::resource_options);
             add_settings(change, options::section::resource, object::resource, kept);
-            return plan{{change}, [this, kept, node_id = what.node_id] {
+            return plan{node_ ? std::deque{change} : std::deque{what, change},
+                        [this, kept, node_id = what.node_id] {
                             if (!node_) {
                                 node_.emplace().node_id = *node_id;
                             }
@@ -192,28 +255,24 @@ result<numbered_target::plan> numbered_target::new_peer(const request& what) {
         return invalid("a peer needs another node-id than this node has",
                        "Correct node-id in the configuration.");
     }
-    if (node_->peer) {
-        return invalid(
-            fmt::format("node {} is the peer already, and a resource has one",
-                        node_->peer->node_id),
-            "Leave two hosts in the configuration; drbdsetup del-peer takes a peer away.");
-    }
-    if (deleted_peer_ && deleted_peer_ != what.peer_node_id &&
-        std::ranges::any_of(look().volumes, &volume_snapshot::attached)) {
-        return invalid(
-            fmt::format("the disks still count what node {} lacks", *deleted_peer_),
-            "Take the resource down, and that node out of their metadata: drbdmeta's forget-peer.");
+    if (peers_.contains(*what.peer_node_id)) {
+        return invalid(fmt::format("node {} is a peer already", *what.peer_node_id),
+                       "drbdsetup net-options changes its options.");
     }
     numbered_peer peer;
     peer.node_id = *what.peer_node_id;
-    return net_options(what, peer);
+    return net_options(what, peer).map([&peer](plan made) {
+        made.steps.push_front(step(command::new_peer, peer.node_id));
+        return made;
+    });
 }
 
-numbered_target::plan numbered_target::del_peer(const request& what) {
-    deleted_peer_ = node_->peer->node_id;
-    plan made = taking(std::nullopt);
-    if (look().has_net) {
-        made.steps.push_front(step(command::disconnect));
+numbered_target::plan numbered_target::del_peer(const request& what, const numbered_peer& peer) {
+    plan made{{step(command::del_peer, peer.node_id)},
+              [this, id = peer.node_id] { peers_.erase(id); }};
+    pass_on_disk_settings(made, {});
+    if (has_net(peer)) {
+        made.steps.push_front(step(command::disconnect, peer.node_id));
         made.steps.front().force = what.force;
     }
     return made;
@@ -231,20 +290,32 @@ result<numbered_target::plan> numbered_target::change_path(const request& what,
         return invalid("a connection has one path",
                        "Use bonding of the interfaces for a second one.");
     }
+    const auto host_of = [](const std::string& address) {
+        return address.substr(0, address.rfind(':'));
+    };
+    for (const auto& [id, other] : peers_) {
+        if (is_added && other.local_address == what.local_address &&
+            host_of(other.peer_address) == host_of(what.peer_address)) {
+            return invalid(
+                fmt::format("{} and {} come from one address to one port, and can't be told apart",
+                            other.name, peer.name),
+                "Give each of these connections a port of its own.");
+        }
+    }
     if (!is_added && !is_known) {
         return invalid("unknown path", "drbdsetup show prints the addresses.");
     }
-    if (look().has_net) {
+    if (has_net(peer)) {
         return fail("the path is in use", {}, {}, code_still_connected);
     }
     peer.local_address = is_added ? what.local_address : "";
     peer.peer_address = is_added ? what.peer_address : "";
-    return plan{{}, [this, peer] { node_->peer = peer; }};
+    return plan{{}, [this, peer] { peers_[peer.node_id] = peer; }};
 }
 
 result<numbered_target::plan> numbered_target::connect(const request& what,
                                                        const numbered_peer& peer) const {
-    if (look().has_net) {
+    if (has_net(peer)) {
         return fail("", {}, {}, code_still_connected);
     }
     if (peer.local_address.empty()) {
@@ -273,11 +344,19 @@ result<numbered_target::plan> numbered_target::net_options(const request& what,
         return fail("a peer needs a name, of one word", {}, "Give it by --_name.",
                     code_name_missing);
     }
+    const auto fences = [](const option_setting& each) {
+        return each.name == "fencing" && each.value != "dont-care";
+    };
+    if (std::ranges::any_of(*kept, fences) &&
+        (look().is_mesh || peers_.size() > peers_.count(peer.node_id))) {
+        return invalid("fencing is possible for a pair only, not with more hosts or with quorum",
+                       "Set quorum majority in its place.");
+    }
     peer.name = called->value;
     peer.settings = *kept;
     plan made = taking(peer);
-    if (look().has_net) {
-        made.steps.push_front(step(command::net_options));
+    if (has_net(peer)) {
+        made.steps.push_front(step(command::net_options, peer.node_id));
         add_settings(made.steps.front(), options::section::net, object::connection, *kept);
     }
     return made;
@@ -295,33 +374,72 @@ result<numbered_target::plan> numbered_target::peer_device_options(const request
         });
 }
 
+// The rates of a resync are options of the disk in 8.4: given so, they are for all peers.
+result<numbered_target::plan> numbered_target::disk_command(const request& what) {
+    request rates = step(command::peer_device_options);
+    std::ranges::copy_if(what.settings, std::back_inserter(rates.settings),
+                         [](const option_setting& each) {
+                             return options::find(object::peer_device, each.name) != nullptr;
+                         });
+    plan made{{for_disk(what)}, {}};
+    const snapshot now = look();
+    const auto meant = std::ranges::find(now.volumes, what.minor, &volume_snapshot::minor);
+    if (rates.settings.empty() || meant == now.volumes.end()) {
+        return made;
+    }
+    auto changed = peers_;
+    for (auto& [id, peer] : changed) {
+        const auto kept = merged(object::peer_device, peer.volume_settings[meant->volume], rates);
+        if (!kept) {
+            return tl::unexpected(kept.error());
+        }
+        peer.volume_settings[meant->volume] = *kept;
+        std::ranges::copy(taking(peer).steps, std::back_inserter(made.steps));
+    }
+    made.keep = [this, changed] { peers_ = changed; };
+    return made;
+}
+
 request numbered_target::for_disk(request what) const {
     what.node_id = node_->node_id;
-    if (!node_->peer) {
+    if (peers_.empty()) {
         return what;
     }
-    what.peer_node_id = node_->peer->node_id;
+    what.peer_node_id = peers_.begin()->first;
     const setting_list given = std::exchange(what.settings, {});
     for (const volume_snapshot& each : look().volumes) {
         if (each.minor == what.minor) {
-            add_disk_settings(what, *node_->peer, each.volume);
+            add_disk_settings(what, peers_.begin()->second, each.volume);
         }
     }
     what.settings.insert(what.settings.end(), given.begin(), given.end());
     return what;
 }
 
+numbered_target::plan numbered_target::taking(const numbered_peer& peer) {
+    plan made{{}, [this, peer] { peers_[peer.node_id] = peer; }};
+    for (const volume_snapshot& each : look().volumes) {
+        const setting_list given = peer.volume_settings.contains(each.volume)
+                                       ? peer.volume_settings.at(each.volume)
+                                       : setting_list{};
+        request& change = made.steps.emplace_back(step(command::peer_device_options, peer.node_id));
+        change.volume = each.volume;
+        change.by_intention = std::ranges::count(given, option_setting{"bitmap", "no"}) != 0;
+        add_settings(change, options::section::disk, object::peer_device, given);
+    }
+    pass_on_disk_settings(made, peer);
+    return made;
+}
+
 // Disks that are attached already get what is said of the peer now.
-numbered_target::plan numbered_target::taking(const std::optional<numbered_peer>& peer) {
-    plan made{{}, [this, peer] { node_->peer = peer; }};
+void numbered_target::pass_on_disk_settings(plan& into, const numbered_peer& peer) const {
     for (const volume_snapshot& each : look().volumes) {
         if (each.attached) {
-            request& change = made.steps.emplace_back(step(command::disk_options));
+            request& change = into.steps.emplace_back(step(command::disk_options));
             change.minor = each.minor;
-            add_disk_settings(change, peer.value_or(numbered_peer{}), each.volume);
+            add_disk_settings(change, peer, each.volume);
         }
     }
-    return made;
 }
 
 } // namespace lockstep::control

@@ -34,19 +34,22 @@ private:
     result<plan> plan_for_peer(const request& what, const numbered_peer& peer);
     result<plan> resource_options(const request& what);
     result<plan> new_peer(const request& what);
-    plan del_peer(const request& what);
+    plan del_peer(const request& what, const numbered_peer& peer);
+    bool has_net(const numbered_peer& peer) const;
     result<plan> change_path(const request& what, numbered_peer peer);
     result<plan> connect(const request& what, const numbered_peer& peer) const;
     result<plan> net_options(const request& what, numbered_peer peer);
     result<plan> peer_device_options(const request& what, numbered_peer peer);
+    result<plan> disk_command(const request& what);
     request for_disk(request what) const;
-    plan taking(const std::optional<numbered_peer>& peer);
+    plan taking(const numbered_peer& peer);
+    void pass_on_disk_settings(plan& into, const numbered_peer& peer) const;
     void carry_out(plan rest, reply so_far, on_reply done);
 
     target& inner_;
     std::function<void()> observed_;
-    std::optional<numbered_node> node_;
-    std::optional<std::uint32_t> deleted_peer_; // the bitmaps of attached disks are still its own
+    std::optional<numbered_node> node_;            // without a peer
+    std::map<std::uint32_t, numbered_peer> peers_; // by node id
 };
 
 } // namespace lockstep::control

@@ -22,7 +22,8 @@ struct volume_place {
 // The client-visible form of a status; places by volume number.
 snapshot to_snapshot(const replica::resource_status& status,
                      const std::map<std::uint32_t, volume_place>& places,
-                     const std::string& local_address, const std::string& peer_address);
+                     const std::string& local_address, const std::string& peer_address,
+                     replica::peer_id id = replica::only_peer);
 
 class resource_target final : public target {
 public:

@@ -58,10 +58,11 @@ public:
     // Parses and claims the addresses for the following replica::resource::connect(); codes
     // 102/103 if another resource of this node has them. clear_addresses() after a disconnect, or
     // if the connect was refused.
-    virtual result<> set_addresses(const std::string& local, const std::string& peer) = 0;
-    virtual void clear_addresses() = 0;
+    virtual result<> set_addresses(replica::peer_id id, const std::string& local,
+                                   const std::string& peer) = 0;
+    virtual void clear_addresses(replica::peer_id id) = 0;
     // Why the peer can't reach this node, which is waited for; empty: it can, or is not to.
-    virtual std::string link_obstacle() const = 0;
+    virtual std::string link_obstacle(replica::peer_id id) const = 0;
 
     // Ends the process for another one to take its place; returns only why that cannot be.
     virtual result<> restart() = 0;

@@ -18,8 +18,8 @@ progress_snapshot to_snapshot(const replica::progress_status& from) {
     return made;
 }
 
-void copy_counters(const replica::volume_status& from, volume_snapshot& into) {
-    const replica::peer_volume_status& there = from.at[replica::only_peer];
+void copy_counters(const replica::volume_status& from, replica::peer_id id, volume_snapshot& into) {
+    const replica::peer_volume_status& there = from.at[id];
     into.sent_kib = there.sent_kib;
     into.received_kib = there.received_kib;
     into.written_kib = from.written_kib;
@@ -41,21 +41,22 @@ void copy_counters(const replica::volume_status& from, volume_snapshot& into) {
     into.congested = there.congested;
 }
 
-volume_snapshot to_snapshot(const replica::volume_status& from) {
+volume_snapshot to_snapshot(const replica::volume_status& from, replica::peer_id id) {
     volume_snapshot made;
     made.volume = from.volume;
     made.minor = from.minor;
-    made.state = from.state_towards(replica::only_peer);
+    made.state = from.state_towards(id);
+    made.has_quorum = from.has_quorum;
     made.attached = from.attached;
     made.disk = from.disk_options;
     made.size_sectors = from.size_sectors;
     made.current_uuid = from.current_uuid;
-    made.bitmap_uuid = from.bitmap_uuid;
+    made.bitmap_uuid = from.at[id].bitmap_uuid;
     made.history_uuid[0] = from.history_uuid[0];
     made.history_uuid[1] = from.history_uuid[1];
     made.metadata_flags = from.metadata_flags;
-    copy_counters(from, made);
-    made.progress = to_snapshot(from.at[replica::only_peer].progress);
+    copy_counters(from, id, made);
+    made.progress = to_snapshot(from.at[id].progress);
     made.waiting_for = from.waiting_for;
     return made;
 }
@@ -71,8 +72,9 @@ std::string word_of(replica::parting how) {
 
 snapshot to_snapshot(const replica::resource_status& status,
                      const std::map<std::uint32_t, volume_place>& places,
-                     const std::string& local_address, const std::string& peer_address) {
-    const replica::peer_status& peer = status.peers[replica::only_peer];
+                     const std::string& local_address, const std::string& peer_address,
+                     replica::peer_id id) {
+    const replica::peer_status& peer = status.peers[id];
     snapshot made;
     made.resource = status.name;
     made.role = status.role;
@@ -81,6 +83,9 @@ snapshot to_snapshot(const replica::resource_status& status,
     made.suspended_user = status.suspended_user;
     made.suspended_no_data = status.suspended_no_data;
     made.suspended_fencing = status.suspended_fencing;
+    made.suspended_quorum = status.suspended_quorum;
+    made.fails_io = status.fails_io;
+    made.is_mesh = status.is_mesh;
     made.has_net = peer.has_net;
     made.link = peer.link;
     if (peer.connection == state::connection::standalone) {
@@ -98,7 +103,7 @@ snapshot to_snapshot(const replica::resource_status& status,
     made.peer_was_met = peer.peer_read_lease_ms.has_value();
     made.peer_read_lease_ms = peer.peer_read_lease_ms.value_or(0);
     for (const replica::volume_status& volume : status.volumes) {
-        volume_snapshot shown = to_snapshot(volume);
+        volume_snapshot shown = to_snapshot(volume, id);
         const auto place = places.find(volume.volume);
         if (place != places.end() && volume.attached) {
             shown.backing_device = place->second.backing_device;

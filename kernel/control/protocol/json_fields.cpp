@@ -13,7 +13,7 @@ std::string dump(const json& value) {
 }
 
 // Deeper input is no message of ours, and would only cost stack to look at.
-constexpr int max_depth = 8;
+constexpr int max_depth = 16;
 
 bool too_deep(std::string_view text) {
     int depth = 0;

@@ -39,7 +39,7 @@ struct command_row {
     std::uint32_t fields;
 };
 
-constexpr std::array<command_row, 35> rows = {{
+constexpr std::array<command_row, 36> rows = {{
     {command::status, "status", none},
     {command::events, "events", none},
     {command::new_minor, "new-minor", minor_field | volume_field | detach_field},
@@ -52,19 +52,19 @@ constexpr std::array<command_row, 35> rows = {{
     {command::disk_options, "disk-options", minor_field | settings_field | defaults_field},
     {command::resize, "resize", minor_field | resize_fields},
     {command::connect, "connect", address_fields | settings_field | connect_flags},
-    {command::disconnect, "disconnect", force_field},
-    {command::net_options, "net-options", settings_field | defaults_field},
+    {command::disconnect, "disconnect", peer_field | force_field},
+    {command::net_options, "net-options", peer_field | settings_field | defaults_field},
     {command::resource_options, "resource-options", settings_field | defaults_field},
     {command::primary, "primary", minor_field | force_field | peer_outdated_field},
     {command::secondary, "secondary", minor_field | force_field},
     {command::invalidate, "invalidate", minor_field},
-    {command::invalidate_remote, "invalidate-remote", minor_field},
-    {command::pause_sync, "pause-sync", minor_field},
-    {command::resume_sync, "resume-sync", minor_field},
+    {command::invalidate_remote, "invalidate-remote", peer_field | minor_field},
+    {command::pause_sync, "pause-sync", peer_field | minor_field},
+    {command::resume_sync, "resume-sync", peer_field | minor_field},
     {command::suspend_io, "suspend-io", minor_field},
     {command::resume_io, "resume-io", minor_field},
     {command::outdate, "outdate", minor_field},
-    {command::verify, "verify", minor_field | verify_fields},
+    {command::verify, "verify", peer_field | minor_field | verify_fields},
     {command::new_current_uuid, "new-current-uuid", minor_field | clear_bitmap_field},
     {command::check_peer, "check-peer", none},
     {command::outdate_peer, "outdate-peer", none},
@@ -77,6 +77,7 @@ constexpr std::array<command_row, 35> rows = {{
     {command::connect_peer, "connect-peer", peer_field | connect_flags},
     {command::peer_device_options, "peer-device-options",
      peer_field | volume_field | settings_field | defaults_field},
+    {command::forget_peer, "forget-peer", peer_field},
 }};
 
 const command_row& row_of(command what) {

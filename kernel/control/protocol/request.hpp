@@ -54,6 +54,7 @@ enum class command : std::uint8_t {
     del_path,
     connect_peer,
     peer_device_options,
+    forget_peer,
 };
 
 // The 8.4 spelling: "new-current-uuid".

@@ -34,6 +34,7 @@ struct volume_snapshot {
     std::uint32_t minor = 0;
     state::volume_state state;
     bool attached = false;
+    bool has_quorum = true;
     bool client = false; // without a disk by intention: detach --diskless
     // Whether the device is open. Who has /dev/drbdN open is not known while it is published.
     bool open = false;
@@ -116,6 +117,9 @@ struct snapshot {
     bool suspended_user = false;
     bool suspended_no_data = false;
     bool suspended_fencing = false;
+    bool suspended_quorum = false;
+    bool fails_io = false;  // until it is demoted
+    bool is_mesh = false;   // it has, or had, more than one peer or a quorum
     bool has_net = false;   // connect was given; the addresses and `net` mean something
     std::uint64_t link = 0; // counts the connections that were made
     // StandAlone: no, yes (it can't work with the peer), split-brain, superseded (the peer's data
@@ -134,11 +138,33 @@ struct snapshot {
     std::vector<volume_snapshot> volumes; // by volume number
     std::vector<log_line> log;            // its last errors, warnings and notices, the oldest first
 
+    // What is said above of a peer is of the first one. The same towards each other, without the
+    // log.
+    std::vector<snapshot> further;
+
+    // One for each peer, by node id; this one if there is none.
+    std::vector<const snapshot*> views() const {
+        std::vector<const snapshot*> all{this};
+        for (const snapshot& each : further) {
+            all.push_back(&each);
+        }
+        return all;
+    }
+    const snapshot* towards(std::optional<std::uint32_t> node_id) const {
+        for (const snapshot* each : views()) {
+            if (each->named_peer() != nullptr && each->named_peer()->node_id == node_id) {
+                return each;
+            }
+        }
+        return nullptr;
+    }
     const numbered_peer* named_peer() const {
         return numbered && numbered->peer ? &*numbered->peer : nullptr;
     }
     bool has_peer() const { return has_net || named_peer() != nullptr; }
-    bool suspended() const { return suspended_user || suspended_no_data || suspended_fencing; }
+    bool suspended() const {
+        return suspended_user || suspended_no_data || suspended_fencing || suspended_quorum;
+    }
     bool operator==(const snapshot&) const = default;
 };
 

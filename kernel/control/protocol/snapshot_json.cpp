@@ -28,8 +28,9 @@ constexpr auto progress_table = std::make_tuple(
 
 constexpr auto volume_table = std::make_tuple(
     named{"volume", &volume_snapshot::volume}, named{"minor", &volume_snapshot::minor},
-    named{"attached", &volume_snapshot::attached}, named{"client", &volume_snapshot::client},
-    named{"open", &volume_snapshot::open}, named{"open-is-known", &volume_snapshot::open_is_known},
+    named{"quorum", &volume_snapshot::has_quorum}, named{"attached", &volume_snapshot::attached},
+    named{"client", &volume_snapshot::client}, named{"open", &volume_snapshot::open},
+    named{"open-is-known", &volume_snapshot::open_is_known},
     named{"front-end", &volume_snapshot::front_end},
     named{"outlives-engine", &volume_snapshot::device_outlives_engine},
     named{"was-degraded", &volume_snapshot::was_degraded},
@@ -60,7 +61,9 @@ constexpr auto volume_table = std::make_tuple(
 constexpr auto resource_table = std::make_tuple(
     named{"resource", &snapshot::resource}, named{"suspended-user", &snapshot::suspended_user},
     named{"suspended-no-data", &snapshot::suspended_no_data},
-    named{"suspended-fencing", &snapshot::suspended_fencing}, named{"has-net", &snapshot::has_net},
+    named{"suspended-fencing", &snapshot::suspended_fencing},
+    named{"suspended-quorum", &snapshot::suspended_quorum}, named{"fails-io", &snapshot::fails_io},
+    named{"is-mesh", &snapshot::is_mesh}, named{"has-net", &snapshot::has_net},
     named{"link", &snapshot::link}, named{"gave-up", &snapshot::gave_up},
     named{"local-address", &snapshot::local_address},
     named{"peer-address", &snapshot::peer_address}, named{"wire-version", &snapshot::wire_version},
@@ -241,7 +244,7 @@ void take_numbered(json_fields& from, numbered_node& into) {
 
 } // namespace
 
-json to_json(const snapshot& value) {
+static json view_json(const snapshot& value) {
     json object;
     if (value.numbered) {
         put_numbered(object, *value.numbered);
@@ -265,7 +268,7 @@ json to_json(const snapshot& value) {
     return object;
 }
 
-result<snapshot> snapshot_from_json(const json& object) {
+static result<snapshot> view_from_json(const json& object) {
     if (!object.is_object()) {
         return fail("Field \"state\" must be an object", "reply");
     }
@@ -297,6 +300,33 @@ result<snapshot> snapshot_from_json(const json& object) {
         return tl::unexpected<error>(good.error());
     }
     return taken;
+}
+
+json to_json(const snapshot& value) {
+    json object = view_json(value);
+    for (const snapshot& each : value.further) {
+        object["further"].push_back(view_json(each));
+    }
+    return object;
+}
+
+result<snapshot> snapshot_from_json(const json& object) {
+    result<snapshot> taken = view_from_json(object);
+    if (!taken) {
+        return taken;
+    }
+    json_fields fields(object, "snapshot");
+    fields.array("further", max_node_id, [&](const json& element) {
+        result<snapshot> view = view_from_json(element);
+        if (!view) {
+            fields.adopt(view.error());
+        } else if (view->named_peer() == nullptr || view->volumes.size() != taken->volumes.size()) {
+            fields.wrong("further", "the same volumes towards another peer");
+        } else {
+            taken->further.push_back(std::move(*view));
+        }
+    });
+    return fields.finish(true).and_then([&taken] { return std::move(taken); });
 }
 
 } // namespace lockstep::control

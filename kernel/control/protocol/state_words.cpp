@@ -40,9 +40,10 @@ std::string_view replication_word(state::connection value) {
 }
 
 std::string suspended_words(const snapshot& from) {
-    return reasons<3>({{{from.suspended_user, "user"},
+    return reasons<4>({{{from.suspended_user, "user"},
                         {from.suspended_no_data, "no-data"},
-                        {from.suspended_fencing, "fencing"}}});
+                        {from.suspended_fencing, "fencing"},
+                        {from.suspended_quorum, "quorum"}}});
 }
 
 std::string resync_suspended_words(const volume_snapshot& from) {

@@ -4,6 +4,8 @@
 #include <cstring>
 
 #include "kernel/replica/machinery.hpp"
+#include "kernel/replica/mesh/leader.hpp"
+#include "kernel/replica/mesh/stream.hpp"
 
 namespace lockstep::replica {
 
@@ -14,23 +16,39 @@ bool read_path::good_here(const volume& target, const app_request& read) const {
     if (!target.has_disk() || read.local == local_part::failed) {
         return false;
     }
+    if (all_.mesh) {
+        return mesh::own_disk_is_in_step(target);
+    }
     // One on its way to UpToDate is good where nothing is out of sync. Of any other nobody knows
     // here what it lacks: a Primary that was replaced would read what is old. Nor does a second
     // Primary send what it writes as long as no resync runs, and it may have been demoted since.
-    const bool is_resynced = peer_can(target) && is_sync_target(target.at_peer.state.connection);
+    const bool is_resynced =
+        good_peer(target) != nullptr && is_sync_target(target.at_peer.state.connection);
     const bool marks_tell =
         target.state.disk == disk::inconsistent && (is_resynced || target.errors_noted);
     return target.state.disk == disk::up_to_date ||
            (marks_tell && !target.disk->bits.any_in(read.sector, read.sectors()));
 }
 
-bool read_path::peer_can(const volume& target) const {
-    return all_.peer.link.up && target.at_peer.connected() &&
-           target.at_peer.state.peer_disk == disk::up_to_date;
+peer_volume* read_path::good_peer(const volume& target) const {
+    if (all_.mesh) {
+        return mesh::peer_to_read_from(target);
+    }
+    const bool is_good = all_.peer.link.up && target.at_peer.connected() &&
+                         target.at_peer.state.peer_disk == disk::up_to_date;
+    return is_good ? target.at.front() : nullptr;
+}
+
+void read_path::begin_again(app_request& read) {
+    read.block_id = 0;
+    read.started = false;
+    read.target->waiting_data.push_back(read);
+    read.target->retry_data = true;
 }
 
 bool read_path::prefer_peer(volume& target, const app_request& read) {
-    if (!peer_can(target)) {
+    const peer_volume* const there = good_peer(target);
+    if (there == nullptr) {
         return false;
     }
     using options::read_balancing;
@@ -44,7 +62,7 @@ bool read_path::prefer_peer(volume& target, const app_request& read) {
         round_robin_ = !round_robin_;
         return round_robin_;
     case read_balancing::least_pending:
-        return target.counters.local_pending > target.at_peer.counters.pending_reads;
+        return target.counters.local_pending > there->counters.pending_reads;
     case read_balancing::when_congested_remote:
         return target.counters.local_pending > 32;
     case read_balancing::striping_32k:
@@ -67,8 +85,10 @@ void read_path::start(app_request& read) {
     volume& target = *read.target;
     if (good_here(target, read) && !prefer_peer(target, read)) {
         from_disk(read);
-    } else if (peer_can(target)) {
+    } else if (good_peer(target) != nullptr) {
         from_peer(read);
+    } else if (all_.mesh) {
+        begin_again(read);
     } else {
         target.waiting_data.push_back(read);
         all_.writes.fail_waiting(target, EIO);
@@ -84,14 +104,14 @@ void read_path::from_disk(app_request& read) {
 }
 
 void read_path::from_peer(app_request& read) {
-    volume& target = *read.target;
+    peer_volume& there = *good_peer(*read.target);
     read.started = true;
-    read.at[only_peer].net = net_part::sent;
+    read.at[there.peer.id].net = net_part::sent;
     all_.writes.assign_block_id(read);
-    ++target.at_peer.counters.net_pending;
-    ++target.at_peer.counters.pending_reads;
-    all_.peer.link.send(channel::data, target.number, command::data_request,
-                        wire::block_request{read.sector, read.block_id, read.size, 0});
+    ++there.counters.net_pending;
+    ++there.counters.pending_reads;
+    there.peer.link.send(channel::data, there.number, command::data_request,
+                         wire::block_request{read.sector, read.block_id, read.size, 0});
 }
 
 void read_path::local_done(app_request& read) {
@@ -101,8 +121,10 @@ void read_path::local_done(app_request& read) {
     }
     // Whatever the policy did with the disk: the peer may have the data.
     volume& target = *read.target;
-    if (peer_can(target)) {
+    if (good_peer(target) != nullptr) {
         from_peer(read);
+    } else if (all_.mesh) {
+        begin_again(read);
     } else {
         finish(read, EIO);
     }
@@ -147,35 +169,38 @@ bool read_path::leave_memory_to_disk(app_request& read) {
     return true;
 }
 
-void read_path::reply_received(volume& target, const wire::data_header& head, std::uint32_t size,
-                               const buffer_ref& data) {
+void read_path::reply_received(peer_volume& there, const wire::data_header& head,
+                               std::uint32_t size, const buffer_ref& data) {
     app_request* read = all_.writes.find(head.block_id);
-    if (read == nullptr || read->target != &target || read->at[only_peer].net != net_part::sent ||
-        read->op != io_request::operation::read || read->sector != head.sector ||
-        read->size != size) {
-        all_.states.drop_link(state::connection::protocol_error,
-                              "DATA_REPLY for a read that is not under way");
+    if (read == nullptr || read->target != &there.own ||
+        read->at[there.peer.id].net != net_part::sent || read->op != io_request::operation::read ||
+        read->sector != head.sector || read->size != size) {
+        there.peer.drop_link(state::connection::protocol_error,
+                             "DATA_REPLY for a read that is not under way");
         return;
     }
     std::memcpy(read->memory, data.data(), size);
-    --target.at_peer.counters.net_pending;
-    --target.at_peer.counters.pending_reads;
-    read->at[only_peer].net = net_part::acknowledged;
+    --there.counters.net_pending;
+    --there.counters.pending_reads;
+    read->at[there.peer.id].net = net_part::acknowledged;
     finish(*read, 0);
 }
 
-void read_path::refused(volume& target, const wire::block_ack& ack) {
+void read_path::refused(peer_volume& there, const wire::block_ack& ack) {
     app_request* read = all_.writes.find(ack.block_id);
-    if (read == nullptr || read->target != &target || read->at[only_peer].net != net_part::sent ||
-        read->op != io_request::operation::read) {
-        all_.states.drop_link(state::connection::protocol_error,
-                              "NEG_DREPLY for a read that is not under way");
+    if (read == nullptr || read->target != &there.own ||
+        read->at[there.peer.id].net != net_part::sent || read->op != io_request::operation::read) {
+        there.peer.drop_link(state::connection::protocol_error,
+                             "NEG_DREPLY for a read that is not under way");
         return;
     }
-    --target.at_peer.counters.net_pending;
-    --target.at_peer.counters.pending_reads;
-    read->at[only_peer].net = net_part::failed;
-    if (read->local != local_part::failed && good_here(target, *read)) {
+    --there.counters.net_pending;
+    --there.counters.pending_reads;
+    read->at[there.peer.id].net = net_part::failed;
+    if (all_.mesh) {
+        mesh::drop_member(there.own, wire::mask_of(there.peer.node_ids->peer));
+        begin_again(*read);
+    } else if (read->local != local_part::failed && good_here(there.own, *read)) {
         from_disk(*read);
     } else {
         finish(*read, EIO);
@@ -184,21 +209,21 @@ void read_path::refused(volume& target, const wire::block_ack& ack) {
 
 void read_path::link_lost() {
     for (auto& [number, target] : all_.volumes) {
-        peer_lost(*target);
+        peer_lost(target->at_peer);
     }
 }
 
-void read_path::peer_lost(volume& target) {
+void read_path::peer_lost(peer_volume& there) {
+    volume& target = there.own;
     for (app_request* each = target.application_requests.front(); each != nullptr;) {
         app_request* following = target.application_requests.after(*each);
-        if (each->op == io_request::operation::read && each->at[only_peer].net == net_part::sent) {
-            each->at[only_peer].net = net_part::none;
-            each->block_id = 0;
-            each->started = false; // it begins anew
-            --target.at_peer.counters.net_pending;
-            --target.at_peer.counters.pending_reads;
-            target.waiting_data.push_back(*each);
-            target.retry_data = true;
+        if (each->op == io_request::operation::read &&
+            each->at[there.peer.id].net == net_part::sent) {
+            each->at[there.peer.id].net = net_part::none;
+
+            --there.counters.net_pending;
+            --there.counters.pending_reads;
+            begin_again(*each);
         }
         each = following;
     }

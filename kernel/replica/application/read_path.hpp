@@ -8,6 +8,7 @@ namespace lockstep::replica {
 
 class machinery;
 struct volume;
+struct peer_volume;
 
 class read_path {
 public:
@@ -21,19 +22,21 @@ public:
     // A disk is here again: what the one before it has failed may be read from this one.
     static void disk_attached(volume& target);
     // DATA_REPLY, or NEG_DREPLY.
-    void reply_received(volume& target, const wire::data_header& head, std::uint32_t size,
+    void reply_received(peer_volume& there, const wire::data_header& head, std::uint32_t size,
                         const buffer_ref& data);
-    void refused(volume& target, const wire::block_ack& ack);
+    void refused(peer_volume& there, const wire::block_ack& ack);
     // The connection is gone: unanswered reads begin again.
     void link_lost();
     // The peer does not have this volume any more.
-    void peer_lost(volume& target);
+    void peer_lost(peer_volume& there);
     void finish(app_request& read, int error);
 
 private:
     bool good_here(const volume& target, const app_request& read) const;
     bool prefer_peer(volume& target, const app_request& read);
-    bool peer_can(const volume& target) const;
+    // Null: no peer has the data.
+    peer_volume* good_peer(const volume& target) const;
+    void begin_again(app_request& read);
     bool leave_memory_to_disk(app_request& read);
     void from_disk(app_request& read);
     void from_peer(app_request& read);

@@ -41,7 +41,9 @@ void write_path::start_write(app_request& write) {
         return;
     }
     if (!target.waiting_overlap.empty() || must_wait(target, write)) {
-        target.at_peer.pace.throttle().application_waits();
+        for (peer_volume* each : target.at) {
+            each->pace.throttle().application_waits();
+        }
         target.waiting_overlap.push_back(write);
         return;
     }
@@ -90,7 +92,7 @@ void write_path::enter_log(app_request& write) {
     case activity_log::grant::full:
         target.waiting_slot.push_back(write);
         // Epochs hold extents until the peer acknowledges them.
-        all_.epochs.hurry();
+        all_.hurry_peers();
         return;
     }
 }

@@ -5,6 +5,7 @@
 
 #include "kernel/replica/application/write_path.hpp"
 #include "kernel/replica/machinery.hpp"
+#include "kernel/replica/mesh/stream.hpp"
 
 namespace lockstep::replica {
 
@@ -50,10 +51,12 @@ void write_path::finish_local(app_request& request, int error) {
         return;
     }
     request.local = error == 0 ? local_part::done : local_part::failed;
-    all_.peer.sent.clear_if_settled(request);
+    for (peer* each : all_.peers) {
+        each->sent.clear_if_settled(request);
+    }
     if (error != 0) {
         if (request.op != io_request::operation::flush && target.disk != nullptr) {
-            target.disk->bits.set(request.sector, request.sectors());
+            target.disk->mark_for_all(request.sector, request.sectors());
         }
         using failed_operation = disk_management::failed_operation;
         const auto what = request.op == io_request::operation::read    ? failed_operation::read
@@ -73,7 +76,8 @@ void write_path::finish_local(app_request& request, int error) {
         return;
     }
     const bool flushed = request.op == io_request::operation::flush && error == 0;
-    if (flushed && request.at[only_peer].net == net_part::none && !target.counts_here()) {
+    if (flushed && !all_.mesh && request.at[only_peer].net == net_part::none &&
+        !target.counts_here()) {
         lean_flush_on_peer(request);
         return;
     }
@@ -88,9 +92,9 @@ void write_path::lean_flush_on_peer(app_request& flush) {
         begin_again(flush); // what was acknowledged may be gone with both
         return;
     }
-    if (reaches_peer && all_.epochs.wait_for_all(flush)) {
+    if (reaches_peer && all_.peer.transfers.wait_for_all(flush)) {
         flush.at[only_peer].net = net_part::sent;
-        all_.epochs.hurry();
+        all_.hurry_peers();
     }
     check_complete(flush);
 }
@@ -103,7 +107,7 @@ bool write_path::may_be_lost(const app_request& write) {
 
 bool write_path::gate_closed(const app_request& request) const {
     const volume& target = *request.target;
-    const bool peer_lacks = std::ranges::any_of(request.at, is_lacked);
+    const bool peer_lacks = request.at.any(is_lacked);
     const bool is_read = request.op == io_request::operation::read;
     const bool we_lack = !is_read && request.local != local_part::done;
     // What one of the two lacks is not reported while the question is open whether that one still
@@ -167,18 +171,19 @@ bool write_path::flushed_by_peer_only(const app_request& request) const {
 
 // As if it had only now been asked for: it waits for good data, or fails for want of them.
 void write_path::begin_again(app_request& write) {
-    if (write.of != nullptr) {
-        all_.epochs.completed(write);
-        write.of->requests.remove(write);
-        write.of = nullptr;
-    }
-    all_.peer.congestion.left(write);
-    for (peer_half& half : write.at) {
+    for (peer* each : all_.peers) {
+        peer_half& half = write.at[each->id];
+        if (half.of != nullptr) {
+            each->transfers.completed(write);
+            std::exchange(half.of, nullptr)->requests.remove(write);
+        }
+        each->congestion.left(write);
         half.net = net_part::none;
         half.net_done = true;
         half.lacks_it = false;
     }
     write.disk_was_lost = false;
+    write.is_void = false;
     write.started = false;
     write.local = local_part::none;
     hold(write);
@@ -188,22 +193,38 @@ void write_path::begin_again(app_request& write) {
 // What our own disk does not count for is only in the peer's cache, and goes if that node crashes.
 // We have it until the peer has flushed.
 bool write_path::is_kept(const app_request& write) const {
-    return write.of != nullptr && write.is_write() && write.at[only_peer].net != net_part::failed &&
-           !write.target->counts_here() && !all_.peer.net.allow_two_primaries;
+    return !all_.mesh && write.at[only_peer].of != nullptr && write.is_write() &&
+           write.at[only_peer].net != net_part::failed && !write.target->counts_here() &&
+           !all_.peer.net.allow_two_primaries;
+}
+
+// Disk and peers are done with it: a resync of these blocks, which may be what lets it end, does
+// not wait for it. Its epochs end here as well, or the peers would seem to owe an answer.
+void write_path::park(app_request& request) {
+    if (request.interval.linked()) {
+        request.target->in_flight.erase(request.interval);
+        request.target->retry_overlaps = true;
+    }
+    for (peer* each : all_.peers) {
+        each->transfers.completed(request);
+    }
 }
 
 void write_path::check_complete(app_request& request) {
+    if (all_.mesh) {
+        mesh::check_complete(request);
+        return;
+    }
     // Under the protocols A and B it may be complete already.
     if (needs_generation(request) && !all_.fails_all()) {
         all_.generations.make_new(*request.target);
     }
     if (request.completed || request.local == local_part::pending ||
-        std::ranges::any_of(request.at,
-                            [&](const auto& half) { return is_awaited(half, request.op); })) {
+        request.at.any([&](const auto& half) { return is_awaited(half, request.op); })) {
         return;
     }
     if (all_.peer.sent.safe_by_barrier_only(request)) {
-        all_.epochs.hurry();
+        all_.hurry_peers();
         return;
     }
     const bool nowhere = kept_nowhere(request);
@@ -217,16 +238,7 @@ void write_path::check_complete(app_request& request) {
     // Demoted because its data does not count any more: an error says that it is not kept.
     const bool fails = all_.demoting() && all_.fencing.superseded();
     if (!nowhere && gate_closed(request) && !fails) {
-        // gate_moved() looks again. Disk and peer are done with it: a resync of these blocks, which
-        // may be what opens the gate, does not wait for it.
-        if (request.interval.linked()) {
-            request.target->in_flight.erase(request.interval);
-            request.target->retry_overlaps = true;
-        }
-        // Its epoch ends here as well, or the peer would seem to owe an answer.
-        if (request.of != nullptr) {
-            all_.epochs.completed(request);
-        }
+        park(request); // gate_moved() looks again
         return;
     }
     // What a flush was to cover has been acknowledged, and can't begin again.
@@ -260,11 +272,14 @@ void write_path::complete(app_request& request, int error) {
         target.in_flight.erase(request.interval);
     }
     io_request* parent = std::exchange(request.parent, nullptr);
-    if (request.of != nullptr) {
-        all_.epochs.completed(request);
+    for (peer* each : all_.peers) {
+        if (request.at[each->id].of == nullptr) {
+            continue;
+        }
+        each->transfers.completed(request);
         // Extents and parts come back when the peer has acknowledged the epoch.
         if (!target.waiting_slot.empty() || all_.application_pool.available() == 0) {
-            all_.epochs.hurry();
+            each->transfers.hurry();
         }
     }
     io_part_done(*parent, error);
@@ -272,8 +287,9 @@ void write_path::complete(app_request& request, int error) {
 }
 
 void write_path::retire(app_request& request) {
-    if (!request.completed || !std::ranges::all_of(request.at, &peer_half::net_done) ||
-        request.on_disk || request.of != nullptr) {
+    if (!request.completed || request.on_disk || request.is_in_stream() ||
+        request.at.any(
+            [](const peer_half& half) { return !half.net_done || half.of != nullptr; })) {
         return;
     }
     volume& target = *request.target;

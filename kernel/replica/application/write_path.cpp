@@ -4,6 +4,7 @@
 #include <cerrno>
 
 #include "kernel/replica/machinery.hpp"
+#include "kernel/replica/mesh/stream.hpp"
 
 namespace lockstep::replica {
 
@@ -19,7 +20,7 @@ constexpr unsigned id_index_bits = 16;
 } // namespace
 
 void app_request::reset() {
-    LOCKSTEP_CHECK(!interval.linked() && !extent_held && of == nullptr);
+    LOCKSTEP_CHECK(!interval.linked() && !extent_held && !is_in_stream());
     target = nullptr;
     parent = nullptr;
     buffer.reset();
@@ -28,7 +29,8 @@ void app_request::reset() {
     fua = false;
     may_unmap = true;
     local = local_part::none;
-    at = {};
+    at.reset();
+    is_void = false;
     disk_was_lost = false;
     failures = 0;
     disk_is_gone = false;
@@ -89,7 +91,7 @@ void write_path::submit(io_request& request) {
 void write_path::pump(volume& target) {
     const std::uint32_t version = all_.peer.link.rules.version;
     while (io_request* request = target.io_first) {
-        if (all_.fails_all()) {
+        if (all_.fails_all(target)) {
             target.io_first = request->next;
             target.io_last = target.io_first == nullptr ? nullptr : target.io_last;
             target.io_cut_bytes = 0;
@@ -105,7 +107,7 @@ void write_path::pump(volume& target) {
         if (!cut_part(target, *request)) {
             // No part is free: serve_waiting() comes back. Epochs hold completed ones.
             part_wanted_ = true;
-            all_.epochs.hurry();
+            all_.hurry_peers();
             return;
         }
         if (target.io_cut_bytes < request->size) {
@@ -135,7 +137,7 @@ bool write_path::cut_part(volume& target, io_request& from) {
             from.op == io_request::operation::read || from.op == io_request::operation::write;
         const bool zeroes_as_data = from.op == io_request::operation::write_zeroes &&
                                     all_.peer.link.up && !all_.peer.sent.peer_takes_zeroes();
-        if (has_data || zeroes_as_data) {
+        if (!all_.mesh && (has_data || zeroes_as_data)) {
             // Without a link as the last peer took it: it may come back before this is written.
             size = std::min({size, max_io_bytes,
                              all_.peer.link.up && !all_.peer.handshake.before_parameters()
@@ -144,6 +146,7 @@ bool write_path::cut_part(volume& target, io_request& from) {
                                                  : max_io_bytes});
         }
     }
+    part->at.grow_to(all_.peers.size());
     part->target = &target;
     part->parent = &from;
     part->op = from.op;
@@ -178,7 +181,7 @@ void write_path::start(app_request& request) {
         all_.reads.start(request);
         return;
     case io_request::operation::flush:
-        start_flush(request);
+        all_.mesh ? mesh::start_flush(request) : start_flush(request);
         return;
     default:
         start_write(request);
@@ -218,13 +221,13 @@ void write_path::start_flush(app_request& flush) {
     flush.local = has_disk ? local_part::pending : local_part::none;
     flush.at[only_peer].net = net_part::none;
     if (ask_peer) {
-        all_.epochs.send_empty_writes();
+        all_.peer.transfers.send_empty_writes();
     }
-    if (ask_peer && all_.epochs.wait_for_all(flush)) {
+    if (ask_peer && all_.peer.transfers.wait_for_all(flush)) {
         flush.at[only_peer].net = net_part::sent;
-        all_.epochs.hurry();
+        all_.hurry_peers();
     } else {
-        all_.epochs.close_current();
+        all_.peer.transfers.close_current();
     }
     if (has_disk) {
         submit_local(flush);
@@ -254,7 +257,7 @@ void write_path::hold(app_request& write) {
 
 void write_path::go(app_request& write) {
     volume& target = *write.target;
-    if (all_.fails_all()) {
+    if (all_.fails_all(target)) {
         complete(write, EIO);
         retire(write);
         return;
@@ -266,6 +269,10 @@ void write_path::go(app_request& write) {
         // The state changed while the write waited. In the middle of a handshake it would be
         // neither in the bitmap that the peer was told of, nor sent.
         hold(write);
+        return;
+    }
+    if (all_.mesh) {
+        mesh::start_write(write);
         return;
     }
     if (target.failing_handler) {
@@ -305,7 +312,7 @@ void write_path::go(app_request& write) {
         target.waiting_overlap.push_front(write);
         return;
     }
-    if (remote && !all_.epochs.make_room()) {
+    if (remote && !all_.peer.transfers.make_room()) {
         hold(write);
         return;
     }
@@ -373,7 +380,9 @@ void write_path::submit_local(app_request& request) {
         auto& finished = *static_cast<app_request*>(done.owner);
         finished.target->owner->writes.finish_local(finished, error);
     };
-    target.at_peer.pace.throttle().application_used(request.sectors());
+    for (peer_volume* each : target.at) {
+        each->pace.throttle().application_used(request.sectors());
+    }
     ++target.counters.local_pending;
     request.on_disk = true;
     target.disk->submit(out);

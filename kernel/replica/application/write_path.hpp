@@ -42,6 +42,9 @@ public:
     // --- for the read path, the peers and the error policy ---
     void check_complete(app_request& request);
     void begin_again(app_request& write);
+    void hold(app_request& write);
+    // It waits to be completed, and nothing waits for it.
+    void park(app_request& request);
     // The peer has acknowledged the write, but no flush after it; it is not here any more, nor on a
     // disk of ours that counts. If the peer has crashed since it is nowhere.
     static bool may_be_lost(const app_request& write);
@@ -67,7 +70,6 @@ private:
     void start_write(app_request& write);
     void enter_log(app_request& write);
     void go(app_request& write);
-    void hold(app_request& write);
     void lean_flush_on_peer(app_request& flush);
     bool kept_nowhere(const app_request& write) const;
     bool flushed_by_peer_only(const app_request& request) const;

@@ -42,7 +42,7 @@ void write_path::gate_moved() {
 
 // Requests that found no good copy of the data: begin again, now that something has changed.
 void write_path::retry_waiting_data(volume& target) {
-    if (all_.fails_all()) {
+    if (all_.fails_all(target)) {
         end_waiting(target, EIO);
         return;
     }

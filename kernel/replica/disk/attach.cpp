@@ -10,6 +10,8 @@
 #include "kernel/replica/disk/attach_job.hpp"
 #include "kernel/replica/logical_block.hpp"
 #include "kernel/replica/machinery.hpp"
+#include "kernel/replica/mesh/records.hpp"
+#include "kernel/replica/mesh/sizes.hpp"
 #include "kernel/replica/promotion.hpp"
 #include "kernel/state/attach_state.hpp"
 #include "kernel/state/size_agreement.hpp"
@@ -38,7 +40,7 @@ format::placement placement_of(const disk_properties& properties) {
 // A Secondary connects anew for it (meet_again). A Primary can't, and all that it writes would wait
 // for the comparison.
 bool is_never_compared(const machinery& all) {
-    return all.peer.link.rules.peer_is_drbd_9 && !all.peer.is_numbered() &&
+    return !all.mesh && all.peer.link.rules.peer_is_drbd_9 && !all.peer.is_numbered() &&
            all.common.role == state::role::primary;
 }
 
@@ -176,6 +178,9 @@ void disk_management::superblock_read(volume& target, int error) {
 }
 
 bool disk_management::fits_generation(volume& target) {
+    if (all_.mesh) {
+        return true; // it is not used before it is in step
+    }
     const std::uint64_t own = target.disk->super.uuids.current;
     const bool alone = target.at_peer.state.peer_disk != disk::up_to_date;
     const bool lacks_writes =
@@ -214,9 +219,9 @@ static std::uint64_t size_to_keep(const volume& target) {
 bool disk_management::prepare(volume& target) {
     local_disk& own = *target.disk;
     attach_job& job = *target.attaching;
-    const auto found =
-        format::pair_superblock::decode({job.buffer.get(), format::block_bytes},
-                                        {own.properties.node_id, own.properties.peer_node_id});
+    const auto found = format::pair_superblock::decode(
+        {job.buffer.get(), format::block_bytes},
+        {own.properties.node_id, own.properties.peer_node_id, all_.mesh != nullptr});
     if (!found) {
         fail_attach(target, found.error());
         return false;
@@ -230,6 +235,10 @@ bool disk_management::prepare(volume& target) {
         return false;
     }
     own.layout = *layout;
+    if (const auto opened = all_.mesh ? mesh::open_records(target) : result<>{}; !opened) {
+        fail_attach(target, opened.error());
+        return false;
+    }
     // It was stored after all before the disk was lost, and means nothing.
     const std::uint64_t undone = std::exchange(target.unstored.current, 0);
     if (undone != 0 && state::identity(undone) == state::identity(own.super.uuids.current)) {
@@ -248,7 +257,7 @@ bool disk_management::prepare(volume& target) {
     facts.own_disk = own.layout.data_sectors_max;
     facts.peer_disk = target.at_peer.sizes ? target.at_peer.sizes->disk : 0;
     facts.last_agreed = own.super.la_size_sectors;
-    facts.user = target.options.size_sectors;
+    facts.user = all_.mesh ? mesh::size_at_attach(target) : target.options.size_sectors;
     const auto flags = state::unpack_flags(own.super.flags);
     const auto size_error = state::check_attach_size(facts, size_to_keep(target), flags.consistent);
     if (size_error != state::size_error::none) {
@@ -269,15 +278,16 @@ bool disk_management::prepare(volume& target) {
         return false;
     }
     job.layout_changed = job.new_size != own.super.la_size_sectors;
-    if (!own.bits.resize(own.super.la_size_sectors, bitmap::fill::clear)) {
+    if (!own.resize_bitmaps(own.super.la_size_sectors, bitmap::fill::clear)) {
         fail_attach(target, {"there is no memory for the bitmap", {}, "free some memory", 122});
         return false;
     }
     const auto ring = own.super.striping();
     own.log = std::make_unique<activity_log>(
         activity_log::slots_for(target.options.al_extents, ring), ring);
-    const options::fencing policy =
-        found->remembers_fencing() ? options::fencing::resource_only : target.options.fencing;
+    const options::fencing policy = found->remembers_fencing() && !all_.mesh
+                                        ? options::fencing::resource_only
+                                        : target.options.fencing;
     job.judged = state::state_on_attach(flags, target.at_peer.whole_state(), policy);
     return true;
 }
@@ -328,7 +338,7 @@ void disk_management::bitmap_loaded(volume& target) {
     const bool has_changes =
         own.bits.weight() != 0 || job.judged.set_all_bits || job.judged.crashed_primary;
     target.at_peer.marked_by_command |= job.new_size > own.super.la_size_sectors && !has_changes;
-    if (!own.bits.resize(job.new_size, bitmap::fill::set)) {
+    if (!own.resize_bitmaps(job.new_size, bitmap::fill::set)) {
         fail_attach(target, {"there is no memory for the bitmap", {}, "free some memory", 122});
         return;
     }
@@ -336,13 +346,16 @@ void disk_management::bitmap_loaded(volume& target) {
         all_.log(log_level::notice, target,
                  "the whole device is marked out of sync: a full sync was under way, or the "
                  "activity log was off when the node crashed");
-        own.bits.set_all();
+        own.mark_for_all(0, job.new_size);
         own.bits.mark_all_dirty();
         // A move of the metadata may have been cut off before it wrote the log.
         job.layout_changed = true;
     }
     target.crashed_primary = job.judged.crashed_primary;
     target.was_degraded = job.judged.was_degraded;
+    if (all_.mesh) {
+        mesh::load_records(target);
+    }
     all_.log(log_level::info, target,
              fmt::format("{} KB ({} bits) marked out-of-sync by on disk bit-map.",
                          own.bits.weight() * 4, own.bits.weight()));
@@ -406,7 +419,8 @@ void disk_management::finish_attach(volume& target) {
     // there any more can't vouch for them.
     auto& judged = target.attaching->judged;
     judged.negotiate =
-        target.at_peer.connected() || (target.at_peer.handshake_sent && !target.at_peer.lacks_it());
+        !all_.mesh && (target.at_peer.connected() ||
+                       (target.at_peer.handshake_sent && !target.at_peer.lacks_it()));
     if (!fits_generation(target)) {
         return;
     }
@@ -414,7 +428,7 @@ void disk_management::finish_attach(volume& target) {
         fail_attach(target, never_compared());
         return;
     }
-    if (!judged.negotiate) {
+    if (!judged.negotiate && !all_.mesh) {
         judged.disk =
             state::worth_alone(judged.disk, target.effective_generation, own.super.uuids.current);
         judged.disk = target.peer_is_ahead ? std::min(judged.disk, disk::outdated) : judged.disk;
@@ -425,7 +439,7 @@ void disk_management::finish_attach(volume& target) {
         target.size_sectors = job->new_size;
         all_.world.size_changed(target.number, target.size_sectors);
     }
-    if (!target.at_peer.connected() && own.bits.bits() > 0 &&
+    if (!all_.mesh && !target.at_peer.connected() && own.bits.bits() > 0 &&
         own.bits.weight() == own.bits.bits()) {
         target.log_suspended = true;
         all_.log(log_level::info, target, "Suspended AL updates");

@@ -92,6 +92,7 @@ bool bitmap::resize(std::uint64_t device_sectors, fill new_bits) {
     for (std::uint64_t page = shared; page < next.pages_; ++page) {
         next.mark_page_dirty(page);
     }
+    next.stored_with_ = stored_with_;
     *this = std::move(next);
     return true;
 }
@@ -139,7 +140,8 @@ std::uint64_t bitmap::change_in_page(std::uint64_t first, std::uint64_t end) {
         if (Set) {
             ++sets_;
         } else {
-            cleared_at_[page] = ++clears_;
+            bitmap& account = stored_with_ != nullptr ? *stored_with_ : *this;
+            account.cleared_at_[page] = ++account.clears_;
         }
         recount(page, static_cast<std::uint32_t>(Set ? before + changed : before - changed));
         mark_page_dirty(page);
@@ -388,8 +390,9 @@ void bitmap::end_page_write(std::uint64_t page, bool stored) {
 
 void bitmap::mark_page_dirty(std::uint64_t page) {
     LOCKSTEP_CHECK(page < pages_);
-    if (put_flag(dirty_.get(), page, true)) {
-        ++dirty_count_;
+    bitmap& account = stored_with_ != nullptr ? *stored_with_ : *this;
+    if (put_flag(account.dirty_.get(), page, true)) {
+        ++account.dirty_count_;
     }
 }
 

@@ -110,6 +110,9 @@ public:
     std::uint64_t sets() const { return sets_; }
     std::uint64_t page_cleared_at(std::uint64_t page) const { return cleared_at_[page]; }
     void mark_all_dirty();
+    // Its pages are stored together with those of `other`, which keeps the account of what is
+    // dirty, and of when bits were cleared.
+    void store_with(bitmap& other) { stored_with_ = &other; }
 
     // Every count and summary agrees with the words. Walks everything: for tests.
     bool consistent() const;
@@ -138,6 +141,7 @@ private:
     std::uint64_t count_in_page(std::uint64_t first, std::uint64_t end) const;
     std::uint64_t clipped_end(std::uint64_t first, std::uint64_t count) const;
 
+    bitmap* stored_with_ = nullptr;
     std::uint64_t device_sectors_ = 0;
     std::uint64_t bits_ = 0;
     std::uint64_t pages_ = 0;

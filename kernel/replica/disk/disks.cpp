@@ -8,6 +8,8 @@
 
 #include "kernel/replica/disk/attach_job.hpp"
 #include "kernel/replica/machinery.hpp"
+#include "kernel/replica/mesh/disk_commands.hpp"
+#include "kernel/replica/mesh/mesh.hpp"
 
 namespace lockstep::replica {
 
@@ -140,6 +142,14 @@ void disk_management::detach(volume& target, bool force, on_outcome done) {
         });
         return;
     }
+    if (all_.mesh) {
+        const outcome allowed = mesh::may_detach(target);
+        if (allowed.ok) {
+            mesh::set_disk(target, disk::failed);
+        }
+        allowed.ok ? wait_released(target) : done(allowed);
+        return;
+    }
     const auto judged = [this, number, done, wait_released](const outcome& result) {
         volume* found = all_.find(number);
         if (!result.ok || found == nullptr) {
@@ -170,7 +180,7 @@ void disk_management::lean_on_peer(volume& target, std::function<void()> then) {
         return;
     }
     target.leaving = true; // what ends from now on waits for the peer itself
-    all_.epochs.when_acknowledged(std::move(then));
+    all_.peer.transfers.when_acknowledged(std::move(then));
 }
 
 void disk_management::disk_failed(volume& target) {
@@ -203,9 +213,11 @@ void disk_management::disk_failed(volume& target) {
 }
 
 void disk_management::store_before_detach(volume& target) {
-    all_.states.send_state(target.at_peer);
-    target.at_peer.may_cache |= all_.peer.link.up && sends_data(target.at_peer.state);
-    all_.peer.resync.abandon(target.at_peer);
+    if (!all_.mesh) {
+        all_.states.send_state(target.at_peer);
+        target.at_peer.may_cache |= all_.peer.link.up && sends_data(target.at_peer.state);
+        all_.peer.resync.abandon(target.at_peer);
+    }
     all_.writes.disk_given_up(target);
     all_.peer.writes.disk_given_up(target);
     if (target.disk == nullptr) {
@@ -250,13 +262,17 @@ void disk_management::maybe_release(volume& target) {
             target.flushed_last = true;
             target.disk->flush_last([this](bool stored) {
                 if (!stored) {
-                    all_.peer.epochs.disk_lost();
+                    for (peer* each : all_.peers) {
+                        each->epochs.disk_lost();
+                    }
                 }
             });
             return;
         }
     } else {
-        all_.peer.epochs.disk_lost();
+        for (peer* each : all_.peers) {
+            each->epochs.disk_lost();
+        }
     }
     all_.bury(std::move(target.disk));
     target.log_suspended = false;

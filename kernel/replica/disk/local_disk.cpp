@@ -20,6 +20,7 @@ void local_disk::released::operator()(std::byte* memory) const noexcept {
 local_disk::local_disk(machinery& all, volume& owner, const disk_properties& given)
     : properties(given), all_(all), owner_(owner),
       deadline_(all.clock, [this] { check_deadline(); }) {
+    kept_.push_back({&bits, nullptr, 0});
     allocate_buffers();
 }
 
@@ -196,6 +197,7 @@ void local_disk::metadata_failed(const char* what, int error) {
 
 void local_disk::loaded(const format::pair_superblock& found) {
     on_disk_ = found;
+    kept_.front().index = found.bitmap_index();
     super = found.found();
     stored_flags_ = super.flags;
     if (found.bitmaps() > 1) {
@@ -384,23 +386,7 @@ void local_disk::superblock_written(int error) {
 
 // --- bitmap ---
 
-std::uint64_t local_disk::bits_from(std::uint64_t page) const {
-    return bits.bits() - page * bitmap::bits_per_page;
-}
-
-void local_disk::load_page(std::uint64_t page, std::byte* stored) {
-    const bool others_lack_all =
-        format::gather_peer_bitmap({stored, stored_page_bytes()}, on_disk_.bitmaps(),
-                                   on_disk_.bitmap_index(), bits_from(page));
-    bits.load_page(page, {stored, bitmap::page_size});
-    if (!others_lack_all) {
-        bits.mark_page_dirty(page);
-    }
-}
-
 void local_disk::submit_page(disk_request& request, std::uint64_t page) {
-    format::spread_peer_bitmap({request.memory, stored_page_bytes()}, on_disk_.bitmaps(),
-                               on_disk_.bitmap_index(), bits_from(page));
     const std::uint64_t first = page * stored_page_bytes();
     const std::uint64_t end =
         format::bitmap_bytes_on_disk(bits.device_sectors(), on_disk_.bitmaps());
@@ -436,7 +422,8 @@ void local_disk::data_flushed(std::uint64_t clears) {
 // Up to page_slots pages at a time: copied, then the data flushed if the copies have bits that were
 // cleared since the last flush, then written.
 void local_disk::write_pages() {
-    while (!bitmap_jobs_.empty() && pages_writing_ == 0 && !bitmap_held_) {
+    // A page that the log is writing is neither dirty nor stored: no job may end beside that.
+    while (!bitmap_jobs_.empty() && pages_writing_ == 0 && !bitmap_held_ && !log_page_busy_) {
         bitmap_job& job = bitmap_jobs_.front();
         bool flush_first = false;
         for (page_slot& slot : slots_) {
@@ -449,7 +436,7 @@ void local_disk::write_pages() {
             std::byte* buffer = page_buffers_ + static_cast<std::size_t>(&slot - slots_.data()) *
                                                     stored_page_bytes();
             flush_first |= cleared_since_flush(page);
-            bits.begin_page_write(page, {buffer, bitmap::page_size});
+            begin_page_write(page, buffer);
             slot.disk = this;
             slot.busy = true;
             slot.page = page;

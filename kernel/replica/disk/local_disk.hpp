@@ -48,7 +48,7 @@ public:
     disk_properties properties;
     format::superblock super;
     format::geometry layout;
-    bitmap bits;
+    bitmap bits; // of the first peer; it also knows which pages of the others are dirty
     std::unique_ptr<activity_log> log;
 
     // What is discarded reads as zeros afterwards, as far as is known, and takes no room. Depends
@@ -70,6 +70,7 @@ public:
     void mark_superblock();
     // What is on disk: said once, when it has been read.
     void loaded(const format::pair_superblock& found);
+    format::pair_superblock& stored_form() { return on_disk_; }
     // Writes it if anything changed since the last write began; `done` when it is durable.
     void store_superblock(on_stored done);
     bool superblock_dirty() const { return super_dirty_ || super_writing_; }
@@ -97,6 +98,22 @@ public:
     std::size_t stored_page_bytes() const { return bitmap::page_size * on_disk_.bitmaps(); }
     // Takes so many bytes as they were read, and spoils them.
     void load_page(std::uint64_t page, std::byte* stored);
+    // Of a peer for which none is kept: one without any bits.
+    bitmap& bits_for(peer_id id) {
+        return keeps_bitmap(id) ? *kept_[static_cast<std::size_t>(id)].bits : no_bits_;
+    }
+    bool keeps_bitmap(peer_id id) const {
+        const auto place = static_cast<std::size_t>(id);
+        return place < kept_.size() && kept_[place].bits != nullptr;
+    }
+    // Full, as those on disk are that nobody keeps.
+    result<> keep_bitmap(peer_id id, std::uint32_t index);
+    void drop_bitmap(peer_id id);
+    // The pages are to be marked dirty after that.
+    [[nodiscard]] bool resize_bitmaps(std::uint64_t sectors, bitmap::fill new_bits);
+    void mark_for_all(std::uint64_t sector, std::uint64_t sectors);
+    // What is marked for this peer is marked for all.
+    void share_marks(peer_id of);
     // Stores every page that is dirty now.
     void store_bitmap(on_stored done);
     bool storing_bitmap() const { return pages_writing_ > 0 || !bitmap_jobs_.empty(); }
@@ -141,6 +158,11 @@ private:
         std::uint64_t page = 0;
         bool busy = false;
     };
+    struct kept_bitmap {
+        bitmap* bits = nullptr;
+        std::unique_ptr<bitmap> owned;
+        std::uint32_t index = 0; // on disk
+    };
     struct bitmap_job {
         on_stored done;
         std::uint64_t next_page = 0;
@@ -158,7 +180,9 @@ private:
     bool cleared_since_flush(std::uint64_t page) const;
     void data_flushed(std::uint64_t clears);
     std::uint64_t bits_from(std::uint64_t page) const;
-    // `request.memory` has the copy of the page, and room for what it takes on disk.
+    // Copies the page of all bitmaps as it lies on disk.
+    void begin_page_write(std::uint64_t page, std::byte* into);
+    // `request.memory` has that copy.
     void submit_page(disk_request& request, std::uint64_t page);
     void write_pages();
     void submit_pages();
@@ -195,6 +219,8 @@ private:
     std::byte* log_page_buffer_ = nullptr;
 
     format::pair_superblock on_disk_;
+    std::vector<kept_bitmap> kept_; // by peer
+    bitmap no_bits_;
     bool super_dirty_ = false;
     bool super_writing_ = false;
     bool demoted_meanwhile_ = false; // since write_superblock() has looked at the bitmap

@@ -3,6 +3,7 @@
 
 #include "kernel/replica/disk/local_disk.hpp"
 #include "kernel/replica/machinery.hpp"
+#include "kernel/replica/mesh/open_writes.hpp"
 
 namespace lockstep::replica {
 
@@ -16,6 +17,12 @@ void local_disk::pump_log() {
     if (transaction_.evicted.empty()) {
         write_log_block();
         return;
+    }
+    if (all_.mesh) {
+        for (const std::uint64_t extent : transaction_.evicted) {
+            mesh::log_forgets(owner_, extent * format::al_extent_sectors,
+                              format::al_extent_sectors);
+        }
     }
     log_phase_ = log_phase::flushing;
     log_flush_clears_ = bits.clears();
@@ -49,7 +56,7 @@ void local_disk::write_evicted_pages() {
         log_page_ = page;
         log_page_busy_ = true;
         const bool flush_first = cleared_since_flush(page);
-        bits.begin_page_write(page, {log_page_buffer_, bitmap::page_size});
+        begin_page_write(page, log_page_buffer_);
         if (!flush_first) {
             write_log_page();
             return;
@@ -88,6 +95,7 @@ void local_disk::log_page_written(int error) {
     if (error != 0) {
         log_phase_ = log_phase::idle;
         metadata_failed("the bitmap could not be written", error);
+        write_pages();
         return;
     }
     write_evicted_pages();

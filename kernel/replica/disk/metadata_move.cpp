@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "kernel/replica/machinery.hpp"
+#include "kernel/replica/mesh/open_writes.hpp"
 
 namespace lockstep::replica {
 namespace {
@@ -35,7 +36,7 @@ bool same_places(const format::geometry& a, const format::geometry& b) {
 // It may drain as well, and acknowledges nothing of ours if both have stopped reading.
 bool waits_for_other_primary(const volume& target) {
     const state::peer_part& there = target.at_peer.state;
-    return there.peer_role == state::role::primary &&
+    return !target.owner->mesh && there.peer_role == state::role::primary &&
            there.peer_disk >= state::disk::inconsistent && target.disk->log != nullptr &&
            target.disk->log->used() > 0;
 }
@@ -109,7 +110,9 @@ void metadata_moves::begin(volume& target, const disk_properties& properties,
         stop_reading(target);
     }
     // The activity log is held until the peer has acknowledged the epochs.
-    all_.epochs.close_current();
+    for (peer* each : all_.peers) {
+        each->transfers.close_current();
+    }
     all_.defer([] {}); // proceed() is due even if nothing else happens
 }
 
@@ -135,8 +138,8 @@ void metadata_moves::check_drain(volume& target) {
 }
 
 void metadata_moves::stop_reading(volume& target) {
-    if (!std::exchange(target.move->holds_data, true)) {
-        all_.peer.link.hold_data();
+    for (std::size_t& held = target.move->held_links; held < all_.peers.size(); ++held) {
+        all_.peers[held]->link.hold_data();
     }
 }
 
@@ -150,8 +153,8 @@ void metadata_moves::renew_log(volume& target, const options::disk_options& want
 void metadata_moves::end(volume& target) {
     LOCKSTEP_CHECK(target.move != nullptr);
     const auto late = target.move->late_sizes;
-    if (target.move->holds_data) {
-        all_.peer.link.release_data();
+    for (std::size_t index = 0; index < target.move->held_links; ++index) {
+        all_.peers[index]->link.release_data();
     }
     target.move.reset();
     all_.writes.state_moved(target);
@@ -177,6 +180,9 @@ void metadata_moves::proceed(volume& target) {
         return;
     }
     target.move->deadline.cancel();
+    if (all_.mesh) {
+        mesh::log_forgets(target, 0, target.size_sectors);
+    }
     target.move->now = metadata_move_job::phase::moving;
     start(target);
 }

@@ -49,7 +49,7 @@ struct metadata_move_job {
     format::geometry old_layout;
     std::optional<options::disk_options> log_options; // al-extents and al-updates from then on
     bool old_is_true = false;                         // until the forerunner is written
-    bool holds_data = false;
+    std::size_t held_links = 0;                       // of the first so many peers
     std::function<void(result<>)> done;
     // A SIZES that came before the data connection was held, or was half here then.
     std::optional<wire::sizes> late_sizes;

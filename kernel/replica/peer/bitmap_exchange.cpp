@@ -26,9 +26,9 @@ void bitmap_exchange::start_sending(peer_volume& target) {
         return;
     }
     break_off(target);
-    target.bitmap_out.emplace(target.own.disk->bits.bits(), peer_.link.rules);
+    target.bitmap_out.emplace(target.bits().bits(), peer_.link.rules);
     if (!target.bitmap_in) {
-        target.bitmap_in.emplace(target.own.disk->bits.bits(), peer_.link.rules);
+        target.bitmap_in.emplace(target.bits().bits(), peer_.link.rules);
     }
     send_more(target);
 }
@@ -76,7 +76,7 @@ bool bitmap_exchange::send_one(peer_volume& target) {
         return false;
     }
     wire::bitmap_transfer& transfer = *target.bitmap_out;
-    const bitmap& bits = target.own.disk->bits;
+    const bitmap& bits = target.bits();
     std::array<std::byte, wire::bitmap_packet_bytes_max> payload;
     if (peer_.net.use_rle && peer_.link.rules.has_compressed_bitmap() && !transfer.covered()) {
         const auto part =
@@ -117,9 +117,9 @@ void bitmap_exchange::packet_received(peer_volume& target, command code, const_b
     const bool expected = target.state.connection == connection::wf_bitmap_s ||
                           target.state.connection == connection::wf_bitmap_t;
     if (target.state.connection == connection::wf_sync_uuid && !payload.empty()) {
-        all_.states.drop_link(connection::network_failure,
-                              "the bitmap that we took was of a resync that the peer has given up: "
-                              "both compare their disks anew");
+        peer_.drop_link(connection::network_failure,
+                        "the bitmap that we took was of a resync that the peer has given up: "
+                        "both compare their disks anew");
         return;
     }
     if (!expected || target.own.disk == nullptr) {
@@ -128,7 +128,7 @@ void bitmap_exchange::packet_received(peer_volume& target, command code, const_b
         return;
     }
     if (!target.bitmap_in) {
-        target.bitmap_in.emplace(target.own.disk->bits.bits(), peer_.link.rules);
+        target.bitmap_in.emplace(target.bits().bits(), peer_.link.rules);
     }
     wire::bitmap_transfer& transfer = *target.bitmap_in;
     if (code == command::bitmap) {
@@ -136,7 +136,7 @@ void bitmap_exchange::packet_received(peer_volume& target, command code, const_b
             peer_.receiver.malformed(channel::data, checked.error());
             return;
         }
-        if (!payload.empty() && !target.own.disk->bits.merge_words(transfer.next_word(), payload)) {
+        if (!payload.empty() && !target.bits().merge_words(transfer.next_word(), payload)) {
             peer_.receiver.malformed(channel::data,
                                      {"BITMAP: more than the device has", {}, {}, 0});
             return;
@@ -168,7 +168,7 @@ bool bitmap_exchange::take_runs(peer_volume& target, const_byte_span payload) {
             break;
         }
         if ((*run)->set) {
-            target.own.disk->bits.set_run((*run)->first, (*run)->count);
+            target.bits().set_run((*run)->first, (*run)->count);
         }
     }
     transfer.passed_runs(decoder->next_bit());
@@ -196,9 +196,9 @@ void bitmap_exchange::break_off(peer_volume& target) {
     if (holds_channel(target)) {
         all_.defer([this, serial = peer_.link.serial] {
             if (peer_.link.up && peer_.link.serial == serial) {
-                all_.states.drop_link(connection::network_failure,
-                                      "a bitmap that was given up is sent in part: "
-                                      "both compare their disks anew");
+                peer_.drop_link(connection::network_failure,
+                                "a bitmap that was given up is sent in part: "
+                                "both compare their disks anew");
             }
         });
     }

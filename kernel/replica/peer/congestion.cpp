@@ -42,7 +42,7 @@ void congestion::check(peer_volume& target) {
         return;
     }
     if (peer_.net.on_congestion == options::on_congestion::disconnect) {
-        all_.states.disconnect_at_once("congestion: " + why);
+        peer_.disconnect_at_once("congestion: " + why);
         return;
     }
     all_.log(log_level::info, target, "congestion: " + why);

@@ -85,7 +85,7 @@ void connect_commit::state_received(volume_number about, const wire::state_word&
 }
 
 void connect_commit::volume_is_missing(volume_number number) {
-    all_.states.disconnect_at_once(
+    peer_.disconnect_at_once(
         fmt::format("the peer has a volume {}, and does not connect without it. Add it here, or "
                     "take it away there; then here: drbdadm adjust.",
                     number));
@@ -208,14 +208,13 @@ void connect_commit::give_up(vote how) {
         return;
     }
     if (how == vote::retry) {
-        all_.states.drop_link(connection::network_failure,
-                              "the two have not agreed to connect, and try again");
+        peer_.drop_link(connection::network_failure,
+                        "the two have not agreed to connect, and try again");
     } else if (roles_conflict()) {
-        all_.states.disconnect_at_once(
-            "both nodes are Primary. Demote one: drbdadm secondary; then "
-            "on both: drbdadm connect.");
+        peer_.disconnect_at_once("both nodes are Primary. Demote one: drbdadm secondary; then "
+                                 "on both: drbdadm connect.");
     } else {
-        all_.states.disconnect_at_once(
+        peer_.disconnect_at_once(
             "the two have not agreed to connect: the line above says why, or the peer's log. When "
             "that is mended, on both nodes: drbdadm connect.");
     }

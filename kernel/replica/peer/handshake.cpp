@@ -8,6 +8,8 @@
 
 #include "kernel/replica/digests.hpp"
 #include "kernel/replica/machinery.hpp"
+#include "kernel/replica/mesh/links.hpp"
+#include "kernel/replica/mesh/mesh.hpp"
 #include "kernel/replica/peer/peer_settings.hpp"
 
 namespace lockstep::replica {
@@ -35,10 +37,9 @@ handshake::handshake(peer& with)
     : peer_(with), all_(with.all),
       deadline_(all_.clock,
                 [this] {
-                    all_.states.drop_link(
-                        state::connection::network_failure,
-                        "the peer did not answer during the handshake" +
-                            std::string(asked_for_secret_ ? where_it_ended() : ""));
+                    peer_.drop_link(state::connection::network_failure,
+                                    "the peer did not answer during the handshake" +
+                                        std::string(asked_for_secret_ ? where_it_ended() : ""));
                 }),
       waiting_deadline_(all_.clock, [this] { let_waiting_go(); }) {}
 
@@ -96,13 +97,14 @@ void handshake::link_established(bool resolve_conflicts) {
     told_stayed_ = all_.continuity.unbroken();
     peer_.offer.send({all_.incarnation, peer_.lease.offered_ms(),
                       rule_survivor_counts | rule_unbroken_sync | rule_stayed_disk |
+                          rule_knows_mesh | (all_.mesh ? rule_is_mesh : 0) |
                           (told_stayed_ ? has_stayed : 0)});
 }
 
 void handshake::unexpected(command code) {
     if (phase_ == phase::challenge) {
         // As in DRBD only who has the secret gives up. The other one waits for it to come again.
-        all_.states.disconnect_at_once(fmt::format(
+        peer_.disconnect_at_once(fmt::format(
             "this node has cram-hmac-alg {} and a shared-secret, and the peer has no cram-hmac-alg "
             "(it sent {} instead of a challenge). Set both in its net section as they are here, "
             "then there: drbdadm adjust; here: drbdadm connect.",
@@ -116,9 +118,8 @@ void handshake::unexpected(command code) {
         }
         return;
     }
-    all_.states.drop_link(
-        state::connection::protocol_error,
-        fmt::format("{} was not expected during the handshake", wire::name(code)));
+    peer_.drop_link(state::connection::protocol_error,
+                    fmt::format("{} was not expected during the handshake", wire::name(code)));
 }
 
 std::string_view handshake::where_it_ended() const {
@@ -150,7 +151,7 @@ void handshake::features_received(const wire::connection_features& features,
     const bool only_the_first =
         std::ranges::all_of(all_.volumes, [](const auto& entry) { return entry.first == 0; });
     if (!agreed.has_volumes() && !only_the_first) {
-        all_.states.disconnect_at_once(fmt::format(
+        peer_.disconnect_at_once(fmt::format(
             "the peer speaks protocol version {} at most, which carries volume 0 only: split the "
             "volumes into resources of their own, or upgrade the peer",
             agreed.version));
@@ -165,11 +166,11 @@ void handshake::features_received(const wire::connection_features& features,
     peer_.link.last_data_bytes = std::min(agreed.data_bytes(), max_io_bytes);
     peer_.link.input(channel::data).set_rules(agreed);
     peer_.link.input(channel::meta).set_rules(agreed);
-    all_.log(log_level::info,
-             fmt::format("Handshake successful: Agreed network protocol version {}{}",
-                         agreed.version, peer_is_lockstep_ ? " (Lockstep)" : ""));
-    all_.log(log_level::info,
-             fmt::format("Feature flags enabled on protocol level: {:#x}", agreed.features));
+    peer_.log(log_level::info,
+              fmt::format("Handshake successful: Agreed network protocol version {}{}",
+                          agreed.version, peer_is_lockstep_ ? " (Lockstep)" : ""));
+    peer_.log(log_level::info,
+              fmt::format("Feature flags enabled on protocol level: {:#x}", agreed.features));
     if (peer_.net.cram_hmac_alg.empty()) {
         authenticated();
         return;
@@ -188,7 +189,7 @@ void handshake::challenge_received(const wire::auth_challenge& challenge) {
         return;
     }
     if (challenge == own_challenge_) {
-        all_.states.disconnect_at_once("the peer presented our own challenge to us");
+        peer_.disconnect_at_once("the peer presented our own challenge to us");
         return;
     }
     phase_ = phase::response;
@@ -212,16 +213,40 @@ void handshake::response_received(const wire::auth_response& response) {
                       "with cram-hmac-alg {} the peer's shared-secret, or its algorithm, is "
                       "another one than here",
                       peer_.net.cram_hmac_alg);
-        all_.states.disconnect_at_once("Authentication of peer failed: " + differs +
-                                       ". Make both alike in the net sections, then on both nodes: "
-                                       "drbdadm adjust.");
+        peer_.disconnect_at_once("Authentication of peer failed: " + differs +
+                                 ". Make both alike in the net sections, then on both nodes: "
+                                 "drbdadm adjust.");
         return;
     }
-    all_.log(log_level::info, fmt::format("Peer authenticated using {} bytes HMAC", right.size));
+    peer_.log(log_level::info, fmt::format("Peer authenticated using {} bytes HMAC", right.size));
     authenticated();
 }
 
+// Who is one of a pair until now becomes a node of the mesh, and the two meet again.
+void handshake::meet_in_mesh() {
+    phase_ = phase::idle;
+    if (!all_.mesh) {
+        all_.defer([this] {
+            if (const outcome begun = mesh::begin(all_); !begun.ok) {
+                peer_.disconnect_at_once(
+                    fmt::format("the peer has more than one peer, or a quorum, and here {}: {}; "
+                                "then: drbdadm connect.",
+                                begun.text, begun.remedy));
+            }
+        });
+    } else if (peer_.link.rules.is_mesh) {
+        phase_ = phase::parameters;
+        mesh::set_connection(peer_, state::connection::wf_report_params);
+        peer_.keepalive.start();
+        send_protocol(command::protocol);
+    }
+}
+
 void handshake::authenticated() {
+    if (all_.mesh || peer_.link.rules.is_mesh) {
+        meet_in_mesh();
+        return;
+    }
     if (!peer_.is_numbered()) {
         enter_parameters();
         return;
@@ -238,7 +263,7 @@ void handshake::enter_parameters(const std::function<void()>& before_volumes) {
     const auto verdict = all_.states.change_all(
         state::state_change{}.with(state::connection::wf_report_params), state::change_kind::hard);
     if (verdict < state::verdict::success) {
-        all_.states.drop_link(state::connection::network_failure, state::text(verdict));
+        peer_.drop_link(state::connection::network_failure, state::text(verdict));
         return;
     }
     if (all_.volumes.empty()) {
@@ -257,7 +282,7 @@ void handshake::enter_parameters(const std::function<void()>& before_volumes) {
     if (before_volumes) {
         before_volumes();
     }
-    all_.epochs.mark_what_peer_lacks();
+    peer_.transfers.mark_what_peer_lacks();
     peer_.each_volume([this](peer_volume& each) {
         each.lost_writes |= each.left_unflushed && peer_was_restarted(each);
         if (needs_generation_for_marks(each)) {
@@ -342,8 +367,8 @@ void handshake::peer_removes(peer_volume& target) {
                        state::change_kind::hard);
     all_.defer([this] { all_.states.peer_lacks_volumes(); });
     all_.states.forget_peer_of(target);
-    all_.reads.peer_lost(target.own);
-    all_.epochs.give_up_peer_of(target.own);
+    all_.reads.peer_lost(target);
+    peer_.transfers.give_up_peer_of(target.own);
     if (target.own.disk != nullptr && target.own.state.disk >= state::disk::inconsistent) {
         target.own.disk->store_bitmap([](bool) {});
     }
@@ -432,14 +457,14 @@ void handshake::send_sync_settings(peer_volume& target) {
 
 bool handshake::settings_fit(const wire::connection_settings& settings) {
     std::string why = first_difference(peer_.net, settings, peer_.link.rules);
-    if (why.empty() && discard_my_data_ &&
+    if (why.empty() && !all_.mesh && discard_my_data_ &&
         (settings.flags & wire::protocol_flag::discard_my_data) != 0) {
         why = "incompatible discard-my-data settings: given on both nodes, so that neither would "
               "keep its data. Connect again, and give it only where changes are to be lost: "
               "drbdadm connect --discard-my-data; on the other node: drbdadm connect.";
     }
     if (!why.empty()) {
-        all_.states.disconnect_at_once(why);
+        peer_.disconnect_at_once(why);
     }
     return why.empty();
 }
@@ -463,7 +488,7 @@ void handshake::adopt_settings(const wire::connection_settings& settings) {
     integrity_ = settings.integrity.view();
     const auto size = digest_size(integrity_);
     if (!size) {
-        all_.states.disconnect_at_once(size.error().text());
+        peer_.disconnect_at_once(size.error().text());
         return;
     }
     peer_.link.input(channel::data).set_digest_bytes(*size);
@@ -473,7 +498,7 @@ void handshake::protocol_update_received(const wire::connection_settings& settin
     // Not compared: it switches this node too.
     auto net = taken_over(peer_.net, settings);
     if (!net) {
-        all_.states.disconnect_at_once(net.error().text());
+        peer_.disconnect_at_once(net.error().text());
         return;
     }
     peer_.net = std::move(*net);
@@ -487,9 +512,8 @@ void handshake::sync_settings_received(peer_volume& target, const wire::sync_set
         if (own == theirs || !connecting) {
             return false;
         }
-        all_.states.disconnect_at_once(
-            fmt::format("different {} settings. me=\"{}\" peer=\"{}\". {}", what, own, theirs,
-                        way_out_of_difference()));
+        peer_.disconnect_at_once(fmt::format("different {} settings. me=\"{}\" peer=\"{}\". {}",
+                                             what, own, theirs, way_out_of_difference()));
         return true;
     };
     const auto& rules = peer_.link.rules;
@@ -509,7 +533,7 @@ void handshake::sync_settings_received(peer_volume& target, const wire::sync_set
             peer_.net.csums_alg = settings.checksum.view();
         }
     }
-    if (rules.has_node_ids()) {
+    if (rules.has_node_ids() || rules.is_mesh) {
         return; // each node has rates of its own
     }
     target.own.options.resync_rate_kib = settings.rate_kib;

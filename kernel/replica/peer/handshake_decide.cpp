@@ -36,23 +36,23 @@ void handshake::uuids_received(peer_volume& target, const wire::uuids& uuids) {
     if (!state::may_connect_generation(target.whole_state(), target.own.effective_generation,
                                        uuids.current)) {
         all_.sizes.peer_is_refused(target.own);
-        all_.states.disconnect_at_once(fmt::format(
-            "Can only connect to data with current UUID={:016X}", target.own.effective_generation));
+        peer_.disconnect_at_once(fmt::format("Can only connect to data with current UUID={:016X}",
+                                             target.own.effective_generation));
         return;
     }
     // One that had made a generation for us when it was lost had flushed what that stands for.
     if ((target.lost_writes || target.lacks_completed) && uuids.bitmap == 0 &&
         state::depends_on_new_peer(target.whole_state())) {
         all_.sizes.peer_is_refused(target.own);
-        all_.states.disconnect_at_once(
+        peer_.disconnect_at_once(
             "The peer has lost writes that only our missing disk has: attach that disk first, or "
             "demote this node");
         return;
     }
     if (target.is_out_for_lost_disk && state::depends_on_new_peer(target.whole_state())) {
         all_.sizes.peer_is_refused(target.own);
-        all_.states.disconnect_at_once("Our missing disk takes the peer's for Outdated: attach "
-                                       "that disk first, or demote this node");
+        peer_.disconnect_at_once("Our missing disk takes the peer's for Outdated: attach "
+                                 "that disk first, or demote this node");
         return;
     }
     if (target.own.disk != nullptr && target.own.state.disk >= disk::negotiating) {
@@ -173,9 +173,9 @@ void handshake::state_received(peer_volume& target, const wire::state_word& word
     }
     state::peer_state_facts facts = facts_of(target, word);
     if (presents_other_data(target, facts.reported)) {
-        all_.states.drop_link(connection::network_failure,
-                              "the Primary has no disk, and has named another generation than the "
-                              "Secondary has. If that stays so, attach its disk, or demote it");
+        peer_.drop_link(connection::network_failure,
+                        "the Primary has no disk, and has named another generation than the "
+                        "Secondary has. If that stays so, attach its disk, or demote it");
         return;
     }
     // A full sync needs no bitmaps; where they are exchanged the peer has compared something.
@@ -198,9 +198,9 @@ void handshake::state_received(peer_volume& target, const wire::state_word& word
     }
     if (target.state.connection == connection::wf_sync_uuid && there == connection::connected &&
         facts.reported.disk == disk::inconsistent) {
-        all_.states.drop_link(connection::network_failure,
-                              "the disk that was to be the source of a new part has had an error: "
-                              "both compare their disks anew");
+        peer_.drop_link(connection::network_failure,
+                        "the disk that was to be the source of a new part has had an error: "
+                        "both compare their disks anew");
         return;
     }
     note_missing(facts.reported);
@@ -228,8 +228,8 @@ void handshake::state_received(peer_volume& target, const wire::state_word& word
     switch (view.meaning) {
     case state::peer_state_meaning::closing:
         if (!state::well_formed(facts.reported)) {
-            all_.states.drop_link(connection::protocol_error,
-                                  "the peer's STATE names states that do not exist");
+            peer_.drop_link(connection::protocol_error,
+                            "the peer's STATE names states that do not exist");
         }
         return;
     case state::peer_state_meaning::resync_ended:
@@ -245,7 +245,7 @@ void handshake::state_received(peer_volume& target, const wire::state_word& word
         return;
     case state::peer_state_meaning::take:
         if (!peer_.is_numbered() && state::disk_appears_uncompared(facts)) {
-            all_.states.drop_link(
+            peer_.drop_link(
                 connection::network_failure,
                 "the peer uses a disk that was not agreed on: they connect anew to compare it");
             return;
@@ -263,7 +263,7 @@ void handshake::state_received(peer_volume& target, const wire::state_word& word
         return;
     }
     if (state::attaches_cross(facts)) {
-        all_.states.drop_link(
+        peer_.drop_link(
             connection::network_failure,
             "both nodes have attached their disks at once: they connect anew to compare them");
         return;
@@ -312,8 +312,8 @@ bool handshake::decide(peer_volume& target, const state::peer_state_facts& facts
                          decision.text()));
     if (decision.amendment != state::amendment::none) {
         peer_.reports.amend(target, decision.amendment);
-        all_.states.drop_link(connection::network_failure,
-                              "the generations do not say who has more: they connect anew");
+        peer_.drop_link(connection::network_failure,
+                        "the generations do not say who has more: they connect anew");
         return false;
     }
     if (decision.kept_bits > 0) {
@@ -330,14 +330,14 @@ bool handshake::decide(peer_volume& target, const state::peer_state_facts& facts
             if (decision.refusal == state::refusal::target_is_primary) {
                 all_.fencing.peer_is_newer();
             }
-            all_.states.disconnect_at_once(fmt::format("{} {}", decision.text(), decision.remedy()),
-                                           decision.refusal == state::refusal::split_brain
-                                               ? parting::split_brain
-                                           : all_.fencing.superseded() ? parting::superseded
-                                                                       : parting::refused);
+            peer_.disconnect_at_once(fmt::format("{} {}", decision.text(), decision.remedy()),
+                                     decision.refusal == state::refusal::split_brain
+                                         ? parting::split_brain
+                                     : all_.fencing.superseded() ? parting::superseded
+                                                                 : parting::refused);
             return false;
         case state::refusal_consequence::drop:
-            all_.states.drop_link(connection::broken_pipe, decision.text());
+            peer_.drop_link(connection::broken_pipe, decision.text());
             return false;
         case state::refusal_consequence::fail_own_disk:
             target.own.io_error_seen = false;
@@ -355,9 +355,8 @@ bool handshake::decide(peer_volume& target, const state::peer_state_facts& facts
     }
     if (state::marks_need_generation(input, decision) && !target.own.peer_is_ahead) {
         all_.generations.make_new(target.own);
-        all_.states.drop_link(
-            connection::network_failure,
-            "the peer may lack what is marked here: they connect anew to resync it");
+        peer_.drop_link(connection::network_failure,
+                        "the peer may lack what is marked here: they connect anew to resync it");
         return false;
     }
     if (missed_end) {
@@ -462,7 +461,7 @@ void handshake::call_handlers(peer_volume& target, const state::handshake_decisi
 // that is to live on its disk.
 bool handshake::has_all_that_was_sent(const peer_volume& target) const {
     return peer_is_lockstep_ && target.own.state.suspended_fencing &&
-           all_.epochs.epochs_open() == 0 &&
+           peer_.transfers.epochs_open() == 0 &&
            (!target.may_cache || target.own.has_disk(disk::up_to_date));
 }
 
@@ -472,12 +471,12 @@ void handshake::finish_state(peer_volume& target, const state::peer_state_facts&
         !has_all_that_was_sent(target)) {
         all_.log(log_level::error, target,
                  "Aborting Connect, can not thaw IO with an only Consistent peer");
-        all_.epochs.give_up_peer();
+        peer_.transfers.give_up_peer();
         // Frozen for fencing it has completed nothing since. Between our own nodes the blocks that
         // are marked now say enough, and a generation would look like changes if it crashed.
         const bool marks_tell =
             peer_is_lockstep_ && target.own.state.suspended_fencing && target.own.disk != nullptr &&
-            (target.own.disk->bits.weight() > 0 || target.own.state.disk == disk::up_to_date);
+            (target.bits().weight() > 0 || target.own.state.disk == disk::up_to_date);
         if (!marks_tell) {
             all_.generations.make_new(target.own);
             target.own.generation_is_idle = target.own.state.suspended_fencing;
@@ -489,12 +488,12 @@ void handshake::finish_state(peer_volume& target, const state::peer_state_facts&
         }
         // Frozen for fencing it stays so: nobody has said that the peer is out, and nothing that it
         // lacks is completed before it is back as sync target, or fenced.
-        all_.states.drop_link(connection::protocol_error, "the peer has been restarted");
+        peer_.drop_link(connection::protocol_error, "the peer has been restarted");
         return;
     }
     if (next == connection::wf_bitmap_s &&
         state::restarted_while_frozen(target.whole_state(), view)) {
-        all_.epochs.leave_to_resync(target.own);
+        peer_.transfers.leave_to_resync(target.own);
     }
     target.consider_resync = false;
     if (view.meaning == state::peer_state_meaning::handshake &&
@@ -532,7 +531,7 @@ void handshake::finish_state(peer_volume& target, const state::peer_state_facts&
     const auto adoption = state::adopt_peer_state(fresh, view, next, negotiated);
     const auto verdict = all_.states.change(target, adoption.wanted, adoption.kind);
     if (verdict < state::verdict::success) {
-        all_.states.disconnect_at_once(
+        peer_.disconnect_at_once(
             fmt::format("the peer's state can't be taken: {}", state::text(verdict)));
         return;
     }

@@ -25,7 +25,7 @@ state::peer_state_facts handshake::facts_of(const peer_volume& target,
         target.uuids && (target.uuids->flags & wire::uuid_flag::inconsistent) != 0;
     facts.consider_resync = target.consider_resync;
     facts.peer_restarted = peer_was_restarted(target);
-    facts.bits_left = target.own.disk != nullptr ? target.own.disk->bits.weight() : 0;
+    facts.bits_left = target.own.disk != nullptr ? target.bits().weight() : 0;
     facts.bits_failed = target.run.failed_bits;
     return facts;
 }

@@ -60,6 +60,12 @@ void keepalive::ping(std::function<void(bool)> done) {
     send_ping();
 }
 
+void keepalive::probe() {
+    if (peer_.link.up && peer_.is_connected() && ping_sent_ == never) {
+        send_ping();
+    }
+}
+
 std::uint64_t keepalive::ask() {
     ++sent_;
     peer_.link.send_empty(channel::meta, 0, wire::command::ping);
@@ -98,11 +104,11 @@ void keepalive::check() {
             send_ping();
             return;
         }
-        all_.states.drop_link(state::connection::network_failure,
-                              "PingAck did not arrive in time.");
+        peer_.drop_link(state::connection::network_failure, "PingAck did not arrive in time.");
         return;
     }
-    const instant waits_since = std::max(std::min(all_.epochs.oldest_sent(), now), last_received());
+    const instant waits_since =
+        std::max(std::min(peer_.transfers.oldest_sent(), now), last_received());
     const instant due = std::min(last_received() + seconds(peer_.net.ping_int_s),
                                  waits_since + deciseconds(peer_.net.timeout_ds));
     if (due > now) {
@@ -123,26 +129,25 @@ void keepalive::check_stalled() {
         return since == never ? instant{0} : now - since;
     };
     if (blocked_for(channel::meta) >= limit) {
-        all_.states.drop_link(state::connection::network_failure,
-                              "the peer takes nothing on the meta connection");
+        peer_.drop_link(state::connection::network_failure,
+                        "the peer takes nothing on the meta connection");
         return;
     }
     if (blocked_for(channel::data) >= limit) {
         ++stalled_for_;
         if (peer_.net.ko_count > 0 && stalled_for_ >= peer_.net.ko_count) {
-            all_.states.drop_link(state::connection::timeout, "the peer takes no data (ko-count)");
+            peer_.drop_link(state::connection::timeout, "the peer takes no data (ko-count)");
             return;
         }
         send_ping();
     } else {
         stalled_for_ = 0;
     }
-    const instant oldest = all_.epochs.oldest_sent();
+    const instant oldest = peer_.transfers.oldest_sent();
     if (peer_.net.ko_count > 0 && oldest != never && oldest + limit * peer_.net.ko_count <= now) {
-        all_.states.drop_link(
-            state::connection::timeout,
-            fmt::format("the peer did not answer a write for {} s (timeout x ko-count)",
-                        limit * peer_.net.ko_count / nanoseconds_per_second));
+        peer_.drop_link(state::connection::timeout,
+                        fmt::format("the peer did not answer a write for {} s (timeout x ko-count)",
+                                    limit * peer_.net.ko_count / nanoseconds_per_second));
         return;
     }
     stall_timer_.arm(now + limit);

@@ -30,6 +30,8 @@ public:
     // PING now; `done` when this very one was answered: the peer has then received what was sent
     // before on meta, and we have what it had sent there. False if the connection broke.
     void ping(std::function<void(bool)> done);
+    // PING, unless one is under way: each would give a dead peer more time.
+    void probe();
     // PING without a time limit, for the read lease, which hears of the answer. Returns its number;
     // 0 if the connection broke.
     std::uint64_t ask();

@@ -51,8 +51,8 @@ outgoing_packet* link::begin(channel which) {
     }
     outgoing_packet* packet = output(which).take();
     if (packet == nullptr) {
-        all_.states.drop_link(state::connection::network_failure,
-                              "too many packets are waiting to be sent");
+        peer_.drop_link(state::connection::network_failure,
+                        "too many packets are waiting to be sent");
     }
     return packet;
 }
@@ -96,7 +96,7 @@ buffer_ref link::copy_of(const_byte_span bytes) {
     buffer_ref copy =
         all_.memory.peer.allocate(static_cast<std::uint32_t>(bytes.empty() ? 1 : bytes.size()));
     if (!copy) {
-        all_.states.drop_link(state::connection::network_failure, "no memory for a packet");
+        peer_.drop_link(state::connection::network_failure, "no memory for a packet");
         return {};
     }
     if (!bytes.empty()) {
@@ -179,7 +179,7 @@ void link::sent(channel which, std::size_t bytes) {
     if (which == channel::data) {
         peer_.keepalive.data_sent();
         if (output(which).empty()) {
-            all_.epochs.queue_ran_dry();
+            peer_.transfers.queue_ran_dry();
         }
         peer_.exchange.queue_moved();
     }

@@ -87,8 +87,8 @@ public:
     std::array<instant, 2> send_blocked_since{never, never};
 
 private:
-    // The longest packet that is sent as one value: UUIDS110.
-    static constexpr std::size_t packet_bytes_max = 328;
+    // The longest packet that is sent as one value: REPLICA_REPORT.
+    static constexpr std::size_t packet_bytes_max = 624;
 
     void send_encoded(channel which, const_byte_span bytes);
     buffer_ref copy_of(const_byte_span bytes);

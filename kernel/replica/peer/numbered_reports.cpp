@@ -244,7 +244,7 @@ void numbered_reports::uuids_received(peer_volume& target, const wire::uuids110&
     const std::uint64_t base = std::exchange(record.other_bases.at(peer_.node_ids->own), 0);
     // A Primary of DRBD 9 would not wait for us to amend that.
     if (target.hears_first && target.own.has_disk() && said.bits_set == 0 &&
-        target.own.disk->bits.weight() == 0 &&
+        target.bits().weight() == 0 &&
         state::missed_finish(target.own.disk->generation(), {said.current, base})) {
         amend(target, state::amendment::retire_base);
     }
@@ -262,9 +262,8 @@ void numbered_reports::current_uuid_received(peer_volume& target, const wire::cu
         return;
     }
     if (target.own_behind && target.own.has_disk(disk::outdated)) {
-        all_.states.drop_link(
-            connection::network_failure,
-            "the Primary has lost its disk, and ours is not as good as it believes");
+        peer_.drop_link(connection::network_failure,
+                        "the Primary has lost its disk, and ours is not as good as it believes");
     } else {
         take_generation(target, said.value, said.weak | wire::mask_of(peer_.node_ids->peer));
     }
@@ -299,8 +298,8 @@ void numbered_reports::were_left_out(peer_volume& target) {
         target.own.state.disk != disk::up_to_date) {
         return;
     }
-    all_.states.drop_link(connection::network_failure,
-                          "the peer has written without us: they connect anew to resync that");
+    peer_.drop_link(connection::network_failure,
+                    "the peer has written without us: they connect anew to resync that");
     if (all_.common.role != role::primary) {
         all_.states.change(target, state::state_change{}.with(disk::outdated),
                            state::change_kind::hard);
@@ -315,9 +314,9 @@ void numbered_reports::state_received(peer_volume& target, std::uint32_t bits) {
         peer_.connecting.state_received(target.number, word);
     } else if (target.own.has_disk() && target.state.peer_disk == disk::diskless &&
                state::unpack(word.bits).disk > disk::negotiating) {
-        all_.states.drop_link(connection::network_failure,
-                              "the peer has attached its disk before it knew of ours: they connect "
-                              "anew to compare them");
+        peer_.drop_link(connection::network_failure,
+                        "the peer has attached its disk before it knew of ours: they connect "
+                        "anew to compare them");
     } else {
         peer_.handshake.state_received(target, word);
     }

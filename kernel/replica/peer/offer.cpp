@@ -71,16 +71,27 @@ std::optional<offer::agreement> offer::received(wire::connection_features theirs
         needed = form::long_header;
     }
     if (peer_.node_ids && std::exchange(form_, needed) != needed) {
-        all_.states.drop_link(state::connection::network_failure,
-                              "this peer needs another offer of versions: they connect anew");
+        peer_.drop_link(state::connection::network_failure,
+                        "this peer needs another offer of versions: they connect anew");
         return std::nullopt;
     }
     auto agreed = wire::agree(own(), theirs);
     if (!agreed) {
-        all_.states.disconnect_at_once(agreed.error().text());
+        peer_.disconnect_at_once(agreed.error().text());
         return std::nullopt;
     }
-    if (agreed->has_node_ids() && !node_ids_fit(theirs)) {
+    const std::uint64_t rules = made.lockstep ? made.lockstep->rules : 0;
+    if (all_.mesh && (rules & rule_knows_mesh) == 0) {
+        peer_.disconnect_at_once(
+            made.lockstep
+                ? "the peer's Lockstep knows only pairs without quorum. Upgrade it, then here: "
+                  "drbdadm connect."
+                : "the peer is the in-kernel DRBD, with which Lockstep makes only pairs without "
+                  "quorum. Run Lockstep on all hosts, or leave two of them and set quorum off.");
+        return std::nullopt;
+    }
+    agreed->is_mesh = (rules & rule_is_mesh) != 0;
+    if ((agreed->has_node_ids() || (agreed->is_mesh && peer_.node_ids)) && !node_ids_fit(theirs)) {
         return std::nullopt;
     }
     made.rules = *agreed;
@@ -92,7 +103,7 @@ bool offer::node_ids_fit(const wire::connection_features& theirs) {
     if (theirs.sender == ids.peer && theirs.receiver == ids.own) {
         return true;
     }
-    all_.states.disconnect_at_once(fmt::format(
+    peer_.disconnect_at_once(fmt::format(
         "the peer has node-id {} and takes this node for {}; here they are {} and {}. Make node-id "
         "alike in both configurations; where it has changed: drbdadm down, drbdadm up.",
         theirs.sender, theirs.receiver, ids.peer, ids.own));

@@ -28,6 +28,10 @@ struct lockstep_words {
     std::uint64_t rules = 0;       // which it knows of those that were added later, as bits
 };
 
+// Among `rules`.
+inline constexpr std::uint64_t rule_knows_mesh = 16;
+inline constexpr std::uint64_t rule_is_mesh = 32;
+
 class offer {
 public:
     explicit offer(peer& to);

@@ -6,6 +6,7 @@
 
 #include "kernel/replica/digests.hpp"
 #include "kernel/replica/machinery.hpp"
+#include "kernel/replica/mesh/verifies.hpp"
 
 namespace lockstep::replica {
 
@@ -31,6 +32,10 @@ void online_verify::start(peer_volume& target, std::uint64_t start_sector,
         target.verify_start_sector = start_sector / block_sectors * block_sectors;
     }
     target.verify_stop_sector = stop_sector;
+    if (all_.mesh) {
+        mesh::start_verify(target, done);
+        return;
+    }
     all_.commands.change_volume(target.own, state::state_change{}.with(connection::verify_s),
                                 std::move(done));
 }
@@ -50,7 +55,7 @@ void online_verify::interrupted(peer_volume& target) {
     std::uint64_t reached = target.run.position * block_sectors;
     for (peer_request* each = target.own.peer_requests.front(); each != nullptr;
          each = target.own.peer_requests.after(*each)) {
-        if (each->what == peer_request::kind::verify_read) {
+        if (each->target == &target && each->what == peer_request::kind::verify_read) {
             reached = std::min(reached, each->sector);
         }
     }
@@ -73,7 +78,7 @@ void online_verify::begun(peer_volume& target) {
                                      ? std::min(target.verify_stop_sector, target.own.size_sectors)
                                      : target.own.size_sectors;
         target.run.left_bits = blocks - first;
-        target.pace.configure(target.own.options, peer_.net.max_buffers);
+        target.pace.configure(target.sync_options(), peer_.net.max_buffers);
         target.pace.start(all_.now());
         target.resync_timer.arm(all_.now());
         all_.log(log_level::info, target,
@@ -135,7 +140,7 @@ bool online_verify::ask_next(peer_volume& target) {
 void online_verify::requested(peer_volume& target, const wire::block_request& request) {
     if (request.size_bytes == 0 ||
         request.sector + request.size_bytes / 512 > target.own.size_sectors) {
-        all_.states.drop_link(connection::protocol_error, "OV_REQUEST: past the end of the device");
+        peer_.drop_link(connection::protocol_error, "OV_REQUEST: past the end of the device");
         return;
     }
     if (target.run.start_sector == unknown) {
@@ -149,7 +154,7 @@ void online_verify::requested(peer_volume& target, const wire::block_request& re
     }
     peer_request* read = peer_.requests.take(target, peer_request::kind::verify_reply);
     if (read == nullptr) {
-        all_.states.drop_link(connection::network_failure, "too many requests of the peer");
+        peer_.drop_link(connection::network_failure, "too many requests of the peer");
         return;
     }
     read->op = disk_request::operation::read;
@@ -227,8 +232,10 @@ peer_request* online_verify::find_asked(peer_volume& target, std::uint64_t secto
 void online_verify::reply_received(peer_volume& target, const wire::digest_request& reply) {
     peer_request* asked = find_asked(target, reply.block.sector);
     if (asked == nullptr) {
-        all_.states.drop_link(connection::protocol_error,
-                              "OV_REPLY for a block that was not asked for");
+        if (!all_.mesh) {
+            peer_.drop_link(connection::protocol_error,
+                            "OV_REPLY for a block that was not asked for");
+        }
         return;
     }
     asked->digest = reply.of_block;
@@ -264,8 +271,9 @@ void online_verify::compared(peer_volume& target, std::uint64_t sector, std::uin
                              bool same) {
     if (!same) {
         ++target.run.out_of_sync_bits;
+        target.mesh.has_differences = true;
         if (target.own.disk != nullptr) {
-            target.own.disk->bits.set(sector, size / 512);
+            target.bits().set(sector, size / 512);
         }
         all_.log(log_level::error, target,
                  fmt::format("Out of sync: start={}, size={} (sectors)", sector, size / 512));
@@ -335,7 +343,7 @@ void online_verify::end(peer_volume& target) {
     all_.states.change(target, state::state_change{}.with(connection::connected),
                        state::change_kind::hard);
     if (found > 0) {
-        all_.helpers.call_for_volume("out-of-sync", target.own, {});
+        all_.helpers.call_for_peer("out-of-sync", target, {});
     }
 }
 
@@ -343,7 +351,8 @@ void online_verify::link_lost(peer_volume& target) {
     for (peer_request* each = target.own.peer_requests.front(); each != nullptr;) {
         peer_request* following = target.own.peer_requests.after(*each);
         // Those whose read is under way end by themselves.
-        if (each->what == peer_request::kind::verify_read && each->digest.size == 0) {
+        if (each->target == &target && each->what == peer_request::kind::verify_read &&
+            each->digest.size == 0) {
             peer_.requests.release(*each);
         }
         each = following;

@@ -1,23 +1,52 @@
 #include "kernel/replica/peer/peer.hpp"
 
 #include "kernel/replica/machinery.hpp"
+#include "kernel/replica/mesh/links.hpp"
+#include "kernel/replica/mesh/open_writes.hpp"
+#include <fmt/format.h>
 
 namespace lockstep::replica {
 
 peer::peer(machinery& resource, peer_id which, std::uint32_t read_lease_ms)
     : all(resource), id(which), sockets(resource.world.link_to(which)), link(*this),
-      receiver(*this), keepalive(*this), lease(*this, read_lease_ms), sent(*this), requests(*this),
-      epochs(*this), writes(*this), reads(*this), conflicts(*this), handshake(*this),
-      exchange(*this), resync(*this), verify(*this), congestion(*this), offer(*this),
-      commits(*this), connecting(*this), resizes(*this), reports(*this), acks(*this) {}
+      receiver(*this), keepalive(*this), lease(*this, read_lease_ms), transfers(*this), sent(*this),
+      requests(*this), epochs(*this), writes(*this), reads(*this), conflicts(*this),
+      handshake(*this), exchange(*this), resync(*this), verify(*this), congestion(*this),
+      offer(*this), commits(*this), connecting(*this), resizes(*this), reports(*this), acks(*this) {
+}
 
 peer_volume* peer::find(volume_number number) const {
     volume* const found = all.find(number);
-    return found == nullptr ? nullptr : &found->at_peer;
+    return found == nullptr ? nullptr : &of(*found);
 }
 
 bool peer::all_volumes_met() const {
     return !any_volume([](const peer_volume& each) { return !each.met(); });
+}
+
+void peer::drop_link(state::connection why, std::string_view reason) {
+    all.mesh ? mesh::drop_link(*this, why, reason) : all.states.drop_link(why, reason);
+}
+
+void peer::disconnect_at_once(std::string_view reason, parting how) {
+    all.mesh ? mesh::stand_alone(*this, reason, how) : all.states.disconnect_at_once(reason, how);
+}
+
+void peer::log(log_level level, std::string_view text) const {
+    all.mesh ? all.log(level, fmt::format("node {}: {}", node_ids->peer, text))
+             : all.log(level, text);
+}
+
+void peer_volume::clear_marks(std::uint64_t sector, std::uint64_t sectors) {
+    if (bits().clear(sector, sectors) != 0 && peer.all.mesh) {
+        mesh::restore_marks(*this);
+    }
+}
+
+void peer_volume::tick() {
+    peer.resync.tick(*this);
+    peer.verify.tick(*this);
+    peer.congestion.tick(*this);
 }
 
 } // namespace lockstep::replica

@@ -30,6 +30,7 @@
 #include "kernel/replica/peer/resize_commit.hpp"
 #include "kernel/replica/peer/resync.hpp"
 #include "kernel/replica/peer/sent_writes.hpp"
+#include "kernel/replica/peer/transfer_log.hpp"
 #include "kernel/replica/peer/two_phase_commit.hpp"
 #include "kernel/replica/peer/write_conflicts.hpp"
 #include "kernel/replica/status.hpp"
@@ -50,6 +51,7 @@ public:
     link_ports& sockets;
     options::net_options net;
     std::optional<pair_ids> node_ids;
+    bool is_configured = false;           // with these ids; else it may still have a bitmap
     bool has_net = false;                 // from `connect` on, until it stands alone
     parting parted = parting::by_command; // the last time
 
@@ -64,6 +66,7 @@ public:
     replica::receiver receiver;
     replica::keepalive keepalive;
     read_lease lease;
+    transfer_log transfers;
     sent_writes sent;
     peer_requests requests;
     peer_epochs epochs;
@@ -84,10 +87,16 @@ public:
     peer_acks acks;
     bool is_numbered() const { return link.up && link.rules.has_node_ids(); }
 
+    mesh::peer_facts mesh;
+
+    // See state_changes, whose work this is in a pair.
+    void drop_link(state::connection why, std::string_view reason);
+    void disconnect_at_once(std::string_view reason, parting how = parting::refused);
+    void log(log_level level, std::string_view text) const;
+
     // The volume as this peer has it.
     peer_volume& of(volume& own) const {
-        LOCKSTEP_CHECK(&own.at_peer.peer == this);
-        return own.at_peer;
+        return id == only_peer ? own.at_peer : *own.at[static_cast<std::size_t>(id)];
     }
     // The volume of this number as this peer has it; null if we have none.
     peer_volume* find(volume_number number) const;
@@ -96,5 +105,9 @@ public:
     template <class Holds>
     bool any_volume(Holds holds) const;
 };
+
+inline bitmap& peer_volume::bits() const {
+    return own.disk->bits_for(peer.id);
+}
 
 } // namespace lockstep::replica

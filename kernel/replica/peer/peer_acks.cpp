@@ -45,13 +45,13 @@ void peer_acks::send_noted() {
 
 void peer_acks::confirmed(const wire::confirm_stable& writes) {
     const app_request* const youngest = all_.writes.find(writes.youngest_block_id);
-    if (youngest == nullptr || youngest->of == nullptr ||
-        writes.count > youngest->of->writes - youngest->of->confirmed) {
-        all_.states.drop_link(state::connection::protocol_error,
-                              "CONFIRM_STABLE for writes that are not under way");
+    if (youngest == nullptr || youngest->at[peer_.id].of == nullptr ||
+        writes.count > youngest->at[peer_.id].of->writes - youngest->at[peer_.id].of->confirmed) {
+        peer_.drop_link(state::connection::protocol_error,
+                        "CONFIRM_STABLE for writes that are not under way");
         return;
     }
-    youngest->of->confirmed += writes.count;
+    youngest->at[peer_.id].of->confirmed += writes.count;
     note_stable(*youngest);
     send_noted();
 }

@@ -45,7 +45,7 @@ peer_epoch* peer_epochs::open_epoch() {
     }
     open = pool_.take();
     if (open == nullptr) {
-        all_.states.drop_link(state::connection::protocol_error, "too many barriers");
+        peer_.drop_link(state::connection::protocol_error, "too many barriers");
         return nullptr;
     }
     open->serial = next_serial_++;
@@ -160,8 +160,8 @@ void peer_epochs::advance() {
         }
         if (oldest->failed) {
             // The peer goes on thinking that we may lack these writes, and resyncs them.
-            all_.states.drop_link(state::connection::network_failure,
-                                  "writes of the peer can't be made durable here");
+            peer_.drop_link(state::connection::network_failure,
+                            "writes of the peer can't be made durable here");
             return;
         }
         if (peer_.link.up) {

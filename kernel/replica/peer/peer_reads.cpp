@@ -20,7 +20,7 @@ void peer_reads::requested(peer_volume& target, const wire::block_request& reque
     }
     peer_request* read = peer_.requests.take(target, peer_request::kind::read);
     if (read == nullptr) {
-        all_.states.drop_link(state::connection::network_failure, "too many requests of the peer");
+        peer_.drop_link(state::connection::network_failure, "too many requests of the peer");
         return;
     }
     read->op = disk_request::operation::read;
@@ -72,7 +72,7 @@ void peer_reads::done(peer_request& read, int error) {
     peer_volume& target = *read.target;
     if (error != 0 && read.disk.finished != nullptr) {
         if (target.own.disk != nullptr) {
-            target.own.disk->bits.set(read.sector, read.sectors());
+            target.bits().set(read.sector, read.sectors());
         }
         all_.disks.io_error(target.own, disk_management::failed_operation::read, read.sector,
                             error);
@@ -103,9 +103,9 @@ void peer_reads::serve_waiting() {
             }
             target->reads_waiting.remove(*read);
             if (read->what == peer_request::kind::read) {
-                begin(*read);
+                read->target->peer.reads.begin(*read);
             } else {
-                peer_.resync.retry(*read);
+                read->target->peer.resync.retry(*read);
             }
         }
     }

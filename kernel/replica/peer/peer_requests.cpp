@@ -62,7 +62,7 @@ peer_request* peer_requests::take(peer_volume& target, peer_request::kind what) 
     }
     request->target = &target;
     request->what = what;
-    request->arrival = ++arrivals_;
+    request->arrival = ++all_.arrivals;
     request->link_serial = peer_.link.serial;
     request->sync = target.syncs_ended;
     request->begun = all_.now();
@@ -105,7 +105,11 @@ void peer_requests::release(peer_request& request) {
 }
 
 bool peer_requests::current(const peer_request& request) const {
-    return peer_.link.up && request.link_serial == peer_.link.serial;
+    // In a mesh a resync or a verify may end at any moment while the connection stays.
+    const bool is_of_ended_run = all_.mesh && request.sync != request.target->syncs_ended &&
+                                 request.what != peer_request::kind::write &&
+                                 request.what != peer_request::kind::read;
+    return peer_.link.up && request.link_serial == peer_.link.serial && !is_of_ended_run;
 }
 
 void peer_requests::send_ack(peer_request& request, command code) {
@@ -127,10 +131,10 @@ bool peer_requests::check_range(peer_volume& target, command code, std::uint64_t
     if (size % 512 == 0 && end >= sector && end <= capacity) {
         return true;
     }
-    all_.states.drop_link(state::connection::protocol_error,
-                          fmt::format("{}: sector {} + {} bytes is past the end of the device "
-                                      "({} sectors)",
-                                      wire::name(code), sector, size, capacity));
+    peer_.drop_link(state::connection::protocol_error,
+                    fmt::format("{}: sector {} + {} bytes is past the end of the device "
+                                "({} sectors)",
+                                wire::name(code), sector, size, capacity));
     return false;
 }
 
@@ -159,7 +163,7 @@ peer_request* peer_requests::find_asked(const peer_volume& target, std::uint64_t
     target.own.in_flight.for_each_overlap(sector, 1, [&](const interval_set::node& node) {
         if (is_asked(node)) {
             auto* const asked = static_cast<peer_request*>(node.owner);
-            if (asked->what == what && asked->sector == sector) {
+            if (asked->target == &target && asked->what == what && asked->sector == sector) {
                 found = asked;
             }
         }

@@ -25,8 +25,6 @@ public:
     // Null if there is none.
     peer_request* take(peer_volume& target, peer_request::kind what);
     void release(peer_request& request);
-    // As the last one was numbered.
-    std::uint64_t arrivals() const { return arrivals_; }
 
     // For what is to be read. False: there is none to spare now.
     bool find_buffer(peer_request& read);
@@ -51,7 +49,6 @@ public:
 private:
     peer& peer_;
     machinery& all_;
-    std::uint64_t arrivals_ = 0;
 };
 
 } // namespace lockstep::replica

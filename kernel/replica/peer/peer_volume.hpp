@@ -2,8 +2,8 @@
 // compared when they connect, what of it is out of sync, resync and verify. A plain structure, as
 // the volume itself is; the mechanisms of the peer act on it.
 //
-// Each volume has one for its only peer: who works for the volume reaches it as `at_peer`, who
-// works for the peer reaches the volume as `own`.
+// Who works for the volume reaches them as `at`, or that of a pair as `at_peer`; who works for the
+// peer reaches the volume as `own`.
 #pragma once
 
 #include <cstdint>
@@ -11,6 +11,7 @@
 #include <optional>
 
 #include "kernel/replica/intrusive_list.hpp"
+#include "kernel/replica/mesh/facts.hpp"
 #include "kernel/replica/peer/rate_marks.hpp"
 #include "kernel/replica/peer/resync_pace.hpp"
 #include "kernel/replica/ports.hpp"
@@ -23,6 +24,7 @@
 
 namespace lockstep::replica {
 
+class bitmap;
 class peer;
 struct volume;
 
@@ -85,9 +87,8 @@ struct numbered_facts {
 };
 
 struct peer_volume {
-    peer_volume(volume& here, replica::peer& with, timers& clock, volume_number which,
-                std::function<void()> on_resync_tick)
-        : own(here), peer(with), number(which), resync_timer(clock, std::move(on_resync_tick)) {}
+    peer_volume(volume& here, replica::peer& with, timers& clock, volume_number which)
+        : own(here), peer(with), number(which), resync_timer(clock, [this] { tick(); }) {}
 
     volume& own;
     replica::peer& peer;
@@ -100,6 +101,7 @@ struct peer_volume {
     std::optional<wire::uuids> uuids;
     std::optional<wire::sizes> sizes;
     numbered_facts numbered;
+    mesh::peer_volume_facts mesh;
     // What its disk is to become when Negotiating ends without a resync (or the link breaks).
     state::disk negotiated_peer_disk = state::disk::unknown;
     bool uuids_are_old = false;       // they were sent before our disk was attached
@@ -156,6 +158,7 @@ struct peer_volume {
     intrusive_list<peer_request, in_waiting> reads_throttled; // of a resync: c-min-rate
 
     // --- resync and verify ---
+    std::optional<options::disk_options> own_sync_options; // else the volume's count
     sync_run run;
     std::uint64_t syncs_ended = 0; // tells one resync from the next in the same connection
     resync_pace pace;
@@ -168,6 +171,12 @@ struct peer_volume {
     // Bitmap exchange.
     std::optional<wire::bitmap_transfer> bitmap_out;
     std::optional<wire::bitmap_transfer> bitmap_in;
+
+    // What the peer lacks, by our disk; there has to be one.
+    bitmap& bits() const;
+    void clear_marks(std::uint64_t sector, std::uint64_t sectors);
+    const options::disk_options& sync_options() const;
+    void tick();
 
     // The connection stands, and the peer does not have the volume: we go on alone.
     bool lacks_it() const {

@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "kernel/replica/machinery.hpp"
+#include "kernel/replica/mesh/open_writes.hpp"
 
 namespace lockstep::replica {
 
@@ -40,7 +41,7 @@ void peer_writes::discard_received(peer_volume& target, command code,
     }
     peer_request* write = peer_.requests.take(target, peer_request::kind::write);
     if (write == nullptr) {
-        all_.states.drop_link(state::connection::network_failure, "too many requests of the peer");
+        peer_.drop_link(state::connection::network_failure, "too many requests of the peer");
         return;
     }
     // Deterministic on both sides: zeros, deallocated where that may be.
@@ -65,6 +66,7 @@ static void note_refusal(peer_volume& target) {
 
 void peer_writes::refuse(volume_number number, std::uint64_t sector, std::uint32_t size,
                          std::uint64_t block_id) {
+    peer_.mesh.received_through += size / 512;
     if (!peer_.epochs.add_refused() || block_id == 0) {
         return; // an empty one only ends an epoch: see transfer_log::send_empty_writes()
     }
@@ -112,7 +114,9 @@ void peer_writes::received(peer_request& write) {
         peer_.requests.send_ack(write, command::recv_ack);
         --target.counters.unacked;
     }
-    if (!peer_.epochs.hold_back(write)) {
+    if (all_.mesh && !mesh::write_arrives(write)) {
+        done(write, EIO);
+    } else if (!peer_.epochs.hold_back(write)) {
         admit(write);
     }
 }
@@ -135,7 +139,7 @@ void peer_writes::out_of_sync_received(peer_volume& target, const wire::block_ra
         return;
     }
     if (target.own.disk != nullptr) {
-        target.own.disk->bits.set(range.sector, range.size_bytes / 512);
+        target.bits().set(range.sector, range.size_bytes / 512);
     }
     if (peer_.is_numbered()) {
         peer_.reports.were_left_out(target);
@@ -193,19 +197,20 @@ void peer_writes::retry_overlaps(volume& target) {
     intrusive_list<peer_request, in_waiting> waiting;
     waiting.append(target.peer_waiting_overlap);
     while (peer_request* write = waiting.pop_front()) {
+        peer& from = write->target->peer;
         if (write->what == peer_request::kind::write) {
-            admit(*write);
+            from.writes.admit(*write);
         } else if (write->what == peer_request::kind::read) {
-            peer_.reads.begin(*write);
+            from.reads.begin(*write);
         } else {
-            peer_.resync.retry(*write);
+            from.resync.retry(*write);
         }
     }
 }
 
 bool peer_writes::for_diskless_primary(const peer_volume& target) {
-    return target.own.disk != nullptr && target.state.peer_role == role::primary &&
-           target.state.peer_disk < disk::inconsistent;
+    return !target.peer.all.mesh && target.own.disk != nullptr &&
+           target.state.peer_role == role::primary && target.state.peer_disk < disk::inconsistent;
 }
 
 // The Primary has no disk: we remember for it what its disk will lack.
@@ -250,6 +255,10 @@ void peer_writes::wait_for_metadata(peer_request& write) {
 
 void peer_writes::enter_log(peer_request& write) {
     peer_volume& target = *write.target;
+    if (all_.mesh) {
+        take_extents(write);
+        return;
+    }
     if (!for_diskless_primary(target)) {
         submit_behind_mark(write); // the Primary may have got its disk back meanwhile
         return;
@@ -259,10 +268,15 @@ void peer_writes::enter_log(peer_request& write) {
         submit_behind_mark(write); // the generation waits for it
         return;
     }
+    awaits_generation(write) ? wait_for_metadata(write) : take_extents(write);
+}
+
+void peer_writes::take_extents(peer_request& write) {
+    peer_volume& target = *write.target;
     // The log that a move of the metadata leaves behind would forget it.
     const bool log_moves =
         target.own.move != nullptr && target.own.move->now == metadata_move_job::phase::moving;
-    if (awaits_generation(write) || log_moves) {
+    if (log_moves) {
         wait_for_metadata(write);
         return;
     }
@@ -338,7 +352,9 @@ void peer_writes::submit(peer_request& write) {
         finished.target->peer.writes.done(finished, error);
     };
     target.own.counters.written_sectors += write.sectors();
-    target.pace.throttle().application_used(write.sectors());
+    for (peer_volume* each : target.own.at) {
+        each->pace.throttle().application_used(write.sectors());
+    }
     ++target.own.counters.local_pending;
     target.own.disk->submit(out);
 }
@@ -348,7 +364,7 @@ void peer_writes::done(peer_request& write, int error) {
     const bool had_disk = write.disk.finished != nullptr;
     if (error != 0 && had_disk) {
         if (target.own.disk != nullptr) {
-            target.own.disk->bits.set(write.sector, write.sectors());
+            target.own.disk->mark_for_all(write.sector, write.sectors());
         }
         spoil_comparisons(target.own, write, peer_request::kind::resync_request);
         all_.disks.io_error(target.own, disk_management::failed_operation::write, write.sector,
@@ -371,7 +387,7 @@ void peer_writes::done(peer_request& write, int error) {
         const bool in_sync = syncing && peer_.requests.current(write) &&
                              (write.flags & data_flag::may_set_in_sync) != 0;
         if (in_sync && target.own.disk != nullptr) {
-            target.own.disk->bits.clear(write.sector, write.sectors());
+            target.clear_marks(write.sector, write.sectors());
         }
         peer_.requests.send_ack(write, in_sync ? command::rs_write_ack : command::write_ack);
         if (in_sync) {
@@ -412,15 +428,15 @@ void peer_writes::wait_until(volume& target, std::uint64_t arrival, std::functio
 }
 
 void peer_writes::when_written(volume& target, std::function<void()> then) const {
-    if (writes_until(target, peer_.requests.arrivals())) {
-        wait_until(target, peer_.requests.arrivals(), std::move(then));
+    if (writes_until(target, all_.arrivals)) {
+        wait_until(target, all_.arrivals, std::move(then));
     } else {
         then();
     }
 }
 
 void peer_writes::generation_made(volume& target) {
-    target.generation_covers = peer_.requests.arrivals();
+    target.generation_covers = all_.arrivals;
     retry_log(target);
 }
 

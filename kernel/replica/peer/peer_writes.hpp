@@ -60,6 +60,7 @@ private:
     static void wait_for_metadata(peer_request& write);
     void submit_behind_mark(peer_request& write);
     void enter_log(peer_request& write);
+    void take_extents(peer_request& write);
     void begin_flush(peer_request& flush);
     void submit(peer_request& write);
     void done(peer_request& write, int error);

@@ -16,7 +16,7 @@ void peer_writes::disk_given_up(volume& target) {
     intrusive_list<peer_request, in_waiting> waiting;
     waiting.append(target.peer_waiting_log);
     while (peer_request* write = waiting.pop_front()) {
-        done(*write, EIO);
+        write->target->peer.writes.done(*write, EIO);
     }
     if (target.detach_forced) {
         give_up_disk(target);
@@ -38,20 +38,23 @@ void peer_writes::give_up_disk(volume& target) {
     while (peer_request* each = with_device()) {
         each->disk.finished(each->disk, EIO);
     }
-    peer_.epochs.disk_given_up(*target.disk);
+    for (peer* each : all_.peers) {
+        each->epochs.disk_given_up(*target.disk);
+    }
 }
 
 // The peer may have told its application that this write is done, and its own disk may be gone.
+// In a mesh our position counts it already.
 bool peer_writes::was_promised(const peer_request& request) const {
     return request.what == peer_request::kind::write && !peer_.net.allow_two_primaries &&
-           (request.flags & data_flag::send_write_ack) == 0;
+           ((request.flags & data_flag::send_write_ack) == 0 || all_.mesh);
 }
 
 void peer_writes::drop_waiting(intrusive_list<peer_request, in_waiting>& waiting) {
     intrusive_list<peer_request, in_waiting> all;
     all.append(waiting);
     while (peer_request* each = all.pop_front()) {
-        if (was_promised(*each)) {
+        if (&each->target->peer != &peer_ || was_promised(*each)) {
             waiting.push_back(*each);
         } else {
             peer_.requests.release(*each);

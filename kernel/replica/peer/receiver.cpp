@@ -2,6 +2,9 @@
 
 #include "kernel/replica/digests.hpp"
 #include "kernel/replica/machinery.hpp"
+#include "kernel/replica/mesh/follower.hpp"
+#include "kernel/replica/mesh/open_writes.hpp"
+#include "kernel/replica/mesh/reports.hpp"
 
 namespace lockstep::replica {
 
@@ -14,10 +17,10 @@ void receiver::malformed(channel which, const error& what) {
     // DRBD goes to StandAlone for a command that the meta connection has not, else connects again
     // (drbd_receiver.c, drbdd() and drbd_ack_receiver()).
     if (which == channel::meta && peer_.link.input(which).refused_command()) {
-        all_.states.disconnect_at_once("the peer speaks another language");
+        peer_.disconnect_at_once("the peer speaks another language");
         return;
     }
-    all_.states.drop_link(state::connection::protocol_error, what.what);
+    peer_.drop_link(state::connection::protocol_error, what.what);
 }
 
 void receiver::stop() {
@@ -92,8 +95,8 @@ void receiver::data_packet(wire::packet_stream& stream) {
         all_.log(log_level::error, *target,
                  "digest mismatch in " + std::string(wire::name(head.code)) + " at sector " +
                      std::to_string(fixed->sector));
-        all_.states.drop_link(state::connection::protocol_error,
-                              "data was damaged on its way (data-integrity-alg)");
+        peer_.drop_link(state::connection::protocol_error,
+                        "data was damaged on its way (data-integrity-alg)");
         return;
     }
     if (target->lacks_it()) {
@@ -105,7 +108,7 @@ void receiver::data_packet(wire::packet_stream& stream) {
         peer_.writes.write_received(*target, *fixed, size, std::move(data));
         break;
     case command::data_reply:
-        all_.reads.reply_received(target->own, *fixed, size, data);
+        all_.reads.reply_received(*target, *fixed, size, data);
         break;
     default:
         peer_.resync.reply_received(*target, *fixed, size, std::move(data));
@@ -126,12 +129,51 @@ void receiver::with(const wire::header& head, const_byte_span payload, Use use) 
 }
 
 void receiver::packet(channel which, const wire::header& head, const_byte_span payload) {
+    if (all_.mesh && !peer_.handshake.before_parameters() && mesh_packet(head, payload)) {
+        return;
+    }
     if (which == channel::meta) {
         meta_channel(head, payload);
     } else if (peer_.handshake.before_parameters()) {
         during_handshake(head, payload);
     } else if (!transaction_packet(head, payload)) {
         data_channel(head, payload);
+    }
+}
+
+bool receiver::mesh_packet(const wire::header& head, const_byte_span payload) {
+    // The peer tells again of a volume when it hears that we have it.
+    const auto for_volume = [&](auto use) {
+        return [&, use](const auto& said) {
+            if (peer_volume* const target = peer_.find(head.volume)) {
+                use(*target, said);
+            }
+        };
+    };
+    switch (head.code) {
+    case command::node_report:
+        with<wire::node_report>(head, payload,
+                                [&](const auto& said) { mesh::node_report_received(peer_, said); });
+        return true;
+    case command::replica_report:
+        with<wire::replica_report>(head, payload, for_volume(mesh::report_received));
+        return true;
+    case command::roster:
+        with<wire::roster>(head, payload, for_volume(mesh::roster_received));
+        return true;
+    case command::in_step_notice:
+        with<wire::in_step_notice>(head, payload, for_volume(mesh::in_step_received));
+        return true;
+    case command::dagtag:
+        with<wire::dagtag>(head, payload,
+                           [&](const auto& said) { peer_.mesh.received_through = said.position; });
+        return true;
+    case command::peer_ack:
+        with<wire::peer_ack>(head, payload,
+                             [&](const auto& said) { mesh::peer_ack_received(peer_, said); });
+        return true;
+    default:
+        return false;
     }
 }
 
@@ -232,8 +274,8 @@ void receiver::data_channel(const wire::header& head, const_byte_span payload) {
         return;
     }
     if (!volume_packet(head, *target, payload)) {
-        all_.states.drop_link(state::connection::protocol_error,
-                              std::string(wire::name(head.code)) + " was not expected now");
+        peer_.drop_link(state::connection::protocol_error,
+                        std::string(wire::name(head.code)) + " was not expected now");
     }
 }
 
@@ -396,8 +438,8 @@ void receiver::meta_channel(const wire::header& head, const_byte_span payload) {
                                    [&](const auto& writes) { peer_.acks.confirmed(writes); });
         return;
     case command::barrier_ack:
-        with<wire::barrier_ack>(head, payload,
-                                [&](const auto& ack) { all_.epochs.barrier_acknowledged(ack); });
+        with<wire::barrier_ack>(
+            head, payload, [&](const auto& ack) { peer_.transfers.barrier_acknowledged(ack); });
         return;
     case command::state_chg_reply:
     case command::conn_st_chg_reply:
@@ -435,7 +477,7 @@ void receiver::acknowledgement(const wire::header& head, peer_volume& target,
         }
         return;
     case command::neg_dreply:
-        all_.reads.refused(target.own, ack);
+        all_.reads.refused(target, ack);
         return;
     case command::neg_rs_dreply:
     case command::rs_cancel:
@@ -449,8 +491,8 @@ void receiver::acknowledgement(const wire::header& head, peer_volume& target,
         peer_.verify.result_received(target, ack);
         return;
     default:
-        all_.states.drop_link(state::connection::protocol_error,
-                              std::string(wire::name(head.code)) + " was not expected now");
+        peer_.drop_link(state::connection::protocol_error,
+                        std::string(wire::name(head.code)) + " was not expected now");
     }
 }
 

@@ -37,6 +37,8 @@ private:
     void data_channel(const wire::header& head, const_byte_span payload);
     // False: it is none of those by which a transaction is led.
     bool transaction_packet(const wire::header& head, const_byte_span payload);
+    // Likewise: none of those that only a mesh has.
+    bool mesh_packet(const wire::header& head, const_byte_span payload);
     void meta_channel(const wire::header& head, const_byte_span payload);
     void during_handshake(const wire::header& head, const_byte_span payload);
     void packet_for_missing(const wire::header& head, const_byte_span payload);

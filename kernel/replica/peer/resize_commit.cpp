@@ -90,8 +90,8 @@ void resize_commit::proposed(volume_number about, const wire::twopc_request& req
             return;
         }
         if (commit->second == 0 || commit->second > most) {
-            all_.states.drop_link(state::connection::protocol_error,
-                                  "TWOPC_COMMIT of a size that our disk can't carry");
+            peer_.drop_link(state::connection::protocol_error,
+                            "TWOPC_COMMIT of a size that our disk can't carry");
             return;
         }
         wire::sizes agreed = found->sizes.value_or(wire::sizes{});

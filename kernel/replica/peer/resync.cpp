@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "kernel/replica/machinery.hpp"
+#include "kernel/replica/mesh/mesh.hpp"
 #include "kernel/state/generation.hpp"
 
 namespace lockstep::replica {
@@ -11,11 +12,6 @@ using state::connection;
 using state::disk;
 
 namespace {
-
-// A handler that does not exist, or is no program, refuses nothing: so a shell says it.
-bool could_not_run(int exit_code) {
-    return exit_code == 126 || exit_code == 127;
-}
 
 constexpr std::uint32_t flags_of_good_disk =
     format::md_flag::consistent | format::md_flag::was_up_to_date;
@@ -47,6 +43,11 @@ bool is_resync_running(connection value) {
 bool is_syncing(connection value) {
     return value > connection::connected && value < connection::ahead &&
            value != connection::verify_s && value != connection::verify_t;
+}
+
+// A handler that does not exist, or is no program, refuses nothing: so a shell says it.
+bool handler_allows_resync(int exit_code, bool as_source) {
+    return exit_code == 0 || exit_code == 126 || exit_code == 127 || (as_source && exit_code == 3);
 }
 
 resync_runner::resync_runner(peer& with) : peer_(with), all_(with.all) {}
@@ -108,6 +109,11 @@ void resync_runner::prepare_full_sync(peer_volume& target, bool as_source) {
 }
 
 void resync_runner::start_source(peer_volume& target) {
+    if (all_.mesh) {
+        mesh::set_replication(target, connection::sync_source);
+        started(target);
+        return;
+    }
     if (target.run.helper_running || is_resync_running(target.state.connection)) {
         return;
     }
@@ -126,14 +132,13 @@ void resync_runner::begin_source(const run_id& run, int code) {
         return;
     }
     found->run.helper_running = false;
-    if (code != 0 && code != 3 && !could_not_run(code)) {
-        all_.states.disconnect_at_once(
-            fmt::format("before-resync-source handler returned {}", code));
+    if (!handler_allows_resync(code, true)) {
+        peer_.disconnect_at_once(fmt::format("before-resync-source handler returned {}", code));
         return;
     }
     if (found->own.state.disk == disk::inconsistent) {
         // As source it would be UpToDate, and overwrite what only the peer has.
-        all_.states.drop_link(
+        peer_.drop_link(
             connection::network_failure,
             "our disk has had an error before its resync began: both compare their disks anew");
         return;
@@ -141,16 +146,16 @@ void resync_runner::begin_source(const run_id& run, int code) {
     const bool unannounced = found->state.connection == connection::connected;
     if (unannounced && found->state.peer_disk != disk::up_to_date &&
         peer_.handshake.peer_is_lockstep()) {
-        all_.states.drop_link(connection::network_failure,
-                              "the peer has missed writes since the device grew: both compare "
-                              "their disks anew");
+        peer_.drop_link(connection::network_failure,
+                        "the peer has missed writes since the device grew: both compare "
+                        "their disks anew");
         return;
     }
     const auto verdict = all_.states.change(
         *found, state::state_change{}.with(connection::sync_source).with_peer(disk::inconsistent),
         state::change_kind::soft);
     if (verdict < state::verdict::success) {
-        all_.states.drop_link(connection::protocol_error, state::text(verdict));
+        peer_.drop_link(connection::protocol_error, state::text(verdict));
         return;
     }
     started(*found);
@@ -196,8 +201,8 @@ void resync_runner::sync_uuid_received(peer_volume& target, std::uint64_t sync_u
                             is_sync_source(target.state.connection);
     if (source_too) {
         // Both attached their disks at once, and each compared with what the other had said before.
-        all_.states.drop_link(connection::network_failure,
-                              "both nodes took themselves for the source of a resync");
+        peer_.drop_link(connection::network_failure,
+                        "both nodes took themselves for the source of a resync");
         return;
     }
     if (target.state.connection == connection::starting_sync_t) {
@@ -217,9 +222,9 @@ void resync_runner::sync_uuid_received(peer_volume& target, std::uint64_t sync_u
                             target.state.connection == connection::behind;
     if (target.state.connection == connection::connected &&
         target.own.state.disk == disk::inconsistent) {
-        all_.states.drop_link(connection::network_failure,
-                              "the peer begins a resync, and has not heard of our disk's error: "
-                              "both compare their disks anew");
+        peer_.drop_link(connection::network_failure,
+                        "the peer begins a resync, and has not heard of our disk's error: "
+                        "both compare their disks anew");
         return;
     }
     if (!waited_for || target.own.disk == nullptr) {
@@ -239,8 +244,8 @@ void resync_runner::sync_uuid_received(peer_volume& target, std::uint64_t sync_u
                 return;
             }
             found->run.helper_running = false;
-            if (code != 0 && !could_not_run(code)) {
-                all_.states.disconnect_at_once(fmt::format(
+            if (!handler_allows_resync(code, false)) {
+                peer_.disconnect_at_once(fmt::format(
                     "before-resync-target handler returned {}, dropping connection.", code));
                 return;
             }
@@ -260,7 +265,7 @@ void resync_runner::start_target(peer_volume& target, std::uint64_t sync_uuid) {
         target, state::state_change{}.with(connection::sync_target).with(disk::inconsistent),
         state::change_kind::soft);
     if (verdict < state::verdict::success) {
-        all_.states.drop_link(connection::protocol_error, state::text(verdict));
+        peer_.drop_link(connection::protocol_error, state::text(verdict));
         return;
     }
     started(target);
@@ -268,7 +273,7 @@ void resync_runner::start_target(peer_volume& target, std::uint64_t sync_uuid) {
     target.run.helper_running = true;
     // The source forgets a bit when it is told that the block is written, which is not yet durable:
     // until it is, our own bitmap has to know, so what the exchange has marked is stored first.
-    target.run.stored_sets = target.own.disk->bits.sets();
+    target.run.stored_sets = target.bits().sets();
     target.own.disk->store_bitmap([this, run](bool) {
         if (peer_volume* found = still(run)) {
             found->own.disk->store_superblock([this, run](bool) {
@@ -283,13 +288,13 @@ void resync_runner::start_target(peer_volume& target, std::uint64_t sync_uuid) {
 
 void resync_runner::started(peer_volume& target) {
     target.run = {};
-    target.run.total_bits = target.own.disk->bits.weight();
-    target.run.device_bits = target.own.disk->bits.bits();
+    target.run.total_bits = target.bits().weight();
+    target.run.device_bits = target.bits().bits();
     target.run.use_checksums = !peer_.net.csums_alg.empty() &&
                                peer_.link.rules.has_checksum_resync() &&
                                (!peer_.net.csums_after_crash_only || target.own.crashed_primary);
     target.marks.start(all_.now(), target.run.total_bits);
-    target.pace.configure(target.own.options, peer_.net.max_buffers);
+    target.pace.configure(target.sync_options(), peer_.net.max_buffers);
     target.pace.start(all_.now());
     all_.log(log_level::info, target,
              fmt::format("Began resync as {} (will sync {} KB [{} bits set]).",
@@ -299,7 +304,7 @@ void resync_runner::started(peer_volume& target) {
 }
 
 void resync_runner::options_changed(peer_volume& target) {
-    target.pace.configure(target.own.options, peer_.net.max_buffers);
+    target.pace.configure(target.sync_options(), peer_.net.max_buffers);
     if (is_sync_target(target.state.connection)) {
         tick(target);
     }
@@ -367,10 +372,10 @@ void resync_runner::believe_target(peer_volume& target) {
 void resync_runner::check_finished(peer_volume& target) {
     if (target.state.connection != connection::sync_target || target.own.disk == nullptr ||
         target.run.in_flight > 0 || target.run.helper_running ||
-        all_.epochs.owes_peer(target.own)) {
+        peer_.transfers.owes_peer(target.own)) {
         return;
     }
-    if (target.own.disk->bits.weight() > target.run.failed_bits) {
+    if (target.bits().weight() > target.run.failed_bits) {
         return;
     }
     finish(target);
@@ -382,6 +387,10 @@ void resync_runner::finish(peer_volume& target) {
     }
     target.run.finishing = true;
     target.resync_timer.cancel();
+    if (all_.mesh) {
+        all_.mesh->is_due = true;
+        return;
+    }
     const run_id run = this_run(target);
     peer_.keepalive.ping([this, run](bool answered) {
         peer_volume* found = still(run);
@@ -402,13 +411,13 @@ void resync_runner::finish_if_settled(peer_volume& target) {
     if (!target.run.ended_there || target.own.disk == nullptr) {
         return;
     }
-    if (target.own.disk->bits.weight() <= target.run.failed_bits) {
+    if (target.bits().weight() <= target.run.failed_bits) {
         finish(target);
         return;
     }
     if (!peer_.sent.is_settling(target.own)) {
         // The marks of a part that was added since are no changes of ours.
-        if (target.own.disk->bits.any_in(0, target.run.device_bits * bitmap::sectors_per_bit)) {
+        if (target.bits().any_in(0, target.run.device_bits * bitmap::sectors_per_bit)) {
             all_.generations.note_broken_sync(target.own);
         }
         connect_anew(target);
@@ -428,8 +437,8 @@ void resync_runner::target_gave_up(peer_volume& target) {
 void resync_runner::connect_anew(peer_volume& target) {
     all_.defer([this, run = this_run(target)] {
         if (still(run) != nullptr) {
-            all_.states.drop_link(connection::network_failure,
-                                  "the peer has ended the resync, and still lacks some blocks");
+            peer_.drop_link(connection::network_failure,
+                            "the peer has ended the resync, and still lacks some blocks");
         }
     });
 }
@@ -439,12 +448,20 @@ void resync_runner::overtaken(peer_volume& target) {
     finished(target);
 }
 
+void resync_runner::log_end(const peer_volume& target) const {
+    const auto progress = target.marks.progress(all_.now(), target.bits().weight());
+    all_.log(log_level::info, target,
+             fmt::format("Resync done (total {} sec; paused {} sec; {} K/sec)",
+                         progress.seconds_running + progress.seconds_paused,
+                         progress.seconds_paused, progress.average_kib));
+}
+
 void resync_runner::finished(peer_volume& target) {
     const bool was_target = is_sync_target(target.state.connection);
     if (target.own.disk == nullptr) {
         return;
     }
-    if (target.run.ended_there && target.own.disk->bits.weight() == 0) {
+    if (target.run.ended_there && target.bits().weight() == 0) {
         // Both have all: a refusal that came late was of the disk that the peer had before.
         target.run.failed_bits = 0;
     }
@@ -466,11 +483,7 @@ void resync_runner::finished(peer_volume& target) {
         again.run = so_far;
         tick(again);
     };
-    const auto progress = target.marks.progress(all_.now(), own.bits.weight());
-    all_.log(log_level::info, target,
-             fmt::format("Resync done (total {} sec; paused {} sec; {} K/sec)",
-                         progress.seconds_running + progress.seconds_paused,
-                         progress.seconds_paused, progress.average_kib));
+    log_end(target);
     state::state_change wanted = state::state_change{}.with(connection::connected);
     if (target.run.failed_bits > 0) {
         all_.log(log_level::error, target,
@@ -508,7 +521,7 @@ void resync_runner::finished(peer_volume& target) {
         if (found == nullptr || !is_resync_running(found->state.connection)) {
             return;
         }
-        if (was_target && complete && found->own.disk->bits.weight() > 0) {
+        if (was_target && complete && found->bits().weight() > 0) {
             go_on(*found); // likewise
             return;
         }
@@ -534,7 +547,7 @@ void resync_runner::finished(peer_volume& target) {
         if (!stored || found == nullptr) {
             return;
         }
-        if (complete && found->own.disk->bits.weight() == 0) {
+        if (complete && found->bits().weight() == 0) {
             found->own.disk->set_flags(found->own.disk->super.flags | flags_of_good_disk);
         }
         found->own.disk->store_superblock([take](bool done) {
@@ -551,7 +564,7 @@ void resync_runner::cancel(peer_volume& target) {
     target.resync_timer.cancel();
     for (peer_request* each = target.own.peer_requests.front(); each != nullptr;) {
         peer_request* following = target.own.peer_requests.after(*each);
-        if (each->what == peer_request::kind::resync_request) {
+        if (each->target == &target && each->what == peer_request::kind::resync_request) {
             peer_.requests.release(*each);
         }
         each = following;

@@ -31,6 +31,9 @@ bool is_sync_source(state::connection value);
 bool is_sync_target(state::connection value);
 bool is_resync_running(state::connection value); // as either
 
+// By the exit code of before-resync-source, or -target.
+bool handler_allows_resync(int exit_code, bool as_source);
+
 class resync_runner {
 public:
     explicit resync_runner(peer& with);
@@ -55,6 +58,8 @@ public:
     void at_change(peer_volume& target, const state::volume_state& before,
                    const state::volume_state& after);
     void options_changed(peer_volume& target);
+    void started(peer_volume& target);
+    void log_end(const peer_volume& target) const;
 
     // --- target ---
     void tick(peer_volume& target);
@@ -92,7 +97,6 @@ private:
     void hold_requests(peer_volume& target, bool holds);
     void cancel(peer_volume& target);
     void start_target(peer_volume& target, std::uint64_t sync_uuid);
-    void started(peer_volume& target);
     std::uint64_t thin_blocks(const peer_volume& target) const;
     void connect_anew(peer_volume& target);
     bool has_stored_marks(peer_volume& target);

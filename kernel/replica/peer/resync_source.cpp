@@ -24,15 +24,17 @@ void resync_runner::checksum_received(peer_volume& target, const wire::digest_re
 
 void resync_runner::serve_request(peer_volume& target, const wire::digest_request& request,
                                   bool thin) {
+    if (all_.mesh && !is_sync_source(target.state.connection)) {
+        return; // our report ends that run
+    }
     const std::uint64_t end = request.block.sector + request.block.size_bytes / 512;
     if (request.block.size_bytes == 0 || end > target.own.size_sectors) {
-        all_.states.drop_link(connection::protocol_error,
-                              "a resync request past the end of the device");
+        peer_.drop_link(connection::protocol_error, "a resync request past the end of the device");
         return;
     }
     peer_request* read = peer_.requests.take(target, peer_request::kind::resync_read);
     if (read == nullptr) {
-        all_.states.drop_link(connection::network_failure, "too many requests of the peer");
+        peer_.drop_link(connection::network_failure, "too many requests of the peer");
         return;
     }
     target.lacks_completed = false; // who asks has the generation of this resync
@@ -167,7 +169,7 @@ void resync_runner::answer_request(peer_request& request, int error) {
         peer_.requests.send_ack(request, command::neg_rs_dreply);
     } else if (by_checksum && digest_of(peer_.net.csums_alg, data) == request.digest) {
         if (is_sync_source(target.state.connection)) {
-            target.own.disk->bits.clear(request.sector, request.sectors());
+            target.clear_marks(request.sector, request.sectors());
         }
         target.run.same_checksum_bits += request.size / 4096;
         peer_.requests.send_ack(request, command::rs_is_in_sync);
@@ -221,8 +223,8 @@ void resync_runner::write_acknowledged(peer_volume& target, const wire::block_ac
         return;
     }
     if (written) {
-        target.own.disk->bits.clear(ack.sector, ack.size_bytes / 512);
-        target.marks.advance(all_.now(), target.own.disk->bits.weight());
+        target.clear_marks(ack.sector, ack.size_bytes / 512);
+        target.marks.advance(all_.now(), target.bits().weight());
     } else {
         count_failed(target, ack.sector, ack.size_bytes);
     }

@@ -4,6 +4,7 @@
 
 #include "kernel/replica/digests.hpp"
 #include "kernel/replica/machinery.hpp"
+#include "kernel/replica/mesh/open_writes.hpp"
 #include "kernel/replica/peer/resync.hpp"
 
 namespace lockstep::replica {
@@ -24,14 +25,14 @@ void resync_runner::tick(peer_volume& target) {
         return;
     }
     if (target.state.connection != connection::sync_target || target.run.helper_running ||
-        target.own.disk == nullptr || !peer_.link.up) {
+        target.own.disk == nullptr || !peer_.link.up || (all_.mesh && target.run.finishing)) {
         return;
     }
     const instant now = all_.now();
-    target.marks.advance(now, target.own.disk->bits.weight());
+    target.marks.advance(now, target.bits().weight());
     std::uint32_t allowed = target.pace.blocks_now(now, target.run.in_flight_sectors);
     // Frozen for another volume: the source gets back first what it may have lost with its cache.
-    while (allowed > 0 && !all_.epochs.owes_peer(target.own) && has_stored_marks(target)) {
+    while (allowed > 0 && !peer_.transfers.owes_peer(target.own) && has_stored_marks(target)) {
         std::uint32_t blocks = 0;
         if (!request_next(target, allowed, blocks)) {
             break;
@@ -46,7 +47,7 @@ void resync_runner::tick(peer_volume& target) {
 // As at the start of the resync: what was marked since, for a write that has failed, is asked for
 // only when a crash would not make both nodes forget it.
 bool resync_runner::has_stored_marks(peer_volume& target) {
-    const std::uint64_t sets = target.own.disk->bits.sets();
+    const std::uint64_t sets = target.bits().sets();
     if (sets == target.run.stored_sets) {
         return true;
     }
@@ -80,7 +81,7 @@ std::uint64_t resync_runner::adjacent_blocks(const peer_volume& target, std::uin
     if (target.run.use_checksums) {
         return 1;
     }
-    const bitmap& bits = target.own.disk->bits;
+    const bitmap& bits = target.bits();
     const std::uint64_t run = std::min(bits.find_next_clear(first), bits.bits()) - first;
     const std::uint64_t most = std::min<std::uint64_t>(run, peer_.link.rules.data_bytes() / 4096);
     const std::uint64_t thin = thin_blocks(target);
@@ -93,7 +94,7 @@ std::uint64_t resync_runner::adjacent_blocks(const peer_volume& target, std::uin
 
 bool resync_runner::request_next(peer_volume& target, std::uint32_t blocks_max,
                                  std::uint32_t& blocks) {
-    const bitmap& bits = target.own.disk->bits;
+    const bitmap& bits = target.bits();
     const std::uint64_t first = bits.find_next_set(target.run.position);
     // A device that grows has its new part when that is stored; marked it is before.
     if (first == bitmap::none || first * bitmap::sectors_per_bit >= target.own.size_sectors) {
@@ -117,7 +118,17 @@ bool resync_runner::request_next(peer_volume& target, std::uint32_t blocks_max,
     // Zeroes are found only in a request as large as rs-discard-granularity, so that may be a
     // little more than what is left of this step.
     const std::uint64_t allowed = std::max<std::uint64_t>(blocks_max, thin_blocks(target));
-    const std::uint64_t count = std::min(adjacent, std::bit_floor(allowed));
+    std::uint64_t count = std::min(adjacent, std::bit_floor(allowed));
+    // The source may not have yet what a third node has written here.
+    while (count > 0 && all_.mesh && mesh::is_written_by_third(target) &&
+           mesh::has_open_write(target.own, first * bitmap::sectors_per_bit,
+                                count * bitmap::sectors_per_bit)) {
+        count /= 2;
+    }
+    if (count == 0) {
+        target.run.position = first + 1;
+        return true;
+    }
     std::uint32_t size = static_cast<std::uint32_t>(count) * 4096;
     const std::uint64_t sector = first * bitmap::sectors_per_bit;
     // The last block of an odd-sized device is shorter.
@@ -163,8 +174,12 @@ bool resync_runner::give_back_asked(peer_volume& target, std::uint64_t sector, s
     if (asked == nullptr || asked->size != size) {
         return false;
     }
+    const bool is_spoiled = all_.mesh && asked->failed;
     peer_.requests.release(*asked);
-    return true;
+    if (is_spoiled) {
+        left_flight(target, size);
+    }
+    return !is_spoiled;
 }
 
 void resync_runner::left_flight(peer_volume& target, std::uint32_t size) {
@@ -182,8 +197,8 @@ void resync_runner::reply_received(peer_volume& target, const wire::data_header&
         return; // our disk did not survive the resync
     }
     if (target.run.in_flight == 0 || head.sector + size / 512 > target.own.size_sectors) {
-        all_.states.drop_link(connection::protocol_error,
-                              "RS_DATA_REPLY for a block that was not asked for");
+        peer_.drop_link(connection::protocol_error,
+                        "RS_DATA_REPLY for a block that was not asked for");
         return;
     }
     if (!give_back_asked(target, head.sector, size)) {
@@ -206,8 +221,8 @@ void resync_runner::deallocated_received(peer_volume& target, const wire::block_
     }
     if (target.run.in_flight == 0 ||
         range.sector + range.size_bytes / 512 > target.own.size_sectors) {
-        all_.states.drop_link(connection::protocol_error,
-                              "RS_DEALLOCATED for a block that was not asked for");
+        peer_.drop_link(connection::protocol_error,
+                        "RS_DEALLOCATED for a block that was not asked for");
         return;
     }
     if (!give_back_asked(target, range.sector, range.size_bytes)) {
@@ -215,7 +230,7 @@ void resync_runner::deallocated_received(peer_volume& target, const wire::block_
     }
     peer_request* write = peer_.requests.take(target, peer_request::kind::resync_write);
     if (write == nullptr) {
-        all_.states.drop_link(connection::network_failure, "too many requests of the peer");
+        peer_.drop_link(connection::network_failure, "too many requests of the peer");
         return;
     }
     // Zeroes for certain, deallocated where the device can.
@@ -229,7 +244,7 @@ void resync_runner::deallocated_received(peer_volume& target, const wire::block_
 
 void resync_runner::admit_write(peer_request& write) {
     peer_volume& target = *write.target;
-    if (!target.own.has_disk()) {
+    if (!target.own.has_disk() || (all_.mesh && !peer_.requests.current(write))) {
         write_done(write, EIO);
         return;
     }
@@ -264,7 +279,7 @@ void resync_runner::write_done(peer_request& write, int error) {
     const bool current = peer_.requests.current(write);
     if (error == 0) {
         if (target.own.disk != nullptr && current) {
-            target.own.disk->bits.clear(write.sector, write.sectors());
+            target.clear_marks(write.sector, write.sectors());
         }
         peer_.requests.send_ack(write, wire::command::rs_write_ack);
     } else {
@@ -299,7 +314,7 @@ void resync_runner::in_sync_received(peer_volume& target, const wire::block_ack&
         return;
     }
     if (target.own.disk != nullptr && !spoiled) {
-        target.own.disk->bits.clear(ack.sector, ack.size_bytes / 512);
+        target.clear_marks(ack.sector, ack.size_bytes / 512);
         target.run.same_checksum_bits += ack.size_bytes / 4096;
     }
     left_flight(target, ack.size_bytes);
@@ -320,8 +335,9 @@ void resync_runner::refused(peer_volume& target, const wire::block_ack& ack, boo
 }
 
 void resync_runner::count_failed(peer_volume& target, std::uint64_t sector, std::uint32_t size) {
-    if (target.own.disk != nullptr) {
-        target.run.failed_bits += target.own.disk->bits.count_in(sector, size / 512);
+    // In a mesh the disk that has failed is detached, and that ends the resync.
+    if (target.own.disk != nullptr && !all_.mesh) {
+        target.run.failed_bits += target.bits().count_in(sector, size / 512);
     }
 }
 

@@ -73,7 +73,7 @@ bool sent_writes::fits_link(const app_request& write) const {
 void sent_writes::connect_again(const char* why) {
     all_.defer([this, why, serial = peer_.link.serial] {
         if (peer_.link.up && peer_.link.serial == serial) {
-            all_.states.drop_link(state::connection::network_failure, why);
+            peer_.drop_link(state::connection::network_failure, why);
         }
     });
 }
@@ -98,13 +98,15 @@ void sent_writes::send(app_request& write) {
     peer_half& half = write.at[peer_.id];
     peer_volume& there = peer_.of(*write.target);
     volume& target = *write.target;
-    all_.epochs.add(write);
-    all_.epochs.send_due_barriers(*write.of);
+    peer_.transfers.add(write);
+    peer_.transfers.send_due_barriers(*write.at[peer_.id].of);
     peer_.acks.count(write);
     if (!peer_.link.up) {
         return; // the barrier could not be queued, and the connection was dropped
     }
-    all_.writes.assign_block_id(write);
+    if (!all_.mesh) {
+        all_.writes.assign_block_id(write); // there all peers get the same
+    }
     peer_.congestion.entered(write);
     half.net = net_part::queued;
     half.sent_at = all_.now();
@@ -120,7 +122,7 @@ void sent_writes::send(app_request& write) {
         write.fua && !peer_.link.rules.has_flush_flags() && needs_peer_flush(target);
     send_packet(write);
     if (half.awaits_barrier) {
-        all_.epochs.hurry();
+        peer_.transfers.hurry();
     }
 }
 

@@ -2,6 +2,7 @@
 #include <utility>
 
 #include "kernel/replica/machinery.hpp"
+#include "kernel/replica/mesh/leader.hpp"
 #include "kernel/replica/peer/sent_writes.hpp"
 
 namespace lockstep::replica {
@@ -26,9 +27,9 @@ void sent_writes::mark_out_of_sync(app_request& write) {
     half.settles_block = false;
     write.disk_was_lost = !target.has_disk();
     if (target.disk != nullptr && target.state.disk > disk::failed) {
-        target.disk->bits.set(write.sector, write.sectors());
+        peer_.of(target).bits().set(write.sector, write.sectors());
     }
-    if (is_sync_source(target.at_peer.state.connection)) {
+    if (!all_.mesh && is_sync_source(target.at_peer.state.connection)) {
         all_.generations.note_broken_sync(target); // it has refused it, and may have finished
     }
 }
@@ -52,9 +53,9 @@ void sent_writes::clear_if_settled(app_request& write) {
         return;
     }
     if (write.local == local_part::failed) {
-        write.target->disk->bits.set(write.sector, write.sectors());
+        peer_.of(*write.target).bits().set(write.sector, write.sectors());
     } else if (!write.disk_is_gone) {
-        write.target->disk->bits.clear(write.sector, write.sectors());
+        peer_.of(*write.target).bits().clear(write.sector, write.sectors());
     }
     peer_.resync.finish_if_settled(peer_.of(*write.target));
 }
@@ -69,6 +70,10 @@ bool sent_writes::is_settling(const volume& target) const {
 
 // The peer's disk may be back since, and a resync have begun: its bitmap does not have the block.
 void sent_writes::tell_what_was_refused(const app_request& write) {
+    if (all_.mesh) {
+        mesh::drop_member(*write.target, wire::mask_of(peer_.node_ids->peer));
+        return;
+    }
     const state::connection now = peer_.of(*write.target).state.connection;
     const bool is_source = now == state::connection::wf_bitmap_s ||
                            now == state::connection::sync_source ||
@@ -87,9 +92,9 @@ void sent_writes::tell_what_was_refused(const app_request& write) {
 void sent_writes::acknowledged(volume& target, command code, const wire::block_ack& ack) {
     app_request* write = all_.writes.find(ack.block_id);
     if (write == nullptr || write->target != &target || write->sector != ack.sector ||
-        !write->is_write() || write->of == nullptr) {
-        all_.states.drop_link(state::connection::protocol_error,
-                              std::string(wire::name(code)) + " for a write that is not under way");
+        !write->is_write() || write->at[peer_.id].of == nullptr) {
+        peer_.drop_link(state::connection::protocol_error,
+                        std::string(wire::name(code)) + " for a write that is not under way");
         return;
     }
     peer_half& half = write->at[peer_.id];
@@ -132,7 +137,7 @@ void sent_writes::acknowledged(volume& target, command code, const wire::block_a
             return;
         }
         half.net = net_part::acknowledged;
-        write->of->conflicted = true;
+        write->at[peer_.id].of->conflicted = true;
         break;
     default:
         half.net = net_part::acknowledged;

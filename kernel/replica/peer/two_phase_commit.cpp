@@ -190,8 +190,8 @@ void two_phase_commit::take_part(const wire::header& head, const wire::twopc_req
     } else if (ours_) {
         send_reply(vote::retry, refusal);
     } else if (theirs_) {
-        all_.states.drop_link(connection::protocol_error,
-                              "the peer begins a transaction, and has not ended its last one");
+        peer_.drop_link(connection::protocol_error,
+                        "the peer begins a transaction, and has not ended its last one");
     } else {
         const bool parts = head.code == command::twopc_prepare &&
                            connection_in(change_in(request)) == connection::disconnecting;

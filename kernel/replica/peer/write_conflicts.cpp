@@ -82,8 +82,8 @@ void write_conflicts::retry(app_request& write) {
     // The overlapping write of the other node goes first: it is here and waits for ours, or on its
     // way on the other connection. Ours starts over, with new DATA, as if it had only now been
     // asked for; if the other is not here by then, it loses again.
-    if (write.of != nullptr) {
-        peer_.all.epochs.lost_conflict(write);
+    if (write.at[peer_.id].of != nullptr) {
+        peer_.transfers.lost_conflict(write);
     }
     write.at[peer_.id].net = net_part::none;
     write.at[peer_.id].net_done = true;

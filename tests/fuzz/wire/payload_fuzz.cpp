@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <vector>
 
+#include "kernel/wire/mesh_payloads.hpp"
 #include "kernel/wire/payloads.hpp"
 #include "support/payload_types.hpp"
 
@@ -31,6 +32,20 @@ void check(wire::command code, const_byte_span payload, const wire::protocol& ru
     }
 }
 
+// As it is, and with its right length: no fuzzer would guess that of a report.
+template <class X>
+void check_of_mesh(wire::command code, const_byte_span payload) {
+    wire::protocol rules;
+    rules.version = 101;
+    rules.is_mesh = true;
+    check<X>(code, payload, rules);
+    std::vector<std::byte> fitted(wire::encoded_bytes(X{}, rules));
+    byte_writer to(fitted);
+    wire::encode(to, X{}, rules);
+    std::copy_n(payload.begin(), std::min(payload.size(), fitted.size()), fitted.rbegin());
+    check<X>(code, fitted, rules);
+}
+
 } // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
@@ -53,5 +68,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
             : support::all_commands[which % std::size(support::all_commands)];
     support::with_payload_type(
         code, [&](auto type) { check<typename decltype(type)::type>(code, input, rules); });
+    check_of_mesh<wire::node_report>(wire::command::node_report, input);
+    check_of_mesh<wire::replica_report>(wire::command::replica_report, input);
+    check_of_mesh<wire::roster>(wire::command::roster, input);
+    check_of_mesh<wire::in_step_notice>(wire::command::in_step_notice, input);
     return 0;
 }

@@ -196,7 +196,7 @@ daemon_process::make_services(const std::string& /*resource*/,
         return [this, what] { at_daemon([this, what] { (resources_->find(resource)->*what)(); }); };
     };
     return std::make_unique<node_services>(
-        world_, services_,
+        world_.events, world_.random, services_,
         node_services::calls{tell(&daemon::local_resource::services_run),
                              tell(&daemon::local_resource::services_stopped)});
 }

@@ -8,8 +8,9 @@ namespace lockstep::simulation {
 
 using promoter::chain_state;
 
-node_services::node_services(world& in, service_programs& programs, calls tell)
-    : world_(in), programs_(programs), tell_(std::move(tell)) {}
+node_services::node_services(event_queue& events, random_source& random, service_programs& programs,
+                             calls tell)
+    : events_(events), random_(random), programs_(programs), tell_(std::move(tell)) {}
 
 node_services::~node_services() {
     ++*asked_;
@@ -21,18 +22,18 @@ void node_services::start(arbiter::instant not_before) {
         state_ = chain_state::waiting;
         return;
     }
-    go(chain_state::starting, chain_state::running, std::max(not_before, world_.events.now()));
+    go(chain_state::starting, chain_state::running, std::max(not_before, events_.now()));
 }
 
 void node_services::stop() {
-    go(chain_state::stopping, chain_state::stopped, world_.events.now());
+    go(chain_state::stopping, chain_state::stopped, events_.now());
 }
 
 void node_services::go(chain_state through, chain_state to, instant from) {
     state_ = through;
-    const instant takes = world_.random.percent(90) ? 50 * millisecond : 3 * second;
+    const instant takes = random_.percent(90) ? 50 * millisecond : 3 * second;
     const std::uint64_t number = ++*asked_;
-    world_.events.at(from + world_.random.below(takes), [this, number, to, asked = asked_] {
+    events_.at(from + random_.below(takes), [this, number, to, asked = asked_] {
         if (*asked != number) {
             return;
         }

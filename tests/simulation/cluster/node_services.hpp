@@ -23,7 +23,8 @@ public:
         std::function<void()> stopped;
     };
 
-    node_services(world& in, service_programs& programs, calls tell);
+    node_services(event_queue& events, random_source& random, service_programs& programs,
+                  calls tell);
     ~node_services() override;
     node_services(const node_services&) = delete;
     node_services& operator=(const node_services&) = delete;
@@ -35,7 +36,8 @@ public:
 private:
     void go(promoter::chain_state through, promoter::chain_state to, instant from);
 
-    world& world_;
+    event_queue& events_;
+    random_source& random_;
     service_programs& programs_;
     const calls tell_;
     promoter::chain_state state_ = promoter::chain_state::unknown;

@@ -72,6 +72,7 @@ void every_message_reads_as_it_was_written(void**) {
         proposal{{42, 2}, false, "data", resign{true}},
         proposal{{42, 2}, false, "data", set_held{true}},
         proposal{{42, 2}, false, "data", move_to{2}},
+        proposal{{42, 2}, false, "data", join_by_quorum{}},
         proposal{{42, 7}, true, "", set_nodes{{{1, 1}, {2, 2}}}},
         proposal{{42, 7}, true, "", finish_nodes{}},
         outdate_request{"data", {42, 2}},
@@ -121,8 +122,8 @@ void an_error_says_what_is_wrong(void**) {
     refused(bad, "does not begin as one");
     refused(encode(message(present{1})), "does not begin as one");
     bad = good;
-    written(bad, 5, 2);
-    refused(bad, "format 2, this version knows 1");
+    written(bad, 5, 3);
+    refused(bad, "format 3, this version knows 1 to 2");
     bad = good;
     written(bad, 20, 0xFF);
     refused(bad, "checksum does not match");

@@ -39,6 +39,7 @@ void what_is_for_all_versions_is_in_the_oldest_format(void**) {
     constexpr std::size_t format_at = 5;
     assert_int_equal(encode(message(present{1, codec_format})).at(format_at), codec_format_oldest);
     assert_int_equal(encode(message(promised{1}), 2).at(format_at), 2);
+    assert_int_equal(state_format(codec_format_of_mesh), 1);
     assert_int_equal(encode(ledger_state{}, 2).at(format_at), 2);
     assert_true(decode_state(encode(ledger_state{}, codec_format_oldest)).has_value());
 }

@@ -59,7 +59,7 @@ void a_connection_mesh_of_two_is_a_connection(void**) {
         read(pair_of("connection-mesh { hosts alpha beta; net { protocol B; } }"));
     assert_true(found.valid());
     assert_string_equal(value(found.first().net_options, "protocol").c_str(), "B");
-    assert_error(read(pair_of("connection-mesh { hosts a b c; }")), "two are supported");
+    assert_error(read(pair_of("connection-mesh { hosts a b c; }")), "the connection names host a");
 }
 
 void a_path_of_9_gives_the_addresses(void**) {

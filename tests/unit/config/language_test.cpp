@@ -355,8 +355,7 @@ void a_tiebreaker_is_a_word_of_the_peer_device(void**) {
     const reading found =
         read(pair_of("connection { host alpha; host beta; disk { tiebreaker no; } }"));
     assert_good(found);
-    assert_says(found, "x.conf:2: tiebreaker has no effect here: it matters with three or "
-                       "more nodes only");
+    assert_says(found, "x.conf:2: tiebreaker has no effect here: each host without a disk is one");
     assert_error(read(pair_of("net { tiebreaker no; }")), "'an option keyword' expected");
 }
 

@@ -15,7 +15,7 @@ def an_impossible_resource_does_not_stop_the_others(bench):
     bench.configure(MESH)
     done = bench.run("up", "r1")
     equal(done.returncode, 0)
-    within("drbd.conf:3: in resource r0: a connection-mesh of 3 hosts", done.stderr)
+    within("drbd.conf:3: in resource r0: the connection names host gamma", done.stderr)
     assert any("new-minor r1 10" in call for call in bench.calls()), bench.calls()
 
     done = bench.run("up", "r0")

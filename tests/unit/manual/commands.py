@@ -41,7 +41,9 @@ def simple_commands(line: str) -> list[list[str]]:
 def drbdadm(programs: Programs, *words: str) -> str:
     """A text may mention a command without a target."""
     target = ["r0"] if len(words) == 1 and words[0] not in ("dump", "status") else []
-    done = programs.run("drbdadm", "-c", write("sample.conf", SAMPLE), "--dry-run", *words, *target)
+    is_for_mesh = any(word.startswith(("r0:", "--max-peers")) for word in words)
+    sample = pages.content(f"{programs.tree}/doc/replicas.md").split("```")[1] if is_for_mesh else SAMPLE
+    done = programs.run("drbdadm", "-c", write("sample.conf", sample), "--dry-run", *words, *target)
     return "" if done.returncode == 0 else done.stdout
 
 

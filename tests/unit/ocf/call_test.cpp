@@ -145,6 +145,7 @@ void a_clone_that_can_not_work_is_refused(void**) {
     variables three = clone_of_pacemaker();
     three["OCF_RESKEY_CRM_meta_clone_max"] = "3";
     taken(check_clone(called("start", three), drbd_9));
+    taken(check_clone(called("start", three), drbd_8, true));
 }
 
 void parameters_are_checked_before_there_is_a_clone(void**) {

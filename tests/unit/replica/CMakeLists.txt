@@ -7,7 +7,7 @@ endforeach()
 lockstep_test(replica_digests SOURCES digests_test.cpp DEPENDS kernel/replica kernel/options)
 
 # One mechanism, and its neighbours as the test defines them: see lone_mechanism.hpp.
-foreach(mechanism IN ITEMS peer/keepalive peer/read_lease application/transfer_log)
+foreach(mechanism IN ITEMS peer/keepalive peer/read_lease peer/transfer_log)
   get_filename_component(name ${mechanism} NAME)
   lockstep_test(replica_${name} DEPENDS kernel/replica
     SOURCES ${name}_test.cpp ${CMAKE_SOURCE_DIR}/kernel/replica/${mechanism}.cpp)

@@ -21,7 +21,7 @@ void replica::link::send_empty(channel, volume_number, wire::command) {
 instant transfer_log::oldest_sent() const {
     return neighbours.oldest_sent;
 }
-void state_changes::drop_link(state::connection why, std::string_view) {
+void peer::drop_link(state::connection why, std::string_view) {
     neighbours.dropped = why;
 }
 

@@ -3,7 +3,7 @@
 //
 // The test replaces a neighbour by defining its function, as in
 //
-//     void state_changes::drop_link(state::connection why, std::string_view) { dropped = why; }
+//     void peer::drop_link(state::connection why, std::string_view) { dropped = why; }
 //
 // The mechanism's source is compiled into the test, and the linker prefers the test's definitions
 // to the library's (a link seam). So the engine pays for no virtual call. What a header defines
@@ -32,6 +32,7 @@ struct empty_world final : ports, link_ports {
     bool in_use(volume_number) override { return false; }
     void size_changed(volume_number, std::uint64_t) override {}
     void role_changed(state::role) override {}
+    void demote_by_force() override {}
     bool minor_is_busy(std::uint32_t) override { return false; }
     void show_minor_busy(std::uint32_t, bool) override {}
     void keep_note(const std::string&) override {}

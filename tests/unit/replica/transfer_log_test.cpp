@@ -25,7 +25,7 @@ void sent_writes::covered_by_barrier(app_request&) {
 void sent_writes::peer_lost(app_request&) {
     ++neighbours.lost;
 }
-void state_changes::drop_link(state::connection why, std::string_view) {
+void peer::drop_link(state::connection why, std::string_view) {
     neighbours.dropped = why;
 }
 
@@ -36,14 +36,14 @@ void send_three_and_acknowledge(std::uint32_t writes_of_first_epoch) {
     neighbours = {};
     std::array<app_request, 3> writes;
     lone_mechanism it;
-    it.all.epochs.add(writes[0]);
-    it.all.epochs.add(writes[1]);
-    it.all.epochs.completed(writes[0]);
-    it.all.epochs.add(writes[2]);
+    it.all.peer.transfers.add(writes[0]);
+    it.all.peer.transfers.add(writes[1]);
+    it.all.peer.transfers.completed(writes[0]);
+    it.all.peer.transfers.add(writes[2]);
     wire::barrier_ack ack;
     ack.set_size = writes_of_first_epoch;
-    it.all.epochs.barrier_acknowledged(ack);
-    it.all.epochs.give_up_peer();
+    it.all.peer.transfers.barrier_acknowledged(ack);
+    it.all.peer.transfers.give_up_peer();
 }
 
 void a_completed_write_ends_its_epoch(void**) {

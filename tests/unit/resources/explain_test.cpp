@@ -167,6 +167,8 @@ void a_primary_that_is_frozen_says_by_what(void**) {
     says(now.known, cause::primary, "record");
     now.known.trouble = "unit z: failed";
     says(now.known, cause::trouble, "unit z");
+    now.known.waits_for = reason::no_quorum;
+    says(now.known, cause::no_quorum, "record");
 }
 
 void every_cause_was_seen(void**) {

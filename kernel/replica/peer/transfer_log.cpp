@@ -1,4 +1,4 @@
-#include "kernel/replica/application/transfer_log.hpp"
+#include "kernel/replica/peer/transfer_log.hpp"
 
 #include <cstring>
 #include <utility>
@@ -31,12 +31,12 @@ void epoch::reset() {
 }
 
 // Every request can be in an epoch of its own, and one more is open.
-transfer_log::transfer_log(machinery& all, std::size_t requests)
-    : all_(all), pool_(requests + 2, all.memory.filling), put_off_(all.clock, [this] { hurry(); }) {
-}
+transfer_log::transfer_log(peer& to)
+    : peer_(to), all_(to.all), pool_(all_.memory.application_requests_max + 2, all_.memory.filling),
+      put_off_(all_.clock, [this] { hurry(); }) {}
 
 bool transfer_log::may_put_off() const {
-    return all_.peer.net.protocol == options::protocol::c && all_.peer.handshake.peer_is_lockstep();
+    return peer_.net.protocol == options::protocol::c && peer_.handshake.peer_is_lockstep();
 }
 
 epoch& transfer_log::current() {
@@ -48,7 +48,9 @@ epoch& transfer_log::current() {
         last = pool_.take();
         LOCKSTEP_CHECK(last != nullptr);
         last->number = next_number_++;
-        last->link_serial = all_.peer.link.serial;
+        last->requests.use_for(peer_.id);
+        last->flushes.use_for(peer_.id);
+        last->link_serial = peer_.link.serial;
         epochs_.push_back(*last);
         unsent_ = unsent_ == nullptr ? last : unsent_;
     }
@@ -70,13 +72,13 @@ bool transfer_log::make_room() {
 
 void transfer_log::add(app_request& write) {
     epoch* open = &current();
-    if (open->writes >= all_.peer.net.max_epoch_size) {
+    if (open->writes >= peer_.net.max_epoch_size) {
         close_current();
         open = &current();
     }
     ++open->writes;
-    write.of = open;
-    write.at[only_peer].net_done = false;
+    write.at[peer_.id].of = open;
+    write.at[peer_.id].net_done = false;
     open->requests.push_back(write);
 }
 
@@ -86,7 +88,7 @@ void transfer_log::close_current() {
         return;
     }
     last->closed = true;
-    if (all_.peer.link.up && all_.peer.link.idle(channel::data)) {
+    if (peer_.link.up && peer_.link.idle(channel::data)) {
         queue_ran_dry();
     }
 }
@@ -94,17 +96,17 @@ void transfer_log::close_current() {
 void transfer_log::hurry() {
     close_current();
     epoch* last = epochs_.back();
-    if (last == nullptr || !last->closed || last->hurried || !all_.peer.link.up ||
-        last->link_serial != all_.peer.link.serial || !all_.peer.handshake.peer_is_lockstep()) {
+    if (last == nullptr || !last->closed || last->hurried || !peer_.link.up ||
+        last->link_serial != peer_.link.serial || !peer_.handshake.peer_is_lockstep()) {
         return;
     }
     last->hurried = true;
     send_barriers(nullptr);
-    all_.peer.link.send_empty(channel::data, 0, wire::command::unplug_remote);
+    peer_.link.send_empty(channel::data, 0, wire::command::unplug_remote);
 }
 
 void transfer_log::completed(app_request& write) {
-    if (write.of != nullptr && write.of == epochs_.back()) {
+    if (write.at[peer_.id].of != nullptr && write.at[peer_.id].of == epochs_.back()) {
         close_current();
     }
 }
@@ -112,10 +114,10 @@ void transfer_log::completed(app_request& write) {
 // The in-kernel DRBD never acknowledges that epoch: the write needs a later one, which counts for
 // both.
 void transfer_log::lost_conflict(app_request& write) {
-    epoch& spoiled = *std::exchange(write.of, nullptr);
+    epoch& spoiled = *std::exchange(write.at[peer_.id].of, nullptr);
     spoiled.conflicted = true;
     spoiled.requests.remove(write);
-    if (&spoiled == epochs_.back() && !all_.peer.handshake.peer_is_lockstep()) {
+    if (&spoiled == epochs_.back() && !peer_.handshake.peer_is_lockstep()) {
         spoiled.closed = true; // its barrier goes before the next write
     }
 }
@@ -139,7 +141,7 @@ void transfer_log::join_conflicted() {
 void transfer_log::send_barriers(const epoch* before) {
     // One for a connection that is gone is sent again, or given up.
     while (unsent_ != nullptr && unsent_ != before && unsent_->closed &&
-           unsent_->link_serial == all_.peer.link.serial) {
+           unsent_->link_serial == peer_.link.serial) {
         epoch& due = *unsent_;
         // Sending may drop the link, and all epochs with it.
         unsent_ = epochs_.after(due);
@@ -147,7 +149,7 @@ void transfer_log::send_barriers(const epoch* before) {
         wire::barrier barrier;
         // The number is opaque to the peer; ours is little-endian everywhere.
         store_little(barrier.number.data(), due.number);
-        all_.peer.link.send(channel::data, 0, wire::command::barrier, barrier);
+        peer_.link.send(channel::data, 0, wire::command::barrier, barrier);
     }
     if (unsent_ == nullptr || !unsent_->closed) {
         put_off_.cancel();
@@ -159,7 +161,7 @@ void transfer_log::send_due_barriers(const epoch& before) {
 }
 
 void transfer_log::queue_ran_dry() {
-    if (!all_.peer.link.up || !all_.peer.is_connected()) {
+    if (!peer_.link.up || !peer_.is_connected()) {
         return;
     }
     if (!may_put_off()) {
@@ -208,17 +210,17 @@ void transfer_log::link_lost() {
 // protocols A and B the Primary goes on then, and its next flush says that some may be lost.)
 void transfer_log::note_unflushed(epoch& which) {
     const auto counts = [this](const volume& target) {
-        return all_.peer.net.protocol == options::protocol::c ||
+        return peer_.net.protocol == options::protocol::c ||
                target.has_disk(state::disk::up_to_date);
     };
     for (app_request* write = which.requests.front(); write != nullptr;
          write = which.requests.after(*write)) {
         volume& target = *write->target;
-        target.at_peer.left_unflushed |= write->completed && !write->kept && counts(target);
+        peer_.of(target).left_unflushed |= write->completed && !write->kept && counts(target);
     }
     if (which.covers_earlier) {
         for (auto& [number, each] : all_.volumes) {
-            each->at_peer.left_unflushed |= counts(*each);
+            peer_.of(*each).left_unflushed |= counts(*each);
         }
     }
 }
@@ -234,7 +236,7 @@ void transfer_log::barrier_acknowledged(const wire::barrier_ack& ack) {
     }
     if (oldest == nullptr || !oldest->barrier_sent || oldest->number != number ||
         oldest->writes - oldest->confirmed != ack.set_size) {
-        all_.states.drop_link(
+        peer_.drop_link(
             state::connection::protocol_error,
             fmt::format("BARRIER_ACK {} for {} writes does not fit barrier {} for {} writes",
                         number, ack.set_size, oldest != nullptr ? oldest->number : 0,
@@ -242,17 +244,17 @@ void transfer_log::barrier_acknowledged(const wire::barrier_ack& ack) {
         return;
     }
     retire(*oldest);
-    all_.peer.acks.send_noted();
+    peer_.acks.send_noted();
 }
 
 void transfer_log::retire(epoch& which) {
     while (app_request* write = which.requests.pop_front()) {
-        write->of = nullptr;
-        all_.peer.acks.note_stable(*write);
-        all_.peer.sent.covered_by_barrier(*write);
+        write->at[peer_.id].of = nullptr;
+        peer_.acks.note_stable(*write);
+        peer_.sent.covered_by_barrier(*write);
     }
     while (app_request* flush = which.flushes.pop_front()) {
-        all_.peer.sent.flush_reached_peer(*flush, true);
+        peer_.sent.flush_reached_peer(*flush, true);
     }
     end_waits(which);
     epochs_.remove(which);
@@ -266,11 +268,11 @@ void transfer_log::give_up_peer() {
     unsent_ = nullptr;
     while (epoch* oldest = epochs_.pop_front()) {
         while (app_request* write = oldest->requests.pop_front()) {
-            write->of = nullptr;
-            all_.peer.sent.peer_lost(*write);
+            write->at[peer_.id].of = nullptr;
+            peer_.sent.peer_lost(*write);
         }
         while (app_request* flush = oldest->flushes.pop_front()) {
-            all_.peer.sent.flush_reached_peer(*flush, false);
+            peer_.sent.flush_reached_peer(*flush, false);
         }
         pool_.give_back(*oldest);
     }
@@ -284,7 +286,7 @@ void transfer_log::give_up_peer_of(volume& target) {
         for (app_request* write = each->requests.front(); write != nullptr;) {
             app_request* following = each->requests.after(*write);
             if (write->target == &target) {
-                all_.peer.sent.peer_will_not_answer(*write);
+                peer_.sent.peer_will_not_answer(*write);
             }
             write = following;
         }
@@ -304,11 +306,11 @@ void transfer_log::leave_to_resync(volume& target) {
     };
     for (epoch* each = epochs_.front(); each != nullptr; each = epochs_.after(*each)) {
         take_out(each->requests, [this](app_request& write) {
-            write.of = nullptr;
-            all_.peer.sent.peer_lost(write);
+            write.at[peer_.id].of = nullptr;
+            peer_.sent.peer_lost(write);
         });
         take_out(each->flushes,
-                 [this](app_request& flush) { all_.peer.sent.flush_reached_peer(flush, false); });
+                 [this](app_request& flush) { peer_.sent.flush_reached_peer(flush, false); });
     }
     write_conflicts::give_up_postponed(target);
 }
@@ -317,14 +319,13 @@ void transfer_log::mark_what_peer_lacks() {
     for (epoch* each = epochs_.front(); each != nullptr; each = epochs_.after(*each)) {
         for (app_request* write = each->requests.front(); write != nullptr;
              write = each->requests.after(*write)) {
-            all_.peer.sent.mark_if_peer_lacks(*write);
+            peer_.sent.mark_if_peer_lacks(*write);
         }
     }
 }
 
 bool transfer_log::owes_peer(const volume& target) const {
-    for (epoch* each = epochs_.front();
-         each != nullptr && each->link_serial != all_.peer.link.serial;
+    for (epoch* each = epochs_.front(); each != nullptr && each->link_serial != peer_.link.serial;
          each = epochs_.after(*each)) {
         for (app_request* write = each->requests.front(); write != nullptr;
              write = each->requests.after(*write)) {
@@ -339,43 +340,43 @@ bool transfer_log::owes_peer(const volume& target) const {
 void transfer_log::send_again() {
     // Each volume that is connected may ask for it: the peer answers for what it gets once.
     epoch* first = epochs_.front();
-    if (first == nullptr || first->link_serial == all_.peer.link.serial) {
+    if (first == nullptr || first->link_serial == peer_.link.serial) {
         return;
     }
     // Taken out first: sending puts them into new epochs.
     intrusive_list<epoch, in_log> old;
     old.append(epochs_);
-    intrusive_list<app_request, in_waiting> flushes;
-    writes received;
+    request_list flushes(peer_.id);
+    request_list received(peer_.id);
     unsent_ = nullptr;
     bool some_lost = false;
     bool some_completed = false;
     while (epoch* oldest = old.pop_front()) {
         while (app_request* write = oldest->requests.pop_front()) {
-            write->of = nullptr;
+            write->at[peer_.id].of = nullptr;
             if (write_path::may_be_lost(*write)) {
                 some_lost = true;
                 write->target->writes_lost = true;
             }
-            if (all_.peer.sent.peer_has(*write)) {
-                write->target->at_peer.may_cache = true;
+            if (peer_.sent.peer_has(*write)) {
+                peer_.of(*write->target).may_cache = true;
                 received.push_back(*write);
             } else {
                 some_completed |= write->completed && write->kept;
-                all_.peer.sent.send_again(*write);
+                peer_.sent.send_again(*write);
             }
         }
         while (app_request* flush = oldest->flushes.pop_front()) {
-            if (flush->target->at_peer.lacks_it()) {
-                all_.peer.sent.flush_reached_peer(*flush, false);
+            if (peer_.of(*flush->target).lacks_it()) {
+                peer_.sent.flush_reached_peer(*flush, false);
                 continue;
             }
             if (some_lost) {
                 flush->target->writes_lost = false; // this one tells
-                all_.peer.sent.flush_reached_peer(*flush, false);
-            } else if (flush->target->at_peer.state.peer_disk < state::disk::inconsistent) {
+                peer_.sent.flush_reached_peer(*flush, false);
+            } else if (peer_.of(*flush->target).state.peer_disk < state::disk::inconsistent) {
                 // Nothing flushes the disk that it had, which counts until somebody says otherwise.
-                all_.peer.sent.flush_reached_peer(*flush, false);
+                peer_.sent.flush_reached_peer(*flush, false);
             } else {
                 flushes.push_back(*flush);
             }
@@ -387,12 +388,12 @@ void transfer_log::send_again() {
         close_current(); // as their completion did the first time
     }
     while (app_request* write = received.pop_front()) {
-        all_.peer.sent.covered_by_barrier(*write); // nothing would tell when it is flushed
+        peer_.sent.covered_by_barrier(*write); // nothing would tell when it is flushed
     }
     all_.writes.gate_moved();
     while (app_request* flush = flushes.pop_front()) {
         if (!wait_for_all(*flush)) {
-            all_.peer.sent.flush_reached_peer(*flush, true);
+            peer_.sent.flush_reached_peer(*flush, true);
         }
     }
 }
@@ -401,14 +402,14 @@ void transfer_log::send_again() {
 // are gone. An empty write comes behind it on that node, and ends a new epoch: flushes wait for
 // that one. (The in-kernel DRBD, which has nothing of the kind, is not asked.)
 void transfer_log::send_empty_writes() {
-    writes none;
+    request_list none(peer_.id);
     send_empty_writes(none);
 }
 
-void transfer_log::send_empty_writes(writes& received) {
+void transfer_log::send_empty_writes(request_list& received) {
     for (auto& [number, each] : all_.volumes) {
-        if (!std::exchange(each->at_peer.may_cache, false) || !all_.peer.link.up ||
-            !sends_data(each->at_peer.state) || !all_.peer.handshake.peer_is_lockstep()) {
+        if (!std::exchange(peer_.of(*each).may_cache, false) || !peer_.link.up ||
+            !sends_data(peer_.of(*each).state) || !peer_.handshake.peer_is_lockstep()) {
             continue;
         }
         epoch& open = current();
@@ -419,17 +420,16 @@ void transfer_log::send_empty_writes(writes& received) {
             app_request* following = received.after(*write);
             if (write->target == each.get()) {
                 received.remove(*write);
-                write->of = &open;
-                write->at[only_peer].sent_at = all_.now();
+                write->at[peer_.id].of = &open;
+                write->at[peer_.id].sent_at = all_.now();
                 open.requests.push_back(*write);
             }
             write = following;
         }
         wire::data_header head;
-        head.sequence = ++each->at_peer.sequence;
-        all_.peer.link.send_data(number, wire::command::data, head,
-                                 digest_of(all_.peer.handshake.integrity_algorithm(), {}), nullptr,
-                                 0, {});
+        head.sequence = ++peer_.of(*each).sequence;
+        peer_.link.send_data(number, wire::command::data, head,
+                             digest_of(peer_.handshake.integrity_algorithm(), {}), nullptr, 0, {});
         close_current();
     }
 }
@@ -443,9 +443,9 @@ instant transfer_log::oldest_sent() const {
     for (epoch* each = epochs_.front(); each != nullptr; each = epochs_.after(*each)) {
         for (app_request* write = each->requests.front(); write != nullptr;
              write = each->requests.after(*write)) {
-            if (write->at[only_peer].net == net_part::sent ||
-                write->at[only_peer].net == net_part::acknowledged) {
-                return write->at[only_peer].sent_at;
+            if (write->at[peer_.id].net == net_part::sent ||
+                write->at[peer_.id].net == net_part::acknowledged) {
+                return write->at[peer_.id].sent_at;
             }
         }
     }

@@ -26,9 +26,36 @@
 namespace lockstep::replica {
 
 class machinery;
+class peer;
 struct volume;
 
 struct in_log {};
+
+// Requests, linked by their halves for one peer.
+class request_list {
+public:
+    explicit request_list(peer_id of = only_peer) : id_(of) {}
+    void use_for(peer_id id) { id_ = id; }
+
+    bool empty() const { return halves_.empty(); }
+    app_request* front() const { return request_of(halves_.front()); }
+    app_request* after(app_request& item) const { return request_of(halves_.after(item.at[id_])); }
+    app_request* pop_front() { return request_of(halves_.pop_front()); }
+    void push_back(app_request& item) {
+        item.at[id_].request = &item;
+        halves_.push_back(item.at[id_]);
+    }
+    void remove(app_request& item) { halves_.remove(item.at[id_]); }
+    void append(request_list& other) { halves_.append(other.halves_); }
+
+private:
+    static app_request* request_of(peer_half* half) {
+        return half != nullptr ? half->request : nullptr;
+    }
+
+    intrusive_list<peer_half, in_epoch> halves_;
+    peer_id id_;
+};
 
 struct epoch : list_hook<in_log> {
     std::uint32_t number = 0;
@@ -40,9 +67,9 @@ struct epoch : list_hook<in_log> {
     bool hurried = false;    // the peer was asked not to put off its flush
     bool conflicted = false; // a write lost against the other Primary: may never be acknowledged
     bool covers_earlier = false; // an empty write is in it: see transfer_log::send_empty_writes()
-    intrusive_list<app_request, in_epoch> requests;
+    request_list requests;
     // Flushes that wait for this epoch's BARRIER_ACK.
-    intrusive_list<app_request, in_waiting> flushes;
+    request_list flushes;
     // Likewise; or for the link to be lost.
     std::vector<std::function<void()>> waiting;
 
@@ -51,7 +78,7 @@ struct epoch : list_hook<in_log> {
 
 class transfer_log {
 public:
-    transfer_log(machinery& all, std::size_t requests);
+    explicit transfer_log(peer& to);
 
     // False: a write has to wait, and is woken when there is some. One that begins again leaves
     // its epoch behind, so there may be more of these than requests.
@@ -103,10 +130,8 @@ public:
     std::uint32_t epochs_open() const { return static_cast<std::uint32_t>(epochs_.size()); }
 
 private:
-    using writes = intrusive_list<app_request, in_epoch>;
-
     // `received`: what of that is still known; it ends with the new epochs.
-    void send_empty_writes(writes& received);
+    void send_empty_writes(request_list& received);
     epoch& current();
     void send_barriers(const epoch* before);
     bool may_put_off() const;
@@ -115,6 +140,7 @@ private:
     void end_waits(epoch& which);
     void note_unflushed(epoch& which);
 
+    peer& peer_;
     machinery& all_;
     object_pool<epoch> pool_;
     intrusive_list<epoch, in_log> epochs_;

@@ -1,0 +1,214 @@
+// What is done differently for a resource with several connections: by the commands of DRBD 9.
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "agent/config/local_address.hpp"
+#include "agent/drbdadm/actions.hpp"
+#include "agent/drbdadm/exit_code.hpp"
+#include "agent/drbdadm/mesh_peers.hpp"
+
+namespace lockstep::drbdadm {
+
+namespace {
+
+// Empty if it names none of them.
+std::vector<mesh_peer> meant_peers(const session& run, const config::resource& owner) {
+    std::vector<mesh_peer> all = peers_of(owner);
+    std::erase_if(all, [&run](const mesh_peer& each) {
+        return run.request.peer && each.name != run.request.peer &&
+               each.node_id != run.request.peer;
+    });
+    return all;
+}
+
+command_words for_peer(const session& run, std::string_view verb, const config::resource& owner,
+                       command_words arguments, const config::option_list& options = {}) {
+    arguments.insert(arguments.begin(), owner.name);
+    return run.backend.numbered(verb, arguments, options);
+}
+
+command_words new_peer(const session& run, const config::resource& owner, const mesh_peer& peer) {
+    return for_peer(run, "new-peer", owner, {peer.node_id, "--_name=" + peer.name},
+                    connection_options(owner, peer));
+}
+
+command_words for_path(const session& run, std::string_view verb, const config::resource& owner,
+                       const mesh_peer& peer) {
+    return for_peer(
+        run, verb, owner,
+        {peer.node_id, peer.ours->address->setup_text(), peer.theirs->address->setup_text()});
+}
+
+bool has_same_path(const mesh_peer& wanted, const config::connection& running) {
+    const auto is_same = [](const config::socket_address& one,
+                            const config::socket_address& other) {
+        return config::same_address(one, other) && one.port == other.port;
+    };
+    return running.ends.size() == 2 && is_same(*wanted.ours->address, *running.ends[0].address) &&
+           is_same(*wanted.theirs->address, *running.ends[1].address);
+}
+
+void plan_peer(const session& run, const config::resource& owner, const mesh_peer& peer,
+               const config::connection* running, std::vector<mesh_step>& into) {
+    if (running != nullptr && !has_same_path(peer, *running)) {
+        into.push_back({stage::prerequisite, for_peer(run, "del-peer", owner, {peer.node_id})});
+        running = nullptr;
+    }
+    if (running == nullptr) {
+        into.push_back({stage::disk_prerequisite, new_peer(run, owner, peer)});
+        into.push_back({stage::disk_prerequisite, for_path(run, "new-path", owner, peer)});
+    } else if (const auto wanted = connection_options(owner, peer);
+               !same_options(options::object::connection, wanted, running->net_options)) {
+        into.push_back(
+            {stage::net_prerequisite,
+             for_peer(run, "net-options", owner, {peer.node_id, "--set-defaults"}, wanted)});
+    }
+    for (const config::volume& row : owner.me->volumes) {
+        const config::option_list wanted = peer_device_options(row, peer);
+        if (!same_options(options::object::peer_device, wanted,
+                          running != nullptr ? volume_options(*running, row.number)
+                                             : config::option_list{})) {
+            into.push_back(
+                {stage::disk_prerequisite,
+                 for_peer(run, "peer-device-options", owner,
+                          {peer.node_id, std::to_string(row.number), "--set-defaults"}, wanted)});
+        }
+    }
+    if (running == nullptr || running->is_standalone) {
+        into.push_back({stage::net, for_peer(run, "connect", owner, {peer.node_id})});
+    }
+}
+
+// Of the metadata if the resource does not run.
+int print_generations(const session& run, const command& what, const subject& on,
+                      const mesh_peer& peer) {
+    run_request request;
+    request.words =
+        for_peer(run, what.name, *on.owner, {peer.node_id, std::to_string(on.row->number)});
+    request.standard_error = output::hide;
+    request.reports_failure = false;
+    if (const int code = run.runner.run(request).code; code == 0 || on.row->diskless()) {
+        return code;
+    }
+    command_words words = run.backend.meta(what.name, *on.row);
+    words.push_back("--node-id=" + peer.node_id);
+    return call(run, *on.owner, words, patience::extended);
+}
+
+int perform_for_peer(const session& run, const command& what, const subject& on,
+                     const mesh_peer& peer) {
+    const config::resource& owner = *on.owner;
+    if (what.name.ends_with("-gi")) {
+        return print_generations(run, what, on, peer);
+    }
+    command_words words = for_peer(run, what.name, owner, {peer.node_id});
+    if (what.name == "new-peer") {
+        words = new_peer(run, owner, peer);
+    } else if (what.name.ends_with("-path")) {
+        words = for_path(run, what.name, owner, peer);
+    } else if (what.each_volume && what.name != "cstate") {
+        words.push_back(std::to_string(on.row->number));
+    }
+    run.backend.add_passed(words);
+    return call(run, owner, words, patience::medium);
+}
+
+// Who says `connect` means those that need it.
+bool is_connecting(const session& run, const config::resource& owner, const mesh_peer& peer) {
+    if (run.dry() || !run.request.passed.empty()) {
+        return false;
+    }
+    run_request request;
+    request.words = for_peer(run, "cstate", owner, {peer.node_id});
+    request.standard_output = output::capture;
+    request.standard_error = output::hide;
+    request.reports_failure = false;
+    request.is_query = true;
+    return run.runner.run(request).captured_output.starts_with("Connect");
+}
+
+bool is_for_each_peer(const command& what) {
+    constexpr std::array names{"connect",  "disconnect", "net-options", "cstate",
+                               "verify",   "pause-sync", "resume-sync", "invalidate-remote",
+                               "get-gi",   "show-gi",    "new-peer",    "del-peer",
+                               "new-path", "del-path"};
+    return std::ranges::any_of(names, [&what](std::string_view each) { return each == what.name; });
+}
+
+} // namespace
+
+std::vector<mesh_step> plan_peers(const session& run, const config::resource& owner,
+                                  const config::resource* running) {
+    static const std::vector<config::connection> none;
+    const auto& connections = running != nullptr ? running->connections : none;
+    std::vector<mesh_step> steps;
+    for (const config::connection& each : connections) {
+        if (std::ranges::count(peers_of(owner), each.peer_node_id, &mesh_peer::node_id) == 0) {
+            steps.push_back(
+                {stage::prerequisite, for_peer(run, "del-peer", owner, {each.peer_node_id})});
+        }
+    }
+    for (const mesh_peer& each : peers_of(owner)) {
+        const auto found =
+            std::ranges::find(connections, each.node_id, &config::connection::peer_node_id);
+        plan_peer(run, owner, each, found != connections.end() ? &*found : nullptr, steps);
+    }
+    return steps;
+}
+
+int forget_peer(const session& run, const subject& on) {
+    if (!on.owner->is_mesh() || !run.request.peer) {
+        fmt::print(
+            stderr,
+            "{}: forget-peer takes RESOURCE:NODE-ID, of a resource with three hosts or more\n",
+            run.request.program);
+        return exit_usage;
+    }
+    const auto named = meant_peers(run, *on.owner);
+    return call(run, *on.owner,
+                for_peer(run, "forget-peer", *on.owner,
+                         {named.empty() ? *run.request.peer : named.front().node_id}),
+                patience::medium);
+}
+
+std::optional<int> perform_in_mesh(session& run, const command& what, const subject& on) {
+    const config::resource& owner = *on.owner;
+    const bool is_later_volume =
+        on.row != nullptr && on.row != &owner.me->volumes.front() && !run.single_volume;
+    if (what.action == action::up || what.action == action::syncer) {
+        return is_later_volume ? 0 : perform_adjust(run, on);
+    }
+    if (is_later_volume && (what.name == "role" || what.name == "cstate")) {
+        return 0;
+    }
+    if (what.name == "role") {
+        return call(run, owner, run.backend.setup("role", owner));
+    }
+    if (what.action == action::create_md && on.row != nullptr && on.row->diskless()) {
+        return 0;
+    }
+    const auto peers = meant_peers(run, owner);
+    if (run.request.peer && what.action != action::forget_peer &&
+        (peers.empty() || !is_for_each_peer(what))) {
+        fmt::print(stderr, "{}: {}\n", run.request.program,
+                   peers.empty() ? fmt::format("{} has no connection to {} on this host",
+                                               owner.name, *run.request.peer)
+                                 : fmt::format("{} is for all peers: leave out ':{}'", what.name,
+                                               *run.request.peer));
+        return exit_usage;
+    }
+    if (!is_for_each_peer(what)) {
+        return std::nullopt;
+    }
+    int worst = 0;
+    for (const mesh_peer& each : peers) {
+        if (what.action != action::connect || run.request.peer ||
+            !is_connecting(run, owner, each)) {
+            worst = std::max(worst, perform_for_peer(run, what, on, each));
+        }
+    }
+    return worst;
+}
+
+} // namespace lockstep::drbdadm

@@ -1,0 +1,246 @@
+#include "daemon/arbiter/mesh_arbiter.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace lockstep::arbiter {
+
+constexpr instant mesh_command_again_after = 1'000'000'000;
+
+mesh_arbiter::mesh_arbiter(resource_settings settings, resource_ports& ports)
+    : settings_(std::move(settings)), ports_(ports), has_parted_(settings_.link_dropped) {}
+
+void mesh_arbiter::engine(const engine_facts& now) {
+    const bool is_same = engine_ && now.running && engine_->started == now.started;
+    if (!is_same || engine_->primary != now.primary) {
+        // One without a quorum may have demoted itself; and the daemon before this one may have
+        // told it to.
+        demoted_by_hand_ = is_same && engine_->primary && !engine_->lacks_quorum &&
+                           !is_before(demoting_until_) && settings_.automatic &&
+                           !is_before(now.started + 2 * mesh_command_again_after);
+        promoting_until_ = demoting_until_ = 0;
+    }
+    engine_ = now;
+    look();
+}
+
+void mesh_arbiter::record_committed() {
+    proposed_ = false;
+    look();
+}
+
+void mesh_arbiter::view_moved() {
+    proposed_ = false;
+    look();
+}
+
+void mesh_arbiter::judged(bool accepted) {
+    proposed_ = accepted;
+    look();
+}
+
+void mesh_arbiter::promoted(bool done) {
+    commanded_ = false;
+    if (!done) {
+        refused_until_ = ports_.now() + mesh_command_again_after;
+    } else if (engine_ && !engine_->primary) {
+        promoting_until_ = ports_.now() + settings_.outdate_limit;
+    }
+    look();
+}
+
+void mesh_arbiter::timer() {
+    look();
+}
+
+void mesh_arbiter::want_primary(bool wanted, bool by_hand) {
+    wanted_ = wanted;
+    wanted_by_hand_ = by_hand;
+    look();
+}
+
+void mesh_arbiter::steps_down(bool begun) {
+    demoting_until_ = begun ? never : 0;
+    look();
+}
+
+void mesh_arbiter::demoted() {
+    demoting_until_ = std::min(demoting_until_, ports_.now() + settings_.outdate_limit);
+    look();
+}
+
+void mesh_arbiter::link_dropped() {
+    linking_until_ = ports_.now() + mesh_command_again_after;
+    look();
+}
+
+void mesh_arbiter::abandon() {
+    if (engine_ && engine_->primary && engine_->lacks_quorum) {
+        demote_with_errors();
+    }
+}
+
+void mesh_arbiter::part(bool wanted) {
+    parting_ = wanted;
+    look();
+}
+
+void mesh_arbiter::configure(const resource_settings& settings) {
+    settings_ = settings;
+    look();
+}
+
+void mesh_arbiter::look() {
+    waits_for_ = next_step();
+    instant next = never;
+    for (const instant each :
+         {promoting_until_, demoting_until_, linking_until_, refused_until_, joined_until_}) {
+        next = is_before(each) ? std::min(next, each) : next;
+    }
+    ports_.set_timer(next);
+}
+
+role_arbiter::reason mesh_arbiter::next_step() {
+    if (!engine_) {
+        return reason::no_engine;
+    }
+    keep_links();
+    const resource_record* const record = ports_.record();
+    if (record == nullptr || proposed_) {
+        return record == nullptr ? reason::no_majority : reason::commit;
+    }
+    const bool holds = record->primary == settings_.self;
+    if (!record->removed && (engine_->superseded || (record->primary && !holds))) {
+        abandon();
+    }
+    for (const std::optional<change>& due : {change_of_set(*record), change_of_primary(*record)}) {
+        if (due && changed(*record, *due, {settings_.self, ports_.members()})) {
+            if (std::holds_alternative<join_by_quorum>(*due)) {
+                joined_until_ = ports_.now() + mesh_command_again_after;
+            }
+            proposed_ = ports_.propose(*due);
+            return reason::commit;
+        }
+    }
+    if (engine_->primary) {
+        if (engine_->lacks_quorum) {
+            return reason::no_quorum;
+        }
+        return holds                                      ? reason::nothing
+               : record->in_sync.contains(settings_.self) ? reason::other_primary
+                                                          : reason::not_in_sync;
+    }
+    demoted_by_hand_ = false; // the record has it by now
+    if (const reason why = obstacle(*record); why != reason::nothing) {
+        return why;
+    }
+    if (!is_before(promoting_until_) && !std::exchange(commanded_, true)) {
+        ports_.command(engine_command::promote);
+    }
+    return reason::promotion;
+}
+
+// Links that stand alone by the wish of a person, or by a split brain, stay so.
+void mesh_arbiter::keep_links() {
+    const bool is_demoted_first = engine_->primary && (parting_ || engine_->superseded);
+    if (!engine_->running || is_demoted_first || commanded_ || is_before(linking_until_)) {
+        return;
+    }
+    const bool is_due =
+        parting_ ? !engine_->stands_alone
+                 : engine_->mesh.was_superseded ||
+                       (has_parted_ && engine_->mesh.some_stand_alone && !engine_->split_brain);
+    if (const bool is_ours = parting_ || is_due; std::exchange(has_parted_, is_ours) != is_ours) {
+        ports_.keep_dropped(is_ours);
+    }
+    if (is_due) {
+        linking_until_ = parting_ ? never : ports_.now() + mesh_command_again_after;
+        ports_.command(parting_ ? engine_command::disconnect : engine_command::connect);
+    }
+}
+
+void mesh_arbiter::demote_with_errors() {
+    if (!is_before(demoting_until_)) {
+        demoting_until_ = never;
+        ports_.command(engine_command::demote_with_errors);
+    }
+}
+
+role_arbiter::reason mesh_arbiter::obstacle(const resource_record& record) const {
+    if (!engine_->running) {
+        return reason::no_engine;
+    }
+    if (engine_->lacks_quorum) {
+        return reason::no_quorum;
+    }
+    if (!wanted_) {
+        return record.in_sync.empty() ? reason::not_in_sync : reason::not_wanted;
+    }
+    if (record.primary && record.primary != settings_.self &&
+        ports_.members().contains(*record.primary)) {
+        return reason::other_primary;
+    }
+    if (engine_->peer_primary) {
+        return reason::link_shows_primary;
+    }
+    if (!record.in_sync.contains(settings_.self)) {
+        return reason::not_in_sync;
+    }
+    if (!engine_->up_to_date) {
+        return reason::disk;
+    }
+    return is_before(refused_until_) ? reason::promotion : reason::nothing;
+}
+
+// Only a Primary that can write leaves anybody behind.
+std::optional<change> mesh_arbiter::change_of_set(const resource_record& record) const {
+    if (!engine_->running || engine_->lacks_quorum) {
+        return std::nullopt;
+    }
+    if (record.in_sync.empty()) {
+        return engine_->primary && engine_->up_to_date
+                   ? std::optional<change>(found_set{settings_.self})
+                   : std::nullopt;
+    }
+    node_set good;
+    if (engine_->up_to_date) {
+        good.insert(settings_.self);
+    }
+    for (const mesh_host& each : settings_.mesh) {
+        if (each.node != 0 && (engine_->mesh.up_to_date & each.bit) != 0) {
+            good.insert(each.node);
+        }
+    }
+    for (const node_id each : good) {
+        if (changed(record, join_set{each}, {settings_.self, ports_.members()})) {
+            return join_set{each};
+        }
+    }
+    // A Primary may have left this node out, and have lost its quorum before it wrote anything.
+    if (engine_->up_to_date && !engine_->peer_primary && !record.in_sync.contains(settings_.self) &&
+        !is_before(joined_until_)) {
+        return join_by_quorum{};
+    }
+    const auto is_good = [&good](node_id node) { return good.contains(node); };
+    const auto behind = std::ranges::find_if_not(record.in_sync, is_good);
+    if (engine_->primary && record.primary == settings_.self && behind != record.in_sync.end() &&
+        std::ranges::any_of(record.in_sync, is_good)) {
+        return leave_set{*behind};
+    }
+    return std::nullopt;
+}
+
+std::optional<change> mesh_arbiter::change_of_primary(const resource_record& record) const {
+    const bool holds = record.primary == settings_.self;
+    const bool is_fit =
+        engine_->primary ? holds || !engine_->lacks_quorum : obstacle(record) == reason::nothing;
+    if (is_fit && !holds) {
+        return claim{false, !wanted_ || wanted_by_hand_};
+    }
+    if (!is_fit && holds && !commanded_ && !is_before(promoting_until_)) {
+        return resign{demoted_by_hand_};
+    }
+    return std::nullopt;
+}
+
+} // namespace lockstep::arbiter

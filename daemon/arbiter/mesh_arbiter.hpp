@@ -1,0 +1,65 @@
+// A resource with more than two hosts, as the daemon of one of them sees to it. Sans I/O.
+//
+// Its engines keep the data safe by their own quorum, and no write waits for the record. That
+// follows what they say, and decides which node the daemons promote and where services run: a
+// node needs the consent of both.
+#pragma once
+
+#include <optional>
+
+#include "daemon/arbiter/role_arbiter.hpp"
+
+namespace lockstep::arbiter {
+
+class mesh_arbiter final : public role_arbiter {
+public:
+    mesh_arbiter(resource_settings settings, resource_ports& ports);
+
+    void engine(const engine_facts& now) override;
+    void record_committed() override;
+    void view_moved() override;
+    void judged(bool accepted) override;
+    void promoted(bool done) override;
+    void timer() override;
+    void want_primary(bool wanted, bool by_hand) override;
+    void steps_down(bool begun) override;
+    void demoted() override;
+    void link_dropped() override;
+    void abandon() override;
+    void part(bool wanted) override;
+    void configure(const resource_settings& settings) override;
+
+    reason waits_for() const override { return waits_for_; }
+    bool is_promoting() const override { return commanded_; }
+    bool may_follow_peer() const override { return false; }
+
+private:
+    void look();
+    reason next_step();
+    void keep_links();
+    void demote_with_errors();
+    reason obstacle(const resource_record& record) const;
+    std::optional<change> change_of_set(const resource_record& record) const;
+    std::optional<change> change_of_primary(const resource_record& record) const;
+    bool is_before(instant limit) const { return ports_.now() < limit; }
+
+    resource_settings settings_;
+    resource_ports& ports_;
+    std::optional<engine_facts> engine_;
+    bool proposed_ = false; // and not judged, or not committed yet
+    bool wanted_ = false;
+    bool wanted_by_hand_ = false;
+    bool demoted_by_hand_ = false;
+    bool commanded_ = false; // to promote, and promoted() comes
+    bool parting_ = false;
+    bool has_parted_; // and is to connect again
+    // Until then the engine's word of a command is waited for.
+    instant promoting_until_ = 0;
+    instant demoting_until_ = 0;
+    instant linking_until_ = 0;
+    instant joined_until_ = 0;  // a Primary that is out of our sight may know better
+    instant refused_until_ = 0; // a promotion has failed: another node may claim meanwhile
+    reason waits_for_ = reason::no_engine;
+};
+
+} // namespace lockstep::arbiter

@@ -1,0 +1,15 @@
+// What an administrator can ask for a disk of a mesh.
+#pragma once
+
+#include "kernel/replica/mesh/facts.hpp"
+
+namespace lockstep::replica::mesh {
+
+// Not the last one that a Primary has, nor one that its own quorum needs.
+outcome may_detach(const volume& target);
+void outdate(volume& target, const on_outcome& done);
+void invalidate(volume& target, const on_outcome& done);
+void new_current_uuid(volume& target, bool clear_bitmap, const on_outcome& done);
+void resume_io(machinery& all);
+
+} // namespace lockstep::replica::mesh

@@ -1,0 +1,223 @@
+#include "kernel/replica/mesh/election.hpp"
+
+#include "kernel/replica/mesh/follower.hpp"
+#include "kernel/replica/mesh/mesh.hpp"
+#include "kernel/replica/mesh/standing.hpp"
+#include "kernel/replica/mesh/terms.hpp"
+
+namespace lockstep::replica::mesh {
+
+using state::verdict;
+
+static void back_nobody(machinery& all) {
+    for (auto& [number, each] : all.volumes) {
+        leave_roster(*each);
+    }
+    all.mesh->claim = all.mesh->backed = 0;
+    all.mesh->leader = nullptr;
+    look_again(all);
+}
+
+void choose_leader(machinery& all) {
+    resource_facts& own = *all.mesh;
+    if (own.leader != nullptr &&
+        (!own.leader->mesh.heard || own.leader->mesh.heard->claim != own.backed)) {
+        back_nobody(all);
+    }
+    for (peer* each : all.peers) {
+        if (own.backed == 0 && !is_primary(all) && each->mesh.heard &&
+            each->mesh.heard->claim != 0) {
+            own.leader = each;
+            own.backed = each->mesh.heard->claim;
+            look_again(all);
+        }
+    }
+}
+
+void finish_when_stored(machinery& all, on_outcome done) {
+    all.mesh->commands.emplace_back([&all, done = std::move(done)] {
+        if (all.mesh->is_due ||
+            any_volume(all, [](const volume& each) { return !each.mesh.told_is_current; })) {
+            return false;
+        }
+        all.defer([done] { done({}); });
+        return true;
+    });
+    look_again(all);
+}
+
+static bool reaches_data(const volume& target) {
+    return target.has_disk(disk::up_to_date) ||
+           any_neighbour(target, [&](const peer_volume&, const report& said) {
+               return disk_of(said) == disk::up_to_date && !is_overtaken(target, said);
+           });
+}
+
+static void force_disks(machinery& all) {
+    for (auto& [number, each] : all.volumes) {
+        if (each->has_disk() && !reaches_data(*each)) {
+            all.log(log_level::warning, *each, "Forced to consider local data as UpToDate!");
+            declare_good(*each);
+            each->mesh.office.served = 0;
+        }
+    }
+}
+
+void promote(machinery& all, bool force, on_outcome done) {
+    if (is_primary(all)) {
+        // A volume that was added has no data yet.
+        if (force && !all.mesh->is_superseded) {
+            force_disks(all);
+        }
+        finish_when_stored(all, std::move(done));
+        return;
+    }
+    if (!all.mesh->candidacy) {
+        all.mesh->candidacy = {force, all.now(), {}};
+    }
+    all.mesh->candidacy->force |= force;
+    all.mesh->candidacy->waiting.push_back(std::move(done));
+    for (peer* each : all.peers) {
+        each->keepalive.probe();
+    }
+    look_again(all);
+}
+
+static verdict judge_backing(const machinery& all) {
+    verdict found = all.mesh->claim != 0 ? verdict::success : verdict::two_primaries;
+    for (const peer* each : all.peers) {
+        if (each->is_connected() && !backs_same(*each)) {
+            if (each->mesh.heard && each->mesh.heard->backed != 0) {
+                return verdict::two_primaries;
+            }
+            found = verdict::in_transient_state;
+        }
+    }
+    return found;
+}
+
+static verdict judge_volume(const volume& target, bool force) {
+    const bool is_unsettled =
+        !target.mesh.told_is_current || target.attaching != nullptr || target.removing ||
+        any_neighbour(target,
+                      [](const peer_volume&, const report& said) { return said.roster != 0; });
+    if (is_unsettled) {
+        return verdict::in_transient_state;
+    }
+    if (!reaches_data(target) && !(force && target.has_disk())) {
+        return verdict::no_up_to_date_disk;
+    }
+    return target.mesh.has_quorum || force ? verdict::success : verdict::no_quorum;
+}
+
+// A dead node is found out within two pings, first here and then by the others. A disk takes
+// longer.
+static instant patience_for(const machinery& all, verdict obstacle) {
+    instant longest = obstacle == verdict::in_transient_state ? seconds(30) : 0;
+    for (const peer* each : all.peers) {
+        longest = std::max(longest, each->is_connected()
+                                        ? deciseconds(std::uint64_t{4} * each->net.ping_timeout_ds)
+                                        : 0);
+    }
+    return longest;
+}
+
+static bool has_rival_before_it(const machinery& all) {
+    return std::ranges::any_of(all.peers, [&all](const peer* each) {
+        return each->mesh.heard && each->mesh.heard->claim != 0 &&
+               each->node_ids->peer < all.node_id;
+    });
+}
+
+static void set_role(machinery& all, state::role role) {
+    state::own_part next = all.common;
+    next.role = role;
+    next.suspended_no_data = false;
+    all.mesh->is_superseded = false;
+    for (auto& [number, each] : all.volumes) {
+        each->mesh.office = {};
+    }
+    set_common(all, next);
+}
+
+void drive_candidacy(machinery& all) {
+    resource_facts& own = *all.mesh;
+    if (!own.candidacy) {
+        return;
+    }
+    if (own.backed == 0) {
+        own.claim = own.backed = random_id(all);
+    } else if (own.claim != 0 && has_rival_before_it(all)) {
+        back_nobody(all);
+    }
+    verdict found = judge_backing(all);
+    for (const auto& [number, each] : all.volumes) {
+        found = found == verdict::success ? judge_volume(*each, own.candidacy->force) : found;
+    }
+    if (const instant end = own.candidacy->since + patience_for(all, found);
+        found != verdict::success && all.now() < end) {
+        own.alarm.arm_earlier(end);
+        return;
+    }
+    const candidacy ended = *std::exchange(own.candidacy, std::nullopt);
+    if (found == verdict::success) {
+        force_disks(all);
+        for (peer* each : all.peers) {
+            each->handshake.set_discard_my_data(false);
+        }
+        set_role(all, state::role::primary);
+    } else if (own.claim != 0) {
+        back_nobody(all);
+    }
+    for (const on_outcome& done : ended.waiting) {
+        found == verdict::success ? finish_when_stored(all, done)
+                                  : all.defer([done, found] { done(outcome_of(found)); });
+    }
+}
+
+void demote(machinery& all, bool force, on_outcome done) {
+    if (!is_primary(all)) {
+        done(outcome_of(verdict::nothing_to_do));
+        return;
+    }
+    if (any_volume(all, [&all](const volume& each) { return all.world.in_use(each.number); })) {
+        done(outcome_of(verdict::device_in_use));
+        return;
+    }
+    all.demotion_is_forced = force || (all.demoting() && all.demotion_is_forced);
+    ++all.demotions;
+    look_again(all);
+    all.wait_idle([&all, done = std::move(done)](bool is_idle) {
+        --all.demotions;
+        look_again(all);
+        if (!is_idle) {
+            outcome busy = outcome_of(verdict::device_in_use);
+            busy.remedy = "requests are still under way: drbdadm secondary --force fails those "
+                          "that are frozen";
+            done(std::move(busy));
+            return;
+        }
+        back_nobody(all);
+        set_role(all, state::role::secondary);
+        finish_when_stored(all, done);
+    });
+}
+
+void supersede(machinery& all) {
+    if (std::exchange(all.mesh->is_superseded, true)) {
+        return;
+    }
+    all.log(log_level::error,
+            "another node has newer data: this one serves nothing until it is demoted");
+    back_nobody(all);
+    for (auto& [number, each] : all.volumes) {
+        each->mesh.office = {};
+    }
+    if (all.resource_options.on_suspended_primary_outdated ==
+        options::on_outdated_primary::force_secondary) {
+        all.world.demote_by_force();
+    }
+    all.world.changed();
+}
+
+} // namespace lockstep::replica::mesh

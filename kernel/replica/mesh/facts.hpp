@@ -1,0 +1,139 @@
+// What a mesh keeps in the resource, a volume, a peer and a peer volume.
+#pragma once
+
+#include <optional>
+#include <vector>
+
+#include "kernel/replica/object_pool.hpp"
+#include "kernel/replica/outcome.hpp"
+#include "kernel/replica/request.hpp"
+#include "kernel/replica/status.hpp"
+#include "kernel/replica/timers.hpp"
+#include "kernel/state/lineage.hpp"
+#include "kernel/wire/mesh_payloads.hpp"
+
+namespace lockstep::replica {
+class machinery;
+class peer;
+} // namespace lockstep::replica
+
+namespace lockstep::replica::mesh {
+
+using wire::mask_of;
+using wire::node_mask;
+using report = wire::replica_report;
+
+// What a request of the application gets.
+enum class service : std::uint8_t { waits, runs, fails };
+
+// Of a Primary, in one volume.
+struct office {
+    wire::roster roster;   // its position runs with the writes
+    node_mask dropped = 0; // members that have missed something since it was made
+    instant asked_at = 0;  // when it was last sent to somebody
+    unsigned generations_owed = 0;
+    std::uint64_t served = 0;    // the last generation under which requests ran
+    std::uint64_t abandoned = 0; // made, and all who may have stored it were lost
+    std::uint64_t completed_writes = 0;
+    std::uint64_t flushed_writes = 0; // of these
+    bool lacks_data = false;
+    bool gives_up = false;         // resume-io, while it does
+    bool asks_anew = false;        // the next roster is due though nothing has changed
+    bool may_tell_in_step = false; // a member may have marks that it does not need
+    mesh::service service = service::waits;
+};
+
+struct volume_facts {
+    // Of the disk; a client has the newest lineage that it has heard of.
+    state::lineage lineage = state::blank_lineage;
+    std::array<std::uint64_t, wire::nodes_max> bases{};
+    std::uint64_t position = 0;
+    wire::roster roster; // of which this node is a member
+    std::uint64_t own_roster_seen = 0;
+    // All of this is stored. Unless it is current, something else is being stored.
+    report told{.lineage = state::blank_lineage};
+    bool told_is_current = false;
+    std::uint64_t capacity_sectors = 0; // when the disk was last measured
+    node_mask left_outdated = 0;
+    bool is_client = false; // has no disk by design
+    bool is_witness = false;
+    bool has_quorum = true;
+    bool voters_were_removed = false; // since the last generation: the next one is not counted
+    mesh::office office;
+};
+
+// Where a resync stands within its replication state.
+enum class step : std::uint8_t { begun, busy, allowed, invalidated, ready };
+
+struct peer_volume_facts {
+    std::optional<report> heard;
+    std::optional<report> told;
+    std::uint64_t roster_sent = 0;
+    bool was_invited = false; // by that one
+    std::uint64_t roster_seen = 0;
+    std::uint64_t run = 0;
+    mesh::step step = step::begun;
+    std::uint64_t end_position = 0;
+    bool skips_sync = false;
+    bool has_differences = false; // found by a verify: only a resync clears the marks
+    bool is_client = false;       // `bitmap no`
+};
+
+struct peer_facts {
+    std::optional<wire::node_report> heard;
+    std::optional<wire::node_report> told;
+    // Positions in the stream of our writes, and in that of the peer's.
+    std::optional<std::uint64_t> sent_through;
+    std::uint64_t acknowledged_through = 0;
+    std::uint64_t received_through = 0;
+    // The two part, by then at the latest.
+    instant parts_at = never;
+    std::optional<parting> stands_alone; // afterwards
+    std::vector<on_outcome> waiting_parted;
+};
+
+// A write of the Primary that has had no PEER_ACK.
+struct open_write : list_hook<in_stream> {
+    volume* target = nullptr;
+    std::uint64_t sector = 0;
+    std::uint64_t sectors = 0;
+    std::uint64_t position = 0;
+    node_mask recipients = 0;
+    bool is_marked = false; // the activity log has forgotten it
+
+    void reset() { is_marked = false; }
+};
+
+struct candidacy {
+    bool force = false;
+    instant since = 0;
+    std::vector<on_outcome> waiting;
+};
+
+struct resource_facts {
+    explicit resource_facts(machinery& all);
+
+    bool is_due = true; // something has changed
+    bool polls = false; // something waits for a disk or a buffer: each event may end that
+    timer alarm;
+
+    std::uint64_t claim = 0;
+    std::uint64_t backed = 0;
+    peer* leader = nullptr; // whose claim that is, unless it is ours
+    std::optional<mesh::candidacy> candidacy;
+    bool is_superseded = false;
+    // Each is tried after every change, until it says that it has ended.
+    std::vector<std::function<bool()>> commands;
+
+    // Of a Primary: its writes that have had no PEER_ACK.
+    intrusive_list<app_request, in_stream> stream;
+    std::uint64_t stream_position = 0;
+
+    // Of a Secondary.
+    object_pool<open_write> open_pool;
+    intrusive_list<open_write, in_stream> open_writes;
+    std::size_t marked_writes = 0;
+    peer* held_link = nullptr; // the pool is empty
+};
+
+} // namespace lockstep::replica::mesh

@@ -1,0 +1,359 @@
+#include "kernel/replica/mesh/leader.hpp"
+
+#include <fmt/format.h>
+
+#include "kernel/replica/mesh/follower.hpp"
+#include "kernel/replica/mesh/links.hpp"
+#include "kernel/replica/mesh/mesh.hpp"
+#include "kernel/replica/mesh/reports.hpp"
+#include "kernel/replica/mesh/sizes.hpp"
+#include "kernel/replica/mesh/terms.hpp"
+#include "kernel/replica/mesh/voters.hpp"
+
+namespace lockstep::replica::mesh {
+
+namespace {
+
+constexpr unsigned generations_of_new_office = 2;
+
+// A node that stands behind us, or this one.
+struct backer {
+    node_mask bit;
+    const report& said;
+    bool has_answered; // the last roster that it was sent
+    bool is_client;
+};
+
+backer backer_at(const peer_volume& there) {
+    return {bit_of(there), *there.mesh.heard,
+            there.mesh.heard->to_you.roster_seen == there.mesh.roster_sent, there.mesh.is_client};
+}
+
+template <class Use>
+void each_backer(const volume& target, Use use) {
+    const volume_facts& own = target.mesh;
+    use(backer{own_bit(target), own.told,
+               own.told_is_current && own.told.to_you.roster_seen == own.own_roster_seen,
+               own.is_client});
+    each_neighbour(target, [&](const peer_volume& there, const report&) {
+        if (backs_same(there.peer)) {
+            use(backer_at(there));
+        }
+    });
+}
+
+node_mask confirmed_of(const volume& target) {
+    node_mask nodes = 0;
+    each_backer(target, [&](const backer& each) {
+        nodes |= each.said.roster == target.mesh.office.roster.id ? each.bit : 0;
+    });
+    return nodes & target.mesh.office.roster.members();
+}
+
+state::votes votes_of(const volume& target) {
+    return count_votes(target, target.mesh.office.roster.members(),
+                       target.mesh.office.roster.in_step);
+}
+
+bool members_have_quorum(const volume& target) {
+    return state::has_quorum(votes_of(target), target.owner->resource_options.quorum,
+                             target.mesh.has_quorum);
+}
+
+// Its last report answers a roster that had it as member.
+node_mask invited_of(const volume& target) {
+    node_mask nodes =
+        target.mesh.own_roster_seen == target.mesh.office.roster.id ? own_bit(target) : 0;
+    for (const peer_volume* each : target.at) {
+        nodes |= each->mesh.was_invited ? bit_of(*each) : 0;
+    }
+    return nodes;
+}
+
+void keep_members(const volume& target, wire::roster& next) {
+    const node_mask invited = invited_of(target);
+    node_mask kept = 0;
+    each_backer(target, [&](const backer& each) {
+        const bool has_refused =
+            (invited & each.bit) != 0 && each.has_answered && each.said.roster == 0;
+        kept |= has_refused ? 0 : each.bit;
+        next.in_step |=
+            each.said.roster == next.id && is_complete(each.said) ? each.bit & next.recipients : 0;
+    });
+    kept &= ~target.mesh.office.dropped;
+    next.recipients &= kept;
+    next.in_step &= kept;
+    next.witnesses &= kept;
+}
+
+// Who was a member until now hears first that it is none.
+void invite(const volume& target, wire::roster& next) {
+    const auto each_outsider = [&](auto use) {
+        each_backer(target, [&](const backer& each) {
+            if ((target.mesh.office.roster.members() & each.bit) == 0 && each.has_answered &&
+                each.said.roster == 0 && !is_newer(each.said.lineage, next)) {
+                use(each);
+            }
+        });
+    };
+    each_outsider([&next](const backer& each) {
+        next.in_step |=
+            !each.is_client && is_complete(each.said) && have_same_content(each.said, next)
+                ? each.bit
+                : 0;
+        next.witnesses |= each.is_client && each.said.is_witness ? each.bit : 0;
+    });
+    next.recipients |= next.in_step;
+    each_outsider([&next](const backer& each) {
+        next.recipients |= (each.said.source & next.in_step) != 0 ? each.bit : 0;
+    });
+}
+
+// The users of the device must find what they were told is written.
+bool has_all_that_was_served(const office& ours, const report& said) {
+    const bool is_current = said.lineage[0] == ours.served ||
+                            state::comes_after(ours.roster.lineage, said.lineage[0], ours.served);
+    const bool has_kept_cache = said.position >= state::position_origin;
+    return ours.served == 0 ||
+           (is_current && (has_kept_cache || ours.flushed_writes == ours.completed_writes));
+}
+
+// With no disk in step: the best one there is.
+void find_data(volume& target, wire::roster& next) {
+    office& ours = target.mesh.office;
+    const report* best = nullptr;
+    bool is_open = false;
+    each_backer(target, [&](const backer& each) {
+        is_open |= !each.has_answered || each.said.roster != 0;
+        if (!each.is_client && disk_of(each.said) >= disk::consistent &&
+            !is_overtaken(target, each.said) && has_all_that_was_served(ours, each.said) &&
+            (best == nullptr || is_ahead(each.said, *best))) {
+            best = &each.said;
+        }
+    });
+    if (is_open) {
+        return;
+    }
+    if (!std::exchange(ours.lacks_data, best == nullptr) && best == nullptr && ours.served != 0) {
+        target.owner->helpers.call_for_volume("pri-on-incon-degr", target, {});
+    }
+    if (best != nullptr) {
+        ours.gives_up = false;
+        ours.generations_owed = generations_of_new_office;
+        ours.abandoned = state::is_in(best->lineage, next.lineage[0]) ? 0 : next.lineage[0];
+        next.lineage = best->lineage;
+        next.position = best->position;
+        invite(target, next);
+    }
+}
+
+// No disk that has what is under way is left: it begins again, if ever one is found.
+void dissolve(volume& target, wire::roster& next) {
+    next.recipients = next.witnesses = 0;
+    for (app_request* each = target.application_requests.front(); each != nullptr;
+         each = target.application_requests.after(*each)) {
+        each->is_void = each->started;
+    }
+    target.check_gate = true;
+}
+
+void make_generation(volume& target, wire::roster& next) {
+    machinery& all = *target.owner;
+    office& ours = target.mesh.office;
+    const bool is_counted = !std::exchange(target.mesh.voters_were_removed, false) &&
+                            !is_blank(next.lineage) &&
+                            state::is_exclusive(votes_of(target), all.resource_options.quorum);
+    const std::uint64_t random = all.world.random_number();
+    const std::uint64_t made =
+        is_counted ? state::counted_after(next.lineage[0], *all.node_id, random) : random;
+    if (const std::uint64_t abandoned = std::exchange(ours.abandoned, 0);
+        abandoned != 0 && !is_counted) {
+        next.lineage = state::continued(next.lineage, abandoned);
+    }
+    next.lineage = state::continued(next.lineage, made);
+    next.position = std::max(next.position, state::position_origin);
+    ours.generations_owed = is_counted ? ours.generations_owed - 1 : 0;
+    all.log(log_level::info, target, fmt::format("new current UUID: {:016X}", next.lineage[0]));
+}
+
+wire::roster next_roster(volume& target) {
+    office& ours = target.mesh.office;
+    wire::roster next = ours.roster;
+    keep_members(target, next);
+    if ((ours.roster.recipients & ~next.recipients) != 0) {
+        ours.generations_owed = std::max(ours.generations_owed, 1U);
+    }
+    if (next.in_step != 0) {
+        invite(target, next);
+    } else if (ours.roster.in_step != 0) {
+        dissolve(target, next);
+    } else {
+        find_data(target, next);
+    }
+    if (!members_have_quorum(target)) {
+        ours.generations_owed = generations_of_new_office;
+    } else if (next == ours.roster && ours.generations_owed > 0 && is_confirmed(target)) {
+        make_generation(target, next);
+    }
+    return next;
+}
+
+// A generation goes to disks with all data first: known only to others, it would outdate them all.
+void send_roster(volume& target) {
+    machinery& all = *target.owner;
+    office& ours = target.mesh.office;
+    const wire::roster& roster = ours.roster;
+    const node_mask waiting =
+        (confirmed_of(target) & roster.in_step) != 0 ? 0 : roster.members() & ~roster.in_step;
+    if (roster.id != 0 && target.mesh.own_roster_seen != roster.id &&
+        (waiting & own_bit(target)) == 0) {
+        target.mesh.own_roster_seen = roster.id;
+        take_roster(target, roster);
+    }
+    each_neighbour(target, [&](peer_volume& there, const report&) {
+        const bool is_member = (roster.members() & bit_of(there)) != 0;
+        // A node that had left as Outdated is none by our superblock, before it can catch up.
+        const bool may_hear = there.mesh.was_invited ||
+                              (is_member && target.mesh.told_is_current && !all.mesh->is_due);
+        if (roster.id != 0 && there.mesh.roster_sent != roster.id && may_hear &&
+            (waiting & bit_of(there)) == 0 && can_send(all)) {
+            there.mesh.roster_sent = roster.id;
+            there.mesh.was_invited = is_member;
+            ours.asked_at = all.now();
+            there.peer.transfers.hurry();
+            there.peer.link.send(channel::data, target.number, wire::command::roster, roster);
+        }
+    });
+}
+
+void drop_silent_members(volume& target) {
+    each_neighbour(target, [&target](peer_volume& there, const report&) {
+        const options::net_options& net = there.peer.net;
+        if (backer_at(there).has_answered || net.ko_count == 0) {
+            return;
+        }
+        const instant end =
+            target.mesh.office.asked_at + deciseconds(net.timeout_ds) * net.ko_count;
+        if (target.owner->now() >= end) {
+            drop_link(there.peer, connection::timeout,
+                      "its metadata were not stored within timeout x ko-count");
+        } else {
+            target.owner->mesh->alarm.arm_earlier(end);
+        }
+    });
+}
+
+service service_of(const volume& target) {
+    const machinery& all = *target.owner;
+    const office& ours = target.mesh.office;
+    const options::resource_options& wanted = all.resource_options;
+    const bool gives_up = all.demoting() && (all.demotion_is_forced || all.mesh->is_superseded);
+    const auto by = [gives_up](options::on_no_data policy) {
+        return gives_up || policy == options::on_no_data::io_error ? service::fails
+                                                                   : service::waits;
+    };
+    if (all.mesh->is_superseded &&
+        wanted.on_suspended_primary_outdated == options::on_outdated_primary::force_secondary) {
+        return service::fails;
+    }
+    if (!target.mesh.has_quorum) {
+        return by(wanted.on_no_quorum);
+    }
+    if (ours.lacks_data || all.mesh->is_superseded) {
+        return ours.gives_up ? service::fails : by(wanted.on_no_data_accessible);
+    }
+    const bool is_redundant =
+        wanted.quorum == options::node_count::off ||
+        state::has_redundancy(votes_of(target), wanted.quorum_minimum_redundancy);
+    const bool is_ready = is_confirmed(target) && ours.generations_owed == 0 && is_redundant &&
+                          members_have_quorum(target);
+    return is_ready && !(gives_up && all.common.suspended()) ? service::runs
+                                                             : by(options::on_no_data::suspend_io);
+}
+
+} // namespace
+
+bool is_confirmed(const volume& target) {
+    const office& ours = target.mesh.office;
+    return ours.roster.in_step != 0 && ours.dropped == 0 &&
+           confirmed_of(target) == ours.roster.members();
+}
+
+void drop_member(volume& target, node_mask node) {
+    office& ours = target.mesh.office;
+    if ((ours.roster.members() & node) != 0) {
+        ours.dropped |= node;
+        ours.service = service::waits;
+        look_again(*target.owner);
+    }
+}
+
+void lead(volume& target) {
+    machinery& all = *target.owner;
+    office& ours = target.mesh.office;
+    if (!is_primary(all) || all.mesh->is_superseded) {
+        return;
+    }
+    const wire::roster next = next_roster(target);
+    if (std::exchange(ours.asks_anew, false) || next != ours.roster) {
+        if (next.recipients != ours.roster.recipients || next.in_step != ours.roster.in_step) {
+            all.log(log_level::info, target,
+                    fmt::format("writes go to the nodes {:#x}, of which {:#x} have all data",
+                                next.recipients, next.in_step));
+        }
+        ours.roster = next;
+        ours.roster.id = random_id(all);
+        ours.dropped = 0;
+        ours.service = service::waits;
+        target.mesh.left_outdated &= ~next.recipients;
+        look_again(all);
+    }
+    send_roster(target);
+    drop_silent_members(target);
+}
+
+void decide_service(machinery& all) {
+    if (!is_primary(all)) {
+        return;
+    }
+    state::own_part common = all.common;
+    common.suspended_no_data = false;
+    for (auto& [number, each] : all.volumes) {
+        office& ours = each->mesh.office;
+        const service next = service_of(*each);
+        if (std::exchange(ours.service, next) != next) {
+            all.writes.state_moved(*each);
+        }
+        if (next == service::runs) {
+            ours.served = ours.roster.lineage[0];
+            clear_marks_in_step(*each);
+        }
+        common.suspended_no_data |=
+            ((ours.lacks_data && ours.served != 0) || all.mesh->is_superseded) &&
+            next == service::waits && each->mesh.has_quorum;
+    }
+    set_common(all, common);
+}
+
+bool is_newer_than_office(const volume& target, const report& said) {
+    const wire::roster& roster = target.mesh.office.roster;
+    return roster.lineage[0] != 0 && is_newer(said.lineage, roster);
+}
+
+bool is_left_out(const peer_volume& there) {
+    const node_mask in_step = there.own.mesh.office.roster.in_step;
+    return in_step != 0 && (in_step & bit_of(there)) == 0 && there.mesh.heard &&
+           backs_same(there.peer) && has_disk(*there.mesh.heard) && backer_at(there).has_answered &&
+           !is_newer_than_office(there.own, *there.mesh.heard);
+}
+
+bool is_left_out(const volume& target) {
+    if (const peer* const leader = target.owner->mesh->leader) {
+        const auto& said = leader->find(target.number)->mesh.heard;
+        return said && said->to_you.is_left_out;
+    }
+    const wire::roster& roster = target.mesh.office.roster;
+    return roster.in_step != 0 && (roster.in_step & own_bit(target)) == 0;
+}
+
+} // namespace lockstep::replica::mesh

@@ -1,0 +1,28 @@
+// A Primary works with the members of a roster; its own disk is a member like any other. Whenever
+// one comes or goes there is a new roster, and no request begins or ends until all members have
+// stored it. When one has gone, a roster with a new generation follows.
+//
+// A generation is made only when a quorum has stored the one before it. So whatever lies on disks
+// that can't be reached is at most one ahead of the newest that a quorum knows. A Primary that is
+// new, or has been without a quorum, therefore makes two before it serves: then its own is greater
+// than all of those, which have never been served, and they give way without a split brain.
+#pragma once
+
+#include "kernel/replica/mesh/facts.hpp"
+
+namespace lockstep::replica::mesh {
+
+void lead(volume& target);
+// It has missed a write, or may have.
+void drop_member(volume& target, node_mask node);
+// From what is known when all volumes have been looked at.
+void decide_service(machinery& all);
+
+// All members have stored the roster.
+bool is_confirmed(const volume& target);
+bool is_newer_than_office(const volume& target, const report& said);
+// It can become a member by a resync only.
+bool is_left_out(const peer_volume& there);
+bool is_left_out(const volume& target);
+
+} // namespace lockstep::replica::mesh

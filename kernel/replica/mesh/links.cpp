@@ -1,0 +1,162 @@
+#include "kernel/replica/mesh/links.hpp"
+
+#include <fmt/format.h>
+
+#include "kernel/replica/mesh/election.hpp"
+#include "kernel/replica/mesh/mesh.hpp"
+#include "kernel/replica/mesh/records.hpp"
+#include "kernel/replica/mesh/reports.hpp"
+#include "kernel/replica/mesh/terms.hpp"
+
+namespace lockstep::replica::mesh {
+
+void set_connection(peer& to, connection next) {
+    to.common.connection = next;
+    to.common.peer_role = state::role::unknown;
+    to.each_volume([next](peer_volume& each) { forget_reports(each, next); });
+    look_again(to.all);
+    to.all.world.changed();
+}
+
+static void start_connecting(peer& to) {
+    set_connection(to, connection::unconnected);
+    set_connection(to, connection::wf_connection);
+    to.sockets.open_link(to.net);
+}
+
+outcome connect(peer& to, const options::net_options& net) {
+    if (to.handshake.is_dry_run()) {
+        return refused(code_invalid, "--tentative is possible for a pair only", "leave it out");
+    }
+    for (auto& [number, each] : to.all.volumes) {
+        if (each->attaching != nullptr) {
+            return refused(code_invalid, "a disk is being attached",
+                           "try again when that has ended");
+        }
+        if (const auto assigned = each->has_disk() ? assign_bitmap(to.of(*each)) : result<>{};
+            !assigned) {
+            return refused(assigned.error().code, assigned.error().what, assigned.error().remedy);
+        }
+    }
+    to.net = net;
+    to.has_net = true;
+    start_connecting(to);
+    return {};
+}
+
+bool leaves_outdated(const machinery& all) {
+    const peer* const leader = all.mesh->leader;
+    return leader != nullptr && leader->mesh.parts_at != never &&
+           leader->common.peer_role == state::role::primary &&
+           all.resource_options.quorum != options::node_count::off && any_volume(all, follows);
+}
+
+static void close(peer& to, connection why) {
+    machinery& all = to.all;
+    const bool is_outdated = all.mesh->leader == &to && leaves_outdated(all);
+    const peer_facts was = std::exchange(to.mesh, {});
+    to.link.stop();
+    to.sockets.close_link();
+    set_connection(to, why);
+    choose_leader(all);
+    to.keepalive.stop();
+    to.receiver.stop();
+    to.handshake.stop();
+    to.transfers.link_lost();
+    to.writes.link_lost();
+    to.transfers.give_up_peer();
+    for (auto& [number, each] : all.volumes) {
+        all.reads.peer_lost(to.of(*each));
+        if (is_outdated) {
+            set_disk(*each, std::min(each->state.disk, disk::outdated));
+        }
+        if (each->has_disk()) {
+            each->disk->store_bitmap([](bool) {});
+        }
+    }
+    if (was.stands_alone) {
+        to.parted = *was.stands_alone;
+        to.has_net = false;
+        set_connection(to, connection::standalone);
+    } else {
+        start_connecting(to);
+    }
+    for (const on_outcome& done : was.waiting_parted) {
+        all.defer([done] { done({}); });
+    }
+}
+
+void drop_link(peer& to, connection why, std::string_view reason) {
+    if (to.common.connection < connection::wf_connection) {
+        return;
+    }
+    if (to.mesh.parts_at != never) {
+        close(to, to.mesh.stands_alone ? connection::disconnecting : connection::tear_down);
+        return;
+    }
+    to.log(log_level::notice, fmt::format("connection lost: {}", reason));
+    close(to, why);
+}
+
+void part(peer& from, std::string_view reason, parting how) {
+    if (!reason.empty() && !from.mesh.stands_alone) {
+        from.log(log_level::error, fmt::format("giving up the connection: {}", reason));
+    }
+    from.mesh.stands_alone = from.mesh.stands_alone.value_or(how);
+    if (from.mesh.parts_at == never) {
+        from.mesh.parts_at =
+            from.all.now() + (from.is_connected() ? deciseconds(from.net.timeout_ds) : 0);
+        look_again(from.all);
+    }
+}
+
+void stand_alone(peer& to, std::string_view reason, parting how) {
+    if (to.common.connection >= connection::wf_connection) {
+        part(to, reason, how);
+        close(to, connection::disconnecting);
+    }
+}
+
+void disconnect(peer& from, on_outcome done) {
+    const bool carries_only_copy = from.any_volume([&from](const peer_volume& each) {
+        const node_mask in_step = each.own.mesh.office.roster.in_step;
+        node_mask leaving = bit_of(each);
+        for (const peer_volume* other : each.own.at) {
+            leaving |= other->peer.mesh.parts_at != never ? bit_of(*other) : 0;
+        }
+        return from.all.mesh->leader == &from ? each.own.mesh.roster.in_step == own_bit(each.own)
+                                              : in_step != 0 && (in_step & ~leaving) == 0;
+    });
+    if (!from.has_net) {
+        done(outcome_of(state::verdict::nothing_to_do));
+    } else if (carries_only_copy) {
+        done(outcome_of(state::verdict::no_up_to_date_disk));
+    } else {
+        from.mesh.waiting_parted.push_back(std::move(done));
+        part(from, {}, parting::by_command);
+    }
+}
+
+void peer_parts(peer& other) {
+    other.mesh.parts_at =
+        std::min(other.mesh.parts_at, other.all.now() + deciseconds(other.net.timeout_ds));
+}
+
+void drive_parting(peer& from) {
+    machinery& all = from.all;
+    const bool is_agreed = from.mesh.heard && from.mesh.heard->parts;
+    if (is_agreed && from.mesh.heard->leaves_outdated && backs_same(from)) {
+        from.each_volume([](peer_volume& each) {
+            const office& ours = each.own.mesh.office;
+            each.own.mesh.left_outdated |= bit_of(each) & ours.roster.recipients & ~ours.dropped;
+        });
+    }
+    const bool owes_answer = all.mesh->leader == &from && leaves_outdated(all);
+    if ((is_agreed && !owes_answer) || all.now() >= from.mesh.parts_at) {
+        drop_link(from, connection::tear_down, {});
+    } else {
+        all.mesh->alarm.arm_earlier(from.mesh.parts_at);
+    }
+}
+
+} // namespace lockstep::replica::mesh

@@ -1,0 +1,293 @@
+#include "kernel/replica/mesh/resyncs.hpp"
+
+#include <fmt/format.h>
+
+#include "kernel/replica/logical_block.hpp"
+#include "kernel/replica/mesh/leader.hpp"
+#include "kernel/replica/mesh/links.hpp"
+#include "kernel/replica/mesh/mesh.hpp"
+#include "kernel/replica/mesh/open_writes.hpp"
+#include "kernel/replica/mesh/sizes.hpp"
+#include "kernel/replica/mesh/standing.hpp"
+#include "kernel/replica/mesh/terms.hpp"
+
+namespace lockstep::replica::mesh {
+
+namespace {
+
+connection replication_at(const peer_volume& there) {
+    return static_cast<connection>(there.mesh.heard->to_you.replication);
+}
+
+bool is_source(const peer_volume& there) {
+    const connection now = there.state.connection;
+    return now == connection::starting_sync_s || now == connection::wf_bitmap_s ||
+           is_sync_source(now);
+}
+
+bool is_in_same_run(const peer_volume& there) {
+    return there.mesh.heard->to_you.run == there.mesh.run;
+}
+
+bool is_ready_in(const peer_volume& there, connection state) {
+    return is_in_same_run(there) && replication_at(there) == state &&
+           there.mesh.heard->to_you.is_ready;
+}
+
+// For what ends later: `then` is called if the run is still the same.
+template <class Then>
+auto resuming(peer_volume& there, Then then) {
+    there.mesh.step = step::busy;
+    return
+        [&other = there.peer, number = there.number, run = there.syncs_ended, then](auto result) {
+            if (peer_volume* const found = other.find(number);
+                found != nullptr && found->syncs_ended == run) {
+                then(*found, result);
+                look_again(other.all);
+            }
+        };
+}
+
+// The PING first: no answer of an earlier run is on its way after it.
+void ask_handler(peer_volume& there, const char* name, step next) {
+    there.peer.keepalive.ping(resuming(there, [name, next](peer_volume& pinged, bool) {
+        pinged.peer.all.helpers.call_for_peer(
+            name, pinged, resuming(pinged, [name, next](peer_volume& found, int code) {
+                if (handler_allows_resync(code, is_source(found))) {
+                    found.mesh.step = next;
+                } else {
+                    part(found.peer, fmt::format("{} handler returned {}", name, code),
+                         parting::refused);
+                }
+            }));
+    }));
+}
+
+bool can_be_source(const peer_volume& there) {
+    const volume& target = there.own;
+    const report& said = *there.mesh.heard;
+    if (!target.has_disk() || disk_of(said) != disk::up_to_date || there.mesh.is_client ||
+        there.peer.mesh.parts_at != never) {
+        return false;
+    }
+    const bool has_data = target.has_disk(disk::outdated);
+    if (follows(target)) {
+        return !has_data && (target.mesh.roster.in_step & bit_of(there)) != 0;
+    }
+    const bool is_out = is_left_out(target);
+    if (said.roster != 0 ? !(is_out && backs_same(there.peer))
+                         : is_out || is_overtaken(target, said)) {
+        return false;
+    }
+    switch (kinship_of(said, target.mesh)) {
+    case kinship::newer:
+        return true;
+    case kinship::same:
+        return !has_data || said.roster != 0 || said.position > target.mesh.position;
+    case kinship::diverged:
+        return !has_data || there.peer.handshake.discard_my_data();
+    default:
+        return false;
+    }
+}
+
+void choose_source(volume& target) {
+    peer_volume* best = nullptr;
+    const peer* const leader = target.owner->mesh->leader;
+    each_neighbour(target, [&](peer_volume& there, const report& said) {
+        if (can_be_source(there) && (best == nullptr || is_ahead(said, *best->mesh.heard) ||
+                                     (&there.peer == leader && said.roster != 0))) {
+            best = &there;
+        }
+    });
+    if (best != nullptr) {
+        best->mesh.run = random_id(*target.owner);
+        set_replication(*best, connection::starting_sync_t);
+    }
+}
+
+void give_up_data(peer_volume& there) {
+    volume& target = there.own;
+    const report& said = *there.mesh.heard;
+    if (is_blank(target.mesh.lineage) ||
+        state::was_rolled_back(target.mesh.lineage[0], said.bases.at(*target.owner->node_id),
+                               said.lineage)) {
+        target.owner->log(log_level::notice, there, "Writing the whole bitmap, full sync required");
+        target.disk->mark_for_all(0, target.size_sectors);
+    }
+    set_disk(target, disk::inconsistent);
+    target.mesh.told_is_current = false;
+    target.disk->store_bitmap(
+        resuming(there, [](peer_volume& found, bool) { found.mesh.step = step::invalidated; }));
+}
+
+void prepare_target(peer_volume& there) {
+    volume& target = there.own;
+    const report& said = *there.mesh.heard;
+    if (!can_be_source(there)) {
+        end_run(there);
+    } else if (there.mesh.step == step::begun && is_ready_in(there, connection::starting_sync_s)) {
+        ask_handler(there, "before-resync-target", step::allowed);
+    } else if (there.mesh.step == step::allowed && target.move == nullptr) {
+        give_up_data(there);
+    } else if (there.mesh.step == step::invalidated && target.mesh.told_is_current &&
+               has_size(target, said.size_sectors)) {
+        if (!follows(target)) {
+            adopt_lineage(target, said);
+        }
+        take_block_of_data(target, said.block_bytes);
+        set_replication(there, connection::wf_bitmap_t);
+    }
+}
+
+void finish_target(peer_volume& there) {
+    volume& target = there.own;
+    const report& said = *there.mesh.heard;
+    if (!is_ready_in(there, connection::sync_source) || said.roster != target.mesh.roster.id) {
+        return;
+    }
+    if (!follows(target)) {
+        adopt_lineage(target, said);
+        target.mesh.position = said.position;
+    } else if (target.mesh.position < said.to_you.end_position) {
+        target.owner->mesh->polls = true;
+        return;
+    }
+    there.peer.resync.log_end(there);
+    there.mesh.has_differences = false;
+    set_disk(target, disk::up_to_date);
+    end_run(there);
+    // It may remove a snapshot, which is needed until the disk says that it is good.
+    target.owner->mesh->commands.emplace_back([&other = there.peer, number = there.number] {
+        peer_volume* const found = other.find(number);
+        if (found != nullptr && !found->own.mesh.told_is_current) {
+            return false;
+        }
+        if (found != nullptr && found->own.has_disk(disk::outdated)) {
+            other.all.helpers.call_for_peer("after-resync-target", *found, {});
+        }
+        return true;
+    });
+}
+
+void drive_target(peer_volume& there) {
+    const connection now = there.state.connection;
+    if ((is_in_same_run(there) && replication_at(there) == connection::connected) ||
+        !has_disk(*there.mesh.heard)) {
+        end_run(there);
+    } else if (now == connection::starting_sync_t) {
+        prepare_target(there);
+    } else if (now == connection::wf_sync_uuid && there.mesh.step == step::begun) {
+        there.own.disk->share_marks(there.peer.id);
+        there.own.disk->store_bitmap(resuming(there, [](peer_volume& found, bool) {
+            set_replication(found, connection::sync_target);
+            found.peer.resync.started(found);
+            found.peer.resync.tick(found);
+        }));
+    } else if (is_sync_target(now) && there.run.finishing) {
+        there.mesh.step = step::ready;
+        finish_target(there);
+    }
+}
+
+bool gets_all_writes(const peer_volume& there) {
+    const wire::roster& roster = there.own.mesh.roster;
+    if (!follows(there.own)) {
+        return there.mesh.heard->roster == 0;
+    }
+    if (there.mesh.heard->roster != roster.id || (roster.in_step & own_bit(there.own)) == 0) {
+        return false;
+    }
+    there.peer.all.mesh->polls = true;
+    return !lacks_open_write(there);
+}
+
+void drive_source(peer_volume& there) {
+    volume& target = there.own;
+    if (!is_in_same_run(there) || replication_at(there) == connection::connected ||
+        !target.has_disk(disk::up_to_date)) {
+        if (is_sync_source(there.state.connection) && is_complete(*there.mesh.heard)) {
+            there.peer.resync.log_end(there);
+            there.mesh.has_differences = false;
+        }
+        end_run(there);
+    } else if (there.state.connection == connection::starting_sync_s) {
+        if (replication_at(there) == connection::wf_bitmap_t && target.mesh.told_is_current &&
+            gets_all_writes(there)) {
+            set_replication(there, connection::wf_bitmap_s);
+            there.peer.exchange.start_sending(there);
+        }
+    } else if (is_ready_in(there, connection::sync_target) && there.mesh.step != step::ready) {
+        there.mesh.step = step::ready;
+        there.mesh.end_position = target.mesh.position;
+    }
+}
+
+void consider_request(peer_volume& there) {
+    const volume& target = there.own;
+    const bool is_free =
+        target.has_disk(disk::up_to_date) && !target.resizing &&
+        std::ranges::none_of(target.at, [](const peer_volume* each) { return is_target(*each); });
+    if (is_free && replication_at(there) == connection::starting_sync_t && !is_in_same_run(there) &&
+        target.disk->keeps_bitmap(there.peer.id)) {
+        there.mesh.run = there.mesh.heard->to_you.run;
+        set_replication(there, connection::starting_sync_s);
+        ask_handler(there, "before-resync-source", step::ready);
+    }
+}
+
+} // namespace
+
+bool is_target(const peer_volume& there) {
+    return is_syncing(there.state.connection) && !is_source(there);
+}
+
+void drive_resyncs(volume& target) {
+    each_neighbour(target, [](peer_volume& there, const report&) {
+        if (is_target(there)) {
+            drive_target(there);
+        } else if (is_source(there)) {
+            drive_source(there);
+        } else if (there.state.connection == connection::connected) {
+            consider_request(there);
+        }
+    });
+    if (target.mesh.told_is_current &&
+        !any_neighbour(target, [](const peer_volume& there, const report&) {
+            return there.state.connection > connection::connected;
+        })) {
+        choose_source(target);
+    }
+}
+
+void end_run(peer_volume& there) {
+    if (there.state.connection <= connection::connected) {
+        return;
+    }
+    const bool has_copied = is_resync_running(there.state.connection);
+    set_replication(there, connection::connected);
+    there.peer.resync.abandon(there);
+    there.peer.verify.link_lost(there);
+    if (has_copied && there.own.has_disk()) {
+        there.own.disk->store_bitmap([](bool) {});
+    }
+}
+
+void end_runs(volume& target) {
+    for (peer_volume* each : target.at) {
+        end_run(*each);
+    }
+}
+
+void end_runs_beside_roster(volume& target) {
+    const wire::roster& roster = target.mesh.roster;
+    for (peer_volume* each : target.at) {
+        const node_mask partners = is_source(*each) ? roster.recipients : roster.in_step;
+        if (each->state.connection != connection::starting_sync_s &&
+            (partners & bit_of(*each)) == 0) {
+            end_run(*each);
+        }
+    }
+}
+
+} // namespace lockstep::replica::mesh

@@ -1,0 +1,203 @@
+#include "kernel/replica/mesh/standing.hpp"
+
+#include <fmt/format.h>
+
+#include "kernel/replica/mesh/follower.hpp"
+#include "kernel/replica/mesh/leader.hpp"
+#include "kernel/replica/mesh/links.hpp"
+#include "kernel/replica/mesh/mesh.hpp"
+#include "kernel/replica/mesh/open_writes.hpp"
+#include "kernel/replica/mesh/records.hpp"
+#include "kernel/replica/mesh/resyncs.hpp"
+#include "kernel/replica/mesh/terms.hpp"
+
+namespace lockstep::replica::mesh {
+
+namespace {
+
+void note_bases(const peer_volume& there, const report& said) {
+    volume_facts& own = there.own.mesh;
+    for (std::uint32_t id = 0; id < wire::nodes_max; ++id) {
+        const std::uint64_t known =
+            mask_of(id) == bit_of(there) ? said.lineage[0] : said.bases.at(id);
+        if (state::comes_after(own.lineage, known, own.bases.at(id))) {
+            own.bases.at(id) = known;
+        }
+    }
+}
+
+void refuse_split_brain(peer_volume& there) {
+    machinery& all = there.peer.all;
+    all.helpers.call_for_peer("initial-split-brain", there, {});
+    all.helpers.call_for_peer("split-brain", there, {});
+    part(there.peer,
+         "Split-Brain detected but unresolved. On each node whose changes are to be lost: drbdadm "
+         "secondary; drbdadm disconnect; drbdadm connect --discard-my-data. On the others: drbdadm "
+         "connect.",
+         parting::split_brain);
+}
+
+void refuse_if_unfit(peer_volume& there, const report& said) {
+    const volume& target = there.own;
+    peer& other = there.peer;
+    if (is_primary(other.all) && !other.all.mesh->is_superseded && other.mesh.heard->is_primary &&
+        other.mesh.heard->claim != 0 &&
+        other.all.resource_options.quorum == options::node_count::off &&
+        !(target.has_disk() && has_disk(said))) {
+        part(
+            other,
+            "both nodes are Primary. Demote one: drbdadm secondary; then on both: drbdadm connect.",
+            parting::refused);
+    }
+    if (has_disk(said) && there.mesh.is_client) {
+        part(other,
+             "the peer has a disk, and is configured without one here. Correct that, then: drbdadm "
+             "adjust.",
+             parting::refused);
+    }
+    if (!target.has_disk() || !has_disk(said) || other.mesh.stands_alone) {
+        return;
+    }
+    const kinship found = kinship_of(target.mesh, said);
+    if (found == kinship::unrelated) {
+        part(other,
+             "Unrelated data. Where they are to be overwritten: drbdadm down, create-md, up; on "
+             "the others: drbdadm connect.",
+             parting::refused);
+    } else if (found == kinship::diverged && target.has_disk(disk::outdated) && is_complete(said) &&
+               other.handshake.discard_my_data() == other.mesh.heard->discards) {
+        refuse_split_brain(there);
+    } else if (!is_blank(said.lineage) && found != kinship::newer &&
+               said.size_sectors > target.size_sectors &&
+               said.size_sectors > other.all.sizes.capacity_now(target)) {
+        part(other,
+             fmt::format("volume {} has {} KiB there, and our disk is too small for that. Enlarge "
+                         "it, then: drbdadm connect.",
+                         target.number, said.size_sectors / 2),
+             parting::refused);
+    }
+}
+
+// Then no Primary can be writing elsewhere, and the newest data are among those that we hear of.
+bool sees_all_disks_at_rest(const volume& target) {
+    node_mask missing = nodes_with_bitmaps(target);
+    each_neighbour(target, [&missing](const peer_volume& there, const report& said) {
+        missing &= has_disk(said) && !is_blank(said.lineage) && said.roster == 0 ? ~bit_of(there)
+                                                                                 : missing;
+    });
+    return missing == 0 && nodes_with_bitmaps(target) != 0;
+}
+
+disk worth_of(const volume& target) {
+    const bool is_out = is_left_out(target);
+    bool is_behind = false;
+    bool is_vouched_for = target.state.disk != disk::outdated || sees_all_disks_at_rest(target);
+    bool may_lack_some = is_out;
+    each_neighbour(target, [&](const peer_volume& there, const report& said) {
+        // Our own roster may be on its way.
+        if (said.roster != 0 && backs_same(there.peer) && !is_out) {
+            return;
+        }
+        const kinship found = kinship_of(said, target.mesh);
+        is_behind |= found == kinship::newer;
+        if (found == kinship::same && is_complete(said)) {
+            is_vouched_for |= said.roster == 0 && disk_of(said) >= disk::consistent;
+            may_lack_some |= said.roster != 0 || said.position > target.mesh.position;
+        }
+    });
+    if (is_behind || !is_vouched_for) {
+        return disk::outdated;
+    }
+    return may_lack_some ? disk::consistent : disk::up_to_date;
+}
+
+// Also to the peer, which judges by the last report that it was sent.
+bool may_look_diverged(const peer_volume& there) {
+    const peer_volume_facts& known = there.mesh;
+    return there.own.has_disk() &&
+           (!known.heard || !known.told ||
+            kinship_of(*known.told, *known.heard) == kinship::diverged ||
+            kinship_of(there.own.mesh.told, *known.heard) == kinship::diverged);
+}
+
+void note_newest(volume& target) {
+    each_neighbour(target, [&target](const peer_volume&, const report& said) {
+        const kinship found = kinship_of(said, target.mesh);
+        const bool is_orphaned =
+            found > kinship::newer && is_complete(said) &&
+            !any_neighbour(target, [&](const peer_volume&, const report& other) {
+                return has_disk(other) && other.lineage[0] == target.mesh.lineage[0];
+            });
+        if ((found == kinship::newer && has_disk(said)) || is_orphaned) {
+            target.mesh.lineage = said.lineage;
+        }
+    });
+}
+
+} // namespace
+
+bool is_equal(const peer_volume& there) {
+    const volume& target = there.own;
+    const auto& said = there.mesh.heard;
+    return said && said->roster == 0 && is_complete(*said) && !follows(target) &&
+           target.has_disk(disk::outdated) && have_same_content(*said, target.mesh);
+}
+
+void judge_standing(volume& target) {
+    each_neighbour(target, refuse_if_unfit);
+    if (target.mesh.is_client && !follows(target)) {
+        note_newest(target);
+    }
+    if (!target.has_disk()) {
+        return;
+    }
+    if (target.has_disk(disk::outdated) && !follows(target)) {
+        set_disk(target, worth_of(target));
+    }
+    each_neighbour(target, [&target](peer_volume& there, const report& said) {
+        if (has_disk(said)) {
+            note_bases(there, said);
+        }
+        if (is_equal(there) && said.to_you.is_equal && target.mesh.told_is_current) {
+            clear_marks(there);
+        }
+        // The word was for the data that the two have met with.
+        if (!there.peer.any_volume(may_look_diverged) && target.mesh.told_is_current) {
+            there.peer.handshake.set_discard_my_data(false);
+        }
+    });
+}
+
+void declare_good(volume& target) {
+    leave_roster(target);
+    end_runs(target);
+    target.mesh.lineage =
+        state::continued(target.mesh.lineage, target.owner->world.random_number());
+    target.mesh.position = state::position_origin;
+    set_disk(target, disk::up_to_date);
+    look_again(*target.owner);
+}
+
+void adopt_lineage(volume& target, const report& from) {
+    target.mesh.lineage = from.lineage;
+    target.mesh.bases = from.bases;
+    look_again(*target.owner);
+}
+
+void skip_first_sync(peer_volume& there) {
+    volume& target = there.own;
+    const report& said = *there.mesh.heard;
+    if (!target.has_disk() || !is_blank(target.mesh.lineage) || said.roster != 0 ||
+        said.size_sectors != target.size_sectors || target.move != nullptr) {
+        return;
+    }
+    target.owner->log(log_level::info, there,
+                      "Accepted new current UUID, preparing to skip initial sync");
+    end_runs(target);
+    adopt_lineage(target, said);
+    target.mesh.position = said.position;
+    clear_marks(there);
+    set_disk(target, disk::up_to_date);
+}
+
+} // namespace lockstep::replica::mesh

@@ -1,0 +1,105 @@
+// The words in which the rules of a mesh are written.
+#pragma once
+
+#include <algorithm>
+
+#include "kernel/replica/machinery.hpp"
+
+namespace lockstep::replica::mesh {
+
+using state::connection;
+using state::disk;
+using state::kinship;
+
+// DRBD's code for a request that is not valid.
+constexpr int code_invalid = 162;
+
+inline node_mask own_bit(const volume& target) {
+    return mask_of(*target.owner->node_id);
+}
+inline node_mask bit_of(const peer_volume& there) {
+    return there.peer.node_ids ? mask_of(there.peer.node_ids->peer) : 0;
+}
+inline bool is_primary(const machinery& all) {
+    return all.common.role == state::role::primary;
+}
+inline std::uint64_t random_id(machinery& all) {
+    return all.world.random_number() | 1U;
+}
+
+inline disk disk_of(const report& said) {
+    return static_cast<disk>(said.disk);
+}
+inline bool has_disk(const report& said) {
+    return disk_of(said) >= disk::inconsistent;
+}
+inline bool is_complete(const report& said) {
+    return disk_of(said) >= disk::outdated;
+}
+inline bool follows(const volume& target) {
+    return target.mesh.roster.id != 0;
+}
+inline bool is_blank(const state::lineage& line) {
+    return line[0] == state::uuid_just_created;
+}
+
+// Each is a report, or the facts of a volume.
+template <class One, class Other>
+kinship kinship_of(const One& one, const Other& other) {
+    return state::kinship_of({one.lineage, one.bases}, {other.lineage, other.bases});
+}
+
+// Or a roster.
+template <class One, class Other>
+bool have_same_content(const One& one, const Other& other) {
+    return one.lineage[0] == other.lineage[0] && one.position == other.position;
+}
+
+template <class One, class Other>
+bool is_ahead(const One& one, const Other& other) {
+    const kinship found = kinship_of(one, other);
+    return found == kinship::newer || (found == kinship::same && one.position > other.position);
+}
+
+// The peer stands behind the same claim as this node.
+inline bool backs_same(const peer& other) {
+    return other.mesh.heard && other.all.mesh->backed != 0 &&
+           other.mesh.heard->backed == other.all.mesh->backed;
+}
+
+// The peers that have told of this volume.
+template <class Use>
+void each_neighbour(const volume& target, Use use) {
+    for (peer_volume* each : target.at) {
+        if (each->mesh.heard) {
+            use(*each, *each->mesh.heard);
+        }
+    }
+}
+
+template <class Holds>
+bool any_neighbour(const volume& target, Holds holds) {
+    return std::ranges::any_of(target.at, [&](const peer_volume* each) {
+        return each->mesh.heard && holds(*each, *each->mesh.heard);
+    });
+}
+
+template <class Holds>
+bool any_volume(const machinery& all, Holds holds) {
+    return std::ranges::any_of(all.volumes,
+                               [&](const auto& entry) { return holds(*entry.second); });
+}
+
+// This node or a neighbour knows of a later generation.
+inline bool is_overtaken(const volume& target, const report& said) {
+    return kinship_of(target.mesh, said) == kinship::newer ||
+           any_neighbour(target, [&](const peer_volume&, const report& other) {
+               return kinship_of(other, said) == kinship::newer;
+           });
+}
+
+inline void look_again(machinery& all) {
+    all.mesh->is_due = true;
+}
+
+} // namespace lockstep::replica::mesh

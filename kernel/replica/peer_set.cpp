@@ -1,0 +1,151 @@
+// Peers come and go while the resource runs. An object for one stays, and is used again.
+#include <fmt/format.h>
+
+#include "kernel/replica/mesh/election.hpp"
+#include "kernel/replica/mesh/mesh.hpp"
+#include "kernel/replica/mesh/records.hpp"
+#include "kernel/replica/mesh/terms.hpp"
+
+namespace lockstep::replica {
+
+void machinery::introduce_peers(volume& target) {
+    while (target.at.size() < peers.size()) {
+        replica::peer& with = *peers[target.at.size()];
+        target.at_later_peers.push_back(
+            std::make_unique<peer_volume>(target, with, clock, target.number));
+        target.at.push_back(target.at_later_peers.back().get());
+        target.at.back()->state = with.common;
+    }
+}
+
+static peer* peer_with_id(const machinery& all, std::optional<std::uint32_t> node_id) {
+    const auto found = std::ranges::find_if(all.peers, [node_id](const peer* each) {
+        return each->node_ids ? each->node_ids->peer == node_id : !node_id;
+    });
+    return found != all.peers.end() ? *found : nullptr;
+}
+
+static peer& unused_peer(machinery& all) {
+    if (peer* const found = peer_with_id(all, std::nullopt)) {
+        return *found;
+    }
+    all.later_peers.push_back(
+        std::make_unique<peer>(all, static_cast<peer_id>(all.peers.size()), 0));
+    all.peers.push_back(all.later_peers.back().get());
+    for (std::size_t index = 0; app_request* each = all.application_pool.at(index); ++index) {
+        each->at.grow_to(all.peers.size());
+    }
+    for (auto& [number, each] : all.volumes) {
+        all.introduce_peers(*each);
+    }
+    return *all.peers.back();
+}
+
+void resource::set_node_id(std::uint32_t own) {
+    machinery_->node_id = own;
+}
+
+std::optional<peer_id> resource::find_peer(std::uint32_t node_id) const {
+    const replica::peer* const found = peer_with_id(*machinery_, node_id);
+    return found != nullptr && found->is_configured ? std::optional(found->id) : std::nullopt;
+}
+
+outcome resource::add_peer(std::uint32_t node_id) {
+    machinery& all = *machinery_;
+    LOCKSTEP_CHECK(all.node_id && node_id != all.node_id && node_id < wire::nodes_max);
+    replica::peer* added = peer_with_id(all, node_id);
+    if (added == nullptr) {
+        if (outcome begun = all.peer.node_ids ? mesh::begin(all) : outcome{}; !begun.ok) {
+            return begun;
+        }
+        added = &unused_peer(all);
+    }
+    added->node_ids = {*all.node_id, node_id};
+    added->is_configured = true;
+    if (all.mesh) {
+        mesh::look_again(all);
+    }
+    all.settle();
+    return {};
+}
+
+void peer_handle::remove() {
+    machinery& all = peer_.all;
+    LOCKSTEP_CHECK(!peer_.has_net);
+    peer_.is_configured = false;
+    const bool is_counted = peer_.any_volume([](const peer_volume& each) {
+        return each.own.disk != nullptr && each.own.disk->keeps_bitmap(each.peer.id);
+    });
+    if (!is_counted) {
+        peer_.node_ids.reset();
+    }
+    peer_.each_volume([](peer_volume& each) {
+        each.mesh = {};
+        each.own_sync_options.reset();
+    });
+    if (all.mesh) {
+        mesh::look_again(all);
+    }
+    all.settle();
+}
+
+void resource::forget_peer(std::uint32_t node_id, on_outcome done) {
+    machinery& all = *machinery_;
+    outcome judged;
+    if (find_peer(node_id) || node_id == all.node_id) {
+        judged = refused(mesh::code_invalid, fmt::format("node {} is still configured", node_id),
+                         "take it out of the configuration first, then: drbdadm adjust");
+    } else if (mesh::any_volume(all, [](const volume& each) {
+                   return each.disk != nullptr && !each.has_disk();
+               })) {
+        judged = outcome_of(state::verdict::in_transient_state);
+    } else {
+        judged = mesh::begin(all);
+    }
+    if (!judged.ok) {
+        done(judged);
+        return;
+    }
+    for (auto& [number, each] : all.volumes) {
+        if (each->has_disk()) {
+            mesh::release_bitmap(*each, node_id);
+            each->disk->store_bitmap([](bool) {});
+        }
+    }
+    if (replica::peer* const gone = peer_with_id(all, node_id)) {
+        gone->node_ids.reset();
+    }
+    mesh::finish_when_stored(all, std::move(done));
+    all.settle();
+}
+
+outcome peer_handle::change_volume_options(volume_number number, const options::disk_options& rates,
+                                           bool is_client) {
+    machinery& all = peer_.all;
+    peer_volume* const there = peer_.find(number);
+    if (there == nullptr) {
+        return no_such_volume();
+    }
+    const bool changes_kind = all.mesh && is_client != there->mesh.is_client;
+    if (changes_kind && there->connected() && there->state.peer_disk != state::disk::diskless) {
+        return refused(mesh::code_invalid, "the peer has a disk", "detach that first");
+    }
+    there->mesh.is_client = is_client;
+    if (changes_kind && there->own.has_disk()) {
+        if (is_client) {
+            mesh::release_bitmap(there->own, peer_.node_ids->peer);
+        } else if (const auto assigned = mesh::assign_bitmap(*there); !assigned) {
+            there->mesh.is_client = true;
+            return refused(assigned.error().code, assigned.error().what, assigned.error().remedy);
+        }
+    }
+    there->own_sync_options = rates;
+    peer_.resync.options_changed(*there);
+    if (all.mesh) {
+        mesh::look_again(all);
+    }
+    all.settle();
+    return {};
+}
+
+} // namespace lockstep::replica

@@ -1,0 +1,159 @@
+#include "kernel/wire/mesh_payloads.hpp"
+
+#include <bit>
+#include <tuple>
+
+#include <fmt/format.h>
+
+namespace lockstep::wire {
+
+namespace {
+
+constexpr std::uint8_t disk_max = 8;
+constexpr std::uint8_t replication_max = 23;
+
+auto fields_of(node_report& of) {
+    return std::tie(of.claim, of.backed, of.is_primary, of.discards, of.parts, of.leaves_outdated);
+}
+
+auto fields_of(replica_report& of) {
+    pair_report& pair = of.to_you;
+    return std::tie(of.lineage, of.bases, of.position, of.roster, of.size_sectors,
+                    of.capacity_sectors, of.marked, of.source, of.block_bytes, of.disk,
+                    of.is_witness, of.is_gone, pair.roster_seen, pair.run, pair.end_position,
+                    pair.replication, pair.is_ready, pair.pauses, pair.is_equal, pair.is_left_out,
+                    pair.skips_sync);
+}
+
+auto fields_of(roster& of) {
+    return std::tie(of.id, of.lineage, of.position, of.recipients, of.in_step, of.witnesses);
+}
+
+auto fields_of(in_step_notice& of) {
+    return std::tie(of.roster);
+}
+
+template <class Field>
+void put_field(byte_writer& to, const Field& field) {
+    if constexpr (std::is_same_v<Field, bool>) {
+        to.put(static_cast<std::uint8_t>(field));
+    } else if constexpr (std::is_integral_v<Field>) {
+        to.put(field);
+    } else {
+        for (const std::uint64_t each : field) {
+            to.put(each);
+        }
+    }
+}
+
+// False: a bool that is neither.
+template <class Field>
+bool take_field(byte_reader& from, Field& field) {
+    if constexpr (std::is_same_v<Field, bool>) {
+        const auto byte = from.take<std::uint8_t>();
+        field = byte != 0;
+        return byte <= 1;
+    } else if constexpr (std::is_integral_v<Field>) {
+        field = from.take<Field>();
+    } else {
+        for (std::uint64_t& each : field) {
+            each = from.take<std::uint64_t>();
+        }
+    }
+    return true;
+}
+
+template <class X>
+void put_fields(byte_writer& to, X value) {
+    std::apply([&to](const auto&... each) { (put_field(to, each), ...); }, fields_of(value));
+}
+
+bool makes_sense(const node_report& said) {
+    return said.claim == 0 || said.backed == said.claim;
+}
+
+bool makes_sense(const replica_report& said) {
+    return said.disk <= disk_max && said.to_you.replication <= replication_max &&
+           said.size_sectors < sectors_max && said.capacity_sectors < sectors_max &&
+           std::has_single_bit(said.block_bytes) && said.block_bytes >= 512 &&
+           said.block_bytes <= 4096;
+}
+
+bool makes_sense(const roster& said) {
+    return said.id != 0 && said.members() >> nodes_max == 0 &&
+           (said.in_step & ~said.recipients) == 0;
+}
+
+bool makes_sense(const in_step_notice& said) {
+    return said.roster != 0;
+}
+
+template <class X>
+result<X> take_fields(command code, const_byte_span payload, const protocol& rules) {
+    if (const auto fits = check_length(code, payload.size(), rules); !fits) {
+        return tl::unexpected(fits.error());
+    }
+    X value;
+    byte_reader from(payload);
+    const auto take = [&from](auto&... each) { return (take_field(from, each) && ...); };
+    if (!std::apply(take, fields_of(value)) || !makes_sense(value)) {
+        return fail(fmt::format("{}: a field has a value that it can't have", name(code)));
+    }
+    return value;
+}
+
+} // namespace
+
+std::size_t encoded_bytes(const node_report&, const protocol& rules) {
+    return fixed_bytes(command::node_report, rules);
+}
+
+void encode(byte_writer& to, const node_report& value, const protocol&) {
+    put_fields(to, value);
+}
+
+template <>
+result<node_report> decode(command code, const_byte_span payload, const protocol& rules) {
+    return take_fields<node_report>(code, payload, rules);
+}
+
+std::size_t encoded_bytes(const replica_report&, const protocol& rules) {
+    return fixed_bytes(command::replica_report, rules);
+}
+
+void encode(byte_writer& to, const replica_report& value, const protocol&) {
+    put_fields(to, value);
+}
+
+template <>
+result<replica_report> decode(command code, const_byte_span payload, const protocol& rules) {
+    return take_fields<replica_report>(code, payload, rules);
+}
+
+std::size_t encoded_bytes(const roster&, const protocol& rules) {
+    return fixed_bytes(command::roster, rules);
+}
+
+void encode(byte_writer& to, const roster& value, const protocol&) {
+    put_fields(to, value);
+}
+
+template <>
+result<roster> decode(command code, const_byte_span payload, const protocol& rules) {
+    return take_fields<roster>(code, payload, rules);
+}
+
+std::size_t encoded_bytes(const in_step_notice&, const protocol& rules) {
+    return fixed_bytes(command::in_step_notice, rules);
+}
+
+void encode(byte_writer& to, const in_step_notice& value, const protocol&) {
+    put_fields(to, value);
+}
+
+template <>
+result<in_step_notice> decode(command code, const_byte_span payload, const protocol& rules) {
+    return take_fields<in_step_notice>(code, payload, rules);
+}
+
+} // namespace lockstep::wire

@@ -1,0 +1,96 @@
+// Payloads that only the nodes of a mesh exchange (kernel/replica/mesh/mesh.hpp); DRBD has none of
+// them. The fields follow each other as they are declared, big-endian, a bool as one byte.
+#pragma once
+
+#include <array>
+#include <cstdint>
+
+#include "kernel/wire/numbered_payloads.hpp"
+
+namespace lockstep::wire {
+
+struct node_report {
+    std::uint64_t claim = 0;  // random, of a Primary or a candidate; else 0
+    std::uint64_t backed = 0; // the one claim that the sender stands behind
+    bool is_primary = false;
+    bool discards = false;        // --discard-my-data
+    bool parts = false;           // the receiver is to close the connection
+    bool leaves_outdated = false; // with that: its disks say so
+
+    bool operator==(const node_report&) const = default;
+};
+
+// How the sender stands to the receiver in one volume.
+struct pair_report {
+    std::uint64_t roster_seen = 0;  // the receiver's last one, taken or not
+    std::uint64_t run = 0;          // of the present or last resync or verify
+    std::uint64_t end_position = 0; // of a source that is ready: nothing later was copied
+    std::uint8_t replication = 0;   // as in STATE of 8.4
+    bool is_ready = false;          // for the next step of that run
+    bool pauses = false;
+    bool is_equal = false;    // to what the receiver has reported
+    bool is_left_out = false; // of a Primary: the receiver needs a resync
+    bool skips_sync = false;  // new-current-uuid --clear-bitmap
+
+    bool operator==(const pair_report&) const = default;
+};
+
+struct replica_report {
+    std::array<std::uint64_t, 33> lineage{};
+    std::array<std::uint64_t, nodes_max> bases{};
+    std::uint64_t position = 0; // 0 while it has a roster
+    std::uint64_t roster = 0;   // that it has taken; or 0
+    std::uint64_t size_sectors = 0;
+    std::uint64_t capacity_sectors = 0;
+    node_mask marked = 0; // whose bitmaps are not empty
+    node_mask source = 0; // for whose resync it has given up its data
+    std::uint32_t block_bytes = 512;
+    std::uint8_t disk = 0;   // as in STATE of 8.4
+    bool is_witness = false; // has no disk by design, and knows the newest generation
+    bool is_gone = false;    // the volume was removed
+    pair_report to_you{};
+
+    bool operator==(const replica_report&) const = default;
+};
+
+// With whom a Primary works in a volume.
+struct roster {
+    std::uint64_t id = 0; // random; 0: there is none
+    std::array<std::uint64_t, 33> lineage{};
+    std::uint64_t position = 0;
+    node_mask recipients = 0; // get each write
+    node_mask in_step = 0;    // of these, have all data
+    node_mask witnesses = 0;
+
+    node_mask members() const { return recipients | witnesses; }
+    bool operator==(const roster&) const = default;
+};
+
+// Those who are in step by this roster have all writes that have had their PEER_ACK.
+struct in_step_notice {
+    std::uint64_t roster = 0;
+
+    bool operator==(const in_step_notice&) const = default;
+};
+
+std::size_t encoded_bytes(const node_report& value, const protocol& rules);
+void encode(byte_writer& to, const node_report& value, const protocol& rules);
+template <>
+result<node_report> decode(command code, const_byte_span payload, const protocol& rules);
+
+std::size_t encoded_bytes(const replica_report& value, const protocol& rules);
+void encode(byte_writer& to, const replica_report& value, const protocol& rules);
+template <>
+result<replica_report> decode(command code, const_byte_span payload, const protocol& rules);
+
+std::size_t encoded_bytes(const roster& value, const protocol& rules);
+void encode(byte_writer& to, const roster& value, const protocol& rules);
+template <>
+result<roster> decode(command code, const_byte_span payload, const protocol& rules);
+
+std::size_t encoded_bytes(const in_step_notice& value, const protocol& rules);
+void encode(byte_writer& to, const in_step_notice& value, const protocol& rules);
+template <>
+result<in_step_notice> decode(command code, const_byte_span payload, const protocol& rules);
+
+} // namespace lockstep::wire

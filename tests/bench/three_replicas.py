@@ -1,0 +1,46 @@
+"""What a third replica costs: three engines on the loopback against two."""
+
+from servers import Engine, synced, wait_until
+
+NODES = range(3)
+
+
+class Replica(Engine):
+    def __init__(self, bench, node_id: int) -> None:
+        self.node_id = node_id
+        super().__init__(bench, f"replica-{node_id}", 0, 0)
+
+    def bring_up(self) -> None:
+        peers = [str(each) for each in NODES if each != self.node_id]
+        self.create_metadata("v09", str(len(peers)))
+        self.setup("new-resource", "r0", str(self.node_id), "--quorum=majority")
+        self.setup("new-minor", "r0", "0", "0")
+        for peer in peers:
+            self.setup("new-peer", "r0", peer, f"--_name=n{peer}", "--protocol=C", "--max-buffers=8192")
+            self.setup("new-path", "r0", peer, f"127.0.0.1{self.node_id}:7880", f"127.0.0.1{peer}:7880")
+            self.setup("peer-device-options", "r0", peer, "0", "--c-max-rate=4096M", "--c-fill-target=4M")
+        self.setup("attach", "0", self.image, self.image, "internal", "--al-extents=1237")
+        for peer in peers:
+            self.setup("connect", "r0", peer)
+
+    def all_disks_are(self, state: str) -> bool:
+        return self.setup("status", "r0").count(f"disk:{state}") == len(NODES)
+
+
+def three(bench) -> None:
+    left, right = Engine(bench, "two-left", 7885, 7886), Engine(bench, "two-right", 7886, 7885)
+    synced(left, right, "C")
+    first, *others = [Replica(bench, each) for each in NODES]
+    wait_until(lambda: first.all_disks_are("Inconsistent"), "the three to connect")
+    first.primary()
+    wait_until(lambda: first.all_disks_are("UpToDate"), "the first sync", 120)
+    targets = {"pair": left.uri(), "three": first.uri()}
+    deep = bench.compare(targets, "randwrite", "4k", 32)
+    bench.row("three replicas, randwrite 4k depth 32", deep["three"][0], "iops", "our own pair", deep["pair"][0], 0.6)
+    single = bench.compare(targets, "randwrite", "4k", 1)
+    bench.row("three replicas, latency of randwrite 4k depth 1", single["three"][2], "us", "our own pair",
+              single["pair"][2], 1.25, below=True)
+    if not first.all_disks_are("UpToDate"):
+        raise SystemExit("a replica was lost while it was measured")
+    for each in (left, right, first, *others):
+        each.stop()

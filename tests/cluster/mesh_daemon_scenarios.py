@@ -1,0 +1,118 @@
+"""Three replicas whose services lockstepd places. One story.
+
+    mesh_daemon_scenarios.py STAGE     prints TAP
+"""
+
+import sys
+
+from corosync_nodes import CorosyncCluster
+from daemon_nodes import ENVIRONMENT
+from mesh import DISK, NAMES, Mesh
+from nodes import main, run_scenarios, until
+from pair import ended, same
+from placement_scenarios import POLICY, Placed
+from setup_scenarios import status_says
+
+
+def is_whole(it, mesh, primary):
+    it.runs_on(primary)
+    mesh.in_sync()
+    it.until_record(primary, primary=mesh.nodes.index(primary) + 1, in_sync=[1, 2, 3], held=False)
+
+
+def the_record_names_three_nodes_in_sync(it, mesh):
+    mesh.fresh(options="quorum majority;")
+    it.alpha.run("mkfs.ext4", "-q", "/dev/drbd0")
+    for node in mesh.nodes:
+        node.write("/etc/lockstep.conf", POLICY)
+        it.start_daemon(node)
+    it.alpha.shell("lockstep init && lockstep add-node beta && lockstep add-node gamma && "
+                   "lockstep create r0 --in-sync alpha")
+    is_whole(it, mesh, it.alpha)
+    status_says(it.alpha, "Safe: if this node died now, beta or gamma would take over by itself.")
+    ended(it.alpha.try_run("lockstep", "doctor"), 0)
+
+
+def services_stay_while_their_daemon_is_away(it, mesh):
+    before = it.runs_on(it.alpha)
+    it.kill_daemon(it.alpha)
+    until(lambda: it.explained(it.beta) == "link-shows-primary", "beta knows that alpha lives")
+    it.start_daemon(it.alpha)
+    is_whole(it, mesh, it.alpha)
+    same(it.runs_on(it.alpha), before)
+
+
+def a_survivor_takes_over_without_waiting_for_a_ping(it, mesh):
+    mesh.each("sh", "-c", "sed -i 's/ping-int 1;/ping-int 120;/' /etc/drbd.conf && drbdadm adjust r0")
+    it.power_off(it.alpha)
+    it.runs_on(it.beta)
+    same(it.starts(it.beta), ["alpha", "beta"])
+    it.until_record(it.gamma, primary=2, in_sync=[2, 3])
+    status_says(it.beta, "Not safe: a host or a disk is missing")
+    it.start(it.alpha)
+    mesh.adjust(options="quorum majority;")
+    is_whole(it, mesh, it.beta)
+
+
+def services_leave_a_primary_that_has_no_quorum(it, mesh):
+    it.beta.run("ip", "link", "set", "eth1", "down")
+    it.beta.shell("(date >/srv/late; sync /srv/late) </dev/null >/dev/null 2>&1 &")
+    until(lambda: it.resource(it.gamma).get("record", {}).get("in-sync") == [1, 3], "beta is left out", 60)
+    same(it.explained(it.beta), "no-quorum")
+    it.beta.run("ip", "link", "set", "eth1", "up")
+    is_whole(it, mesh, mesh.nodes[it.resource(it.gamma)["record"]["primary"] - 1])
+
+
+def it_is_moved_by_hand_and_nodes_leave_down_to_the_last(it, mesh):
+    it.alpha.run("lockstep", "evict", "r0", "--to", "beta")
+    is_whole(it, mesh, it.beta)
+    for node in (it.beta, it.gamma):
+        node.run("lockstep", "leave")
+    it.runs_on(it.alpha)
+    it.alpha.shell("date >/srv/alone && sync /srv/alone")
+    for node in (it.gamma, it.beta):
+        node.run("lockstep", "online")
+    is_whole(it, mesh, it.alpha)
+
+
+def a_demotion_by_hand_puts_it_on_hold(it, mesh):
+    it.alpha.run("lockstep", "demote", "r0")
+    it.until_record(it.gamma, primary=None, held=True)
+    it.gamma.run("lockstep", "release", "r0")
+    is_whole(it, mesh, it.beta)  # where it was moved last
+
+
+def two_of_three_go_on_after_a_power_failure(it, mesh):
+    before = it.starts(it.beta)
+    for node in reversed(mesh.nodes):
+        it.power_off(node)
+    for node in (it.beta, it.gamma):
+        it.start(node)
+    heir = until(lambda: next((each for each in mesh.running() if it.explained(each) == "primary"), None),
+                 "one of them is primary", 60)
+    it.runs_on(heir)
+    same(it.starts(heir), [*before, heir.name])
+
+
+def run_all():
+    with CorosyncCluster("mesh-daemon", sys.argv[1], NAMES, networks=2, environment=ENVIRONMENT) as cluster:
+        for node in cluster.nodes:
+            node.add_disk("sdb1", DISK)
+        cluster.start()
+        it = Placed(cluster)
+        failed = run_scenarios([
+            the_record_names_three_nodes_in_sync,
+            services_stay_while_their_daemon_is_away,
+            a_survivor_takes_over_without_waiting_for_a_ping,
+            services_leave_a_primary_that_has_no_quorum,
+            it_is_moved_by_hand_and_nodes_leave_down_to_the_last,
+            a_demotion_by_hand_puts_it_on_hold,
+            two_of_three_go_on_after_a_power_failure,
+        ], it, Mesh(cluster), is_story=True)
+        if failed:
+            it.tell_all()
+        return 1 if failed else 0
+
+
+if __name__ == "__main__":
+    main(run_all)

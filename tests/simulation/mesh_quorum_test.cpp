@@ -1,0 +1,180 @@
+// With whom a Primary of a mesh goes on, and what becomes of one that may not.
+#include "mesh_story.hpp"
+
+using namespace lockstep;
+using namespace lockstep::simulation;
+using options::node_count;
+
+namespace {
+
+mesh_settings with(unsigned disks, node_count quorum, unsigned clients = 0) {
+    mesh_settings made;
+    made.disks = disks;
+    made.clients = clients;
+    made.each.resource.quorum = quorum;
+    made.each.resource.on_no_quorum = options::on_no_data::io_error;
+    return made;
+}
+
+unsigned fewest_that_write(const mesh_settings& given) {
+    mesh_story it(given);
+    unsigned alive = it.size();
+    for (; alive > 1; --alive) {
+        it.kill(alive - 1);
+        if (const fate end = it.write(0); end != fate::done) {
+            assert_true(end == fate::failed);
+            break;
+        }
+    }
+    for (unsigned id = 1; id < it.size(); ++id) {
+        it.adjust(id);
+    }
+    it.all_equal();
+    assert_true(it.write(0) == fate::done);
+    return alive;
+}
+
+void quorum_is_a_majority_all_a_number_or_off(void**) {
+    assert_int_equal(fewest_that_write(with(3, node_count::majority)), 2);
+    assert_int_equal(fewest_that_write(with(4, node_count::majority)), 3);
+    assert_int_equal(fewest_that_write(with(5, node_count::majority)), 3);
+    assert_int_equal(fewest_that_write(with(5, node_count::all)), 5);
+    assert_int_equal(fewest_that_write(with(5, node_count{4})), 4);
+    assert_int_equal(fewest_that_write(with(5, node_count{2})), 2);
+    assert_int_equal(fewest_that_write(with(5, node_count::off)), 1);
+}
+
+void minimum_redundancy_counts_only_disks_that_are_up_to_date(void**) {
+    for (const node_count least : {node_count::off, node_count{2}}) {
+        mesh_settings given = with(3, node_count::majority);
+        given.each.resource.quorum_minimum_redundancy = least;
+        mesh_story it(given);
+        it.kill(2);
+        assert_true(it.await([&](const auto& done) { it.peer(1, 0).pause_sync(0, done); }).ok);
+        assert_true(it.await([&](const auto& done) { it.engine(1).invalidate(0, done); }).ok);
+        it.calm_down();
+        assert_true(it.write(0) == (least == node_count::off ? fate::done : fate::failed));
+        assert_true(it.await([&](const auto& done) { it.peer(1, 0).resume_sync(0, done); }).ok);
+        it.all_equal();
+        assert_true(it.write(0) == fate::done);
+    }
+}
+
+void a_tie_breaker_keeps_a_quorum_and_gives_none_back(void**) {
+    mesh_story it(with(2, node_count::majority, 1));
+    it.kill(1);
+    assert_true(it.write(0) == fate::done);
+    it.kill(2);
+    assert_true(it.write(0) == fate::failed);
+    it.adjust(2);
+    it.calm_down();
+    assert_true(it.write(0) == fate::failed);
+    it.adjust(1);
+    it.all_equal();
+    assert_true(it.write(0) == fate::done);
+}
+
+void a_tie_breaker_remembers_which_disk_is_behind(void**) {
+    mesh_story it(with(2, node_count::majority, 1));
+    it.between(0, 1).faults.cut = true;
+    assert_true(it.write(0) == fate::done);
+    assert_false(it.promote(1).ok);
+    it.kill(0);
+    assert_false(it.promote(1).ok);
+    assert_true(it.nodes[1]->state().disk == state::disk::outdated);
+}
+
+void replace_while_frozen(mesh_story& it) {
+    it.cut_off(0, true);
+    assert_true(it.write(0) == fate::waits);
+    assert_true(it.promote(1).ok);
+    assert_true(it.write(1, 5) == fate::done);
+    it.cut_off(0, false);
+    it.calm_down();
+}
+
+void an_outdated_primary_stands_alone_until_it_is_demoted(void**) {
+    mesh_story it;
+    replace_while_frozen(it);
+    assert_true(it.is_primary(0));
+    assert_true(it.nodes[0]->state().connection == state::connection::standalone);
+    assert_int_equal(it.nodes[0]->requests_open(), 1);
+    it.demote(0);
+    assert_int_equal(it.errors, 1);
+    it.adjust(0);
+    it.all_equal();
+}
+
+void force_secondary_demotes_an_outdated_primary(void**) {
+    mesh_settings given;
+    given.each.resource.on_suspended_primary_outdated =
+        options::on_outdated_primary::force_secondary;
+    mesh_story it(given);
+    replace_while_frozen(it);
+    assert_false(it.is_primary(0));
+    assert_int_equal(it.errors, 1);
+    it.all_equal();
+}
+
+void without_quorum_a_split_brain_waits_for_the_administrator(void**) {
+    mesh_story it(with(3, node_count::off));
+    it.cut_off(0, true);
+    assert_true(it.write(0) == fate::done);
+    assert_true(it.promote(1).ok);
+    assert_true(it.write(1) == fate::done);
+    it.demote(0);
+    it.cut_off(0, false);
+    it.calm_down();
+    assert_true(it.nodes[0]->helpers_called.contains("split-brain"));
+    assert_int_equal(it.received_kib(0), 0);
+    for (const unsigned other : {1U, 2U}) {
+        assert_true(it.connect(0, other, true).ok);
+        it.adjust(other);
+    }
+    it.all_equal();
+    assert_int_equal(it.received_kib(0), 4);
+}
+
+void an_in_kernel_peer_is_refused_and_the_others_go_on(void**) {
+    mesh_story it;
+    it.between(0, 2).dialect.marked = false;
+    it.between(0, 2).break_connection();
+    std::string log;
+    const auto keep = [&log](unsigned, std::string_view line) { log += line; };
+    it.nodes[0]->on_log = it.nodes[2]->on_log = keep;
+    assert_true(it.write(0) == fate::done);
+    assert_true(log.find("Run Lockstep on all hosts") != std::string::npos);
+    assert_true(it.peer(0, 2).state_of(0).connection < state::connection::connected);
+    it.nodes[0]->on_log = it.nodes[2]->on_log = nullptr;
+}
+
+void the_last_node_is_forced_and_goes_on_without_quorum(void**) {
+    mesh_story it;
+    it.kill(0);
+    it.kill(1);
+    assert_false(it.promote(2).ok);
+    assert_true(it.promote(2, true).ok);
+    assert_true(it.write(2) == fate::waits);
+    assert_true(it.engine(2).change_resource_options({}).ok);
+    assert_true(it.write(2) == fate::done);
+    it.adjust(0);
+    it.adjust(1);
+    it.all_equal();
+}
+
+} // namespace
+
+int main() {
+    const CMUnitTest tests[] = {
+        cmocka_unit_test(quorum_is_a_majority_all_a_number_or_off),
+        cmocka_unit_test(minimum_redundancy_counts_only_disks_that_are_up_to_date),
+        cmocka_unit_test(a_tie_breaker_keeps_a_quorum_and_gives_none_back),
+        cmocka_unit_test(a_tie_breaker_remembers_which_disk_is_behind),
+        cmocka_unit_test(an_outdated_primary_stands_alone_until_it_is_demoted),
+        cmocka_unit_test(force_secondary_demotes_an_outdated_primary),
+        cmocka_unit_test(without_quorum_a_split_brain_waits_for_the_administrator),
+        cmocka_unit_test(an_in_kernel_peer_is_refused_and_the_others_go_on),
+        cmocka_unit_test(the_last_node_is_forced_and_goes_on_without_quorum),
+    };
+    return cmocka_run_group_tests_name("simulation_mesh_quorum", tests, nullptr, nullptr);
+}

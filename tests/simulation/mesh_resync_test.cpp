@@ -1,0 +1,120 @@
+// How a disk of a mesh catches up, and how much is copied for that.
+#include "mesh_story.hpp"
+
+using namespace lockstep;
+using namespace lockstep::simulation;
+
+namespace {
+
+void the_last_write_of_a_lost_primary_reaches_all_survivors(void**) {
+    mesh_story it;
+    const auto before = it.received_kib(2);
+    it.between(0, 2).faults.cut = true;
+    it.submit(0, 0, mesh_world::operation::write, 0, 8);
+    it.run_for(replica::milliseconds(100));
+    it.kill(0);
+    it.all_equal();
+    assert_int_equal(it.received_kib(2) - before, 4);
+}
+
+void a_secondary_knows_what_another_has_missed(void**) {
+    mesh_story it;
+    it.cut_off(2, true);
+    it.calm_down();
+    const auto before = it.received_kib(2);
+    assert_true(it.write(0, 3) == fate::done && it.write(0, 9) == fate::done);
+    it.kill(0);
+    it.cut_off(2, false);
+    it.all_equal();
+    assert_int_equal(it.received_kib(2) - before, 8);
+}
+
+void the_end_of_a_chain_is_outdated_until_the_primary_is_demoted(void**) {
+    mesh_story it;
+    it.between(0, 2).faults.cut = true;
+    assert_true(it.write(0) == fate::done);
+    assert_true(it.nodes[2]->state().disk == state::disk::outdated);
+    assert_false(it.promote(2).ok);
+    it.demote(0);
+    it.calm_down();
+    assert_true(it.nodes[2]->state().disk == state::disk::up_to_date);
+    it.kill(0);
+    it.all_equal();
+}
+
+void a_node_that_was_away_for_longer_than_the_history_gets_only_what_has_changed(void**) {
+    for (const auto quorum : {options::node_count::majority, options::node_count::off}) {
+        mesh_settings given;
+        given.each.resource.quorum = quorum;
+        mesh_story it(given);
+        it.demote(0);
+        it.calm_down();
+        it.kill(2);
+        for (unsigned turn = 0; turn < 40; ++turn) {
+            assert_true(it.promote(turn % 2).ok);
+            assert_true(it.write(turn % 2, turn) == fate::done);
+            it.demote(turn % 2);
+        }
+        it.adjust(2);
+        it.all_equal();
+        assert_int_equal(it.received_kib(2), 40 * 4);
+    }
+}
+
+void a_disk_that_was_restored_from_a_copy_gets_everything(void**) {
+    mesh_story it;
+    it.demote(0);
+    it.calm_down();
+    disk& device = it.nodes[2]->data_disk(0);
+    std::vector<std::byte> copy(device.sectors() * sector_bytes);
+    device.read_now(0, copy);
+    assert_true(it.promote(0).ok && it.write(0) == fate::done);
+    it.kill(2);
+    device.write_now(0, copy);
+    it.adjust(2);
+    it.all_equal();
+    assert_int_equal(it.received_kib(2), it.nodes[0]->device_size(0) / 2);
+}
+
+void a_new_disk_gets_everything(void**) {
+    mesh_story it;
+    assert_true(it.write(0) == fate::done);
+    it.kill(2);
+    it.nodes[2]->data_disk(0).replace();
+    create_metadata(it.nodes[2]->metadata_at(0));
+    it.adjust(2);
+    it.all_equal();
+    assert_int_equal(it.received_kib(2), it.nodes[0]->device_size(0) / 2);
+}
+
+void all_grow_to_what_the_smallest_disk_allows(void**) {
+    mesh_story it;
+    const auto before = it.nodes[0]->device_size(0);
+    for (unsigned id = 0; id < 3; ++id) {
+        it.nodes[id]->grow_device(0, it.settings.each.device_sectors + 1024 - id * 256);
+    }
+    assert_true(it.await([&](const auto& done) {
+                      it.engine(0).resize(0, it.nodes[0]->properties_now(0), {}, done);
+                  }).ok);
+    assert_true(it.write(0, before / 8) == fate::done);
+    it.all_equal();
+    for (const auto& each : it.nodes) {
+        assert_int_equal(each->device_size(0), before + 512);
+    }
+}
+
+} // namespace
+
+int main() {
+    const CMUnitTest tests[] = {
+        cmocka_unit_test(the_last_write_of_a_lost_primary_reaches_all_survivors),
+        cmocka_unit_test(a_secondary_knows_what_another_has_missed),
+        cmocka_unit_test(the_end_of_a_chain_is_outdated_until_the_primary_is_demoted),
+        cmocka_unit_test(
+            a_node_that_was_away_for_longer_than_the_history_gets_only_what_has_changed),
+        cmocka_unit_test(a_disk_that_was_restored_from_a_copy_gets_everything),
+        cmocka_unit_test(a_new_disk_gets_everything),
+        cmocka_unit_test(all_grow_to_what_the_smallest_disk_allows),
+    };
+    return cmocka_run_group_tests_name("simulation_mesh_resync", tests, nullptr, nullptr);
+}
