@@ -154,9 +154,10 @@ result<> take_option(int option, const std::string& value, invocation& into,
 result<> read_options(int argc, char** argv, invocation& into, option_values& values) {
     int ignore_sanity_checks = 0;
     int dry_run = 0;
-    const std::array<option, 10> known = {{
+    const std::array<option, 11> known = {{
         {"ignore-sanity-checks", no_argument, &ignore_sanity_checks, 1},
         {"dry-run", no_argument, &dry_run, 1},
+        {"tentative", no_argument, &dry_run, 1},
         {"force", no_argument, nullptr, 'f'},
         {"verbose", no_argument, nullptr, 'v'},
         {"peer-max-bio-size", required_argument, nullptr, 'p'},
@@ -336,6 +337,9 @@ const std::vector<command_info>& commands() {
          "{max_peers}",
          true, false, true},
         {"forget-peer", nullptr, true, true, true},
+        {"repair-md", nullptr, false, false, true},
+        {"dump-superblock", nullptr, false, false, false},
+        {"hexdump-superblock", nullptr, false, false, false},
     };
     return table;
 }

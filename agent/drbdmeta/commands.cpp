@@ -39,6 +39,9 @@ constexpr std::array handlers = {
     handler{"check-resize", check_resize},
     handler{"create-md", create_md},
     handler{"forget-peer", forget_peer},
+    handler{"repair-md", repair_md},
+    handler{"dump-superblock", dump_superblock},
+    handler{"hexdump-superblock", dump_superblock},
 };
 
 // drbdadm says v08 whatever the disk has. Verbs that make metadata mean what they say.

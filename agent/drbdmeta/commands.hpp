@@ -40,6 +40,8 @@ outcome restore_md(const session& with);
 outcome verify_dump(const session& with);
 outcome apply_al(const session& with);
 outcome check_resize(const session& with);
+outcome repair_md(const session& with);
+outcome dump_superblock(const session& with);
 outcome forget_peer(const session& with);
 
 // Rewrites the metadata that are in place, of v08 or v09, as those of the other version: see

@@ -180,6 +180,27 @@ def refuse_what_would_be_lost(tap, disk, rng):
               refused.returncode == 20 and "until they are in sync" in refused.stderr, refused)
 
 
+def repair_and_show_the_superblock(tap, disk, rng):
+    def dumped():
+        return subprocess.run([disk.program, "--force", MINOR, "v09", disk.path, "internal", "dump-superblock"],
+                              capture_output=True, check=False)
+
+    used_metadata(disk, rng, 64 * MIB, 3, {0: (0, 0xAAAA, SEEN), 1: (-1, 0xBBBB, 0)})
+    with open(disk.path, "rb") as file:
+        before = file.read()[-4096:]
+    tap.check("repair-md --tentative only tells",
+              disk.v09("repair-md", "--tentative").returncode == 1 and dumped().stdout == before)
+    tap.check("repair-md mends the record of a node that was never seen",
+              disk.v09("repair-md").returncode == 0 and disk.v09("repair-md", "--tentative").returncode == 0 and
+              dumped().stdout == before[:144] + bytes(8) + before[152:])
+    wanted = subprocess.check_output(["hexdump", "-C", "-s", str(64 * MIB - 4096), disk.path], text=True,
+                                     env={**os.environ, "LC_ALL": "C"})
+    tap.check("hexdump-superblock prints what hexdump does", disk.v09("hexdump-superblock").stdout == wanted)
+    disk.v09("wipe-md")
+    tap.check("what is no superblock is dumped all the same",
+              (dumped().returncode, len(dumped().stdout)) == (3, 4096))
+
+
 def follow_a_disk_that_grew(tap, disk, rng):
     for size, grown, peers in ((64 * MIB, 300 * MIB, 3), (2 << 30, (2 << 30) + 64 * 1024, 7)):
         bitmaps = used_metadata(disk, rng, size, peers, {0: (1, 0xAAAA, SEEN)})
@@ -228,6 +249,7 @@ def main():
         convert_used_disks(tap, disk, sys.argv[3])
         convert_random_disks(tap, disk, rng)
         refuse_what_would_be_lost(tap, disk, rng)
+        repair_and_show_the_superblock(tap, disk, rng)
         follow_a_disk_that_grew(tap, disk, rng)
         crash_at_every_write(tap, disk, rng)
     for path in (KNOWN, f"/var/lock/drbd-147-{MINOR}"):
