@@ -99,6 +99,10 @@ int print_generations(const session& run, const command& what, const subject& on
 int perform_for_peer(const session& run, const command& what, const subject& on,
                      const mesh_peer& peer) {
     const config::resource& owner = *on.owner;
+    if (what.action == action::sh_ip) {
+        fmt::print("{}\n", peer.ours->address->host);
+        return 0;
+    }
     if (what.name.ends_with("-gi")) {
         return print_generations(run, what, on, peer);
     }
@@ -132,7 +136,7 @@ bool is_for_each_peer(const command& what) {
     constexpr std::array names{"connect",  "disconnect", "net-options", "cstate",
                                "verify",   "pause-sync", "resume-sync", "invalidate-remote",
                                "get-gi",   "show-gi",    "new-peer",    "del-peer",
-                               "new-path", "del-path"};
+                               "new-path", "del-path",   "sh-ip"};
     return std::ranges::any_of(names, [&what](std::string_view each) { return each == what.name; });
 }
 

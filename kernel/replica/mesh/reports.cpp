@@ -32,8 +32,13 @@ static report own_report(const volume& target) {
     said.block_bytes = target.logical_block_bytes;
     said.disk = static_cast<std::uint8_t>(target.state.disk);
     for (const peer_volume* each : target.at) {
-        said.marked |=
-            each->bits().weight() != 0 && !each->mesh.has_differences ? bit_of(*each) : 0;
+        // What is left of a resync keeps its marks: the Primary hears of them anew when that ends.
+        const node_mask both = own_bit(target) | bit_of(*each);
+        const bool are_kept =
+            each->mesh.has_differences ||
+            (is_syncing(each->state.connection) && (own.roster.in_step & both) == both &&
+             target.owner->mesh->leader != &each->peer && !is_primary(*target.owner));
+        said.marked |= each->bits().weight() != 0 && !are_kept ? bit_of(*each) : 0;
         said.source |= is_target(*each) && each->state.connection != connection::starting_sync_t
                            ? bit_of(*each)
                            : 0;
