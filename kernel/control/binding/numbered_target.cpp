@@ -384,7 +384,9 @@ result<numbered_target::plan> numbered_target::disk_command(const request& what)
     plan made{{for_disk(what)}, {}};
     const snapshot now = look();
     const auto meant = std::ranges::find(now.volumes, what.minor, &volume_snapshot::minor);
-    if (rates.settings.empty() || meant == now.volumes.end()) {
+    // The next engine of a pair attaches with all that was in effect, whether it was given or not.
+    const bool may_be_defaults = what.what == command::attach && !now.is_mesh;
+    if (rates.settings.empty() || may_be_defaults || meant == now.volumes.end()) {
         return made;
     }
     auto changed = peers_;
