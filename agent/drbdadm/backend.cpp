@@ -77,9 +77,12 @@ command_words backend::numbered(std::string_view command, const command_words& a
 
 command_words backend::new_resource(const config::resource& owner, scope how) const {
     if (owner.is_mesh() && how != scope::change) {
-        return numbered(how == scope::create ? "new-resource" : "resource-options",
-                        {owner.name, how == scope::create ? *owner.me->node_id : "--set-defaults"},
-                        options_for(options::object::resource, owner.resource_options));
+        command_words words =
+            numbered(how == scope::create ? "new-resource" : "resource-options",
+                     {owner.name, how == scope::create ? *owner.me->node_id : "--set-defaults"},
+                     options_for(options::object::resource, owner.resource_options));
+        add_passed(words);
+        return words;
     }
     command_words words = start(how == scope::create ? "new-resource" : "resource-options");
     words.push_back(owner.name);

@@ -21,6 +21,8 @@ def commands_are_for_all_peers_or_for_the_one_that_is_named(it):
     ended(it.alpha.try_run("drbdadm", "disconnect", "r0:delta"), 1, "no connection to delta")
     ended(it.alpha.try_run("drbdadm", "down", "r0:beta"), 1, "is for all peers")
     ended(it.alpha.try_run("/usr/lib/drbd/check_drbd"), 0, "OK")
+    ended(it.alpha.try_run("drbdadm", "-d", "--", "--cpu-mask=1", "new-resource", "r0"), 0, "--cpu-mask=1")
+    it.alpha.run("drbdadm", "adjust", "--skip-net", "r0")
     it.alpha.run("drbdadm", "disk-options", "--resync-rate=50M", "r0")
     same(it.alpha.run("drbdsetup", "show", "r0").count("51200"), 2)
     it.alpha.run("drbdadm", "disconnect", "r0:gamma")
