@@ -374,6 +374,13 @@ void node_daemon::explain_to(client_number who, const std::string& resource) {
 // --- fencing ---
 
 void node_daemon::fence_asked(client_number who, const request& what) {
+    // Left over from when it was a pair. The engine asks only with a majority, which is all it
+    // takes.
+    if (const local_resource* const served = resources_->find(what.resource);
+        served != nullptr && served->is_mesh() && served->terms().protects) {
+        answer(what.resource, who, arbiter::fence_answer::outdated);
+        return;
+    }
     fencing_[who] = what.resource;
     using asked_for = arbiter::fence_cause;
     arbiter_->fence_asked(what.resource, who,

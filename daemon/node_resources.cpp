@@ -101,9 +101,10 @@ void node_daemon::serve(const configured_resource& configured, const resource_po
         return;
     }
     if (!configured.protects) {
-        log_error(fmt::format(
-            "resource {}: without {} acknowledged writes can be lost with a node", configured.name,
-            is_pair ? "protocol C and fencing resource-and-stonith" : "quorum majority"));
+        log_error(fmt::format("resource {}: without {} acknowledged writes can be lost with a node",
+                              configured.name,
+                              is_pair ? "protocol C and fencing resource-and-stonith"
+                                      : "protocol C and quorum majority"));
     }
     resource_terms terms;
     terms.arbitration.name = configured.name;

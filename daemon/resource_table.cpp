@@ -20,11 +20,16 @@ bool says(const config::option_list& list, std::string_view option, std::string_
 
 // Protocol C is what the engine takes where nothing is said.
 bool protects(const config::resource& resource) {
+    const auto is_asynchronous = [](const config::option_list& net) {
+        return says(net, "protocol", "A") || says(net, "protocol", "B");
+    };
+    const bool loses = is_asynchronous(resource.net_options);
     if (resource.is_mesh()) {
-        return says(resource.resource_options, "quorum", "majority");
+        return !loses &&
+               std::ranges::none_of(resource.connections, is_asynchronous,
+                                    &config::connection::net_options) &&
+               says(resource.resource_options, "quorum", "majority");
     }
-    const bool loses =
-        says(resource.net_options, "protocol", "A") || says(resource.net_options, "protocol", "B");
     return !loses && says(resource.disk_options, "fencing", "resource-and-stonith");
 }
 

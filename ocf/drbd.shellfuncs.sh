@@ -6,36 +6,58 @@ test() {
     [[ $* == "-f /proc/drbd" ]] || builtin test "$@"
 }
 
-# Called by what `drbdsetup sh-status` prints, for each volume.
-_sh_status_process() {
-    [[ $_known == Configured ]] || return 0
-    status_unconfigured=false
-    [[ $_role != Primary ]] || status_primary=true
-    [[ $_peer != Primary ]] || status_some_peer_primary=true
-    [[ $_disk == UpToDate ]] || status_disk_all_up_to_date=false
-    case $_disk in
-    UpToDate | Consistent) ;;
-    Attaching | Negotiating) status_disk_transitional_state=true ;;
+# It lets only DRBD 9 have more than two hosts, and such a resource takes the commands of 9.
+if [[ ${OCF_RESKEY_CRM_meta_clone_max:-} =~ ^([3-9]|[1-9][0-9]+)$ ]]; then
+    export DRBD_DRIVER_VERSION_OVERRIDE=${DRBD_DRIVER_VERSION_OVERRIDE:-9.1.7}
+fi
+
+# Each of these takes the fields of a line of `drbdsetup events2`, with a blank at either end.
+_note_device() {
+    [[ $1 == *" disk:Diskless "* ]] || status_unconfigured=false
+    [[ $1 != *" quorum:no "* ]] || status_have_quorum=false
+    [[ $1 == *" client:yes "* ]] || status_diskless_client=false
+    [[ $1 == *" disk:UpToDate "* ]] || status_disk_all_up_to_date=false
+    case $1 in
+    *" disk:UpToDate "* | *" disk:Consistent "*) ;;
+    *" disk:Attaching "* | *" disk:Negotiating "*) status_disk_transitional_state=true ;;
     *) status_disk_all_consistent=false ;;
     esac
-    [[ $_pdsk == UpToDate ]] || status_pdsk_all_up_to_date=false
-    [[ $_pdsk != DUnknown ]] || status_pdsk_any_unknown=true
+}
+
+# Counts in the caller's `good_volumes`, by peer.
+_note_peer_device() {
+    local peer=0
+    [[ ! $1 =~ " peer-node-id:"([0-9]+) ]] || peer=${BASH_REMATCH[1]}
+    case $1 in
+    *" peer-client:yes "*) ;;
+    *" peer-disk:UpToDate "*) good_volumes[peer]=$((${good_volumes[peer]:-0} + 1)) ;;
+    *" peer-disk:DUnknown "*) status_pdsk_all_up_to_date=false status_pdsk_any_unknown=true ;;
+    *) status_pdsk_all_up_to_date=false ;;
+    esac
 }
 
 drbd_set_status_variables() {
-    local _minor _res_name _volume _known _cstate _role _peer _disk _pdsk _resynced_percent
-    local _flags_susp _flags_aftr_isp _flags_peer_isp _flags_user_isp
+    local object fields volumes=0 has_peers=false good_volumes=()
     status_unconfigured=true
     status_primary=false status_some_peer_primary=false
-    status_diskless_client=false status_have_quorum=true
+    status_diskless_client=true status_have_quorum=true
     status_disk_all_up_to_date=true status_disk_all_consistent=true
     status_disk_transitional_state=false
     status_pdsk_all_up_to_date=true status_pdsk_any_unknown=false
-    eval "$(drbdsetup sh-status "$DRBD_RESOURCE")"
-    if $status_unconfigured; then
+    status_some_peer_all_up_to_date=false
+    while read -r _ object fields; do
+        case "$object $fields " in
+        "resource "*" role:Primary "*) status_primary=true status_unconfigured=false ;;
+        "connection "*" role:Primary "*) status_some_peer_primary=true status_unconfigured=false ;;
+        "connection "*) [[ $fields == *" connection:StandAlone"* ]] || status_unconfigured=false ;;
+        "device "*) volumes=$((volumes + 1)) && _note_device " $fields " ;;
+        "peer-device "*) has_peers=true && _note_peer_device " $fields " ;;
+        esac
+    done < <(drbdsetup events2 --now "$DRBD_RESOURCE")
+    [[ " ${good_volumes[*]} " != *" $volumes "* ]] || status_some_peer_all_up_to_date=true
+    $has_peers || status_pdsk_all_up_to_date=false status_pdsk_any_unknown=true
+    if $status_unconfigured || ((volumes == 0)); then
+        status_unconfigured=true status_diskless_client=false
         status_disk_all_up_to_date=false status_disk_all_consistent=false
-        status_pdsk_all_up_to_date=false status_pdsk_any_unknown=true
     fi
-    # There is one peer: what holds for all holds for some.
-    status_some_peer_all_up_to_date=$status_pdsk_all_up_to_date
 }

@@ -15,7 +15,7 @@ from pathlib import Path
 
 from run_tests import slowness
 
-GROUPS = "^(cluster|device|interop|machine|package)$"
+GROUPS = "^(cluster|device|interop|machine|more_machines|package)$"
 FUNCTION = re.compile(r"^def (\w+)\(", re.M)
 TAKEN = re.compile(r"\b(\w+_scenarios)\.(?:SCENARIOS|GROUPS)\b")
 

@@ -49,7 +49,7 @@ int call_meta(const session& run, const subject& on, std::string_view command) {
         return exit_usage;
     }
     command_words words = run.backend.meta(command, *on.row);
-    if (on.row->is_in_mesh && command == "create-md") {
+    if (on.row->is_in_mesh && (command == "create-md" || command == "set-max-peers")) {
         words.push_back(given_max_peers(run).value_or(std::to_string(on.owner->hosts.size() - 1)));
     }
     return call(run, *on.owner, std::move(words), patience::extended);

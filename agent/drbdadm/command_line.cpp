@@ -60,6 +60,10 @@ std::vector<std::pair<std::string, int>> setup_options() {
         {"skip-disk", no_argument},
         {"skip-net", no_argument},
         {"max-peers", required_argument},
+        {"quorum", required_argument},
+        {"quorum-minimum-redundancy", required_argument},
+        {"on-no-quorum", required_argument},
+        {"on-suspended-primary-outdated", required_argument},
     };
     for (const options::section where :
          {options::section::disk, options::section::net, options::section::resource}) {

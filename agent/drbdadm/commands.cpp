@@ -172,6 +172,8 @@ constexpr std::array table{
     for_experts(per_resource("del-peer", disconnect, passed_options::disconnect)),
     for_experts(per_resource("del-path", with_connection)),
     for_experts(per_resource("forget-peer", forget_peer)),
+    for_experts(per_volume("set-max-peers", meta, passed_options::create_md)),
+    for_experts(per_volume("peer-device-options", disk_options, passed_options::disk_options)),
 
     for_engine("before-resync-target", true),
     for_engine("after-resync-target", true),
@@ -243,9 +245,11 @@ bool passes_option(const command& which, std::string_view option) {
                is_one_of(option, {"tentative", "discard-my-data", "alternate-address",
                                   "alternate-peer-address"});
     case passed_options::net_options:
-        return in_table(section::net, option, true);
+        return in_table(section::net, option, true) || option == "fencing";
     case passed_options::resource_options:
-        return in_table(section::resource, option, true);
+        return in_table(section::resource, option, true) ||
+               is_one_of(option, {"quorum", "quorum-minimum-redundancy", "on-no-quorum",
+                                  "on-suspended-primary-outdated"});
     case passed_options::detach:
     case passed_options::disconnect:
     case passed_options::secondary:

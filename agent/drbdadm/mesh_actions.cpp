@@ -59,7 +59,7 @@ void plan_peer(const session& run, const config::resource& owner, const mesh_pee
         into.push_back({stage::disk_prerequisite, new_peer(run, owner, peer)});
         into.push_back({stage::disk_prerequisite, for_path(run, "new-path", owner, peer)});
     } else if (const auto wanted = connection_options(owner, peer);
-               !same_options(options::object::connection, wanted, running->net_options)) {
+               !same_options(options::object::connection, wanted, own_options(*running))) {
         into.push_back(
             {stage::net_prerequisite,
              for_peer(run, "net-options", owner, {peer.node_id, "--set-defaults"}, wanted)});
@@ -75,7 +75,10 @@ void plan_peer(const session& run, const config::resource& owner, const mesh_pee
                           {peer.node_id, std::to_string(row.number), "--set-defaults"}, wanted)});
         }
     }
-    if (running == nullptr || running->is_standalone) {
+    // `adjust RESOURCE:PEER` connects that one first: a node that returns meets its Primary.
+    const bool is_meant =
+        std::ranges::count(meant_peers(run, owner), peer.node_id, &mesh_peer::node_id) != 0;
+    if (is_meant && (running == nullptr || running->is_standalone)) {
         into.push_back({stage::net, for_peer(run, "connect", owner, {peer.node_id})});
     }
 }
@@ -136,7 +139,7 @@ bool is_for_each_peer(const command& what) {
     constexpr std::array names{"connect",  "disconnect", "net-options", "cstate",
                                "verify",   "pause-sync", "resume-sync", "invalidate-remote",
                                "get-gi",   "show-gi",    "new-peer",    "del-peer",
-                               "new-path", "del-path",   "sh-ip"};
+                               "new-path", "del-path",   "sh-ip",       "peer-device-options"};
     return std::ranges::any_of(names, [&what](std::string_view each) { return each == what.name; });
 }
 
@@ -194,7 +197,7 @@ std::optional<int> perform_in_mesh(session& run, const command& what, const subj
     }
     const auto peers = meant_peers(run, owner);
     if (run.request.peer && what.action != action::forget_peer &&
-        (peers.empty() || !is_for_each_peer(what))) {
+        (peers.empty() || !(is_for_each_peer(what) || what.name == "adjust"))) {
         fmt::print(stderr, "{}: {}\n", run.request.program,
                    peers.empty() ? fmt::format("{} has no connection to {} on this host",
                                                owner.name, *run.request.peer)

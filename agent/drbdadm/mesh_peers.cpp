@@ -40,14 +40,17 @@ option_list options_for(options::object of, const option_list& given) {
 }
 
 // Fencing is an option of disks in 8.4.
+option_list own_options(const config::connection& of) {
+    return joined(of.disk_options, of.net_options);
+}
+
 option_list connection_options(const config::resource& owner, const mesh_peer& peer) {
     option_list all;
     for (const config::volume& row : owner.me->volumes) {
         all = joined(all, row.disk_options);
     }
     return options_for(options::object::connection,
-                       joined(joined(all, owner.net_options),
-                              joined(peer.by->disk_options, peer.by->net_options)));
+                       joined(joined(all, owner.net_options), own_options(*peer.by)));
 }
 
 option_list volume_options(const config::connection& of, unsigned volume) {

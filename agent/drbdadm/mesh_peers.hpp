@@ -22,6 +22,7 @@ std::vector<mesh_peer> peers_of(const config::resource& owner);
 
 // Each option of that object once, as the most specific place has it.
 config::option_list options_for(options::object of, const config::option_list& given);
+config::option_list own_options(const config::connection& of);
 config::option_list connection_options(const config::resource& owner, const mesh_peer& peer);
 config::option_list peer_device_options(const config::volume& row, const mesh_peer& peer);
 config::option_list volume_options(const config::connection& of, unsigned volume);

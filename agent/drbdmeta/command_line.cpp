@@ -250,15 +250,16 @@ result<> read_words(std::vector<std::string> words, invocation& into) {
     return {};
 }
 
-// create-md for v09 wants to know how many bitmaps it shall make.
+// How many bitmaps metadata of v09 shall have.
 result<> take_max_peers(invocation& call) {
-    if (call.version != md_version::v09 || std::string_view(call.command->name) != "create-md") {
+    const std::string_view verb = call.command->name;
+    if (call.version != md_version::v09 || (verb != "create-md" && verb != "set-max-peers")) {
         return {};
     }
     if (call.arguments.empty()) {
-        return stop(20, fmt::format("USAGE: {} MINOR v09 ... create-md MAX_PEERS\n\n"
+        return stop(20, fmt::format("USAGE: {} MINOR v09 ... {} MAX_PEERS\n\n"
                                     "  MAX_PEERS argument missing\n",
-                                    call.program));
+                                    call.program, verb));
     }
     const auto value = number(call.arguments[0], 0);
     if (!value) {
@@ -337,6 +338,7 @@ const std::vector<command_info>& commands() {
          "{max_peers}",
          true, false, true},
         {"forget-peer", nullptr, true, true, true},
+        {"set-max-peers", "{max_peers}", false, false, true},
         {"repair-md", nullptr, false, false, true},
         {"dump-superblock", nullptr, false, false, false},
         {"hexdump-superblock", nullptr, false, false, false},

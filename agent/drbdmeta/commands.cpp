@@ -39,6 +39,7 @@ constexpr std::array handlers = {
     handler{"check-resize", check_resize},
     handler{"create-md", create_md},
     handler{"forget-peer", forget_peer},
+    handler{"set-max-peers", set_max_peers},
     handler{"repair-md", repair_md},
     handler{"dump-superblock", dump_superblock},
     handler{"hexdump-superblock", dump_superblock},
@@ -48,7 +49,8 @@ constexpr std::array handlers = {
 invocation with_version_as_found(const invocation& call, std::optional<unsigned> minor) {
     const std::string_view verb = call.command->name;
     if (std::getenv("LOCKSTEP_VERSION_AS_FOUND") == nullptr || call.version != md_version::v08 ||
-        verb == "create-md" || verb == "restore-md" || verb == "verify-dump") {
+        verb == "create-md" || verb == "set-max-peers" || verb == "restore-md" ||
+        verb == "verify-dump") {
         return call;
     }
     const std::optional<std::uint32_t> peer = peer_if_v09(call, minor);

@@ -43,6 +43,7 @@ outcome check_resize(const session& with);
 outcome repair_md(const session& with);
 outcome dump_superblock(const session& with);
 outcome forget_peer(const session& with);
+outcome set_max_peers(const session& with);
 
 // Rewrites the metadata that are in place, of v08 or v09, as those of the other version: see
 // command_convert.cpp. Errors: exit 20 if something would be lost, with the reason and the way out.

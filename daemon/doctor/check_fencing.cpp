@@ -28,12 +28,16 @@ public:
           command_(handler_of(resource, "fence-peer")), into_(into) {}
 
     void run() {
-        if (its_.is_mesh()) {
+        if (!its_.is_mesh()) {
+            check_policy();
+        } else if (by_ == manager::lockstepd ||
+                   fencing_of(its_) != options::fencing::resource_and_stonith) {
             check_quorum();
-            return;
         }
-        check_policy();
         if (fencing_of(its_) == options::fencing::dont_care) {
+            if (its_.is_mesh()) {
+                check_protocol();
+            }
             return; // no handler is called
         }
         if (command_.empty()) {
@@ -112,7 +116,7 @@ private:
     }
 
     void check_protocol() {
-        const auto protocol = net_options_of(its_).protocol;
+        const auto protocol = weakest_protocol_of(its_);
         if (protocol == options::protocol::c) {
             return;
         }

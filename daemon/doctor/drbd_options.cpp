@@ -45,6 +45,14 @@ options::net_options net_options_of(const config::resource& resource) {
     return typed<options::net_options>(resource.net_options);
 }
 
+options::protocol weakest_protocol_of(const config::resource& resource) {
+    auto weakest = net_options_of(resource).protocol;
+    for (const config::connection& each : resource.connections) {
+        weakest = std::min(weakest, typed<options::net_options>(each.net_options).protocol);
+    }
+    return weakest;
+}
+
 options::fencing fencing_of(const config::resource& resource) {
     auto weakest = typed<options::disk_options>(resource.disk_options).fencing;
     if (resource.me != nullptr && !resource.me->volumes.empty()) {

@@ -13,6 +13,7 @@
 namespace lockstep::doctor {
 
 options::net_options net_options_of(const config::resource& resource);
+options::protocol weakest_protocol_of(const config::resource& resource);
 // The weakest policy of its volumes.
 options::fencing fencing_of(const config::resource& resource);
 

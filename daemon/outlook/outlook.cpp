@@ -52,7 +52,7 @@ outlook with_two_copies(const cluster_status& cluster, const cluster_status::res
                                    resource.name)};
     }
     if (!resource.protects && resource.has_all_hosts.has_value()) {
-        return {false, "Not safe: a failover needs quorum majority in drbd.conf."};
+        return {false, "Not safe: a failover needs quorum majority and protocol C in drbd.conf."};
     }
     if (!resource.protects) {
         return {false, "Not safe: a failover could lose writes. That needs one Primary, protocol C "

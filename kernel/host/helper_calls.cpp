@@ -31,7 +31,7 @@ std::vector<std::string> helper_environment(const helper_settings& settings,
     if (call.for_volume) {
         // The minor may be another one, or none, in a configuration that has been changed.
         add("LOCKSTEP_RESOURCE", settings.resource);
-    } else {
+    } else if (!call.up_to_date_nodes) {
         // drbdadm makes UP_TO_DATE_NODES of it, where the configuration has node-ids.
         out.push_back(std::string("LOCKSTEP_UP_TO_DATE=") + (facts.own_up_to_date ? "me " : "") +
                       (facts.peer_up_to_date ? "peer" : ""));
@@ -40,7 +40,8 @@ std::vector<std::string> helper_environment(const helper_settings& settings,
         add("DRBD_PEER_NODE_ID", std::to_string(*facts.node_ids->peer));
         const std::uint32_t good = (facts.own_up_to_date ? 1U << facts.node_ids->own : 0) |
                                    (facts.peer_up_to_date ? 1U << *facts.node_ids->peer : 0);
-        add("UP_TO_DATE_NODES", call.for_volume ? "" : fmt::format("{:#010x}", good));
+        add("UP_TO_DATE_NODES",
+            call.for_volume ? "" : fmt::format("{:#010x}", call.up_to_date_nodes.value_or(good)));
     }
     for (const helper_facts::volume& one : facts.volumes) {
         if (call.for_volume && one.number != call.volume) {

@@ -25,7 +25,8 @@ lockstep_room(kernel/replica
           peer_set.cpp disk/local_disk_bitmaps.cpp mesh/disk_commands.cpp mesh/election.cpp
           mesh/follower.cpp mesh/leader.cpp mesh/links.cpp mesh/mesh.cpp mesh/open_writes.cpp
           mesh/records.cpp mesh/reports.cpp mesh/resyncs.cpp mesh/sizes.cpp mesh/standing.cpp
-          mesh/stream.cpp mesh/verifies.cpp mesh/voters.cpp
+          mesh/stream.cpp mesh/verifies.cpp mesh/voters.cpp mesh/peer_fencing.cpp
+          mesh/split_brain.cpp
   DEPENDS kernel/base kernel/options kernel/format kernel/wire kernel/state
   LIBRARIES fmt::fmt
   PRIVATE OpenSSL::Crypto)

@@ -95,6 +95,7 @@ struct helper_call {
     std::uint64_t link = 0;      // ours: the connection that it is about; LOCKSTEP_LINK
     std::optional<peer_id> peer; // that it is about; in a pair that goes without saying
     bool unlimited = false;      // until limit_helper()
+    std::optional<std::uint64_t> up_to_date_nodes; // of a mesh, as a mask of node ids
 };
 
 // The link to one peer.

@@ -56,6 +56,11 @@ struct peer_half : list_hook<in_epoch> {
     std::uint64_t position = 0; // see peer_acks
 
     bool under_way() const { return net == net_part::queued || net == net_part::sent; }
+    bool is_awaited(io_request::operation op) const {
+        const bool is_answered = ack != wanted_ack::none || op == io_request::operation::flush;
+        return (awaits_barrier && !net_done) || net == net_part::queued ||
+               (net == net_part::sent && is_answered);
+    }
 };
 
 // One for each peer. They stay where they are when a peer is added.

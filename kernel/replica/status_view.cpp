@@ -33,9 +33,10 @@ std::string waiting_for(const machinery& all, const volume& target) {
         return "no quorum: too few of the other nodes are connected";
     }
     if (target.state.suspended_fencing) {
-        return all.fencing.asking() ? "waiting for the fence-peer handler"
-                                    : "frozen: the fence-peer handler gave no usable answer; "
-                                      "connect the peer or use resume-io";
+        return (all.mesh ? all.mesh->fence.handler_runs : all.fencing.asking())
+                   ? "waiting for the fence-peer handler"
+                   : "frozen: the fence-peer handler gave no usable answer; "
+                     "connect the peer or use resume-io";
     }
     if (target.state.suspended_no_data) {
         return "frozen: no good copy of the data is reachable; attach a disk, connect the peer or "

@@ -11,6 +11,10 @@ constexpr unsigned count_shift = random_bits + 5; // the id of its maker lies be
 // Two random ones are as near once in eight million times.
 constexpr std::uint64_t counted_distance_max = std::uint64_t{1} << (count_shift + 16);
 
+// Positions below the origin, from the lowest: trailing and crashed; trailing; crashed.
+constexpr std::uint64_t first_trailing = position_origin / 4;
+constexpr std::uint64_t first_crashed = position_origin / 2;
+
 bool is_blank(std::uint64_t uuid) {
     return uuid == 0 || uuid == uuid_just_created;
 }
@@ -90,8 +94,19 @@ bool was_rolled_back(std::uint64_t current, std::uint64_t base, const lineage& k
            (is_in(known, current) && comes_after(known, base, current));
 }
 
+std::uint64_t as_trailing(std::uint64_t position) {
+    return position < position_origin ? position : first_trailing + position % first_trailing;
+}
+
+bool is_trailing(std::uint64_t position) {
+    return position < first_crashed;
+}
+
 std::uint64_t position_at_attach(std::uint64_t stored, pair_traces traces, std::uint64_t random) {
-    const std::uint64_t unique = (random >> 3U) + position_in_motion + 1;
+    const std::uint64_t unique = first_crashed + (random >> 3U);
+    if (stored == position_trailing) {
+        return position_trailing + 1 + (random >> 5U);
+    }
     if (stored != position_unset) {
         return stored == position_in_motion ? unique : stored;
     }

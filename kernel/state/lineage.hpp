@@ -45,7 +45,13 @@ bool was_rolled_back(std::uint64_t current, std::uint64_t base, const lineage& k
 // writes gets a random position below `position_origin`, and so is behind all that know theirs.
 inline constexpr std::uint64_t position_unset = 0;     // on disk: last used in a pair, or by DRBD
 inline constexpr std::uint64_t position_in_motion = 1; // on disk, while it is written to
+inline constexpr std::uint64_t position_trailing = 2;  // the same, under protocol A or B
 inline constexpr std::uint64_t position_origin = std::uint64_t{1} << 62U;
+
+// A disk that the Primary did not wait for may lack what was flushed on the others. When it is cut
+// off it falls behind all of those, even if they have crashed; among its like the order stays.
+std::uint64_t as_trailing(std::uint64_t position);
+bool is_trailing(std::uint64_t position);
 
 // What a disk with position_unset says instead.
 struct pair_traces {

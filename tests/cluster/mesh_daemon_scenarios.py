@@ -94,6 +94,22 @@ def two_of_three_go_on_after_a_power_failure(it, mesh):
     same(it.starts(heir), [*before, heir.name])
 
 
+def the_fencing_of_a_pair_may_stay_in_the_file(it, mesh):
+    for node in mesh.nodes:
+        if not node.is_up:
+            it.start(node)
+    mesh.adjust(options="quorum majority;", net="fencing resource-and-stonith;",
+                more='handlers { fence-peer "lockstep fence-peer"; }')
+    primary = mesh.nodes[it.resource(it.gamma)["record"]["primary"] - 1]
+    it.power_off(next(each for each in mesh.nodes if each is not primary))
+    primary.shell("date >/srv/fenced && sync /srv/fenced")
+
+
+def the_doctor_says_that_nothing_is_promoted_under_protocol_a(_, mesh):
+    mesh.configure(net="protocol A;")
+    ended(mesh.running()[0].try_run("lockstep", "doctor"), 1, "the daemons promote nothing")
+
+
 def run_all():
     with CorosyncCluster("mesh-daemon", sys.argv[1], NAMES, networks=2, environment=ENVIRONMENT) as cluster:
         for node in cluster.nodes:
@@ -108,6 +124,8 @@ def run_all():
             it_is_moved_by_hand_and_nodes_leave_down_to_the_last,
             a_demotion_by_hand_puts_it_on_hold,
             two_of_three_go_on_after_a_power_failure,
+            the_fencing_of_a_pair_may_stay_in_the_file,
+            the_doctor_says_that_nothing_is_promoted_under_protocol_a,
         ], it, Mesh(cluster), is_story=True)
         if failed:
             it.tell_all()

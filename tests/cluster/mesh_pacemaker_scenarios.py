@@ -1,15 +1,19 @@
-"""Three replicas that Pacemaker promotes, by our agent and without lockstepd. One story.
+"""Three replicas that Pacemaker promotes, by our agent and LINBIT's, without lockstepd. One story.
 
     mesh_pacemaker_scenarios.py STAGE     prints TAP
 """
 
 import sys
 
-from mesh import DISK, NAMES, Mesh
-from nodes import main, run_scenarios
+from mesh import NAMES, Mesh
+from nodes import main, run_scenarios, until
 from pacemaker_nodes import PacemakerCluster
-from pacemaker_scenarios import lines_for_crm
+from pacemaker_scenarios import add_disk_and_linbits_agent, lines_for_crm
 from pair import ended, expect
+
+FENCED = {"options": "", "net": "fencing resource-and-stonith;",
+          "more": 'handlers { fence-peer "/usr/lib/drbd/crm-fence-peer.9.sh"; '
+                  'unfence-peer "/usr/lib/drbd/crm-unfence-peer.9.sh"; }'}
 
 
 def promoted(it, other_than=None):
@@ -30,10 +34,14 @@ def pacemaker_starts_three_replicas_and_promotes_one(it):
     expect(not it.cluster.view().failures, it.cluster.view().failures)
 
 
-def the_doctor_asks_for_a_quorum_and_not_for_fencing(it):
+def the_doctor_asks_for_a_quorum_or_for_fencing(it):
     for options in ("", "quorum 1;"):
         it.configure(options=options)
         ended(it.alpha.try_run("lockstep", "doctor"), 1, "options { quorum majority; }")
+    it.configure(net=FENCED["net"])
+    ended(it.alpha.try_run("lockstep", "doctor"), 1, "no handler fence-peer")
+    it.configure(**FENCED)
+    ended(it.alpha.try_run("lockstep", "doctor"), 0)
     it.configure()
     ended(it.alpha.try_run("lockstep", "doctor"), 0)
 
@@ -60,16 +68,59 @@ def a_primary_without_quorum_is_replaced(it):
     it.all_equal()
 
 
+def permitted(node):
+    """By the constraint of the fence-peer handler; nobody if there is none."""
+    said = node.run("cibadmin", "--query", "--scope", "constraints")
+    return {name for name in NAMES if f'value="{name}"' in said}
+
+
+def crm_fence_peer_bars_the_node_that_is_lost_until_it_has_all(it):
+    it.adjust(**FENCED)
+    it.cluster.settle()
+    primary = promoted(it)
+    lost = next(each for each in it.hosts if each is not primary)
+    writer = it.writer(primary)
+    lost.run("ip", "link", "set", "eth1", "down")
+    until(lambda: permitted(primary) == set(NAMES) - {lost.name}, "the constraint is placed", 60)
+    writer.wait_for_more(20)
+    ended(lost.try_run("drbdadm", "primary", "r0"), 11, "(-7)")
+    lost.run("ip", "link", "set", "eth1", "up")
+    until(lambda: not permitted(primary), "the constraint is removed", 60)
+    writer.end()
+    it.all_equal()
+
+
+def with_fencing_in_the_place_of_quorum_a_survivor_is_promoted(it):
+    it.cluster.settle()
+    the_promoted_node_dies_and_another_has_all(it)
+    until(lambda: not permitted(promoted(it)), "the constraint is removed", 60)
+
+
+def linbits_agent_promotes_and_fences_with_three_nodes(it):
+    it.alpha.crm("resource", "stop", "ms_r0")
+    it.cluster.until(lambda view: not view.runs_on("r0"), "it is stopped")
+    it.alpha.run("cibadmin", "--modify", "--xml-text", '<primitive id="r0" provider="linbit"/>')
+    it.alpha.crm("resource", "cleanup")
+    it.alpha.crm("resource", "start", "ms_r0")
+    promoted(it)
+    it.in_sync()
+    with_fencing_in_the_place_of_quorum_a_survivor_is_promoted(it)
+    expect(not it.cluster.view().failures, it.cluster.view().failures)
+
+
 def run_all():
     with PacemakerCluster("mesh-pcmk", sys.argv[1], NAMES, networks=2) as cluster:
         for node in cluster.nodes:
-            node.add_disk("sdb1", DISK)
+            add_disk_and_linbits_agent(node)
         cluster.start()
         failed = run_scenarios([
             pacemaker_starts_three_replicas_and_promotes_one,
-            the_doctor_asks_for_a_quorum_and_not_for_fencing,
+            the_doctor_asks_for_a_quorum_or_for_fencing,
             the_promoted_node_dies_and_another_has_all,
             a_primary_without_quorum_is_replaced,
+            crm_fence_peer_bars_the_node_that_is_lost_until_it_has_all,
+            with_fencing_in_the_place_of_quorum_a_survivor_is_promoted,
+            linbits_agent_promotes_and_fences_with_three_nodes,
         ], Mesh(cluster), is_story=True)
         if failed:
             cluster.tell_all()

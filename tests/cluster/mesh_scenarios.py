@@ -4,12 +4,14 @@
 """
 
 import lzma
+import os
+import re
 import sys
 import tarfile
 
 from administration_scenarios import DISKS_OF_DRBD_9
-from mesh import NAMES, Mesh, has_quorum, peer_devices, status
-from nodes import Cluster, main, run_scenarios, until
+from mesh import DISK, NAMES, Mesh, has_quorum, peer_devices, status
+from nodes import Cluster, main, run, run_scenarios, until
 from pair import Pair, ended, expect, same
 
 
@@ -25,6 +27,11 @@ def commands_are_for_all_peers_or_for_the_one_that_is_named(it):
     it.alpha.run("drbdadm", "adjust", "--skip-net", "r0")
     it.alpha.run("drbdadm", "disk-options", "--resync-rate=50M", "r0")
     same(it.alpha.run("drbdsetup", "show", "r0").count("51200"), 2)
+    it.alpha.run("drbdadm", "peer-device-options", "--resync-rate=60M", "r0:beta")
+    same(it.alpha.run("drbdsetup", "show", "r0").count("61440"), 1)
+    for votes, goes_on in (("4", False), ("majority", True)):
+        it.alpha.run("drbdadm", "resource-options", f"--quorum={votes}", "r0")
+        same(has_quorum(it.alpha), goes_on)
     it.alpha.run("drbdadm", "disconnect", "r0:gamma")
     Pair.write(it.alpha)
     same(peer_devices(it.alpha)["gamma"]["out-of-sync"], 1024)
@@ -36,9 +43,12 @@ def commands_are_for_all_peers_or_for_the_one_that_is_named(it):
 
 def what_only_a_pair_can_have_is_refused_by_name(it):
     it.fresh()
-    for net in ("protocol A", "allow-two-primaries yes", "fencing resource-only"):
+    for net in ("rr-conflict violently", "allow-two-primaries yes", "on-congestion pull-ahead"):
         it.configure(net=f"{net};")
         ended(it.alpha.try_run("drbdadm", "adjust", "r0"), 10, net.split()[0], "for a pair only")
+    it.configure(net="protocol A;")
+    ended(it.alpha.try_run("drbdadm", "adjust", "r0"), 10, "disconnect this peer")
+    ended(it.alpha.try_run("drbdsetup", "outdate-peer", "r0"), 10, "takes no word")
     ended(it.alpha.try_run("drbdsetup", "restart-engine", "r0"), 10, "more than one peer")
     Pair.write(it.alpha)
     it.adjust(net="ko-count 9; cram-hmac-alg sha256; shared-secret word; data-integrity-alg crc32c;")
@@ -91,12 +101,19 @@ def a_pair_gets_a_third_host_and_loses_it_again(it):
     it.writer(it.alpha).end()
     it.alpha.wait_for("Connected", "UpToDate/UpToDate")
     it.each("drbdadm", "down", "r0")
-    it.each("drbdadm", "--", "--force", "wipe-md", "r0")
     it.hosts = it.nodes[:3]
     it.configure()
-    it.each("sh", "-c", "drbdadm --force create-md r0 && drbdadm up r0")
-    it.alpha.shell("drbdadm wait-connect r0 && drbdadm primary --force r0 && drbdadm secondary r0")
+    ended(it.alpha.try_run("drbdadm", "set-max-peers", "--max-peers=7", "r0"), 20, "Enlarge it by 2 MiB")
+    for node in it.hosts:
+        image, loop = node.disks["sdb1"]
+        os.truncate(image, DISK + (2 << 20))
+        run("losetup", "--set-capacity", loop)
+    for node in (it.alpha, it.beta):
+        node.run("drbdadm", "set-max-peers", "--max-peers=7", "r0")
+    it.gamma.run("drbdadm", "--force", "create-md", "r0")
+    it.each("drbdadm", "up", "r0")
     it.all_equal()
+    same([each["received"] for node in (it.alpha, it.beta) for each in peer_devices(node).values()], [0] * 4)
     it.gamma.run("drbdadm", "primary", "r0")
     it.has_all(it.gamma)
     it.writer(it.gamma).end()
@@ -108,6 +125,46 @@ def a_pair_gets_a_third_host_and_loses_it_again(it):
     it.beta.wait_for("Connected", "UpToDate/UpToDate")
     it.beta.run("drbdadm", "primary", "r0")
     it.has_all(it.beta)
+
+
+def the_handler_hears_who_is_lost_and_who_has_all(it):
+    told = "$DRBD_PEER_NODE_ID $UP_TO_DATE_NODES >>/run/told"
+    it.fresh(options="", net="fencing resource-and-stonith;",
+             more=f'handlers {{ fence-peer "echo fence {told}; exit 1"; unfence-peer "echo unfence {told}"; }}')
+
+    def hears(line):
+        until(lambda: it.alpha.try_run("tail", "-n1", "/run/told").stdout.strip() == line, line)
+    same(it.alpha.run("drbdadm", "-d", "adjust", "r0"), "")
+    writer = it.writer(it.alpha)
+    it.beta.power_off()
+    hears("fence 1 0x00000005")
+    ended(it.alpha.try_run("drbdadm", "status"), 0, "suspended:fencing")
+    it.alpha.run("drbdadm", "resume-io", "r0")
+    writer.wait_for_more(20)
+    it.returns(it.beta)
+    hears("unfence 1 0x00000007")
+    it.gamma.run("drbdadm", "down", "r0")
+    writer.wait_for_more(20)
+    writer.end()
+    it.alpha.run("drbdadm", "secondary", "r0")
+    ended(it.beta.try_run("drbdadm", "primary", "r0"), 11, "(-7)")
+
+
+def a_distant_node_gets_the_writes_by_protocol_a(it):
+    it.fresh()
+    it.each("drbdadm", "down", "r0")
+    far = "".join(f"connection {{ host {name}; host gamma; net {{ protocol A; }} }}\n" for name in NAMES[:2])
+    for node in it.hosts:
+        node.write("/etc/drbd.conf", it.text(more=far).replace("hosts alpha beta gamma", "hosts alpha beta"))
+    it.each("drbdadm", "up", "r0")
+    it.in_sync()
+    same(len(re.findall(r"protocol\s+A;", it.alpha.run("drbdsetup", "show", "r0"))), 1)
+    it.alpha.run("drbdadm", "primary", "r0")
+    it.dies_writing(it.alpha)
+    it.gamma.run("drbdadm", "primary", "r0")
+    it.has_all(it.gamma)
+    it.returns(it.alpha)
+    it.all_equal()
 
 
 def a_node_without_a_disk_serves_a_file_system(it):
@@ -203,6 +260,8 @@ def run_all():
             peers_that_cannot_be_told_apart_are_refused,
             verify_finds_the_disk_that_differs,
             a_host_is_added_and_another_forgotten_under_a_writer,
+            the_handler_hears_who_is_lost_and_who_has_all,
+            a_distant_node_gets_the_writes_by_protocol_a,
             a_node_without_a_disk_serves_a_file_system,
             a_frozen_primary_goes_on_or_gives_way,
             after_a_power_failure_any_two_go_on,

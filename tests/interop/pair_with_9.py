@@ -95,6 +95,22 @@ class Side:
         self.run(f"dd if=/dev/urandom of={self.disks[0]} bs=4k seek={offset >> 12} count=1 oflag=direct conv=fsync")
 
 
+def load_module(side, parameters=""):
+    side.run(f"rmmod drbd_transport_tcp; rmmod drbd && insmod /m/9/drbd.ko {parameters} && "
+             "insmod /m/9/drbd_transport_tcp.ko")
+
+
+def boot_with_modules(side, modules):
+    # They travel in a part of the disk that no device reaches.
+    with open(side.image, "r+b") as image:
+        image.seek(300 << 20)
+        with tarfile.open(fileobj=image, mode="w|") as archive:
+            archive.add(modules, "9")
+    side.node.boot()
+    side.try_run("dd if=/dev/vda bs=1M skip=300 count=16 | tar -x -C /m; insmod /m/9/handshake.ko")
+    load_module(side)
+
+
 class PairWith9:
     def __init__(self, cluster, lab, modules):
         self.cluster, self.modules = cluster, Path(modules)
@@ -116,19 +132,11 @@ class PairWith9:
             # It speaks 9 where modinfo finds no module.
             side.run(f"ln -sf /bin/false /usr/sbin/modinfo; cp '{self.original}' /usr/sbin/drbdadm")
             return
-        # They travel in a part of the disk that no device reaches.
-        with open(side.image, "r+b") as image:
-            image.seek(300 << 20)
-            with tarfile.open(fileobj=image, mode="w|") as modules:
-                modules.add(self.modules, "9")
-        side.node.boot()
-        side.run("dd if=/dev/vda bs=1M skip=300 count=16 | tar -x -C /m; insmod /m/9/handshake.ko; "
-                 "truncate -s 4M /tmp/second; losetup /dev/loop0 /tmp/second")
-        self.load_module()
+        boot_with_modules(side, self.modules)
+        side.run("truncate -s 4M /tmp/second; losetup /dev/loop0 /tmp/second")
 
     def load_module(self, parameters=""):
-        self.theirs.run(f"rmmod drbd_transport_tcp; rmmod drbd && insmod /m/9/drbd.ko {parameters} && "
-                        "insmod /m/9/drbd_transport_tcp.ko")
+        load_module(self.theirs, parameters)
 
     def crash(self, side):
         side.node.power_off() if side is self.ours else side.node.crash()

@@ -28,22 +28,22 @@ def room_with_ublk(images: Path, package: Path) -> Room:
     return Room(images, suite, sorted({*needs_of(package), "fio"}))
 
 
+def install(machine: Machine, package: Path, for_volumes: str) -> None:
+    machine.put(package, "/root/lockstep.deb")
+    machine.run("dpkg --install /root/lockstep.deb", 300)
+    # A program's first start takes seconds on an emulated processor that is shared.
+    machine.run("sed -i 's/usage-count no;/& cmd-timeout-short 60;/' /etc/drbd.d/global_common.conf")
+    machine.run(f"vgcreate -q vg {for_volumes}")
+
+
 class Pair:
     """Disk 0 is for r0, volumes lie on disk 1."""
 
     def __init__(self, room: Room, package: Path) -> None:
         self.alpha, self.beta = [room.boot(name, DISKS) for name in ("alpha", "beta")]
         self.disks = [disk.path for disk in self.alpha.disks]
-
-        def install(machine: Machine) -> None:
-            machine.put(package, "/root/lockstep.deb")
-            machine.run("dpkg --install /root/lockstep.deb", 300)
-            # A program's first start takes seconds on an emulated processor that is shared.
-            machine.run("sed -i 's/usage-count no;/& cmd-timeout-short 60;/' /etc/drbd.d/global_common.conf")
-            machine.run(f"vgcreate -q vg {self.disks[1]}")
-
         with ThreadPoolExecutor(2) as beside:
-            list(beside.map(install, self.both))
+            list(beside.map(lambda each: install(each, package, self.disks[1]), self.both))
 
     @property
     def both(self) -> tuple[Machine, Machine]:

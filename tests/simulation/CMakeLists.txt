@@ -3,7 +3,7 @@
 add_library(simulation_world STATIC disk.cpp history.cpp history_commands.cpp history_faults.cpp
             history_fencing.cpp history_peace.cpp history_settings.cpp history_takeover.cpp
             metadata_tools.cpp model.cpp network.cpp node.cpp node_recovery.cpp observer.cpp world.cpp
-            mesh_history.cpp mesh_world.cpp)
+            mesh_constraint.cpp mesh_history.cpp mesh_world.cpp)
 target_include_directories(simulation_world PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(simulation_world PUBLIC kernel_replica)
 # It compares and copies sectors by the million.
@@ -17,7 +17,7 @@ foreach(subject IN ITEMS
         handlers handshake_commands in_kernel_peer integrity large_bitmap lasting_marks leaning_primary metadata_v09
         net_options operation oracle pace peer_settings read_lease received_writes recovery resize resize_faults
         resize_races resource_options resync_order split_brain split_options sync_end two_primaries volume_added
-        volume_removed mesh_quorum mesh_resync)
+        volume_removed mesh_fencing mesh_protocols mesh_quorum mesh_resync mesh_split_brain)
   lockstep_test(simulation_${subject} SOURCES ${subject}_test.cpp DEPENDS kernel/replica
                 LIBRARIES simulation_world LABELS simulation)
 endforeach()
@@ -128,7 +128,9 @@ set_tests_properties(simulation_numbered simulation_numbered_swarm simulation_nu
 # Three to five replicas.
 add_test(NAME simulation_mesh_histories COMMAND simulate --mesh --seed 1 --count 2000)
 add_test(NAME simulation_mesh_cluster COMMAND simulate --mesh --cluster --seed 1 --count 500)
-set_tests_properties(simulation_mesh_histories simulation_mesh_cluster PROPERTIES LABELS simulation TIMEOUT 600)
+add_test(NAME simulation_mesh_varied COMMAND simulate --mesh --varied --seed 1 --count 1000)
+set_tests_properties(simulation_mesh_histories simulation_mesh_cluster simulation_mesh_varied
+                     PROPERTIES LABELS simulation TIMEOUT 600)
 
 # Each rule undone in a copy of the code, and found out. It takes the longest, and so begins first.
 add_test(NAME simulation_sabotage

@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include "kernel/replica/timers.hpp"
+#include "mesh_constraint.hpp"
 #include "mesh_world.hpp"
 #include "random_run.hpp"
 
@@ -17,6 +18,18 @@ using replica::outcome;
 using replica::seconds;
 
 constexpr std::uint64_t extent_sectors = format::al_extent_sectors;
+
+void vary(random_source& random, mesh_settings& made) {
+    if (random.percent(50)) {
+        made.distant_protocol = random.percent(70) ? options::protocol::a : options::protocol::b;
+        return;
+    }
+    made.fencing = random.percent(80) ? options::fencing::resource_and_stonith
+                                      : options::fencing::resource_only;
+    if (random.percent(30)) {
+        made.each.resource.quorum = options::node_count::off;
+    }
+}
 
 mesh_settings draw_settings(const run_options& options) {
     random_source random(~options.seed);
@@ -53,6 +66,9 @@ mesh_settings draw_settings(const run_options& options) {
             random.percent(70) ? options::node_count::off : options::node_count::all;
     } else if (random.percent(15)) {
         each.resource.quorum_minimum_redundancy = options::node_count{2};
+    }
+    if (options.varied) {
+        vary(random, made);
     }
     return made;
 }
@@ -97,6 +113,7 @@ private:
     static const std::array<trouble, 19> troubles;
 
     bool has_quorum() const { return settings.each.resource.quorum != options::node_count::off; }
+    bool has_distant_node() const { return settings.distant_protocol != options::protocol::c; }
     unsigned any_node() { return static_cast<unsigned>(random.below(size())); }
     volume_number any_volume() {
         return static_cast<volume_number>(random.below(settings.each.volumes));
@@ -207,8 +224,9 @@ private:
     }
 
     void try_promotion(unsigned id) {
-        // Without a quorum it is the administrator who keeps the nodes from going apart.
-        if (has_quorum()) {
+        // Without a quorum it is the administrator who keeps the nodes from going apart. And who
+        // decides to do without what a distant node has missed.
+        if (has_quorum() && !has_distant_node() && constraint_.permits(id)) {
             say(fmt::format("== primary {}", id));
             engine(id).primary(false, counted(id));
         }
@@ -263,6 +281,13 @@ private:
         }
         const unsigned dead = primaries().front();
         const auto next = static_cast<unsigned>((dead + random.between(1, size() - 1)) % size());
+        const bool has_near_copy =
+            !has_distant_node() || (settings.disks > 2 && dead != settings.disks - 1);
+        const bool can_fence =
+            settings.fencing == options::fencing::dont_care || next < settings.disks;
+        if (!has_near_copy || !can_fence) {
+            return;
+        }
         between(dead, next).hold_up_one_channel(random);
         load();
         run_for(random.below(milliseconds(4)));
@@ -360,9 +385,16 @@ private:
             return;
         }
         settle();
+        const bool can_unfence = !primaries().empty() && primaries().front() < settings.disks &&
+                                 constraint_.permits(primaries().front());
+        if (!can_unfence && settings.fencing != options::fencing::dont_care) {
+            run_for(seconds(1));
+            constraint_.remove();
+        }
         if (primaries().empty()) {
             promote_or_fail(any_node(), false);
         }
+        expect("all are unfenced", [this] { return constraint_.permits_all(); });
         serve_without_errors();
     }
 
@@ -375,6 +407,7 @@ private:
         }
     }
 
+    mesh_constraint constraint_{*this};
     std::uint32_t steps_;
     std::uint64_t first_size_ = 0;
     std::map<std::pair<unsigned, std::uint64_t>, unsigned> open_commands_; // by node and its life

@@ -97,7 +97,11 @@ outcome mesh_world::await(const std::function<void(replica::on_outcome)>& comman
 }
 
 outcome mesh_world::connect(unsigned id, unsigned other, bool discard_my_data) {
-    return peer(id, other).connect({nodes[id]->settings().net, discard_my_data, false, {}});
+    options::net_options net = nodes[id]->settings().net;
+    if (id == settings.disks - 1 || other == settings.disks - 1) {
+        net.protocol = settings.distant_protocol;
+    }
+    return peer(id, other).connect({net, discard_my_data, false, {}});
 }
 
 void mesh_world::adjust(unsigned id, unsigned hosts) {
@@ -115,8 +119,9 @@ void mesh_world::adjust(unsigned id, unsigned hosts) {
             return;
         }
         for (volume_number volume = 0; volume < settings.each.volumes; ++volume) {
-            peer(id, other).change_volume_options(volume, own.settings().disk,
-                                                  other >= settings.disks);
+            options::disk_options given = own.settings().disk;
+            given.fencing = settings.fencing;
+            peer(id, other).change_volume_options(volume, given, other >= settings.disks);
         }
     }
     unflushed_is_doubtful_ |= (lost_caches_ >> id & 1U) != 0;
@@ -198,6 +203,9 @@ void mesh_world::ended(unsigned id, const client_request& request, model::moment
     }
     if (request.tag != 0) {
         error == 0 ? known.acknowledge(request.tag, io.fua) : known.abandon(request.tag);
+        if (error == 0 && on_written) {
+            on_written(id);
+        }
     } else if (error == 0 && io.op == operation::flush) {
         known.flushed(issued, id);
     } else if (error == 0 && promoted_last_ == id) {

@@ -18,6 +18,9 @@ struct mesh_settings {
     unsigned disks = 3;   // the nodes with the lowest ids
     unsigned clients = 0; // the others
     node_settings each;
+    options::fencing fencing = options::fencing::dont_care;
+    // Of all connections of the last node with a disk.
+    options::protocol distant_protocol = options::protocol::c;
     bool verbose = false;
 
     mesh_settings();
@@ -40,7 +43,8 @@ public:
     std::vector<std::unique_ptr<node>> nodes; // by node id
     std::uint64_t completed = 0;              // requests
     std::uint64_t errors = 0;
-    std::uint64_t changes = 0; // of any state
+    std::uint64_t changes = 0;                   // of any state
+    std::function<void(unsigned id)> on_written; // a write is acknowledged
 
     unsigned size() const { return settings.disks + settings.clients; }
     network& between(unsigned one, unsigned other) {

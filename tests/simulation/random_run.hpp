@@ -13,6 +13,7 @@ struct run_options {
     std::uint32_t steps = 0; // 0: drawn from the seed
     bool verbose = false;
     bool mesh = false;
+    bool varied = false; // of a mesh
     // Not left to chance: a device that the activity log covers a tenth of; devices that grow;
     // sequences of commands; engines that are replaced under their clients; how each round ends.
     bool wide = false;

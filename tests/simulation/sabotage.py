@@ -134,7 +134,7 @@ RULES = [
      "there.own.disk->share_marks(there.peer.id);", ""),
     ("a disk that is written to stores no position",
      "kernel/replica/mesh/records.cpp", 2, ["--mesh"],
-     "is_in_motion ? state::position_in_motion : own.position", "own.position"),
+     "is_in_motion ? position_while_written(target) : own.position", "own.position"),
     ("a disk that hears of a later generation is Outdated",
      "kernel/replica/mesh/standing.cpp", 3, ["--mesh"],
      "is_behind |= found == kinship::newer;", ""),

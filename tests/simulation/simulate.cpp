@@ -49,8 +49,9 @@ void say_seed(int signal) {
 
 // What repeats one of them.
 std::string command_of(const run_options& options, const std::string& program, bool cluster) {
-    const std::array<std::pair<bool, std::string_view>, 15> flags = {{
+    const std::array<std::pair<bool, std::string_view>, 16> flags = {{
         {options.mesh, "--mesh"},
+        {options.varied, "--varied"},
         {cluster, "--cluster"},
         {options.wide, "--wide"},
         {options.growing, "--growing"},
@@ -106,6 +107,9 @@ int main(int argc, char** argv) try {
     bool cluster = false;
     app.add_flag("--cluster", cluster, "three to five nodes with daemons, in place of a pair");
     app.add_flag("--mesh", options.mesh, "three to five replicas, in place of a pair");
+    app.add_flag("--varied", options.varied, "with fencing, or a node under protocol A or B")
+        ->needs("--mesh")
+        ->excludes("--cluster");
     app.add_option("--seed", seed, "first seed, or `random`");
     app.add_option("--count", count, "seeds to run; without --seconds 1");
     app.add_option("--seconds", seconds, "stop after so much time, however many seeds are left");

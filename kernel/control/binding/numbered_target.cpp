@@ -18,6 +18,7 @@ using setting_list = std::vector<option_setting>;
 
 constexpr int code_still_connected = 125;
 constexpr int code_name_missing = 126;
+constexpr int code_stonith_with_a = 154;
 constexpr int code_path_exists = 173;
 
 tl::unexpected<error> invalid(std::string what, std::string remedy) {
@@ -63,8 +64,11 @@ void add_settings(request& into, options::section where, object of, const settin
     }
 }
 
-void add_disk_settings(request& into, numbered_peer peer, std::uint32_t volume) {
-    add_settings(into, options::section::disk, object::connection, peer.settings);
+// A pair's engine has fencing as an option of its disks.
+void add_disk_settings(request& into, numbered_peer peer, std::uint32_t volume, bool is_mesh) {
+    if (!is_mesh) {
+        add_settings(into, options::section::disk, object::connection, peer.settings);
+    }
     add_settings(into, options::section::disk, object::peer_device, peer.volume_settings[volume]);
 }
 
@@ -87,6 +91,16 @@ request step(command what, std::optional<std::uint32_t> peer = {}) {
     made.peer_node_id = peer;
     made.what = what;
     return made;
+}
+
+request volume_options_step(numbered_peer peer, std::uint32_t volume) {
+    const setting_list& given = peer.volume_settings[volume];
+    request change = step(command::peer_device_options, peer.node_id);
+    change.volume = volume;
+    change.by_intention = std::ranges::count(given, option_setting{"bitmap", "no"}) != 0;
+    add_settings(change, options::section::disk, object::connection, peer.settings);
+    add_settings(change, options::section::disk, object::peer_device, given);
+    return change;
 }
 
 std::deque<request> checks_of_connected_peers(const snapshot& now) {
@@ -127,6 +141,11 @@ bool numbered_target::has_net(const numbered_peer& peer) const {
     const snapshot now = look();
     const snapshot* const view = now.towards(peer.node_id);
     return view != nullptr && view->has_net;
+}
+
+// Or the resource becomes one by this peer.
+bool numbered_target::is_in_mesh(const numbered_peer& peer) const {
+    return look().is_mesh || peers_.size() > peers_.count(peer.node_id);
 }
 
 void numbered_target::execute(const request& what, on_reply done) {
@@ -171,7 +190,15 @@ result<numbered_target::plan> numbered_target::plan_for(const request& what) {
                        "Use the commands of 8.4, or take it down and begin with drbdsetup "
                        "new-resource RESOURCE NODE-ID.");
     }
+    if ((what.what == command::outdate_peer || what.peer_outdated) && look().is_mesh) {
+        return invalid(
+            "with more than one peer, or with quorum, the engine takes no word that a peer is "
+            "outdated",
+            "drbdadm resume-io and drbdadm primary --force overrule the fence-peer handler.");
+    }
     switch (what.what) {
+    case command::new_minor:
+        return new_minor(what);
     case command::resource_options:
         return resource_options(what);
     case command::new_peer:
@@ -267,10 +294,20 @@ result<numbered_target::plan> numbered_target::new_peer(const request& what) {
     });
 }
 
+numbered_target::plan numbered_target::new_minor(const request& what) const {
+    plan made{{what}, {}};
+    for (const auto& [id, peer] : peers_) {
+        made.steps.push_back(volume_options_step(peer, what.volume));
+    }
+    return made;
+}
+
 numbered_target::plan numbered_target::del_peer(const request& what, const numbered_peer& peer) {
     plan made{{step(command::del_peer, peer.node_id)},
               [this, id = peer.node_id] { peers_.erase(id); }};
-    pass_on_disk_settings(made, {});
+    numbered_peer plain;
+    plain.node_id = peer.node_id;
+    pass_on_disk_settings(made, plain);
     if (has_net(peer)) {
         made.steps.push_front(step(command::disconnect, peer.node_id));
         made.steps.front().force = what.force;
@@ -344,13 +381,10 @@ result<numbered_target::plan> numbered_target::net_options(const request& what,
         return fail("a peer needs a name, of one word", {}, "Give it by --_name.",
                     code_name_missing);
     }
-    const auto fences = [](const option_setting& each) {
-        return each.name == "fencing" && each.value != "dont-care";
-    };
-    if (std::ranges::any_of(*kept, fences) &&
-        (look().is_mesh || peers_.size() > peers_.count(peer.node_id))) {
-        return invalid("fencing is possible for a pair only, not with more hosts or with quorum",
-                       "Set quorum majority in its place.");
+    if (std::ranges::count(*kept, option_setting{"fencing", "resource-and-stonith"}) != 0 &&
+        std::ranges::count(*kept, option_setting{"protocol", "A"}) != 0 && is_in_mesh(peer)) {
+        return fail("fencing resource-and-stonith is not possible with protocol A", {},
+                    "Set protocol C, or another fencing policy.", code_stonith_with_a);
     }
     peer.name = called->value;
     peer.settings = *kept;
@@ -411,7 +445,7 @@ request numbered_target::for_disk(request what) const {
     const setting_list given = std::exchange(what.settings, {});
     for (const volume_snapshot& each : look().volumes) {
         if (each.minor == what.minor) {
-            add_disk_settings(what, peers_.begin()->second, each.volume);
+            add_disk_settings(what, peers_.begin()->second, each.volume, look().is_mesh);
         }
     }
     what.settings.insert(what.settings.end(), given.begin(), given.end());
@@ -421,13 +455,7 @@ request numbered_target::for_disk(request what) const {
 numbered_target::plan numbered_target::taking(const numbered_peer& peer) {
     plan made{{}, [this, peer] { peers_[peer.node_id] = peer; }};
     for (const volume_snapshot& each : look().volumes) {
-        const setting_list given = peer.volume_settings.contains(each.volume)
-                                       ? peer.volume_settings.at(each.volume)
-                                       : setting_list{};
-        request& change = made.steps.emplace_back(step(command::peer_device_options, peer.node_id));
-        change.volume = each.volume;
-        change.by_intention = std::ranges::count(given, option_setting{"bitmap", "no"}) != 0;
-        add_settings(change, options::section::disk, object::peer_device, given);
+        made.steps.push_back(volume_options_step(peer, each.volume));
     }
     pass_on_disk_settings(made, peer);
     return made;
@@ -439,7 +467,7 @@ void numbered_target::pass_on_disk_settings(plan& into, const numbered_peer& pee
         if (each.attached) {
             request& change = into.steps.emplace_back(step(command::disk_options));
             change.minor = each.minor;
-            add_disk_settings(change, peer, each.volume);
+            add_disk_settings(change, peer, each.volume, is_in_mesh(peer));
         }
     }
 }

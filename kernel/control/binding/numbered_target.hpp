@@ -34,8 +34,10 @@ private:
     result<plan> plan_for_peer(const request& what, const numbered_peer& peer);
     result<plan> resource_options(const request& what);
     result<plan> new_peer(const request& what);
+    plan new_minor(const request& what) const;
     plan del_peer(const request& what, const numbered_peer& peer);
     bool has_net(const numbered_peer& peer) const;
+    bool is_in_mesh(const numbered_peer& peer) const;
     result<plan> change_path(const request& what, numbered_peer peer);
     result<plan> connect(const request& what, const numbered_peer& peer) const;
     result<plan> net_options(const request& what, numbered_peer peer);

@@ -12,11 +12,6 @@ namespace lockstep::replica {
 namespace {
 
 // The peer has not said yet what the protocol wants to hear of it.
-bool is_awaited(const peer_half& half, io_request::operation op) {
-    const bool is_answered = half.ack != wanted_ack::none || op == io_request::operation::flush;
-    return (half.awaits_barrier && !half.net_done) || half.net == net_part::queued ||
-           (half.net == net_part::sent && is_answered);
-}
 
 bool is_lacked(const peer_half& half) {
     return half.lacks_it || half.net == net_part::failed;
@@ -220,7 +215,7 @@ void write_path::check_complete(app_request& request) {
         all_.generations.make_new(*request.target);
     }
     if (request.completed || request.local == local_part::pending ||
-        request.at.any([&](const auto& half) { return is_awaited(half, request.op); })) {
+        request.at.any([&](const auto& half) { return half.is_awaited(request.op); })) {
         return;
     }
     if (all_.peer.sent.safe_by_barrier_only(request)) {

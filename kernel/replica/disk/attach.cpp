@@ -258,6 +258,9 @@ bool disk_management::prepare(volume& target) {
     facts.peer_disk = target.at_peer.sizes ? target.at_peer.sizes->disk : 0;
     facts.last_agreed = own.super.la_size_sectors;
     facts.user = all_.mesh ? mesh::size_at_attach(target) : target.options.size_sectors;
+    if (all_.mesh && target.state.role == state::role::primary) {
+        facts.peer_disk = target.size_sectors; // the others may have grown without this disk
+    }
     const auto flags = state::unpack_flags(own.super.flags);
     const auto size_error = state::check_attach_size(facts, size_to_keep(target), flags.consistent);
     if (size_error != state::size_error::none) {

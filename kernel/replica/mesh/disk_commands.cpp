@@ -5,6 +5,7 @@
 #include "kernel/replica/mesh/leader.hpp"
 #include "kernel/replica/mesh/mesh.hpp"
 #include "kernel/replica/mesh/open_writes.hpp"
+#include "kernel/replica/mesh/peer_fencing.hpp"
 #include "kernel/replica/mesh/resyncs.hpp"
 #include "kernel/replica/mesh/standing.hpp"
 #include "kernel/replica/mesh/terms.hpp"
@@ -98,6 +99,9 @@ void new_current_uuid(volume& target, bool clear_bitmap, const on_outcome& done)
 }
 
 void resume_io(machinery& all) {
+    if (is_primary(all)) {
+        overrule_fencing(all);
+    }
     for (auto& [number, each] : all.volumes) {
         each->mesh.office.gives_up = each->mesh.office.lacks_data || all.mesh->is_superseded;
     }

@@ -2,6 +2,7 @@
 
 #include "kernel/replica/mesh/follower.hpp"
 #include "kernel/replica/mesh/mesh.hpp"
+#include "kernel/replica/mesh/peer_fencing.hpp"
 #include "kernel/replica/mesh/standing.hpp"
 #include "kernel/replica/mesh/terms.hpp"
 
@@ -74,6 +75,7 @@ void promote(machinery& all, bool force, on_outcome done) {
     }
     if (!all.mesh->candidacy) {
         all.mesh->candidacy = {force, all.now(), {}};
+        begin_term(all);
     }
     all.mesh->candidacy->force |= force;
     all.mesh->candidacy->waiting.push_back(std::move(done));
@@ -132,7 +134,7 @@ static bool has_rival_before_it(const machinery& all) {
 static void set_role(machinery& all, state::role role) {
     state::own_part next = all.common;
     next.role = role;
-    next.suspended_no_data = false;
+    next.suspended_no_data = next.suspended_fencing = false;
     all.mesh->is_superseded = false;
     for (auto& [number, each] : all.volumes) {
         each->mesh.office = {};
@@ -154,6 +156,13 @@ void drive_candidacy(machinery& all) {
     for (const auto& [number, each] : all.volumes) {
         found = found == verdict::success ? judge_volume(*each, own.candidacy->force) : found;
     }
+    if (found == verdict::success && !own.candidacy->force) {
+        const std::optional<verdict> answer = fence_for_promotion(all);
+        if (!answer) {
+            return;
+        }
+        found = *answer;
+    }
     if (const instant end = own.candidacy->since + patience_for(all, found);
         found != verdict::success && all.now() < end) {
         own.alarm.arm_earlier(end);
@@ -162,6 +171,7 @@ void drive_candidacy(machinery& all) {
     const candidacy ended = *std::exchange(own.candidacy, std::nullopt);
     if (found == verdict::success) {
         force_disks(all);
+        overrule_fencing(all);
         for (peer* each : all.peers) {
             each->handshake.set_discard_my_data(false);
         }

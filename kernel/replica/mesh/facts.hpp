@@ -30,6 +30,7 @@ enum class service : std::uint8_t { waits, runs, fails };
 struct office {
     wire::roster roster;   // its position runs with the writes
     node_mask dropped = 0; // members that have missed something since it was made
+    node_mask spared = 0;  // have left as Outdated, and so were not fenced
     instant asked_at = 0;  // when it was last sent to somebody
     unsigned generations_owed = 0;
     std::uint64_t served = 0;    // the last generation under which requests ran
@@ -58,6 +59,7 @@ struct volume_facts {
     bool is_client = false; // has no disk by design
     bool is_witness = false;
     bool has_quorum = true;
+    bool was_in_step = false;         // with a Primary, since the disk was attached
     bool voters_were_removed = false; // since the last generation: the next one is not counted
     mesh::office office;
 };
@@ -77,6 +79,10 @@ struct peer_volume_facts {
     bool skips_sync = false;
     bool has_differences = false; // found by a verify: only a resync clears the marks
     bool is_client = false;       // `bitmap no`
+    bool must_be_fenced = false;  // if it is lost
+    // We have left a Primary as Outdated during this connection. A report may be older than that,
+    // so only a resync, which the peer has to answer, makes this disk good again.
+    bool cannot_vouch = false;
 };
 
 struct peer_facts {
@@ -110,6 +116,14 @@ struct candidacy {
     std::vector<on_outcome> waiting;
 };
 
+struct fence_facts {
+    bool handler_runs = false;
+    std::uint64_t term = 0; // counts the candidacies: an answer is for one of them
+    node_mask current = 0;  // the nodes with all data, at the last look
+    node_mask refused = 0;  // fence-peer has failed for these
+    node_mask unfenced = 0; // of the current ones: unfence-peer was called
+};
+
 struct resource_facts {
     explicit resource_facts(machinery& all);
 
@@ -122,6 +136,7 @@ struct resource_facts {
     peer* leader = nullptr; // whose claim that is, unless it is ours
     std::optional<mesh::candidacy> candidacy;
     bool is_superseded = false;
+    fence_facts fence;
     // Each is tried after every change, until it says that it has ended.
     std::vector<std::function<bool()>> commands;
 

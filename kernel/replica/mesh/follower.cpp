@@ -47,6 +47,7 @@ void take_roster(volume& target, const wire::roster& offered) {
         target.mesh.capacity_sectors = target.owner->sizes.capacity_now(target);
     }
     if ((offered.in_step & own_bit(target)) != 0) {
+        target.mesh.was_in_step = true;
         set_disk(target, disk::up_to_date);
     }
     end_runs_beside_roster(target);
@@ -69,6 +70,14 @@ void leave_roster(volume& target) {
     target.mesh.told_is_current = false;
     end_runs(target);
     look_again(*target.owner);
+}
+
+void note_stream_broken(machinery& all) {
+    for (auto& [number, each] : all.volumes) {
+        if (trails(*each)) {
+            each->mesh.position = state::as_trailing(each->mesh.position);
+        }
+    }
 }
 
 void clear_marks_in_step(volume& target) {

@@ -11,6 +11,8 @@ void roster_received(peer_volume& from, const wire::roster& offered);
 // Or leaves the one it has, if it is not what the Primary takes it for.
 void take_roster(volume& target, const wire::roster& offered);
 void leave_roster(volume& target);
+// The connection to the Primary ends, and with it whatever was on its way.
+void note_stream_broken(machinery& all);
 
 // Of a disk that is in step, for all others that are.
 void clear_marks_in_step(volume& target);

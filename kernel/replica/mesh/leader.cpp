@@ -5,6 +5,7 @@
 #include "kernel/replica/mesh/follower.hpp"
 #include "kernel/replica/mesh/links.hpp"
 #include "kernel/replica/mesh/mesh.hpp"
+#include "kernel/replica/mesh/peer_fencing.hpp"
 #include "kernel/replica/mesh/reports.hpp"
 #include "kernel/replica/mesh/sizes.hpp"
 #include "kernel/replica/mesh/terms.hpp"
@@ -111,8 +112,10 @@ void invite(const volume& target, wire::roster& next) {
 
 // The users of the device must find what they were told is written.
 bool has_all_that_was_served(const office& ours, const report& said) {
-    const bool is_current = said.lineage[0] == ours.served ||
-                            state::comes_after(ours.roster.lineage, said.lineage[0], ours.served);
+    const bool is_current =
+        said.lineage[0] == ours.served
+            ? !state::is_trailing(said.position)
+            : state::comes_after(ours.roster.lineage, said.lineage[0], ours.served);
     const bool has_kept_cache = said.position >= state::position_origin;
     return ours.served == 0 ||
            (is_current && (has_kept_cache || ours.flushed_writes == ours.completed_writes));
@@ -157,6 +160,12 @@ void dissolve(volume& target, wire::roster& next) {
     target.check_gate = true;
 }
 
+// One that is not counted would be a split brain if the other side is the one to go on.
+bool may_make_generation(const volume& target) {
+    return !awaits_fencing(target) ||
+           state::is_exclusive(votes_of(target), target.owner->resource_options.quorum);
+}
+
 void make_generation(volume& target, wire::roster& next) {
     machinery& all = *target.owner;
     office& ours = target.mesh.office;
@@ -192,7 +201,8 @@ wire::roster next_roster(volume& target) {
     }
     if (!members_have_quorum(target)) {
         ours.generations_owed = generations_of_new_office;
-    } else if (next == ours.roster && ours.generations_owed > 0 && is_confirmed(target)) {
+    } else if (next == ours.roster && ours.generations_owed > 0 && is_confirmed(target) &&
+               may_make_generation(target)) {
         make_generation(target, next);
     }
     return next;
@@ -266,7 +276,7 @@ service service_of(const volume& target) {
         wanted.quorum == options::node_count::off ||
         state::has_redundancy(votes_of(target), wanted.quorum_minimum_redundancy);
     const bool is_ready = is_confirmed(target) && ours.generations_owed == 0 && is_redundant &&
-                          members_have_quorum(target);
+                          members_have_quorum(target) && !awaits_fencing(target);
     return is_ready && !(gives_up && all.common.suspended()) ? service::runs
                                                              : by(options::on_no_data::suspend_io);
 }
@@ -332,6 +342,7 @@ void decide_service(machinery& all) {
             ((ours.lacks_data && ours.served != 0) || all.mesh->is_superseded) &&
             next == service::waits && each->mesh.has_quorum;
     }
+    common.suspended_fencing = is_frozen_by_fencing(all);
     set_common(all, common);
 }
 

@@ -3,10 +3,13 @@
 #include <fmt/format.h>
 
 #include "kernel/replica/mesh/election.hpp"
+#include "kernel/replica/mesh/follower.hpp"
 #include "kernel/replica/mesh/mesh.hpp"
+#include "kernel/replica/mesh/peer_fencing.hpp"
 #include "kernel/replica/mesh/records.hpp"
 #include "kernel/replica/mesh/reports.hpp"
 #include "kernel/replica/mesh/terms.hpp"
+#include "kernel/replica/mesh/voters.hpp"
 
 namespace lockstep::replica::mesh {
 
@@ -48,12 +51,17 @@ bool leaves_outdated(const machinery& all) {
     const peer* const leader = all.mesh->leader;
     return leader != nullptr && leader->mesh.parts_at != never &&
            leader->common.peer_role == state::role::primary &&
-           all.resource_options.quorum != options::node_count::off && any_volume(all, follows);
+           (all.resource_options.quorum != options::node_count::off ||
+            fencing_of(*leader) != options::fencing::dont_care) &&
+           any_volume(all, follows);
 }
 
 static void close(peer& to, connection why) {
     machinery& all = to.all;
     const bool is_outdated = all.mesh->leader == &to && leaves_outdated(all);
+    if (all.mesh->leader == &to) {
+        note_stream_broken(all);
+    }
     const peer_facts was = std::exchange(to.mesh, {});
     to.link.stop();
     to.sockets.close_link();
@@ -69,6 +77,9 @@ static void close(peer& to, connection why) {
         all.reads.peer_lost(to.of(*each));
         if (is_outdated) {
             set_disk(*each, std::min(each->state.disk, disk::outdated));
+            for (peer_volume* other : each->at) {
+                other->mesh.cannot_vouch = other->peer.is_connected();
+            }
         }
         if (each->has_disk()) {
             each->disk->store_bitmap([](bool) {});
@@ -142,14 +153,24 @@ void peer_parts(peer& other) {
         std::min(other.mesh.parts_at, other.all.now() + deciseconds(other.net.timeout_ds));
 }
 
+static void note_left_outdated(peer_volume& there) {
+    office& ours = there.own.mesh.office;
+    const node_mask left = bit_of(there) & ours.roster.recipients & ~ours.dropped;
+    there.own.mesh.left_outdated |= left;
+    // A disk that is detached has not stored it.
+    const bool stays_outdated =
+        there.mesh.heard && has_disk(*there.mesh.heard) &&
+        (ours.service == service::runs || (left != 0 && !may_have_caught_up(there.own)));
+    if (stays_outdated && std::exchange(there.mesh.must_be_fenced, false)) {
+        ours.spared |= bit_of(there);
+    }
+}
+
 void drive_parting(peer& from) {
     machinery& all = from.all;
     const bool is_agreed = from.mesh.heard && from.mesh.heard->parts;
     if (is_agreed && from.mesh.heard->leaves_outdated && backs_same(from)) {
-        from.each_volume([](peer_volume& each) {
-            const office& ours = each.own.mesh.office;
-            each.own.mesh.left_outdated |= bit_of(each) & ours.roster.recipients & ~ours.dropped;
-        });
+        from.each_volume(note_left_outdated);
     }
     const bool owes_answer = all.mesh->leader == &from && leaves_outdated(all);
     if ((is_agreed && !owes_answer) || all.now() >= from.mesh.parts_at) {

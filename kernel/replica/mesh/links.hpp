@@ -1,7 +1,8 @@
 // The connections of a mesh: how one is made, lost, and given up.
 //
-// With quorum a Secondary that parts from its Primary in peace stores before that it is Outdated.
-// Then its vote is missed by nobody, and the nodes can be stopped one by one down to the last.
+// With quorum or fencing a Secondary that parts from its Primary in peace stores before that it is
+// Outdated. Then its vote is missed by nobody, and the nodes can be stopped one by one down to the
+// last.
 #pragma once
 
 #include "kernel/replica/mesh/facts.hpp"

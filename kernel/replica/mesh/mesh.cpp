@@ -6,10 +6,12 @@
 #include "kernel/replica/mesh/follower.hpp"
 #include "kernel/replica/mesh/leader.hpp"
 #include "kernel/replica/mesh/links.hpp"
+#include "kernel/replica/mesh/peer_fencing.hpp"
 #include "kernel/replica/mesh/records.hpp"
 #include "kernel/replica/mesh/reports.hpp"
 #include "kernel/replica/mesh/resyncs.hpp"
 #include "kernel/replica/mesh/sizes.hpp"
+#include "kernel/replica/mesh/split_brain.hpp"
 #include "kernel/replica/mesh/standing.hpp"
 #include "kernel/replica/mesh/stream.hpp"
 #include "kernel/replica/mesh/terms.hpp"
@@ -30,16 +32,16 @@ static outcome only_in_pairs(std::string_view option, std::string remedy) {
 }
 
 outcome check_options(const options::net_options& net) {
-    constexpr auto none = options::after_split_brain::disconnect;
-    if (net.protocol != options::protocol::c) {
-        return only_in_pairs("protocol A or B", "set protocol C");
+    if (net.on_congestion != options::on_congestion::block) {
+        return only_in_pairs("on-congestion", "leave it out");
     }
     if (net.allow_two_primaries) {
         return only_in_pairs("allow-two-primaries", "leave it out");
     }
-    if (net.after_sb_0pri != none || net.after_sb_1pri != none || net.after_sb_2pri != none) {
-        return only_in_pairs("an after-sb policy",
-                             "leave it out: with quorum majority there is no split brain");
+    if (!knows_policies(net)) {
+        return only_in_pairs("this after-sb policy",
+                             "take discard-zero-changes for after-sb-0pri, discard-secondary for "
+                             "after-sb-1pri, or disconnect");
     }
     if (net.rr_conflict != options::rr_conflict::disconnect) {
         return only_in_pairs("rr-conflict", "leave it out, and see on-suspended-primary-outdated");
@@ -49,7 +51,7 @@ outcome check_options(const options::net_options& net) {
 
 outcome check_options(const options::disk_options& options) {
     if (options.fencing != options::fencing::dont_care) {
-        return only_in_pairs("fencing", "set quorum majority in its place");
+        return only_in_pairs("fencing as an option of the disk", "give it to net-options");
     }
     if (options.on_io_error == options::on_io_error::pass_on) {
         return only_in_pairs("on-io-error pass_on", "set on-io-error detach");
@@ -71,11 +73,19 @@ static outcome may_begin(const volume& target) {
             "the pair has to connect anew for that, and this Primary can't do without its peer",
             "demote it, or wait until it runs on a disk of its own that is UpToDate");
     }
+    if (is_primary(all) && target.options.fencing != options::fencing::dont_care) {
+        return refused(
+            code_invalid,
+            "the pair has to connect anew for that, and this Primary would fence its peer",
+            "demote it first");
+    }
     if (target.disk == nullptr) {
         return {};
     }
+    options::disk_options kept = target.options;
+    kept.fencing = options::fencing::dont_care;
     return target.disk->stored_form().is_v09()
-               ? check_options(target.options)
+               ? check_options(kept)
                : refused(code_invalid, needs_v09().what, needs_v09().remedy);
 }
 
@@ -105,6 +115,8 @@ outcome begin(machinery& all) {
     }
     for (auto& [number, each] : all.volumes) {
         each->at_peer.state.peer_disk = disk::unknown;
+        each->options.fencing = options::fencing::dont_care; // the connections have it
+
         if (each->disk != nullptr) {
             take_over_from_pair(*each);
         }
@@ -125,6 +137,7 @@ static void look(machinery& all) {
         lead(*each);
         judge_quorum(*each);
     }
+    drive_fencing(all);
     // What was concluded is looked at again before anything is said, or done for the application.
     if (all.mesh->is_due) {
         return;
@@ -164,6 +177,7 @@ static void note_disk_lost(volume& target) {
     target.mesh.lineage = state::blank_lineage;
     target.mesh.bases = {};
     target.mesh.left_outdated = 0;
+    target.mesh.was_in_step = false;
 }
 
 void set_disk(volume& target, disk next) {

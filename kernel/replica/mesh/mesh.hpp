@@ -9,6 +9,7 @@
 //     follower.hpp    the other side of that
 //     standing.hpp    what the disk of any other node is worth
 //     resyncs.hpp     how it catches up
+//   peer_fencing.hpp, split_brain.hpp   for those who do without a quorum
 //
 // What always holds:
 //   - Where two disks differ, one of the two has that in its bitmap for the other, or in its
@@ -16,6 +17,7 @@
 //     log. So any disk can be synced from any other, and generations only choose the direction.
 //   - A write that was completed is on each usable disk of the generation under which that
 //   happened.
+//   Under the protocols A and B it may be on its way there: see `trails` in terms.hpp.
 //   - A report says nothing that is not stored.
 #pragma once
 

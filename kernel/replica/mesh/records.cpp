@@ -18,7 +18,7 @@ static format::superblock_v09& records_of(const volume& target) {
 error needs_v09() {
     return {"more than two hosts, and quorum, need metadata of v09",
             {},
-            "see replicas.md in the manual",
+            "drbdadm set-max-peers converts them: see replicas.md in the manual",
             format::attach_error::md_invalid};
 }
 
@@ -39,8 +39,8 @@ result<> assign_bitmap(peer_volume& there) {
                                     "room for {} peer(s), and none for node {}",
                                     there.number, stored.bitmaps, there.peer.node_ids->peer),
                         {},
-                        "drbdadm forget-peer frees that of a node which is gone; else make the "
-                        "metadata anew with more room: see replicas.md in the manual",
+                        "drbdadm forget-peer frees that of a node which is gone; else drbdadm "
+                        "set-max-peers makes room: see replicas.md in the manual",
                         code_invalid);
         }
         record.bitmap_index = index;
@@ -126,9 +126,12 @@ void load_records(volume& target) {
     const bool is_resized =
         target.disk->super.la_size_sectors != 0 &&
         target.disk->super.la_size_sectors != target.disk->bits.device_sectors();
-    own.position =
-        state::position_at_attach(is_resized ? state::position_in_motion : stored.position, traces,
-                                  target.owner->world.random_number());
+    const bool has_trailed =
+        stored.position >= state::position_trailing && state::is_trailing(stored.position);
+    const std::uint64_t unknown =
+        has_trailed ? state::position_trailing : state::position_in_motion;
+    own.position = state::position_at_attach(is_resized ? unknown : stored.position, traces,
+                                             target.owner->world.random_number());
 }
 
 void take_over_from_pair(volume& target) {
@@ -177,6 +180,11 @@ static void update_peer_records(const volume& target, format::superblock_v09& st
     }
 }
 
+static std::uint64_t position_while_written(const volume& target) {
+    return trails(target) || state::is_trailing(target.mesh.position) ? state::position_trailing
+                                                                      : state::position_in_motion;
+}
+
 void update_records(volume& target) {
     if (!target.has_disk()) {
         return;
@@ -202,7 +210,11 @@ void update_records(volume& target) {
 
     format::superblock_v09 stored = records_of(target);
     std::copy(own.lineage.begin() + 1, own.lineage.end(), stored.past.begin());
-    stored.position = is_in_motion ? state::position_in_motion : own.position;
+    stored.position = is_in_motion ? position_while_written(target) : own.position;
+    if (records_of(target).position == state::position_trailing &&
+        stored.position != state::position_trailing) {
+        device.store_after_peer_writes();
+    }
     update_peer_records(target, stored);
     if (stored != records_of(target)) {
         records_of(target) = stored;

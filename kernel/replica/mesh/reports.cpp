@@ -35,7 +35,7 @@ static report own_report(const volume& target) {
         // What is left of a resync keeps its marks: the Primary hears of them anew when that ends.
         const node_mask both = own_bit(target) | bit_of(*each);
         const bool are_kept =
-            each->mesh.has_differences ||
+            (each->mesh.has_differences && follows(target)) ||
             (is_syncing(each->state.connection) && (own.roster.in_step & both) == both &&
              target.owner->mesh->leader != &each->peer && !is_primary(*target.owner));
         said.marked |= each->bits().weight() != 0 && !are_kept ? bit_of(*each) : 0;
@@ -151,6 +151,7 @@ void node_report_received(peer& from, const wire::node_report& said) {
 
 void report_received(peer_volume& there, const report& said) {
     if (said.is_gone || !there.peer.mesh.heard) {
+        there.mesh.must_be_fenced &= !said.is_gone;
         forget_reports(there, connection::wf_report_params);
         return;
     }
@@ -175,6 +176,7 @@ void forget_reports(peer_volume& there, connection next) {
     peer_volume_facts kept;
     kept.has_differences = there.mesh.has_differences;
     kept.is_client = there.mesh.is_client;
+    kept.must_be_fenced = there.mesh.must_be_fenced;
     there.mesh = kept;
     state::peer_part now = there.state;
     now.connection = next;

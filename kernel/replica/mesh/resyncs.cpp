@@ -8,6 +8,7 @@
 #include "kernel/replica/mesh/mesh.hpp"
 #include "kernel/replica/mesh/open_writes.hpp"
 #include "kernel/replica/mesh/sizes.hpp"
+#include "kernel/replica/mesh/split_brain.hpp"
 #include "kernel/replica/mesh/standing.hpp"
 #include "kernel/replica/mesh/terms.hpp"
 
@@ -83,9 +84,10 @@ bool can_be_source(const peer_volume& there) {
     case kinship::newer:
         return true;
     case kinship::same:
-        return !has_data || said.roster != 0 || said.position > target.mesh.position;
+        return !has_data || said.roster != 0 || said.position > target.mesh.position ||
+               (there.mesh.cannot_vouch && target.state.disk == disk::outdated);
     case kinship::diverged:
-        return !has_data || there.peer.handshake.discard_my_data();
+        return !has_data || victim_of(there) == victim::self;
     default:
         return false;
     }
@@ -114,6 +116,9 @@ void give_up_data(peer_volume& there) {
                                said.lineage)) {
         target.owner->log(log_level::notice, there, "Writing the whole bitmap, full sync required");
         target.disk->mark_for_all(0, target.size_sectors);
+    }
+    if (target.has_disk(disk::outdated) && kinship_of(said, target.mesh) == kinship::diverged) {
+        note_split_brain_solved(there);
     }
     set_disk(target, disk::inconsistent);
     target.mesh.told_is_current = false;

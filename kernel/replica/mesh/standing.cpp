@@ -9,6 +9,7 @@
 #include "kernel/replica/mesh/open_writes.hpp"
 #include "kernel/replica/mesh/records.hpp"
 #include "kernel/replica/mesh/resyncs.hpp"
+#include "kernel/replica/mesh/split_brain.hpp"
 #include "kernel/replica/mesh/terms.hpp"
 
 namespace lockstep::replica::mesh {
@@ -24,17 +25,6 @@ void note_bases(const peer_volume& there, const report& said) {
             own.bases.at(id) = known;
         }
     }
-}
-
-void refuse_split_brain(peer_volume& there) {
-    machinery& all = there.peer.all;
-    all.helpers.call_for_peer("initial-split-brain", there, {});
-    all.helpers.call_for_peer("split-brain", there, {});
-    part(there.peer,
-         "Split-Brain detected but unresolved. On each node whose changes are to be lost: drbdadm "
-         "secondary; drbdadm disconnect; drbdadm connect --discard-my-data. On the others: drbdadm "
-         "connect.",
-         parting::split_brain);
 }
 
 void refuse_if_unfit(peer_volume& there, const report& said) {
@@ -65,7 +55,7 @@ void refuse_if_unfit(peer_volume& there, const report& said) {
              "the others: drbdadm connect.",
              parting::refused);
     } else if (found == kinship::diverged && target.has_disk(disk::outdated) && is_complete(said) &&
-               other.handshake.discard_my_data() == other.mesh.heard->discards) {
+               victim_of(there) == victim::nobody) {
         refuse_split_brain(there);
     } else if (!is_blank(said.lineage) && found != kinship::newer &&
                said.size_sectors > target.size_sectors &&
@@ -100,8 +90,11 @@ disk worth_of(const volume& target) {
         }
         const kinship found = kinship_of(said, target.mesh);
         is_behind |= found == kinship::newer;
+        may_lack_some |=
+            found == kinship::diverged && is_complete(said) && victim_of(there) == victim::self;
         if (found == kinship::same && is_complete(said)) {
-            is_vouched_for |= said.roster == 0 && disk_of(said) >= disk::consistent;
+            is_vouched_for |=
+                said.roster == 0 && !there.mesh.cannot_vouch && disk_of(said) >= disk::consistent;
             may_lack_some |= said.roster != 0 || said.position > target.mesh.position;
         }
     });

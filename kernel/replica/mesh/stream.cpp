@@ -22,6 +22,11 @@ void send(app_request& write, peer& to) {
     to.link.up ? to.sent.send(write) : to.sent.mark_out_of_sync(write);
 }
 
+// When the own disk goes a generation follows, which a peer stores behind all earlier writes.
+bool is_waited_for(const peer_volume& there) {
+    return there.peer.net.protocol == options::protocol::c || !own_disk_is_in_step(there.own);
+}
+
 bool has_ended_everywhere(const app_request& write) {
     return write.started && write.local != local_part::pending &&
            !write.at.any([](const peer_half& half) { return !half.net_done; });
@@ -97,7 +102,8 @@ void start_flush(app_request& flush) {
     volume& target = *flush.target;
     flush.position = target.mesh.office.completed_writes;
     for (peer_volume* each : target.at) {
-        if (is_recipient(target, bit_of(*each)) && each->peer.transfers.wait_for_all(flush)) {
+        if (is_recipient(target, bit_of(*each)) && is_waited_for(*each) &&
+            each->peer.transfers.wait_for_all(flush)) {
             flush.at[each->peer.id].net = net_part::sent;
             each->peer.transfers.hurry();
         }
@@ -116,7 +122,7 @@ void check_complete(app_request& request) {
     write_path& writes = target.owner->writes;
     office& ours = target.mesh.office;
     if (request.completed || !request.started || request.local == local_part::pending ||
-        request.at.any([](const peer_half& half) { return half.under_way(); })) {
+        request.at.any([&request](const peer_half& half) { return half.is_awaited(request.op); })) {
         return;
     }
     if (ours.service == service::fails) {
@@ -144,7 +150,7 @@ peer_volume* peer_to_read_from(const volume& target) {
     const office& ours = target.mesh.office;
     peer_volume* best = nullptr;
     for (peer_volume* each : target.at) {
-        if ((ours.roster.in_step & ~ours.dropped & bit_of(*each)) != 0 &&
+        if ((ours.roster.in_step & ~ours.dropped & bit_of(*each)) != 0 && is_waited_for(*each) &&
             (best == nullptr || each->counters.pending_reads < best->counters.pending_reads)) {
             best = each;
         }

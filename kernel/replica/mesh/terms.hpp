@@ -39,6 +39,13 @@ inline bool is_complete(const report& said) {
 inline bool follows(const volume& target) {
     return target.mesh.roster.id != 0;
 }
+// The Primary does not wait for this disk: the protocol is A or B, and it has a good one itself.
+inline bool trails(const volume& target) {
+    const peer* const leader = target.owner->mesh->leader;
+    return leader != nullptr && leader->net.protocol != options::protocol::c &&
+           (target.mesh.roster.in_step & mask_of(leader->node_ids->peer)) != 0;
+}
+
 inline bool is_blank(const state::lineage& line) {
     return line[0] == state::uuid_just_created;
 }

@@ -43,11 +43,14 @@ static state::votes count_neighbours(const volume& target) {
     return count_votes(target, here, up_to_date);
 }
 
-// Any disk that follows no Primary could bring one that has left up to date, behind our back.
-static bool may_have_caught_up(const volume& target) {
+bool may_have_caught_up(const volume& target) {
     const wire::roster& roster = target.mesh.office.roster;
     if (roster.in_step != 0) {
-        return count_votes(target, roster.members(), 0).unknown > 0;
+        node_mask following = follows(target) ? own_bit(target) : 0;
+        each_neighbour(target, [&following](const peer_volume& there, const report& said) {
+            following |= said.roster != 0 ? bit_of(there) : 0;
+        });
+        return count_votes(target, roster.members() & following, 0).unknown > 0;
     }
     return count_votes(target, own_bit(target), 0).unknown > 0 ||
            std::ranges::any_of(target.at, [](const peer_volume* each) {

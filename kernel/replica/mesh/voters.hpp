@@ -10,4 +10,7 @@ state::votes count_votes(const volume& target, node_mask here, node_mask up_to_d
 // By who is connected, as the status shows it.
 void judge_quorum(volume& target);
 
+// Any disk that follows no Primary could bring one that has left up to date, behind our back.
+bool may_have_caught_up(const volume& target);
+
 } // namespace lockstep::replica::mesh

@@ -4,6 +4,7 @@
 
 #include "kernel/replica/digests.hpp"
 #include "kernel/replica/machinery.hpp"
+#include "kernel/replica/mesh/stream.hpp"
 
 namespace lockstep::replica {
 
@@ -114,7 +115,7 @@ void sent_writes::send(app_request& write) {
                            there.state.connection <= state::connection::paused_sync_t;
     half.may_set_in_sync = resyncing;
     // Without a good disk here it is the peer's that counts, whatever the protocol.
-    const bool leaning = !target.counts_here();
+    const bool leaning = !(all_.mesh ? mesh::own_disk_is_in_step(target) : target.counts_here());
     half.ack = wanted_ack_of(resyncing || (leaning && peer_.link.rules.has_ack_flags()));
     ++there.counters.net_pending;
     there.counters.sent_sectors += write.sectors();

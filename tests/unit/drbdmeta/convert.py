@@ -239,6 +239,54 @@ def crash_at_every_write(tap, disk, rng):
                       now[:2] == ["1111111111111110", "000000000000AAAA"], f"{again}{now}")
 
 
+def make_room_for_more_peers(tap, disk, rng):
+    def kept(bitmaps):
+        return all(same_bits(*pair) for pair in zip(disk.bitmaps(), bitmaps))
+
+    for size, before, after in ((1 << 30, 1, 2), (64 * MIB, 2, 31), (25 << 30, 3, 4), (9 << 30, 1, 7)):
+        bitmaps = used_metadata(disk, rng, size, before, {0: (0, 0xAAAA, SEEN)})
+        generations = disk.v09("get-gi", "--node-id", "0").stdout
+        refused = disk.v09("set-max-peers", str(after))
+        more = re.search(r"Enlarge it by (\d+) MiB", refused.stderr)
+        tap.check(f"{before} to {after} peers: set-max-peers takes no room from the data",
+                  refused.returncode == 20 and more and kept(bitmaps), refused)
+        os.truncate(disk.path, size + int(more[1]) * MIB)
+        disk.v09("check-resize")
+        copy(disk.path, disk.path + ".before")
+        for stop_at in range(1, 50):
+            copy(disk.path + ".before", disk.path)
+            done = disk.v09("set-max-peers", str(after), stop_at=stop_at)
+            if done.returncode != STOPPED:
+                break
+            again = disk.v09("set-max-peers", str(after))
+            asks_for_all = disk.v09("get-gi", "--node-id", "0").stdout.split(":")[-2] == "1"
+            tap.check(f"crash at write {stop_at}: the bits are kept, or a full sync is asked for",
+                      again.returncode == 0 and (asks_for_all or kept(bitmaps)), again)
+        now = disk.bitmaps()
+        tap.check("with that much more all is kept, and the new bitmaps are full",
+                  done.returncode == 0 and len(now) == after and kept(bitmaps) and
+                  all(set(each[:size >> 19]) == {(1 << 64) - 1} for each in now[before:]) and
+                  disk.v09("get-gi", "--node-id", "0").stdout == generations, done)
+    tap.check("no room is given back", disk.v09("set-max-peers", "1").returncode == 20 and kept(bitmaps))
+
+
+def make_room_in_external_metadata(tap, disk, rng):
+    bitmaps = used_metadata(disk, rng, 25 << 30, 2, {0: (1, 0xAAAA, SEEN)})
+    dump = disk.v09("dump-md").stdout
+    os.truncate(disk.path, 8 * MIB)
+
+    def external(*words):
+        return subprocess.run([disk.program, "--force", "-", "v09", disk.path, "flex-external", *words],
+                              capture_output=True, text=True, check=False)
+    with open(disk.path + ".dump", "w", encoding="ascii") as file:
+        file.write(dump)
+    external("restore-md", file.name)
+    refused, done = external("set-max-peers", "31"), external("set-max-peers", "5")
+    now = [words_of(part) for part in re.split(r"\nbitmap\[\d+\]", external("dump-md").stdout)[1:]]
+    tap.check("external metadata get as many bitmaps as fit", refused.returncode == 20 and len(now) == 5 and
+              all(same_bits(*pair) for pair in zip(now, bitmaps)), done)
+
+
 def main():
     if os.geteuid() != 0:
         print("1..0 # SKIP needs root for the state directory of minors")
@@ -252,6 +300,8 @@ def main():
         repair_and_show_the_superblock(tap, disk, rng)
         follow_a_disk_that_grew(tap, disk, rng)
         crash_at_every_write(tap, disk, rng)
+        make_room_for_more_peers(tap, disk, rng)
+        make_room_in_external_metadata(tap, disk, rng)
     for path in (KNOWN, f"/var/lock/drbd-147-{MINOR}"):
         if os.path.exists(path):
             os.unlink(path)

@@ -1,0 +1,241 @@
+#include "kernel/replica/mesh/peer_fencing.hpp"
+
+#include <fmt/format.h>
+
+#include "kernel/replica/mesh/leader.hpp"
+#include "kernel/replica/mesh/terms.hpp"
+
+namespace lockstep::replica::mesh {
+
+namespace {
+
+enum class fence_answer : std::uint8_t {
+    inconsistent = 3,
+    outdated = 4,
+    unreachable = 5,
+    shot = 7
+};
+
+node_mask bit_of_peer(const peer& other) {
+    return other.node_ids ? mask_of(other.node_ids->peer) : 0;
+}
+
+bool is_unfenced_and_away(const peer& other) {
+    return !other.is_connected() && fencing_of(other) != options::fencing::dont_care &&
+           other.any_volume([](const peer_volume& each) { return each.mesh.must_be_fenced; });
+}
+
+// Though it gets no writes.
+bool could_be_promoted(const peer_volume* there) {
+    const bool knows_it = there->mesh.heard && disk_of(*there->mesh.heard) <= disk::outdated;
+    return there->mesh.must_be_fenced && !knows_it &&
+           (there->own.mesh.office.roster.recipients & bit_of(*there)) == 0;
+}
+
+node_mask current_nodes_in(const volume& target) {
+    if (is_primary(*target.owner)) {
+        return target.mesh.office.roster.in_step & ~target.mesh.office.dropped;
+    }
+    node_mask nodes = target.has_disk(disk::up_to_date) ? own_bit(target) : 0;
+    each_neighbour(target, [&nodes](const peer_volume& there, const report& said) {
+        nodes |= disk_of(said) == disk::up_to_date ? bit_of(there) : 0;
+    });
+    return nodes;
+}
+
+// It was added to a Primary, and waits for its first data.
+bool is_unused(const volume& target) {
+    return target.mesh.office.lacks_data && target.mesh.office.served == 0;
+}
+
+node_mask current_nodes(const machinery& all) {
+    std::optional<node_mask> nodes;
+    for (const auto& [number, each] : all.volumes) {
+        if (!is_unused(*each)) {
+            nodes = nodes.value_or(~node_mask{0}) & current_nodes_in(*each);
+        }
+    }
+    return nodes.value_or(0);
+}
+
+// A disk that was just attached can't know what a peer that nobody reaches has written since.
+bool gives_consent(const machinery& all, int exit_code) {
+    switch (static_cast<fence_answer>(exit_code)) {
+    case fence_answer::inconsistent:
+    case fence_answer::outdated:
+    case fence_answer::shot:
+        return true;
+    case fence_answer::unreachable:
+        return !any_volume(all, [](const volume& each) {
+            return !is_unused(each) && !(each.mesh.was_in_step && each.has_disk(disk::up_to_date));
+        });
+    }
+    return false;
+}
+
+// `done` hears of it only if the connection and the term are still the same.
+void call_handler(peer& other, const char* name, const char* reason,
+                  std::function<void(int)> done) {
+    fence_facts& fence = other.all.mesh->fence;
+    helper_call call;
+    call.name = name;
+    call.reason = reason;
+    call.peer = other.id;
+    call.up_to_date_nodes = current_nodes(other.all);
+    fence.handler_runs = true;
+    other.all.helpers.call_with_id(std::move(call),
+                                   [&other, &fence, term = fence.term, link = other.link.serial,
+                                    done = std::move(done)](std::uint64_t, int exit_code) {
+                                       fence.handler_runs = false;
+                                       if (fence.term == term && other.link.serial == link) {
+                                           done(exit_code);
+                                       }
+                                       look_again(other.all);
+                                   });
+}
+
+void fence_peer(peer& other, const char* reason) {
+    call_handler(other, "fence-peer", reason, [&other](int exit_code) {
+        if (gives_consent(other.all, exit_code)) {
+            other.each_volume([](peer_volume& each) { each.mesh.must_be_fenced = false; });
+        } else {
+            other.log(log_level::error,
+                      fmt::format("not fenced: the fence-peer handler returned {}", exit_code));
+            other.all.mesh->fence.refused |= bit_of_peer(other);
+        }
+        if (auto& candidacy = other.all.mesh->candidacy) {
+            candidacy->since = other.all.now();
+        }
+    });
+}
+
+// A good disk that follows us no more can bring those up to date that have left.
+void doubt_spared(volume& target) {
+    office& ours = target.mesh.office;
+    ours.spared &= ~ours.roster.recipients;
+    if (std::ranges::any_of(target.at, could_be_promoted)) {
+        for (peer_volume* each : target.at) {
+            each->mesh.must_be_fenced |= (ours.spared & bit_of(*each)) != 0;
+        }
+        ours.spared = 0;
+    }
+}
+
+void note_members(machinery& all) {
+    for (auto& [number, each] : all.volumes) {
+        doubt_spared(*each);
+    }
+    fence_facts& fence = all.mesh->fence;
+    const node_mask current = current_nodes(all);
+    if ((current & ~std::exchange(fence.current, current)) != 0) {
+        fence.refused = 0; // with one more good disk the answer may be another
+    }
+    fence.unfenced &= current;
+    for (peer* other : all.peers) {
+        const bool is_fenceable = fencing_of(*other) != options::fencing::dont_care;
+        fence.refused &= other->is_connected() ? ~bit_of_peer(*other) : fence.refused;
+        other->each_volume([is_fenceable](peer_volume& each) {
+            const office& ours = each.own.mesh.office;
+            const bool gets_writes = (ours.roster.recipients & ~ours.dropped & bit_of(each)) != 0;
+            each.mesh.must_be_fenced =
+                is_fenceable && !each.mesh.is_client && (each.mesh.must_be_fenced || gets_writes);
+        });
+    }
+}
+
+} // namespace
+
+options::fencing fencing_of(const peer& other) {
+    auto strictest = options::fencing::dont_care;
+    for (const auto& [number, each] : other.all.volumes) {
+        strictest = std::max(strictest, other.find(number)->sync_options().fencing);
+    }
+    return strictest;
+}
+
+void begin_term(machinery& all) {
+    fence_facts& fence = all.mesh->fence;
+    fence = {.handler_runs = fence.handler_runs, .term = fence.term + 1};
+    for (peer* other : all.peers) {
+        other->each_volume(
+            [](peer_volume& each) { each.mesh.must_be_fenced = !each.mesh.is_client; });
+    }
+}
+
+std::optional<state::verdict> fence_for_promotion(machinery& all) {
+    const auto next = std::ranges::find_if(
+        all.peers, [](const peer* each) { return is_unfenced_and_away(*each); });
+    if (next == all.peers.end()) {
+        return state::verdict::success;
+    }
+    if (all.mesh->fence.handler_runs) {
+        return std::nullopt;
+    }
+    if ((all.mesh->fence.refused & bit_of_peer(**next)) != 0) {
+        return state::verdict::primary_needs_peer;
+    }
+    // A handler believes a node with all data only, and the survivors may still be made equal.
+    if (any_volume(all, [](const volume& each) {
+            return each.has_disk() && !each.has_disk(disk::up_to_date);
+        })) {
+        return state::verdict::in_transient_state;
+    }
+    fence_peer(**next, "promotion");
+    return std::nullopt;
+}
+
+void drive_fencing(machinery& all) {
+    if (!is_primary(all) || all.mesh->is_superseded) {
+        return;
+    }
+    note_members(all);
+    // Who has confirmed the roster was not lost together with the one that is asked about.
+    if (any_volume(all, [](const volume& each) {
+            return !is_unused(each) && !(each.mesh.has_quorum && is_confirmed(each));
+        })) {
+        return;
+    }
+    fence_facts& fence = all.mesh->fence;
+    for (peer* each : all.peers) {
+        if (!fence.handler_runs && is_unfenced_and_away(*each) &&
+            (fence.refused & bit_of_peer(*each)) == 0) {
+            fence_peer(*each, "peer-lost");
+        }
+    }
+    const node_mask self = mask_of(*all.node_id);
+    if ((fence.current & ~fence.unfenced & self) != 0) {
+        fence.unfenced = self; // the calls so far have left this node out
+    }
+    for (peer* each : all.peers) {
+        if (!fence.handler_runs && (fence.current & ~fence.unfenced & bit_of_peer(*each)) != 0 &&
+            fencing_of(*each) != options::fencing::dont_care) {
+            fence.unfenced |= bit_of_peer(*each);
+            call_handler(*each, "unfence-peer", "resync-finished", [](int) {});
+        }
+    }
+}
+
+void overrule_fencing(machinery& all) {
+    for (peer* other : all.peers) {
+        other->each_volume(
+            [](peer_volume& each) { each.mesh.must_be_fenced &= each.mesh.heard.has_value(); });
+    }
+}
+
+bool awaits_fencing(const volume& target) {
+    return std::ranges::any_of(target.at, [](const peer_volume* each) {
+        return could_be_promoted(each) &&
+               fencing_of(each->peer) == options::fencing::resource_and_stonith;
+    });
+}
+
+bool is_frozen_by_fencing(const machinery& all) {
+    return !all.mesh->is_superseded && !any_volume(all, [](const volume& each) {
+        return each.mesh.office.service == service::fails;
+    }) && std::ranges::any_of(all.peers, [](const peer* each) {
+        return is_unfenced_and_away(*each) &&
+               fencing_of(*each) == options::fencing::resource_and_stonith;
+    });
+}
+
+} // namespace lockstep::replica::mesh

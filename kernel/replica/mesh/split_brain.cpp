@@ -1,0 +1,67 @@
+#include "kernel/replica/mesh/split_brain.hpp"
+
+#include "kernel/replica/mesh/links.hpp"
+#include "kernel/replica/mesh/terms.hpp"
+
+namespace lockstep::replica::mesh {
+
+using options::after_split_brain;
+
+bool knows_policies(const options::net_options& net) {
+    constexpr auto none = after_split_brain::disconnect;
+    return (net.after_sb_0pri == none ||
+            net.after_sb_0pri == after_split_brain::discard_zero_changes) &&
+           (net.after_sb_1pri == none ||
+            net.after_sb_1pri == after_split_brain::discard_secondary) &&
+           net.after_sb_2pri == none;
+}
+
+// Where neither has changed anything, all pairs of the two sides have to choose alike.
+static victim without_changes(const peer_volume& there, const report& said) {
+    const bool has_own = there.bits().weight() != 0;
+    const bool has_theirs = (said.marked & own_bit(there.own)) != 0;
+    if (has_own) {
+        return has_theirs ? victim::nobody : victim::peer;
+    }
+    return has_theirs || there.own.mesh.lineage[0] < said.lineage[0] ? victim::self : victim::peer;
+}
+
+victim victim_of(const peer_volume& there) {
+    const peer& other = there.peer;
+    const report& said = *there.mesh.heard;
+    if (other.handshake.discard_my_data() != other.mesh.heard->discards) {
+        return other.mesh.heard->discards ? victim::peer : victim::self;
+    }
+    const bool is_used_here = is_primary(other.all) || follows(there.own);
+    const bool is_used_there = other.mesh.heard->is_primary || said.roster != 0;
+    if (is_used_here != is_used_there &&
+        other.net.after_sb_1pri == after_split_brain::discard_secondary) {
+        return is_used_here ? victim::peer : victim::self;
+    }
+    if (!is_used_here && !is_used_there &&
+        other.net.after_sb_0pri == after_split_brain::discard_zero_changes) {
+        return without_changes(there, said);
+    }
+    return victim::nobody;
+}
+
+void refuse_split_brain(peer_volume& there) {
+    machinery& all = there.peer.all;
+    all.helpers.call_for_peer("initial-split-brain", there, {});
+    all.helpers.call_for_peer("split-brain", there, {});
+    part(there.peer,
+         "Split-Brain detected but unresolved. On each node whose changes are to be lost: drbdadm "
+         "secondary; drbdadm disconnect; drbdadm connect --discard-my-data. On the others: drbdadm "
+         "connect.",
+         parting::split_brain);
+}
+
+void note_split_brain_solved(peer_volume& there) {
+    there.peer.all.helpers.call_for_peer("initial-split-brain", there, {});
+    there.peer.all.log(log_level::warning, there,
+                       there.peer.handshake.discard_my_data()
+                           ? "Split-Brain detected, manually solved. Sync from peer node"
+                           : "Split-Brain detected, automatically solved. Sync from peer node");
+}
+
+} // namespace lockstep::replica::mesh

@@ -1,0 +1,21 @@
+// Two complete disks have diverged: which one is overwritten. --discard-my-data decides, else the
+// after-sb policies. A disk that follows a Primary counts as that Primary, so that a whole side
+// stays or goes.
+//
+// The victim acts on its own verdict, anew at each look until it has given up its data.
+#pragma once
+
+#include "kernel/replica/machinery.hpp"
+
+namespace lockstep::replica::mesh {
+
+bool knows_policies(const options::net_options& net);
+
+enum class victim : std::uint8_t { nobody, self, peer };
+victim victim_of(const peer_volume& there);
+
+void refuse_split_brain(peer_volume& there);
+// The victim is about to be overwritten.
+void note_split_brain_solved(peer_volume& there);
+
+} // namespace lockstep::replica::mesh

@@ -1,0 +1,154 @@
+// The handlers fence-peer and unfence-peer with several peers.
+#include "mesh_story.hpp"
+
+using namespace lockstep;
+using namespace lockstep::simulation;
+
+namespace {
+
+mesh_settings fenced(options::fencing policy = options::fencing::resource_and_stonith,
+                     options::node_count quorum = options::node_count::off) {
+    mesh_settings made;
+    made.fencing = policy;
+    made.each.resource.quorum = quorum;
+    return made;
+}
+
+// Since the last time, each with the mask of the nodes that are up to date.
+std::string calls(mesh_story& it, unsigned id) {
+    std::string all;
+    for (const auto& each : std::exchange(it.nodes[id]->helper_calls, {})) {
+        if (each.name.ends_with("fence-peer")) {
+            all += each.name + " " + std::to_string(each.up_to_date_nodes.value()) + ";";
+        }
+    }
+    return all;
+}
+
+void answers(mesh_story& it, unsigned id, int exit_code, std::uint64_t after_s = 0) {
+    it.nodes[id]->helper_answers["fence-peer"] = {exit_code, replica::seconds(after_s)};
+    calls(it, id);
+}
+
+void a_write_waits_for_the_answer_and_the_peer_is_unfenced_when_it_has_all(void**) {
+    mesh_story it(fenced());
+    answers(it, 0, 7, 12);
+    it.kill(1);
+    assert_true(it.write(0) == fate::waits);
+    assert_true(it.nodes[0]->status().suspended_fencing);
+    assert_true(it.write(0) == fate::done);
+    assert_string_equal(calls(it, 0).c_str(), "fence-peer 5;");
+    it.adjust(1);
+    it.all_equal();
+    assert_string_equal(calls(it, 0).c_str(), "unfence-peer 7;");
+    assert_string_equal(calls(it, 2).c_str(), "");
+}
+
+void each_exit_code_has_its_meaning(void**) {
+    for (const int code : {0, 1, 3, 4, 5, 6, 7, 124}) {
+        mesh_story it(fenced());
+        answers(it, 0, code);
+        it.kill(2);
+        const bool consents = code == 3 || code == 4 || code == 5 || code == 7;
+        assert_true(it.write(0) == (consents ? fate::done : fate::waits));
+        assert_string_equal(calls(it, 0).c_str(), "fence-peer 3;");
+        it.adjust(2);
+        assert_true(it.write(0) == fate::done);
+        it.all_equal();
+    }
+}
+
+void resource_only_asks_and_does_not_wait(void**) {
+    mesh_story it(fenced(options::fencing::resource_only));
+    answers(it, 0, 4, 100);
+    it.kill(2);
+    assert_true(it.write(0) == fate::done);
+    assert_string_equal(calls(it, 0).c_str(), "fence-peer 3;");
+}
+
+void resume_io_and_force_overrule_the_handler(void**) {
+    mesh_story it(fenced());
+    it.kill(2);
+    assert_true(it.write(0) == fate::waits);
+    assert_true(it.await([&](const auto& done) { it.engine(0).resume_io(done); }).ok);
+    assert_true(it.write(0) == fate::done);
+    it.kill(0);
+    assert_int_equal(it.promote(1).code, static_cast<int>(state::verdict::primary_needs_peer));
+    assert_true(it.promote(1, true).ok);
+    assert_true(it.write(1) == fate::done);
+}
+
+void a_primary_that_was_refused_gives_way_without_a_split_brain(void**) {
+    mesh_story it(fenced());
+    answers(it, 1, 4);
+    it.cut_off(0, true);
+    assert_true(it.write(0) == fate::waits);
+    assert_true(it.promote(1).ok);
+    assert_true(calls(it, 1).starts_with("fence-peer 6;"));
+    assert_true(it.write(1) == fate::done);
+    it.demote(0);
+    it.cut_off(0, false);
+    it.all_equal();
+}
+
+void unreachable_is_no_consent_for_a_disk_that_was_just_attached(void**) {
+    mesh_story it(fenced());
+    for (auto& each : it.nodes) {
+        each->crash(true);
+    }
+    it.adjust(2);
+    answers(it, 2, 5);
+    assert_false(it.promote(2).ok);
+    answers(it, 2, 7);
+    assert_true(it.promote(2).ok);
+    assert_string_equal(calls(it, 2).c_str(), "fence-peer 4;fence-peer 4;");
+}
+
+void an_answer_is_void_when_the_peer_was_back_meanwhile(void**) {
+    mesh_story it(fenced());
+    answers(it, 0, 7, 17);
+    it.kill(2);
+    it.adjust(2);
+    it.all_equal();
+    answers(it, 0, 1);
+    it.kill(2);
+    assert_true(it.write(0) == fate::waits);
+    assert_string_equal(calls(it, 0).c_str(), "fence-peer 3;");
+}
+
+void who_leaves_in_peace_is_outdated_and_not_fenced(void**) {
+    mesh_story it(fenced());
+    calls(it, 0);
+    for (const unsigned other : {1U, 0U}) {
+        assert_true(
+            it.await([&](const auto& done) { it.peer(2, other).disconnect(false, done); }).ok);
+    }
+    assert_true(it.write(0) == fate::done);
+    assert_string_equal(calls(it, 0).c_str(), "");
+    assert_true(it.nodes[2]->state().disk == state::disk::outdated);
+}
+
+void a_primary_without_quorum_fences_nobody(void**) {
+    mesh_story it(fenced(options::fencing::resource_and_stonith, options::node_count::majority));
+    answers(it, 0, 7);
+    it.cut_off(0, true);
+    assert_true(it.write(0) == fate::waits);
+    assert_string_equal(calls(it, 0).c_str(), "");
+}
+
+} // namespace
+
+int main() {
+    const CMUnitTest tests[] = {
+        cmocka_unit_test(a_write_waits_for_the_answer_and_the_peer_is_unfenced_when_it_has_all),
+        cmocka_unit_test(each_exit_code_has_its_meaning),
+        cmocka_unit_test(resource_only_asks_and_does_not_wait),
+        cmocka_unit_test(resume_io_and_force_overrule_the_handler),
+        cmocka_unit_test(a_primary_that_was_refused_gives_way_without_a_split_brain),
+        cmocka_unit_test(unreachable_is_no_consent_for_a_disk_that_was_just_attached),
+        cmocka_unit_test(an_answer_is_void_when_the_peer_was_back_meanwhile),
+        cmocka_unit_test(who_leaves_in_peace_is_outdated_and_not_fenced),
+        cmocka_unit_test(a_primary_without_quorum_fences_nobody),
+    };
+    return cmocka_run_group_tests_name("simulation_mesh_fencing", tests, nullptr, nullptr);
+}

@@ -1,0 +1,83 @@
+// Two nodes under protocol C, and a distant one under A or B.
+#include "mesh_story.hpp"
+
+using namespace lockstep;
+using namespace lockstep::simulation;
+
+namespace {
+
+mesh_settings with_distant_node(options::protocol protocol = options::protocol::a) {
+    mesh_settings made;
+    made.distant_protocol = protocol;
+    made.each.resource.on_no_data_accessible = options::on_no_data::suspend_io;
+    return made;
+}
+
+// Before any timeout.
+bool writes_and_flushes_at_once(mesh_story& it) {
+    it.submit(0, 0, mesh_world::operation::write, 0, 8, true);
+    it.run_for(replica::milliseconds(50));
+    it.submit(0, 0, mesh_world::operation::flush, 0, 0);
+    it.run_for(replica::milliseconds(50));
+    return it.nodes[0]->requests_open() == 0;
+}
+
+void a_write_waits_for_what_the_protocol_of_each_connection_wants(void**) {
+    for (const auto protocol : {options::protocol::a, options::protocol::b, options::protocol::c}) {
+        for (const unsigned slow : {1U, 2U}) {
+            mesh_story with_slow_link(with_distant_node(protocol));
+            with_slow_link.between(0, slow).faults.cut = true;
+            assert_int_equal(writes_and_flushes_at_once(with_slow_link),
+                             slow == 2 && protocol == options::protocol::a);
+            mesh_story with_slow_disk(with_distant_node(protocol));
+            with_slow_disk.nodes[slow]->data_disk(0).faults.hung = true;
+            assert_int_equal(writes_and_flushes_at_once(with_slow_disk),
+                             slow == 2 && protocol != options::protocol::c);
+        }
+    }
+}
+
+void a_disk_that_was_waited_for_counts_more_even_if_it_has_crashed(void**) {
+    for (unsigned round = 0; round < 16; ++round) {
+        mesh_story it(with_distant_node());
+        assert_true(it.write(0, round) == fate::done);
+        it.run_for(replica::milliseconds(round * std::uint64_t{700})); // for other random numbers
+        it.between(0, 2).faults.cut = true;
+        assert_true(writes_and_flushes_at_once(it));
+        for (unsigned id = 0; id < 2 + round % 2; ++id) {
+            it.nodes[id]->crash(true);
+        }
+        it.adjust(1);
+        it.adjust(2);
+        it.all_equal();
+    }
+}
+
+void a_primary_that_loses_its_disk_does_not_go_on_with_less_than_it_has_acknowledged(void**) {
+    mesh_settings given = with_distant_node();
+    given.each.resource.quorum = options::node_count::off;
+    mesh_story it(given);
+    it.kill(1);
+    it.between(0, 2).faults.cut = true;
+    assert_true(writes_and_flushes_at_once(it));
+    it.nodes[0]->data_disk(0).faults.dead = true;
+    assert_true(it.write(0, 1) == fate::waits);
+    it.between(0, 2).faults.cut = false;
+    assert_true(it.write(0, 2) == fate::waits);
+    it.nodes[0]->data_disk(0).faults.dead = false;
+    it.adjust(0);
+    assert_true(it.write(0, 3) == fate::done);
+    it.all_equal();
+}
+
+} // namespace
+
+int main() {
+    const CMUnitTest tests[] = {
+        cmocka_unit_test(a_write_waits_for_what_the_protocol_of_each_connection_wants),
+        cmocka_unit_test(a_disk_that_was_waited_for_counts_more_even_if_it_has_crashed),
+        cmocka_unit_test(
+            a_primary_that_loses_its_disk_does_not_go_on_with_less_than_it_has_acknowledged),
+    };
+    return cmocka_run_group_tests_name("simulation_mesh_protocols", tests, nullptr, nullptr);
+}

@@ -1,0 +1,80 @@
+// The after-sb policies of a mesh without a quorum.
+#include "mesh_story.hpp"
+
+using namespace lockstep;
+using namespace lockstep::simulation;
+
+namespace {
+
+mesh_settings with_policies() {
+    mesh_settings made;
+    made.each.resource.quorum = options::node_count::off;
+    made.each.net.after_sb_0pri = options::after_split_brain::discard_zero_changes;
+    made.each.net.after_sb_1pri = options::after_split_brain::discard_secondary;
+    return made;
+}
+
+// Node 0 is Primary alone, node 1 with node 2.
+void split(mesh_story& it) {
+    it.cut_off(0, true);
+    it.calm_down();
+    assert_true(it.promote(1).ok);
+    it.calm_down();
+}
+
+void the_side_without_changes_gives_way(void**) {
+    for (const unsigned writer : {0U, 1U, 2U}) {
+        mesh_story it(with_policies());
+        split(it);
+        assert_true(writer == 2 || it.write(writer) == fate::done); // or nobody
+        it.demote(0);
+        it.demote(1);
+        it.cut_off(0, false);
+        it.all_equal();
+    }
+}
+
+void the_side_without_a_primary_gives_way(void**) {
+    for (const unsigned loser : {0U, 1U}) {
+        mesh_story it(with_policies());
+        split(it);
+        assert_true(it.write(loser) == fate::done);
+        assert_true(it.write(1 - loser) == fate::done);
+        it.demote(loser);
+        it.cut_off(0, false);
+        it.all_equal();
+        assert_int_equal(it.nodes[loser]->helpers_called["initial-split-brain"], 1);
+    }
+}
+
+void changes_on_both_sides_stay_with_two_primaries_and_with_none(void**) {
+    for (const bool are_demoted : {false, true}) {
+        mesh_story it(with_policies());
+        split(it);
+        for (const unsigned id : {0U, 1U}) {
+            assert_true(it.write(id, id) == fate::done);
+            if (are_demoted) {
+                it.demote(id);
+            }
+        }
+        it.cut_off(0, false);
+        it.calm_down();
+        for (const unsigned other : {1U, 2U}) {
+            assert_true(it.peer(0, other).state_of(0).connection == state::connection::standalone);
+            assert_true(it.nodes[other]->state().disk == state::disk::up_to_date);
+        }
+        assert_true(it.nodes[0]->helpers_called.contains("split-brain"));
+        assert_int_equal(it.received_kib(0), 0);
+    }
+}
+
+} // namespace
+
+int main() {
+    const CMUnitTest tests[] = {
+        cmocka_unit_test(the_side_without_changes_gives_way),
+        cmocka_unit_test(the_side_without_a_primary_gives_way),
+        cmocka_unit_test(changes_on_both_sides_stay_with_two_primaries_and_with_none),
+    };
+    return cmocka_run_group_tests_name("simulation_mesh_split_brain", tests, nullptr, nullptr);
+}
