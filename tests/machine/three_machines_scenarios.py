@@ -34,7 +34,8 @@ def the_file_of_the_manual_makes_three_replicas(*machines: Machine) -> None:
                     f"drbdadm create-md --max-peers=3 r0 && drbdadm up r0 && {UNIT_FILES} enable -q drbd && sync")
     machines[0].run("drbdadm primary --force r0")
     in_sync(*machines)
-    machines[0].run("mkfs.ext4 -q /dev/drbd0 && mount /dev/drbd/by-res/r0 /mnt")
+    # With the journal that it takes for so small a device, ext4 cannot grow.
+    machines[0].run("mkfs.ext4 -q -J size=4 /dev/drbd0 && mount /dev/drbd/by-res/r0 /mnt")
 
 
 def a_survivor_has_what_was_synced_and_the_dead_one_boots_into_the_mesh(

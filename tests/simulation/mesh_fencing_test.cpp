@@ -136,6 +136,12 @@ void a_primary_without_quorum_fences_nobody(void**) {
     assert_string_equal(calls(it, 0).c_str(), "");
 }
 
+void a_write_that_was_under_way_waits_also_with_a_quorum(void**) {
+    mesh_story it(fenced(options::fencing::resource_and_stonith, options::node_count::majority));
+    it.cut_off(2, true);
+    assert_true(it.write(0) == fate::waits);
+}
+
 } // namespace
 
 int main() {
@@ -149,6 +155,7 @@ int main() {
         cmocka_unit_test(an_answer_is_void_when_the_peer_was_back_meanwhile),
         cmocka_unit_test(who_leaves_in_peace_is_outdated_and_not_fenced),
         cmocka_unit_test(a_primary_without_quorum_fences_nobody),
+        cmocka_unit_test(a_write_that_was_under_way_waits_also_with_a_quorum),
     };
     return cmocka_run_group_tests_name("simulation_mesh_fencing", tests, nullptr, nullptr);
 }

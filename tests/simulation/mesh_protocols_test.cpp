@@ -70,6 +70,16 @@ void a_primary_that_loses_its_disk_does_not_go_on_with_less_than_it_has_acknowle
     it.all_equal();
 }
 
+void no_read_goes_to_the_distant_node(void**) {
+    mesh_settings given = with_distant_node();
+    given.each.disk.read_balancing = options::read_balancing::prefer_remote;
+    mesh_story it(given);
+    it.kill(1);
+    it.between(0, 2).faults.cut = true;
+    it.submit(0, 0, mesh_world::operation::read, 0, 8);
+    assert_true(writes_and_flushes_at_once(it));
+}
+
 } // namespace
 
 int main() {
@@ -78,6 +88,7 @@ int main() {
         cmocka_unit_test(a_disk_that_was_waited_for_counts_more_even_if_it_has_crashed),
         cmocka_unit_test(
             a_primary_that_loses_its_disk_does_not_go_on_with_less_than_it_has_acknowledged),
+        cmocka_unit_test(no_read_goes_to_the_distant_node),
     };
     return cmocka_run_group_tests_name("simulation_mesh_protocols", tests, nullptr, nullptr);
 }

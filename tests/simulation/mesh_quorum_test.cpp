@@ -162,6 +162,21 @@ void the_last_node_is_forced_and_goes_on_without_quorum(void**) {
     it.all_equal();
 }
 
+void who_has_left_stays_outdated_whatever_an_old_report_says(void**) {
+    mesh_story it(with(4, node_count::all));
+    it.kill(3); // so the generation stays
+    it.between(0, 2).faults.cut = true;
+    it.calm_down();
+    it.between(1, 2).faults.data_cut_from = {true, true};
+    it.between(0, 2).faults.cut = false;
+    assert_true(
+        it.run_until([&] { return it.peer(0, 2).state_of(0).peer_disk == state::disk::up_to_date; },
+                     replica::seconds(5)));
+    assert_true(it.await([&](const auto& done) { it.peer(1, 0).disconnect(false, done); }).ok);
+    it.run_for(replica::milliseconds(50));
+    assert_true(it.nodes[1]->state().disk == state::disk::outdated);
+}
+
 } // namespace
 
 int main() {
@@ -175,6 +190,7 @@ int main() {
         cmocka_unit_test(without_quorum_a_split_brain_waits_for_the_administrator),
         cmocka_unit_test(an_in_kernel_peer_is_refused_and_the_others_go_on),
         cmocka_unit_test(the_last_node_is_forced_and_goes_on_without_quorum),
+        cmocka_unit_test(who_has_left_stays_outdated_whatever_an_old_report_says),
     };
     return cmocka_run_group_tests_name("simulation_mesh_quorum", tests, nullptr, nullptr);
 }

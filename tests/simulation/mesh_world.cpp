@@ -203,6 +203,9 @@ void mesh_world::ended(unsigned id, const client_request& request, model::moment
     }
     if (request.tag != 0) {
         error == 0 ? known.acknowledge(request.tag, io.fua) : known.abandon(request.tag);
+        if (error == 0) {
+            check_others_cannot_go_on(id, io.volume);
+        }
         if (error == 0 && on_written) {
             on_written(id);
         }
@@ -213,6 +216,26 @@ void mesh_world::ended(unsigned id, const client_request& request, model::moment
             !wrong.empty()) {
             fail(fmt::format("node {} reads of volume {}: {}", id, io.volume, wrong));
         }
+    }
+}
+
+// A Primary goes on with a minority only if the others have left as Outdated, and have stayed so.
+void mesh_world::check_others_cannot_go_on(unsigned writer, volume_number volume) {
+    if (settings.each.resource.quorum != options::node_count::majority) {
+        return;
+    }
+    unsigned apart = 0;
+    bool one_is_good = false;
+    for (unsigned id = 0; id < settings.disks; ++id) {
+        if (id != writer && nodes[id]->alive() &&
+            peer(writer, id).state_of(volume).connection < connection::wf_report_params &&
+            peer(id, writer).state_of(volume).connection < connection::wf_report_params) {
+            ++apart;
+            one_is_good |= nodes[id]->state(volume).disk == state::disk::up_to_date;
+        }
+    }
+    if (one_is_good && apart * 2 > settings.disks) {
+        fail(fmt::format("node {} writes, and a majority could go on without it", writer));
     }
 }
 

@@ -94,6 +94,7 @@ public:
 private:
     void ended(unsigned id, const client_request& request, model::moment issued, int error);
     void note_promotion(unsigned id);
+    void check_others_cannot_go_on(unsigned writer, volume_number volume);
     std::vector<std::byte> content(unsigned id, volume_number volume, std::uint64_t block);
     std::vector<std::uint64_t> touched_blocks(volume_number volume) const;
 

@@ -4,7 +4,8 @@ private copy of one source file, links a simulator with it, and expects it to fi
 
 usage: sabotage.py BUILD_DIR [RULE...]
 
-Prints TAP. The build directory has to hold a finished `simulate`. Only the one file is compiled, in
+Prints TAP. The build directory has to hold a finished `simulate`, and the stories.
+Only the one file is compiled, in
 a hurry (no optimisation, no debugging); all rules are tried at once, as many as there are
 processors. Each rule names the seed at which its absence shows, so that it is found at once; where
 the code has moved on since, the seeds from there on are tried, and the one that shows it is said."""
@@ -20,7 +21,8 @@ import sys
 SEEDS = 1500
 
 # (rule, file, seed, where it shows, what is there, what is put in its place): the old text must be
-# there exactly once. "Where it shows": the histories that are long on what the rule is for.
+# there exactly once. "Where it shows": the histories that are long on what the rule is for;
+# or, without a seed, a program of stories.
 RULES = [
     ("the activity log is on disk before the data is written",
      "kernel/replica/application/write_admission.cpp", 35, ["--wide"],
@@ -115,10 +117,10 @@ RULES = [
      "kernel/replica/promotion.cpp", 267, ["--story", "takeover"],
      "        if (left == 0 || !is_granted()) {\n", "        if (true) {\n"),
     ("the last writes of a lost Primary are marked for all survivors",
-     "kernel/replica/mesh/follower.cpp", 10, ["--mesh"],
+     "kernel/replica/mesh/follower.cpp", 17, ["--mesh"],
      "    give_up_open_writes(target);\n", ""),
     ("a Secondary marks what a third node has not got",
-     "kernel/replica/mesh/open_writes.cpp", 4, ["--mesh"],
+     "kernel/replica/mesh/open_writes.cpp", 9, ["--mesh"],
      "(said.nodes & bit_of(*each)) != 0", "true"),
     ("a new Primary makes two generations",
      "kernel/replica/mesh/leader.cpp", 4025, ["--mesh"],
@@ -144,6 +146,39 @@ RULES = [
     ("a report says nothing that is not stored",
      "kernel/replica/mesh/reports.cpp", 38, ["--mesh"],
      "target.disk->superblock_dirty()", "false"),
+    ("an old report does not vouch for a disk that has left as Outdated",
+     "kernel/replica/mesh/standing.cpp", None, "simulation_mesh_quorum",
+     "!there.mesh.cannot_vouch", "true"),
+    ("a write waits until a lost peer is fenced",
+     "kernel/replica/mesh/leader.cpp", None, "simulation_mesh_fencing",
+     "members_have_quorum(target) && !awaits_fencing(target)", "members_have_quorum(target)"),
+    ("no generation is made before the handler has answered",
+     "kernel/replica/mesh/leader.cpp", None, "simulation_mesh_fencing",
+     "may_make_generation(target))", "true)"),
+    ("an answer of the handler is for one connection",
+     "kernel/replica/mesh/peer_fencing.cpp", None, "simulation_mesh_fencing",
+     "other.link.serial == link", "true"),
+    ("who has left is fenced when another node is lost",
+     "kernel/replica/mesh/peer_fencing.cpp", 3061734723, ["--mesh", "--varied"],
+     "doubt_spared(*each);", ""),
+    ("a distant disk falls behind when it loses its Primary",
+     "kernel/replica/mesh/links.cpp", None, "simulation_mesh_protocols",
+     "note_stream_broken(all);", ""),
+    ("a distant disk stores that it trails",
+     "kernel/replica/mesh/records.cpp", None, "simulation_mesh_protocols",
+     "trails(target) || ", ""),
+    ("a Primary does not go on from a disk that has trailed",
+     "kernel/replica/mesh/leader.cpp", None, "simulation_mesh_protocols",
+     "!state::is_trailing(said.position)", "true"),
+    ("a Primary with a disk reads from no distant node",
+     "kernel/replica/mesh/stream.cpp", None, "simulation_mesh_protocols",
+     "is_waited_for(*each) &&\n            (best", "(best"),
+    ("discard-zero-changes discards no changes",
+     "kernel/replica/mesh/split_brain.cpp", None, "simulation_mesh_split_brain",
+     "there.bits().weight() != 0", "false"),
+    ("a disk that was restored from a copy gets everything",
+     "kernel/replica/mesh/resyncs.cpp", None, "simulation_mesh_resync",
+     "state::was_rolled_back(", "false && state::was_rolled_back("),
 ]
 
 
@@ -191,9 +226,10 @@ def link_command(lines, patched, output):
     return words
 
 
-def undone(root, build, lines, rule):
+def undone(root, build, rule):
     """The line of TAP, and what was found."""
     name, path, seed, where, old, new = rule
+    lines = commands(build, f"tests/simulation/{where if seed is None else 'simulate'}")
     # Of the same name each time: ccache knows what was compiled there before.
     work = os.path.join(build, "tests/simulation/sabotage", re.sub(r"\W+", "-", name))
     os.makedirs(work, exist_ok=True)
@@ -225,8 +261,8 @@ def try_out(root, build, lines, sabotage, work):
         built = subprocess.run(words, cwd=build, capture_output=True, text=True)
         if built.returncode != 0:
             return f"does not build: {built.stderr[-2000:]}", ""
-    run = subprocess.run([program, "--seed", str(seed), "--count", str(SEEDS), *where],
-                         capture_output=True, text=True, errors="replace")
+    arguments = [] if seed is None else ["--seed", str(seed), "--count", str(SEEDS), *where]
+    run = subprocess.run([program, *arguments], capture_output=True, text=True, errors="replace")
     if run.returncode == 0:
         return "the simulation found nothing: " + run.stdout.strip().replace("\n", " "), ""
     found = [line for line in run.stdout.splitlines() if line.startswith("# seed")]
@@ -238,11 +274,10 @@ def main():
     wanted = sys.argv[2:]
     root = os.path.abspath(os.path.join(os.path.dirname(__file__), *[os.pardir] * 2))
     rules = [rule for rule in RULES if not wanted or any(part in rule[0] for part in wanted)]
-    lines = commands(build, "tests/simulation/simulate")
     print(f"1..{len(rules)}", flush=True)
     failed = 0
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
-        tried = pool.map(lambda rule: undone(root, build, lines, rule), rules)
+        tried = pool.map(lambda rule: undone(root, build, rule), rules)
         for number, (name, problem, found) in enumerate(tried, 1):
             failed += bool(problem)
             print(f"{'not ok' if problem else 'ok'} {number} - undone, it is found out: {name}")
