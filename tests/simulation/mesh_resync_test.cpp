@@ -103,6 +103,24 @@ void all_grow_to_what_the_smallest_disk_allows(void**) {
     }
 }
 
+void a_node_that_is_back_before_the_peer_ack_gets_the_write_that_it_has_missed(void**) {
+    mesh_settings given;
+    given.clients = 1;
+    mesh_story it(given);
+    it.demote(0);
+    assert_true(it.promote(3).ok);
+    it.all_equal();
+    it.nodes[2]->data_disk(0).faults.hung = true; // holds the PEER_ACK up
+    it.between(1, 3).faults.cut = true;
+    it.submit(3, 0, mesh_world::operation::write, 0, 8, true);
+    it.run_for(replica::milliseconds(20));
+    it.between(1, 3).break_connection();
+    it.between(1, 3).faults.cut = false;
+    it.calm_down();
+    it.kill(2);
+    it.all_equal();
+}
+
 } // namespace
 
 int main() {
@@ -115,6 +133,7 @@ int main() {
         cmocka_unit_test(a_disk_that_was_restored_from_a_copy_gets_everything),
         cmocka_unit_test(a_new_disk_gets_everything),
         cmocka_unit_test(all_grow_to_what_the_smallest_disk_allows),
+        cmocka_unit_test(a_node_that_is_back_before_the_peer_ack_gets_the_write_that_it_has_missed),
     };
     return cmocka_run_group_tests_name("simulation_mesh_resync", tests, nullptr, nullptr);
 }

@@ -43,6 +43,7 @@ void take_roster(volume& target, const wire::roster& offered) {
     target.mesh.roster = offered;
     target.mesh.lineage = offered.lineage;
     target.mesh.position = offered.position;
+    doubt_recipients(target);
     if (target.has_disk()) {
         target.mesh.capacity_sectors = target.owner->sizes.capacity_now(target);
     }

@@ -109,6 +109,11 @@ void give_up_open_writes(volume& target) {
     });
 }
 
+void doubt_recipients(volume& target) {
+    each_open_write(
+        target, [&target](open_write& write) { write.recipients &= target.mesh.roster.in_step; });
+}
+
 void log_forgets(volume& target, std::uint64_t sector, std::uint64_t sectors) {
     each_open_write(target, [&](open_write& write) {
         if (overlaps(write, sector, sectors) && !std::exchange(write.is_marked, true)) {

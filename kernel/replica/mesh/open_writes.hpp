@@ -12,6 +12,8 @@ namespace lockstep::replica::mesh {
 bool write_arrives(peer_request& write);
 void peer_ack_received(peer& from, const wire::peer_ack& said);
 void give_up_open_writes(volume& target);
+// With a new roster. A node that is not in step may have been away since it was sent a write.
+void doubt_recipients(volume& target);
 void log_forgets(volume& target, std::uint64_t sector, std::uint64_t sectors);
 
 // Empties a bitmap, but for what has to stay marked; and the latter alone.
@@ -21,7 +23,7 @@ void restore_marks(peer_volume& there);
 // Its resync runs beside the writes of a third node, which reach the two at different times.
 bool is_written_by_third(const peer_volume& there);
 bool has_open_write(const volume& target, std::uint64_t sector, std::uint64_t sectors);
-// The peer was not sent some write, which is not marked yet.
+// The peer may lack some write, which is not marked yet.
 bool lacks_open_write(const peer_volume& there);
 
 } // namespace lockstep::replica::mesh
