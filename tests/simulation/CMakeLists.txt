@@ -129,7 +129,8 @@ set_tests_properties(simulation_numbered simulation_numbered_swarm simulation_nu
 add_test(NAME simulation_mesh_histories COMMAND simulate --mesh --seed 1 --count 2000)
 add_test(NAME simulation_mesh_cluster COMMAND simulate --mesh --cluster --seed 1 --count 500)
 add_test(NAME simulation_mesh_varied COMMAND simulate --mesh --varied --seed 1 --count 1000)
-set_tests_properties(simulation_mesh_histories simulation_mesh_cluster simulation_mesh_varied
+add_test(NAME simulation_mesh_dense COMMAND simulate --mesh --dense --seed 1 --count 500)
+set_tests_properties(simulation_mesh_histories simulation_mesh_cluster simulation_mesh_varied simulation_mesh_dense
                      PROPERTIES LABELS simulation TIMEOUT 600)
 
 # Each rule undone in a copy of the code, and found out. It takes the longest, and so begins first.

@@ -19,6 +19,10 @@ using replica::seconds;
 
 constexpr std::uint64_t extent_sectors = format::al_extent_sectors;
 
+// With --dense links flap, and Secondaries sync from each other. Writes are spread, and crashes
+// rare: either would soon overwrite a difference.
+constexpr std::uint64_t dense_sectors = 1024;
+
 void vary(random_source& random, mesh_settings& made) {
     if (random.percent(50)) {
         made.distant_protocol = random.percent(70) ? options::protocol::a : options::protocol::b;
@@ -67,6 +71,10 @@ mesh_settings draw_settings(const run_options& options) {
     } else if (random.percent(15)) {
         each.resource.quorum_minimum_redundancy = options::node_count{2};
     }
+    if (options.dense) {
+        made.clients = made.disks < 5 ? 1 : 0;
+        each.device_sectors = std::max<std::uint64_t>(each.device_sectors, 2 * dense_sectors);
+    }
     if (options.varied) {
         vary(random, made);
     }
@@ -76,7 +84,8 @@ mesh_settings draw_settings(const run_options& options) {
 class mesh_history : public mesh_world {
 public:
     explicit mesh_history(const run_options& options)
-        : mesh_world(options.seed, draw_settings(options)), steps_(options.steps) {}
+        : mesh_world(options.seed, draw_settings(options)), steps_(options.steps),
+          is_dense_(options.dense) {}
 
     run_result run() {
         begin();
@@ -93,7 +102,7 @@ public:
             }
             for (auto left = steps_ != 0 ? steps_ : random.between(3, 40);
                  left > 0 && failure().empty(); --left) {
-                step(kinds);
+                is_dense_&& random.percent(80) ? flap() : step(kinds);
             }
             make_peace();
         }
@@ -175,7 +184,7 @@ private:
                     engine(0).new_current_uuid(volume, true, done);
                 });
             }
-            promote_or_fail(any_node(), false);
+            promote_or_fail(is_dense_ && random.percent(70) ? size() - 1 : any_node(), false);
         } else {
             promote_or_fail(0, true);
             load();
@@ -192,9 +201,9 @@ private:
                     is_aligned ? 8 * random.between(1, 2) : random.between(1, 12);
                 const std::uint64_t extent = random.below(
                     first_size_ / extent_sectors + (first_size_ % extent_sectors != 0 ? 1 : 0));
-                const std::uint64_t first = extent * extent_sectors + random.below(200) /
-                                                                          (is_aligned ? 8 : 1) *
-                                                                          (is_aligned ? 8 : 1);
+                const std::uint64_t first =
+                    extent * extent_sectors + random.below(is_dense_ ? dense_sectors : 200) /
+                                                  (is_aligned ? 8 : 1) * (is_aligned ? 8 : 1);
                 const std::uint64_t kind = random.below(100);
                 if (kind < 15) {
                     submit(id, any_volume(), operation::flush, 0, 0);
@@ -248,6 +257,33 @@ private:
             say(fmt::format("== {} {} ({})", chosen.name, id, other));
             chosen.cause(*this, id, other);
         }
+        pass_time();
+    }
+
+    // For too short a time for any timeout, and while other things go on.
+    void flap() {
+        const unsigned id = any_node();
+        const auto writers = primaries();
+        const unsigned other =
+            !writers.empty() && random.percent(70) ? writers.front() : any_node();
+        const instant time = random.below(milliseconds(random.percent(50) ? 20 : 450));
+        say(fmt::format("== flap {} ({}) for {} ms", id, other, time / milliseconds(1)));
+        if (id == other) {
+            const unsigned slow = any_node();
+            nodes[slow]->data_disk(any_volume()).faults.hung = true;
+            events.after(4 * time, [this, slow] { mend_disks(slow); });
+        } else {
+            network& link = between(id, other);
+            link.faults.cut = true;
+            events.after(time, [&link, breaks = random.percent(60)] {
+                if (breaks) {
+                    link.break_connection();
+                }
+                link.faults.cut = false;
+            });
+        }
+        flaps_until_ = std::max(flaps_until_, events.now() + 4 * time);
+        load();
         pass_time();
     }
 
@@ -350,6 +386,9 @@ private:
     }
 
     void make_peace() {
+        if (flaps_until_ > events.now()) {
+            run_for(flaps_until_ - events.now());
+        }
         say("== peace");
         for (unsigned id = 0; id < size(); ++id) {
             mend_disks(id);
@@ -409,6 +448,8 @@ private:
 
     mesh_constraint constraint_{*this};
     std::uint32_t steps_;
+    bool is_dense_;
+    instant flaps_until_ = 0;
     std::uint64_t first_size_ = 0;
     std::map<std::pair<unsigned, std::uint64_t>, unsigned> open_commands_; // by node and its life
     run_result result_;

@@ -139,9 +139,9 @@ int main(int argc, char** argv) try {
     app.add_flag("--verbose", options.verbose, "print the logs of both nodes");
     app.add_flag("--ignore-flush", options.ignore_flush, "sabotage: disks do not flush");
     app.add_flag("--ignore-fua", options.ignore_fua, "sabotage: disks do not honour FUA");
-    for (const char* each : {"--wide", "--growing", "--commands", "--recovering", "--edges",
-                             "--dense", "--swarm", "--congested", "--foreign", "--numbered",
-                             "--v09", "--story", "--ignore-flush", "--ignore-fua"}) {
+    for (const char* each :
+         {"--wide", "--growing", "--commands", "--recovering", "--edges", "--swarm", "--congested",
+          "--foreign", "--numbered", "--v09", "--story", "--ignore-flush", "--ignore-fua"}) {
         app.get_option("--mesh")->excludes(each);
     }
     CLI11_PARSE(app, argc, argv);

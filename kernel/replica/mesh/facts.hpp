@@ -33,8 +33,8 @@ struct office {
     node_mask spared = 0;  // have left as Outdated, and so were not fenced
     instant asked_at = 0;  // when it was last sent to somebody
     unsigned generations_owed = 0;
-    std::uint64_t served = 0;    // the last generation under which requests ran
-    std::uint64_t abandoned = 0; // made, and all who may have stored it were lost
+    std::uint64_t served = 0;                // the last generation under which requests ran
+    std::array<std::uint64_t, 8> unserved{}; // the last generations that were made since
     std::uint64_t completed_writes = 0;
     std::uint64_t flushed_writes = 0; // of these
     bool lacks_data = false;

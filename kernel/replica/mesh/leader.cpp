@@ -143,7 +143,7 @@ void find_data(volume& target, wire::roster& next) {
     if (best != nullptr) {
         ours.gives_up = false;
         ours.generations_owed = generations_of_new_office;
-        ours.abandoned = state::is_in(best->lineage, next.lineage[0]) ? 0 : next.lineage[0];
+
         next.lineage = best->lineage;
         next.position = best->position;
         invite(target, next);
@@ -175,11 +175,14 @@ void make_generation(volume& target, wire::roster& next) {
     const std::uint64_t random = all.world.random_number();
     const std::uint64_t made =
         is_counted ? state::counted_after(next.lineage[0], *all.node_id, random) : random;
-    if (const std::uint64_t abandoned = std::exchange(ours.abandoned, 0);
-        abandoned != 0 && !is_counted) {
-        next.lineage = state::continued(next.lineage, abandoned);
+    // Lost disks may have stored these, and are merely behind.
+    for (const std::uint64_t abandoned : ours.unserved) {
+        if (abandoned != 0 && !is_counted && !state::is_in(next.lineage, abandoned)) {
+            next.lineage = state::continued(next.lineage, abandoned);
+        }
     }
     next.lineage = state::continued(next.lineage, made);
+    *std::shift_left(ours.unserved.begin(), ours.unserved.end(), 1) = next.lineage[0];
     next.position = std::max(next.position, state::position_origin);
     ours.generations_owed = is_counted ? ours.generations_owed - 1 : 0;
     all.log(log_level::info, target, fmt::format("new current UUID: {:016X}", next.lineage[0]));
@@ -336,6 +339,7 @@ void decide_service(machinery& all) {
         }
         if (next == service::runs) {
             ours.served = ours.roster.lineage[0];
+            ours.unserved = {};
             clear_marks_in_step(*each);
         }
         common.suspended_no_data |=

@@ -30,7 +30,9 @@ state::votes count_votes(const volume& target, node_mask here, node_mask up_to_d
 }
 
 static state::votes count_neighbours(const volume& target) {
-    node_mask here = target.has_disk() || target.mesh.is_witness ? own_bit(target) : 0;
+    const bool is_witness =
+        target.mesh.is_witness && !is_newer_than_office(target, target.mesh.told);
+    node_mask here = target.has_disk() || is_witness ? own_bit(target) : 0;
     node_mask up_to_date = target.has_disk(disk::up_to_date) ? own_bit(target) : 0;
     each_neighbour(target, [&](const peer_volume& there, const report& said) {
         const bool is_free = there.peer.mesh.heard->backed == 0 || backs_same(there.peer);
