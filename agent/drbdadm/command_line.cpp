@@ -60,10 +60,7 @@ std::vector<std::pair<std::string, int>> setup_options() {
         {"skip-disk", no_argument},
         {"skip-net", no_argument},
         {"max-peers", required_argument},
-        {"quorum", required_argument},
-        {"quorum-minimum-redundancy", required_argument},
-        {"on-no-quorum", required_argument},
-        {"on-suspended-primary-outdated", required_argument},
+
     };
     for (const options::section where :
          {options::section::disk, options::section::net, options::section::resource}) {
@@ -71,6 +68,11 @@ std::vector<std::pair<std::string, int>> setup_options() {
             out.emplace_back(row.name, row.kind == options::kind::boolean ? optional_argument
                                                                           : required_argument);
         }
+    }
+    // Last: an abbreviation means the first option that it fits.
+    for (const char* each :
+         {"quorum", "quorum-minimum-redundancy", "on-no-quorum", "on-suspended-primary-outdated"}) {
+        out.emplace_back(each, required_argument);
     }
     return out;
 }

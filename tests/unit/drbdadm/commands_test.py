@@ -312,6 +312,7 @@ def options_of_one_section_are_set_by_its_command(bench):
     equal(bench.calls(), ["drbdsetup disk-options 0 --c-max-rate=2M",
                           f"drbdsetup net-options {pair} --timeout=70",
                           "drbdsetup resource-options r0 --cpu-mask=1"])
+    within("--on-no-data-accessible=io-error", bench.run("-d", "resource-options", "--on-no=io-error", "r0").stdout)
     done = bench.run("disk-options", "--timeout=70", "r0")
     equal(done.returncode, 1)
     within("unrecognized option '--timeout'", done.stderr)
