@@ -159,7 +159,7 @@ def what_a_pair_cannot_have_is_refused_by_name(pair):
 def fencing_belongs_to_the_connection(pair):
     pair.adjust(net="fencing resource-and-stonith;")
     for words in ("new-peer r0 2 --_name=gamma", "resource-options r0 --quorum=majority"):
-        ended(pair.alpha.try_run("drbdsetup", *words.split()), 10, "fencing is possible for a pair only")
+        ended(pair.alpha.try_run("drbdsetup", *words.split()), 10, "would fence its peer", "demote it first")
     pair.beta.run("drbdadm", "detach", "r0")
     pair.write(pair.alpha, seek=5)  # that drbdadm cannot be asked about a disk
     pair.beta.run("drbdadm", "attach", "r0")
