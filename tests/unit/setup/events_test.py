@@ -190,6 +190,9 @@ class Events(EngineTest):
                 self.assertTrue(control.ask(command=command, minor=minor)["ok"])
             changes += 2
             if changes % 200 == 0:
+                # On a busy machine these could fall behind by more than is kept, too.
+                until(lambda least=changes - 400: all(len(each.lines) >= least for each in fast),
+                      "the fast readers to keep up", 60)
                 began = time.monotonic()
                 self.assertEqual(client.write(changes % 64 * 4096, b"w" * 4096), 0)
                 slowest = max(slowest, time.monotonic() - began)
