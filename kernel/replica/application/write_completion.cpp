@@ -11,8 +11,6 @@ namespace lockstep::replica {
 
 namespace {
 
-// The peer has not said yet what the protocol wants to hear of it.
-
 bool is_lacked(const peer_half& half) {
     return half.lacks_it || half.net == net_part::failed;
 }
