@@ -27,6 +27,9 @@ lockstep_room(kernel/replica
           mesh/records.cpp mesh/reports.cpp mesh/resyncs.cpp mesh/sizes.cpp mesh/standing.cpp
           mesh/stream.cpp mesh/verifies.cpp mesh/voters.cpp mesh/peer_fencing.cpp
           mesh/split_brain.cpp
+          mixed/comparison.cpp mixed/hearing.cpp mixed/links.cpp mixed/meeting.cpp mixed/mixed.cpp
+          mixed/primary.cpp mixed/proposals.cpp mixed/resyncs.cpp mixed/secondary.cpp mixed/telling.cpp
+          mixed/transactions.cpp
   DEPENDS kernel/base kernel/options kernel/format kernel/wire kernel/state
   LIBRARIES fmt::fmt
   PRIVATE OpenSSL::Crypto)

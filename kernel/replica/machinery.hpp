@@ -83,6 +83,7 @@ public:
     std::uint64_t arrivals = 0;               // of their requests
     // Null in a pair. In a mesh states, generations, fencing and commands have nothing to decide.
     std::unique_ptr<mesh::resource_facts> mesh;
+    bool is_mixed() const { return mesh && mesh->mixed; }
     // Gives the volume a peer volume for each of them that has none.
     void introduce_peers(volume& target);
     // Asks all peers to flush now.

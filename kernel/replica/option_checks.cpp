@@ -10,6 +10,7 @@
 #include "kernel/replica/digests.hpp"
 #include "kernel/replica/machinery.hpp"
 #include "kernel/replica/mesh/mesh.hpp"
+#include "kernel/replica/mixed/mixed.hpp"
 
 namespace lockstep::replica {
 
@@ -80,6 +81,9 @@ outcome check_disk_options(const machinery& all, const volume& target,
 }
 
 outcome check_net_options(const machinery& all, const options::net_options& wanted) {
+    if (auto judged = all.is_mixed() ? mixed::check_options(wanted) : outcome{}; !judged.ok) {
+        return judged;
+    }
     if (auto judged = all.mesh ? mesh::check_options(wanted) : outcome{}; !judged.ok) {
         return judged;
     }

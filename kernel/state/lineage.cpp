@@ -23,10 +23,6 @@ bool counts_above(std::uint64_t one, std::uint64_t other) {
     return one != other && one - other < counted_distance_max;
 }
 
-bool remembers(const ancestry& who, std::uint64_t uuid) {
-    return !is_blank(uuid) && (is_in(who.line, uuid) || std::ranges::count(who.bases, uuid) != 0);
-}
-
 } // namespace
 
 lineage continued(const lineage& before, std::uint64_t next) {
@@ -68,6 +64,21 @@ std::uint64_t counted_after(std::uint64_t current, std::uint32_t node_id, std::u
                     random >> (64 - random_bits));
 }
 
+bool remembers(const ancestry& who, std::uint64_t uuid) {
+    return !is_blank(uuid) && (is_in(who.line, uuid) || std::ranges::count(who.bases, uuid) != 0);
+}
+
+lineage remembering(lineage line, std::span<const std::uint64_t> ancestors) {
+    auto* free = std::ranges::find(line, 0);
+    for (const std::uint64_t each : ancestors) {
+        if (free != line.end() && !is_blank(line[0]) && !is_blank(identity(each)) &&
+            !is_in(line, identity(each))) {
+            *free++ = identity(each);
+        }
+    }
+    return line;
+}
+
 kinship kinship_of(const ancestry& one, const ancestry& other) {
     const std::uint64_t own = one.line[0];
     const std::uint64_t theirs = other.line[0];
@@ -105,7 +116,10 @@ bool is_trailing(std::uint64_t position) {
 std::uint64_t position_at_attach(std::uint64_t stored, pair_traces traces, std::uint64_t random) {
     const std::uint64_t unique = first_crashed + (random >> 3U);
     if (stored == position_trailing) {
-        return position_trailing + 1 + (random >> 5U);
+        return position_mixed + 1 + (random >> 5U);
+    }
+    if (stored == position_mixed) {
+        return traces.has_crashed ? unique : position_origin;
     }
     if (stored != position_unset) {
         return stored == position_in_motion ? unique : stored;

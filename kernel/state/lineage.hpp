@@ -33,6 +33,10 @@ struct ancestry {
     std::span<const std::uint64_t> bases;
 };
 
+bool remembers(const ancestry& who, std::uint64_t uuid);
+// With those of them at its end that it lacks, as far as there is room.
+lineage remembering(lineage line, std::span<const std::uint64_t> ancestors);
+
 enum class kinship : std::uint8_t { same, older, newer, diverged, unrelated };
 // What `one` is to `other`.
 kinship kinship_of(const ancestry& one, const ancestry& other);
@@ -46,6 +50,7 @@ bool was_rolled_back(std::uint64_t current, std::uint64_t base, const lineage& k
 inline constexpr std::uint64_t position_unset = 0;     // on disk: last used in a pair, or by DRBD
 inline constexpr std::uint64_t position_in_motion = 1; // on disk, while it is written to
 inline constexpr std::uint64_t position_trailing = 2;  // the same, under protocol A or B
+inline constexpr std::uint64_t position_mixed = 3;     // on disk: last used in a mesh with DRBD 9
 inline constexpr std::uint64_t position_origin = std::uint64_t{1} << 62U;
 
 // A disk that the Primary did not wait for may lack what was flushed on the others. When it is cut
@@ -57,6 +62,7 @@ bool is_trailing(std::uint64_t position);
 struct pair_traces {
     bool went_on = false;    // it has a bitmap identifier for a peer
     bool may_differ = false; // it has marks for one, or has crashed
+    bool has_crashed = false;
 };
 std::uint64_t position_at_attach(std::uint64_t stored, pair_traces traces, std::uint64_t random);
 

@@ -162,6 +162,19 @@ result<dagtag> decode(command code, const_byte_span payload, const protocol& rul
     return decode_numbers(code, payload, rules, &dagtag::position);
 }
 
+std::size_t encoded_bytes(const peer_dagtag&, const protocol&) {
+    return 12;
+}
+
+void encode(byte_writer& to, const peer_dagtag& value, const protocol&) {
+    put_each(to, value.position, value.node_id);
+}
+
+template <>
+result<peer_dagtag> decode(command code, const_byte_span payload, const protocol& rules) {
+    return decode_numbers(code, payload, rules, &peer_dagtag::position, &peer_dagtag::node_id);
+}
+
 std::size_t encoded_bytes(const peer_ack&, const protocol&) {
     return 16;
 }

@@ -10,6 +10,7 @@
 //                   40 a bitmap identifier for each record, then the history
 //   CURRENT_UUID    0 current u64   8 weak nodes u64
 //   DAGTAG          0 position u64
+//   PEER_DAGTAG     0 position u64   8 node id u32
 //   PEER_ACK        0 nodes u64   8 position u64
 //   CONFIRM_STABLE  0 oldest block id u64   8 youngest u64   16 count u32   20 pad u32
 //
@@ -38,6 +39,7 @@ inline constexpr std::int32_t all_nodes = -1;
 namespace twopc_flag {
 inline constexpr std::uint32_t always = 0x80000000;
 inline constexpr std::uint32_t has_reachable = 0x40000000;
+inline constexpr std::uint32_t primary_incapable = 0x20000000; // it outdates nobody
 } // namespace twopc_flag
 
 //                        first                    second
@@ -73,8 +75,10 @@ namespace uuid_flag {
 inline constexpr std::uint64_t of_8_4 = 15;
 inline constexpr std::uint64_t new_generation = 16; // for the receiver to take; `nodes` are weak
 inline constexpr std::uint64_t stable = 32;         // no third node writes to the sender
+inline constexpr std::uint64_t resync = 128;        // the receiver is to compare now
 inline constexpr std::uint64_t reconnect = 256;
 inline constexpr std::uint64_t lost_quorum = 1024;
+inline constexpr std::uint64_t sync_target = 2048; // `current` is that of its source
 } // namespace uuid_flag
 
 struct uuids110 {
@@ -104,6 +108,14 @@ struct dagtag {
     bool operator==(const dagtag&) const = default;
 };
 
+// How far the sender has come in the stream of a Primary that it has lost.
+struct peer_dagtag {
+    std::uint64_t position = 0;
+    std::uint32_t node_id = 0;
+
+    bool operator==(const peer_dagtag&) const = default;
+};
+
 struct peer_ack {
     node_mask nodes = 0; // have the writes up to here
     std::uint64_t position = 0;
@@ -125,6 +137,7 @@ std::size_t encoded_bytes(const twopc_reply& value, const protocol& rules);
 std::size_t encoded_bytes(const uuids110& value, const protocol& rules);
 std::size_t encoded_bytes(const current_uuid& value, const protocol& rules);
 std::size_t encoded_bytes(const dagtag& value, const protocol& rules);
+std::size_t encoded_bytes(const peer_dagtag& value, const protocol& rules);
 std::size_t encoded_bytes(const peer_ack& value, const protocol& rules);
 std::size_t encoded_bytes(const confirm_stable& value, const protocol& rules);
 
@@ -133,6 +146,7 @@ void encode(byte_writer& to, const twopc_reply& value, const protocol& rules);
 void encode(byte_writer& to, const uuids110& value, const protocol& rules);
 void encode(byte_writer& to, const current_uuid& value, const protocol& rules);
 void encode(byte_writer& to, const dagtag& value, const protocol& rules);
+void encode(byte_writer& to, const peer_dagtag& value, const protocol& rules);
 void encode(byte_writer& to, const peer_ack& value, const protocol& rules);
 void encode(byte_writer& to, const confirm_stable& value, const protocol& rules);
 
@@ -146,6 +160,8 @@ template <>
 result<current_uuid> decode(command code, const_byte_span payload, const protocol& rules);
 template <>
 result<dagtag> decode(command code, const_byte_span payload, const protocol& rules);
+template <>
+result<peer_dagtag> decode(command code, const_byte_span payload, const protocol& rules);
 template <>
 result<peer_ack> decode(command code, const_byte_span payload, const protocol& rules);
 template <>

@@ -105,22 +105,6 @@ def a_disk_that_is_behind_gets_what_it_lacks(theirs, ours):
     no_complaints(theirs)
 
 
-def a_mixed_mesh_is_refused_and_the_majority_goes_on(theirs, ours):
-    for many, few in (theirs, ours), (ours, theirs):
-        begin(theirs, ours, many)
-        many.hand_over(few)
-        few.adm("down")
-        mixed = Hosts([*many.sides[:2], few.sides[2]])
-        mixed.configure()
-        mixed.adm("up")
-        refusing = next(each for each in mixed.sides if each in ours.sides)
-        until(lambda side=refusing: side.status()["connections"][-1]["connection-state"] == "StandAlone",
-              "Lockstep refuses", 60)
-        until(lambda side=mixed.sides[0]: side.try_run("drbdadm primary r0")[0] == 0, "the majority goes on", 60)
-        mixed.sides[0].write(5)
-        expect(mixed.sides[2].try_run("drbdadm primary r0")[0] != 0, "the third host is promoted, too")
-
-
 def scenarios():
     stage, lab_directory, modules = sys.argv[1:]
     lab = Lab(lab_directory)
@@ -137,7 +121,6 @@ def scenarios():
             return 1 if run_scenarios([
                 disks_in_sync_go_there_and_back_without_a_resync,
                 a_disk_that_is_behind_gets_what_it_lacks,
-                a_mixed_mesh_is_refused_and_the_majority_goes_on,
             ], theirs, ours) else 0
         finally:
             for each in theirs.sides:

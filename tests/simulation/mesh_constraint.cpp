@@ -1,6 +1,7 @@
 #include "mesh_constraint.hpp"
 #include "kernel/replica/timers.hpp"
 
+#include <algorithm>
 #include <fmt/format.h>
 
 namespace lockstep::simulation {
@@ -44,7 +45,10 @@ void mesh_constraint::check_write(unsigned id) {
         if (other != id && permits(other) &&
             world_.peer(id, other).state_of(0).connection < state::connection::wf_report_params &&
             world_.nodes[other]->alive() &&
-            world_.nodes[other]->state().disk == state::disk::up_to_date &&
+            std::ranges::all_of(world_.nodes[other]->status().volumes,
+                                [](const replica::volume_status& each) {
+                                    return each.state.disk == state::disk::up_to_date;
+                                }) &&
             world_.peer(other, id).state_of(0).connection < state::connection::wf_report_params) {
             world_.fail(fmt::format("node {} writes, and node {} is neither connected nor fenced",
                                     id, other));

@@ -24,7 +24,7 @@ constexpr std::uint64_t extent_sectors = format::al_extent_sectors;
 constexpr std::uint64_t dense_sectors = 1024;
 
 void vary(random_source& random, mesh_settings& made) {
-    if (random.percent(50)) {
+    if (random.percent(50) && !made.is_mixed) {
         made.distant_protocol = random.percent(70) ? options::protocol::a : options::protocol::b;
         return;
     }
@@ -39,6 +39,7 @@ mesh_settings draw_settings(const run_options& options) {
     random_source random(~options.seed);
     mesh_settings made;
     made.verbose = options.verbose;
+    made.is_mixed = options.mixed;
     constexpr std::array<std::pair<unsigned, unsigned>, 8> shapes{
         {{3, 0}, {3, 0}, {3, 0}, {2, 1}, {3, 1}, {4, 0}, {4, 1}, {5, 0}}};
     std::tie(made.disks, made.clients) = shapes.at(random.below(shapes.size()));
@@ -164,6 +165,8 @@ private:
     }
 
     void promote_or_fail(unsigned id, bool force) {
+        id = settings.is_mixed && id >= settings.disks ? 0 : id; // it needs a disk there
+
         if (const outcome end =
                 await([&](const on_outcome& done) { engine(id).primary(force, done); });
             !end.ok) {
@@ -176,7 +179,7 @@ private:
         for (unsigned id = 0; id < size(); ++id) {
             adjust(id);
         }
-        run_for(milliseconds(500));
+        run_for(settings.is_mixed ? seconds(10) : milliseconds(500));
         first_size_ = nodes[0]->device_size(0);
         if (first_size_ > extent_sectors || random.percent(70)) {
             for (volume_number volume = 0; volume < settings.each.volumes; ++volume) {
@@ -321,7 +324,7 @@ private:
             !has_distant_node() || (settings.disks > 2 && dead != settings.disks - 1);
         const bool can_fence =
             settings.fencing == options::fencing::dont_care || next < settings.disks;
-        if (!has_near_copy || !can_fence) {
+        if (!has_near_copy || !can_fence || (settings.is_mixed && next >= settings.disks)) {
             return;
         }
         between(dead, next).hold_up_one_channel(random);
@@ -381,8 +384,10 @@ private:
     // One that has met newer data, or has lost the data of its users, needs an administrator.
     bool is_stranded(unsigned id) {
         return std::ranges::any_of(
-            nodes[id]->status().volumes,
-            [](const replica::volume_status& each) { return each.lacks_data; });
+            nodes[id]->status().volumes, [this](const replica::volume_status& each) {
+                return each.lacks_data ||
+                       (settings.is_mixed && each.state.disk == state::disk::diskless);
+            });
     }
 
     void make_peace() {

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "kernel/replica/timers.hpp"
+#include "kernel/wire/protocol.hpp"
 
 namespace lockstep::simulation {
 
@@ -47,6 +48,7 @@ mesh_world::mesh_world(std::uint64_t seed, const mesh_settings& given)
         }
         for (unsigned other = 0; other < id; ++other) {
             networks_[{other, id}] = std::make_unique<network>(events, random);
+            between(other, id).dialect = {wire::numbered_version_max, wire::feature::numbered};
         }
     }
 }
@@ -127,6 +129,9 @@ void mesh_world::adjust(unsigned id, unsigned hosts) {
     unflushed_is_doubtful_ |= (lost_caches_ >> id & 1U) != 0;
     for (volume_number volume = 0; volume < settings.each.volumes && id < settings.disks;
          ++volume) {
+        if (settings.is_mixed && own.state(volume).disk == state::disk::diskless) {
+            mark_as_mixed(own.metadata_at(volume));
+        }
         if (!own.data_disk(volume).faults.hung) {
             await([&](const replica::on_outcome& done) { own.attach(volume, done); });
         }

@@ -1,12 +1,14 @@
 #include "metadata_tools.hpp"
 
 #include <algorithm>
+#include <utility>
 #include <vector>
 
 #include "kernel/format/activity_log.hpp"
 #include "kernel/format/al_replay.hpp"
 #include "kernel/format/bitmap.hpp"
 #include "kernel/format/pair_superblock.hpp"
+#include "kernel/state/lineage.hpp"
 
 namespace lockstep::simulation {
 
@@ -146,6 +148,16 @@ void follow_growth(const metadata_place& at, std::uint64_t sectors) {
     value.al_offset_sectors = layout.al_offset_sectors;
     value.bm_offset_sectors = layout.bm_offset_sectors;
     write_as(stored, end, value);
+}
+
+void mark_as_mixed(const metadata_place& at) {
+    std::array<std::byte, format::block_bytes> block{};
+    at.device->read_now(layout_of(at).superblock_offset, block);
+    format::superblock_v09 stored = format::decode_superblock_v09(block);
+    if (std::exchange(stored.position, state::position_mixed) != state::position_mixed) {
+        format::encode(stored, block);
+        at.device->write_now(layout_of(at).superblock_offset, block);
+    }
 }
 
 } // namespace lockstep::simulation

@@ -29,4 +29,7 @@ void follow_growth(const metadata_place& at, std::uint64_t sectors);
 format::superblock read_superblock(const metadata_place& at);
 void write_superblock(const metadata_place& at, const format::superblock& value);
 
+// As if the disk had been used beside DRBD 9 last.
+void mark_as_mixed(const metadata_place& at);
+
 } // namespace lockstep::simulation

@@ -14,6 +14,7 @@ struct run_options {
     bool verbose = false;
     bool mesh = false;
     bool varied = false; // of a mesh
+    bool mixed = false;  // likewise
     // Not left to chance: a device that the activity log covers a tenth of; devices that grow;
     // sequences of commands; engines that are replaced under their clients; how each round ends.
     bool wide = false;

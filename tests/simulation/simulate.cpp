@@ -49,9 +49,10 @@ void say_seed(int signal) {
 
 // What repeats one of them.
 std::string command_of(const run_options& options, const std::string& program, bool cluster) {
-    const std::array<std::pair<bool, std::string_view>, 16> flags = {{
+    const std::array<std::pair<bool, std::string_view>, 17> flags = {{
         {options.mesh, "--mesh"},
         {options.varied, "--varied"},
+        {options.mixed, "--mixed"},
         {cluster, "--cluster"},
         {options.wide, "--wide"},
         {options.growing, "--growing"},
@@ -108,6 +109,9 @@ int main(int argc, char** argv) try {
     app.add_flag("--cluster", cluster, "three to five nodes with daemons, in place of a pair");
     app.add_flag("--mesh", options.mesh, "three to five replicas, in place of a pair");
     app.add_flag("--varied", options.varied, "with fencing, or a node under protocol A or B")
+        ->needs("--mesh")
+        ->excludes("--cluster");
+    app.add_flag("--mixed", options.mixed, "in the language of DRBD 9")
         ->needs("--mesh")
         ->excludes("--cluster");
     app.add_option("--seed", seed, "first seed, or `random`");

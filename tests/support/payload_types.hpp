@@ -178,6 +178,8 @@ auto with_payload_type(wire::command code, Visitor&& visit) {
         return visit(payload_type<wire::current_uuid>{});
     case wire::command::dagtag:
         return visit(payload_type<wire::dagtag>{});
+    case wire::command::peer_dagtag:
+        return visit(payload_type<wire::peer_dagtag>{});
     case wire::command::peer_ack:
         return visit(payload_type<wire::peer_ack>{});
     case wire::command::confirm_stable:
@@ -190,7 +192,6 @@ auto with_payload_type(wire::command code, Visitor&& visit) {
     case write_same:
     case enable_replication:
     case peers_in_sync:
-    case peer_dagtag:
         return visit(payload_type<unused_payload>{});
     case unplug_remote:
     case disconnect:

@@ -137,7 +137,9 @@ bool write_path::cut_part(volume& target, io_request& from) {
             from.op == io_request::operation::read || from.op == io_request::operation::write;
         const bool zeroes_as_data = from.op == io_request::operation::write_zeroes &&
                                     all_.peer.link.up && !all_.peer.sent.peer_takes_zeroes();
-        if (!all_.mesh && (has_data || zeroes_as_data)) {
+        if (all_.is_mixed() && from.op == io_request::operation::write_zeroes) {
+            size = std::min(size, max_io_bytes); // some peer may need them as data
+        } else if (!all_.mesh && (has_data || zeroes_as_data)) {
             // Without a link as the last peer took it: it may come back before this is written.
             size = std::min({size, max_io_bytes,
                              all_.peer.link.up && !all_.peer.handshake.before_parameters()

@@ -10,6 +10,8 @@
 #include "kernel/replica/mesh/standing.hpp"
 #include "kernel/replica/mesh/terms.hpp"
 #include "kernel/replica/mesh/voters.hpp"
+#include "kernel/replica/mixed/hearing.hpp"
+#include "kernel/replica/mixed/mixed.hpp"
 
 namespace lockstep::replica::mesh {
 
@@ -32,7 +34,8 @@ outcome may_detach(const volume& target) {
 void outdate(volume& target, const on_outcome& done) {
     const bool is_vouched_for =
         follows(target) || any_neighbour(target, [](const peer_volume& there, const report& said) {
-            return is_equal(there) && disk_of(said) >= disk::consistent;
+            return (is_equal(there) || there.mesh.mixed.is_even) &&
+                   disk_of(said) >= disk::consistent;
         });
     if (!target.has_disk(disk::outdated)) {
         done(outcome_of(target.has_disk() ? verdict::lower_than_outdated : verdict::is_diskless));
@@ -56,6 +59,8 @@ void invalidate(volume& target, const on_outcome& done) {
         done(no_disk());
     } else if (is_needed || target.mesh.roster.in_step == own_bit(target)) {
         done(outcome_of(verdict::no_up_to_date_disk));
+    } else if (target.owner->is_mixed() && is_primary(*target.owner)) {
+        done(mixed::not_with_drbd_9("invalidate at the Primary", "demote it first"));
     } else if (target.move != nullptr) {
         done(outcome_of(verdict::in_transient_state));
     } else {
@@ -91,6 +96,9 @@ void new_current_uuid(volume& target, bool clear_bitmap, const on_outcome& done)
     declare_good(target);
     each_neighbour(target, [](peer_volume& there, const report& said) {
         there.mesh.skips_sync = has_disk(said);
+        if (has_disk(said) && there.peer.all.is_mixed()) {
+            mixed::take_for_equal(there);
+        }
         if (has_disk(said)) {
             clear_marks(there);
         }

@@ -5,6 +5,8 @@
 #include "kernel/replica/mesh/peer_fencing.hpp"
 #include "kernel/replica/mesh/standing.hpp"
 #include "kernel/replica/mesh/terms.hpp"
+#include "kernel/replica/mixed/links.hpp"
+#include "kernel/replica/mixed/mixed.hpp"
 
 namespace lockstep::replica::mesh {
 
@@ -26,8 +28,10 @@ void choose_leader(machinery& all) {
         back_nobody(all);
     }
     for (peer* each : all.peers) {
-        if (own.backed == 0 && !is_primary(all) && each->mesh.heard &&
-            each->mesh.heard->claim != 0) {
+        // A fencing handler that still runs here could undo what that of the next Primary does.
+        const auto& said = each->mesh.heard;
+        if (own.backed == 0 && !is_primary(all) && said && said->claim != 0 &&
+            (said->is_primary || !own.fence.handler_runs)) {
             own.leader = each;
             own.backed = each->mesh.heard->claim;
             look_again(all);
@@ -67,7 +71,7 @@ static void force_disks(machinery& all) {
 void promote(machinery& all, bool force, on_outcome done) {
     if (is_primary(all)) {
         // A volume that was added has no data yet.
-        if (force && !all.mesh->is_superseded) {
+        if (force && !all.mesh->is_superseded && !all.is_mixed()) {
             force_disks(all);
         }
         finish_when_stored(all, std::move(done));
@@ -114,7 +118,7 @@ static verdict judge_volume(const volume& target, bool force) {
 
 // A dead node is found out within two pings, first here and then by the others. A disk takes
 // longer.
-static instant patience_for(const machinery& all, verdict obstacle) {
+instant patience_for(const machinery& all, verdict obstacle) {
     instant longest = obstacle == verdict::in_transient_state ? seconds(30) : 0;
     for (const peer* each : all.peers) {
         longest = std::max(longest, each->is_connected()
@@ -168,6 +172,11 @@ void drive_candidacy(machinery& all) {
         own.alarm.arm_earlier(end);
         return;
     }
+    end_candidacy(all, found);
+}
+
+void end_candidacy(machinery& all, verdict found) {
+    resource_facts& own = *all.mesh;
     const candidacy ended = *std::exchange(own.candidacy, std::nullopt);
     if (found == verdict::success) {
         force_disks(all);
@@ -207,6 +216,11 @@ void demote(machinery& all, bool force, on_outcome done) {
             done(std::move(busy));
             return;
         }
+        if (all.is_mixed()) {
+            set_role(all, state::role::secondary);
+            mixed::finish_demotion(all, done);
+            return;
+        }
         back_nobody(all);
         set_role(all, state::role::secondary);
         finish_when_stored(all, done);
@@ -222,6 +236,11 @@ void supersede(machinery& all) {
     back_nobody(all);
     for (auto& [number, each] : all.volumes) {
         each->mesh.office = {};
+    }
+    for (peer* each : all.peers) {
+        if (all.is_mixed()) {
+            mixed::connect_anew(*each, "this Primary has older data");
+        }
     }
     if (all.resource_options.on_suspended_primary_outdated ==
         options::on_outdated_primary::force_secondary) {

@@ -10,6 +10,8 @@ namespace lockstep::replica::mesh {
 void choose_leader(machinery& all);
 void promote(machinery& all, bool force, on_outcome done);
 void drive_candidacy(machinery& all);
+instant patience_for(const machinery& all, state::verdict obstacle);
+void end_candidacy(machinery& all, state::verdict found);
 // force: requests that wait for a quorum, or for data, fail.
 void demote(machinery& all, bool force, on_outcome done);
 // This Primary has met newer data, and serves nothing any more.

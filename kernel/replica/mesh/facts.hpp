@@ -4,6 +4,7 @@
 #include <optional>
 #include <vector>
 
+#include "kernel/replica/mixed/facts.hpp"
 #include "kernel/replica/object_pool.hpp"
 #include "kernel/replica/outcome.hpp"
 #include "kernel/replica/request.hpp"
@@ -62,6 +63,7 @@ struct volume_facts {
     bool was_in_step = false;         // with a Primary, since the disk was attached
     bool voters_were_removed = false; // since the last generation: the next one is not counted
     mesh::office office;
+    mixed::volume_facts mixed;
 };
 
 // Where a resync stands within its replication state.
@@ -83,6 +85,8 @@ struct peer_volume_facts {
     // We have left a Primary as Outdated during this connection. A report may be older than that,
     // so only a resync, which the peer has to answer, makes this disk good again.
     bool cannot_vouch = false;
+    bool may_be_dead = false; // it has answered no PING since
+    mixed::peer_volume_facts mixed;
 };
 
 struct peer_facts {
@@ -92,10 +96,13 @@ struct peer_facts {
     std::optional<std::uint64_t> sent_through;
     std::uint64_t acknowledged_through = 0;
     std::uint64_t received_through = 0;
+    std::uint64_t stable_through = 0; // by CONFIRM_STABLE
+    std::uint16_t last_volume = 0;    // that was written to
     // The two part, by then at the latest.
     instant parts_at = never;
     std::optional<parting> stands_alone; // afterwards
     std::vector<on_outcome> waiting_parted;
+    mixed::peer_facts mixed;
 };
 
 // A write of the Primary that has had no PEER_ACK.
@@ -137,6 +144,7 @@ struct resource_facts {
     std::optional<mesh::candidacy> candidacy;
     bool is_superseded = false;
     fence_facts fence;
+    std::optional<mixed::resource_facts> mixed; // it speaks the language of DRBD 9
     // Each is tried after every change, until it says that it has ended.
     std::vector<std::function<bool()>> commands;
 

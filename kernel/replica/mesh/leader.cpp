@@ -10,6 +10,8 @@
 #include "kernel/replica/mesh/sizes.hpp"
 #include "kernel/replica/mesh/terms.hpp"
 #include "kernel/replica/mesh/voters.hpp"
+#include "kernel/replica/mixed/links.hpp"
+#include "kernel/replica/mixed/primary.hpp"
 
 namespace lockstep::replica::mesh {
 
@@ -54,11 +56,6 @@ node_mask confirmed_of(const volume& target) {
 state::votes votes_of(const volume& target) {
     return count_votes(target, target.mesh.office.roster.members(),
                        target.mesh.office.roster.in_step);
-}
-
-bool members_have_quorum(const volume& target) {
-    return state::has_quorum(votes_of(target), target.owner->resource_options.quorum,
-                             target.mesh.has_quorum);
 }
 
 // Its last report answers a roster that had it as member.
@@ -270,7 +267,9 @@ service service_of(const volume& target) {
         return service::fails;
     }
     if (!target.mesh.has_quorum) {
-        return by(wanted.on_no_quorum);
+        const bool is_passing =
+            all.is_mixed() && !all.mesh->is_superseded && mixed::expects_peer(*target.owner);
+        return by(is_passing ? options::on_no_data::suspend_io : wanted.on_no_quorum);
     }
     if (ours.lacks_data || all.mesh->is_superseded) {
         return ours.gives_up ? service::fails : by(wanted.on_no_data_accessible);
@@ -286,7 +285,15 @@ service service_of(const volume& target) {
 
 } // namespace
 
+bool members_have_quorum(const volume& target) {
+    return state::has_quorum(votes_of(target), target.owner->resource_options.quorum,
+                             target.mesh.has_quorum);
+}
+
 bool is_confirmed(const volume& target) {
+    if (target.owner->is_mixed()) {
+        return mixed::is_confirmed(target);
+    }
     const office& ours = target.mesh.office;
     return ours.roster.in_step != 0 && ours.dropped == 0 &&
            confirmed_of(target) == ours.roster.members();

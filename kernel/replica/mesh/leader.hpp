@@ -20,6 +20,7 @@ void decide_service(machinery& all);
 
 // All members have stored the roster.
 bool is_confirmed(const volume& target);
+bool members_have_quorum(const volume& target);
 bool is_newer_than_office(const volume& target, const report& said);
 // It can become a member by a resync only.
 bool is_left_out(const peer_volume& there);

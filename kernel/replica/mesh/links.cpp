@@ -10,6 +10,7 @@
 #include "kernel/replica/mesh/reports.hpp"
 #include "kernel/replica/mesh/terms.hpp"
 #include "kernel/replica/mesh/voters.hpp"
+#include "kernel/replica/mixed/mixed.hpp"
 
 namespace lockstep::replica::mesh {
 
@@ -24,7 +25,10 @@ void set_connection(peer& to, connection next) {
 static void start_connecting(peer& to) {
     set_connection(to, connection::unconnected);
     set_connection(to, connection::wf_connection);
-    to.sockets.open_link(to.net);
+    to.retries.is_put_off = to.all.now() < to.retries.not_before;
+    if (!to.retries.is_put_off) {
+        to.sockets.open_link(to.net);
+    }
 }
 
 outcome connect(peer& to, const options::net_options& net) {
@@ -43,30 +47,54 @@ outcome connect(peer& to, const options::net_options& net) {
     }
     to.net = net;
     to.has_net = true;
+    to.retries = {};
     start_connecting(to);
     return {};
+}
+
+bool parting_outdates(const peer& other) {
+    // In a mixed mesh the newest data could end up on Outdated disks only.
+    const auto primary_lacks_disk = [&other](const peer_volume& each) {
+        return (is_primary(other.all) ? each.own.state.disk : each.state.peer_disk) <
+               disk::consistent;
+    };
+    if (other.all.is_mixed() && other.any_volume(primary_lacks_disk)) {
+        return false;
+    }
+    return other.all.resource_options.quorum != options::node_count::off ||
+           fencing_of(other) != options::fencing::dont_care;
 }
 
 bool leaves_outdated(const machinery& all) {
     const peer* const leader = all.mesh->leader;
     return leader != nullptr && leader->mesh.parts_at != never &&
-           leader->common.peer_role == state::role::primary &&
-           (all.resource_options.quorum != options::node_count::off ||
-            fencing_of(*leader) != options::fencing::dont_care) &&
+           leader->common.peer_role == state::role::primary && parting_outdates(*leader) &&
            any_volume(all, follows);
+}
+
+static void distrust_report(peer_volume& there) {
+    there.mesh.cannot_vouch = there.mesh.may_be_dead = there.peer.is_connected();
+    there.peer.keepalive.ping([&other = there.peer](bool) {
+        other.each_volume([](peer_volume& each) { each.mesh.may_be_dead = false; });
+        look_again(other.all);
+    });
 }
 
 static void close(peer& to, connection why) {
     machinery& all = to.all;
     const bool is_outdated = all.mesh->leader == &to && leaves_outdated(all);
-    if (all.mesh->leader == &to) {
+    if (all.is_mixed()) {
+        mixed::link_ends(to);
+    } else if (all.mesh->leader == &to) {
         note_stream_broken(all);
     }
     const peer_facts was = std::exchange(to.mesh, {});
     to.link.stop();
     to.sockets.close_link();
     set_connection(to, why);
-    choose_leader(all);
+    if (!all.is_mixed()) {
+        choose_leader(all);
+    }
     to.keepalive.stop();
     to.receiver.stop();
     to.handshake.stop();
@@ -78,7 +106,7 @@ static void close(peer& to, connection why) {
         if (is_outdated) {
             set_disk(*each, std::min(each->state.disk, disk::outdated));
             for (peer_volume* other : each->at) {
-                other->mesh.cannot_vouch = other->peer.is_connected();
+                distrust_report(*other);
             }
         }
         if (each->has_disk()) {
@@ -88,6 +116,7 @@ static void close(peer& to, connection why) {
     if (was.stands_alone) {
         to.parted = *was.stands_alone;
         to.has_net = false;
+        to.retries = {};
         set_connection(to, connection::standalone);
     } else {
         start_connecting(to);
@@ -105,7 +134,9 @@ void drop_link(peer& to, connection why, std::string_view reason) {
         close(to, to.mesh.stands_alone ? connection::disconnecting : connection::tear_down);
         return;
     }
-    to.log(log_level::notice, fmt::format("connection lost: {}", reason));
+    if (!reason.empty() && to.mesh.mixed.stage != mixed::stage::closes) {
+        to.log(log_level::notice, fmt::format("connection lost: {}", reason));
+    }
     close(to, why);
 }
 

@@ -21,6 +21,7 @@ void disconnect(peer& from, on_outcome done);
 
 void peer_parts(peer& other);
 void drive_parting(peer& from);
+bool parting_outdates(const peer& other);
 bool leaves_outdated(const machinery& all);
 
 } // namespace lockstep::replica::mesh

@@ -17,6 +17,7 @@
 #include "kernel/replica/mesh/terms.hpp"
 #include "kernel/replica/mesh/verifies.hpp"
 #include "kernel/replica/mesh/voters.hpp"
+#include "kernel/replica/mixed/mixed.hpp"
 
 namespace lockstep::replica::mesh {
 
@@ -124,8 +125,15 @@ outcome begin(machinery& all) {
     return {};
 }
 
+void drive_commands(machinery& all) {
+    for (auto& waiting : std::exchange(all.mesh->commands, {})) {
+        if (!waiting()) {
+            all.mesh->commands.push_back(std::move(waiting));
+        }
+    }
+}
+
 static void look(machinery& all) {
-    all.mesh->is_due = all.mesh->polls = false;
     choose_leader(all);
     for (auto& [number, each] : all.volumes) {
         judge_standing(*each);
@@ -143,11 +151,7 @@ static void look(machinery& all) {
         return;
     }
     drive_candidacy(all);
-    for (auto& command : std::exchange(all.mesh->commands, {})) {
-        if (!command()) {
-            all.mesh->commands.push_back(std::move(command));
-        }
-    }
+    drive_commands(all);
     for (peer* each : all.peers) {
         drive_parting(*each);
     }
@@ -164,7 +168,8 @@ static void look(machinery& all) {
 bool settle(machinery& all, bool is_first_round) {
     const bool looks = all.mesh->is_due || (all.mesh->polls && is_first_round);
     if (looks) {
-        look(all);
+        all.mesh->is_due = all.mesh->polls = false;
+        all.is_mixed() ? mixed::look(all) : look(all);
     }
     acknowledge_stream(all);
     return looks || all.mesh->is_due;
@@ -190,6 +195,8 @@ void set_disk(volume& target, disk next) {
             fmt::format("disk( {} -> {} )", state::name(before), state::name(next)));
     if (next < disk::inconsistent) {
         note_disk_lost(target);
+    } else if (before < disk::inconsistent && all.is_mixed()) {
+        mixed::disk_attached(target);
     }
     all.defer([&all, number = target.number, next] {
         if (volume* const found = all.find(number); found != nullptr && next == disk::failed) {

@@ -34,6 +34,7 @@ outcome begin(machinery& all);
 
 // At the end of each event. True: it has looked, and more may follow from that.
 bool settle(machinery& all, bool is_first_round);
+void drive_commands(machinery& all);
 
 // In the place of state_changes: the rules of a pair do not apply.
 void set_disk(volume& target, state::disk next);

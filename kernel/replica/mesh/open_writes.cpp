@@ -42,8 +42,31 @@ void forget(resource_facts& own, open_write& write) {
     }
 }
 
+// In a mixed mesh no roster says who has missed something.
+void mark_as_missed(const open_write& write, peer_volume& there) {
+    if ((write.recipients & bit_of(there)) == 0) {
+        there.mesh.mixed.has_missed_write = true;
+        there.peer.all.mesh->is_due |= std::exchange(there.mesh.mixed.is_even, false);
+    }
+    mark(write, there);
+}
+
+// DRBD 9 may send no PEER_ACK before we have read on.
+void make_room(resource_facts& own) {
+    open_write& oldest = *own.open_writes.front();
+    for (peer_volume* each : oldest.target->at) {
+        &each->peer == own.leader ? mark(oldest, *each) : mark_as_missed(oldest, *each);
+    }
+    forget(own, oldest);
+}
+
 void settle_write(const open_write& write, peer_volume& there, bool has_it) {
-    if (!has_it) {
+    if (there.peer.all.is_mixed()) {
+        if (!has_it) {
+            mark_as_missed(write, there);
+        }
+        there.peer.all.mesh->is_due |= write.is_marked;
+    } else if (!has_it) {
         if (there.state.connection != connection::starting_sync_s) {
             end_run(there);
         }
@@ -74,7 +97,9 @@ bool write_arrives(peer_request& write) {
               from.mesh.received_through,
               target.mesh.roster.recipients};
     own.open_writes.push_back(*added);
-    if (own.open_pool.available() == 0) {
+    if (own.open_pool.available() == 0 && own.mixed) {
+        make_room(own);
+    } else if (own.open_pool.available() == 0) {
         own.held_link = &from;
         from.link.hold_data();
     }
@@ -103,9 +128,16 @@ void peer_ack_received(peer& from, const wire::peer_ack& said) {
 void give_up_open_writes(volume& target) {
     each_open_write(target, [&target](open_write& write) {
         for (peer_volume* each : target.at) {
-            mark(write, *each);
+            mark_as_missed(write, *each);
         }
         forget(*target.owner->mesh, write);
+    });
+}
+
+void mark_open_writes(peer_volume& there) {
+    each_open_write(there.own, [&there](open_write& write) {
+        mark(write, there);
+        write.recipients |= bit_of(there);
     });
 }
 

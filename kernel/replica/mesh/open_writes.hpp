@@ -12,6 +12,8 @@ namespace lockstep::replica::mesh {
 bool write_arrives(peer_request& write);
 void peer_ack_received(peer& from, const wire::peer_ack& said);
 void give_up_open_writes(volume& target);
+// For a Primary that is about to get them by a resync.
+void mark_open_writes(peer_volume& there);
 // With a new roster. A node that is not in step may have been away since it was sent a write.
 void doubt_recipients(volume& target);
 void log_forgets(volume& target, std::uint64_t sector, std::uint64_t sectors);

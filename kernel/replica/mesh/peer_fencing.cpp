@@ -217,8 +217,13 @@ void drive_fencing(machinery& all) {
 
 void overrule_fencing(machinery& all) {
     for (peer* other : all.peers) {
-        other->each_volume(
-            [](peer_volume& each) { each.mesh.must_be_fenced &= each.mesh.heard.has_value(); });
+        // Its first report waits for its disk.
+        const bool is_silent =
+            other->is_connected() &&
+            !other->any_volume([](const peer_volume& each) { return each.mesh.heard.has_value(); });
+        other->each_volume([is_silent](peer_volume& each) {
+            each.mesh.must_be_fenced &= each.mesh.heard || is_silent;
+        });
     }
 }
 

@@ -5,6 +5,7 @@
 #include "kernel/replica/mesh/follower.hpp"
 #include "kernel/replica/mesh/links.hpp"
 #include "kernel/replica/mesh/terms.hpp"
+#include "kernel/replica/mixed/mixed.hpp"
 
 namespace lockstep::replica::mesh {
 
@@ -78,6 +79,11 @@ result<> open_records(volume& target) {
     if (!target.disk->stored_form().is_v09()) {
         return tl::unexpected(needs_v09());
     }
+    if (target.owner->is_mixed() && is_primary(*target.owner)) {
+        const outcome refusal =
+            mixed::not_with_drbd_9("an attach at the Primary", "demote it first");
+        return fail(refusal.text, {}, refusal.remedy, code_invalid);
+    }
     target.disk->drop_bitmap(only_peer);
     for (peer_volume* each : target.at) {
         if (each->peer.is_configured && each->mesh.is_client) {
@@ -105,11 +111,13 @@ void load_records(volume& target) {
         const format::peer_record& record = stored.peers.at(id);
         own.bases.at(id) =
             record.bitmap_uuid != 0 ? state::identity(record.bitmap_uuid) : own.lineage[0];
-        const bool has_left =
-            stored.position != state::position_unset && (record.flags & peer_flag::outdated) != 0;
+        const bool has_left = stored.position != state::position_unset &&
+                              stored.position != state::position_mixed &&
+                              (record.flags & peer_flag::outdated) != 0;
         own.left_outdated |= has_left ? mask_of(id) : 0;
     }
-    state::pair_traces traces{.may_differ = target.crashed_primary};
+    state::pair_traces traces{.may_differ = target.crashed_primary,
+                              .has_crashed = target.crashed_primary};
     for (peer_volume* each : target.at) {
         if (!target.disk->keeps_bitmap(each->peer.id)) {
             continue;
@@ -132,6 +140,9 @@ void load_records(volume& target) {
         has_trailed ? state::position_trailing : state::position_in_motion;
     own.position = state::position_at_attach(is_resized ? unknown : stored.position, traces,
                                              target.owner->world.random_number());
+    if (stored.position == state::position_mixed) {
+        mixed::begin(*target.owner); // what stands against it is said when such a peer comes
+    }
 }
 
 void take_over_from_pair(volume& target) {
@@ -211,6 +222,9 @@ void update_records(volume& target) {
     format::superblock_v09 stored = records_of(target);
     std::copy(own.lineage.begin() + 1, own.lineage.end(), stored.past.begin());
     stored.position = is_in_motion ? position_while_written(target) : own.position;
+    if (const auto& beside = target.owner->mesh->mixed) {
+        stored.position = beside->is_dispensable ? state::position_unset : state::position_mixed;
+    }
     if (records_of(target).position == state::position_trailing &&
         stored.position != state::position_trailing) {
         device.store_after_peer_writes();

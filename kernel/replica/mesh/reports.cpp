@@ -8,6 +8,7 @@
 #include "kernel/replica/mesh/resyncs.hpp"
 #include "kernel/replica/mesh/standing.hpp"
 #include "kernel/replica/mesh/terms.hpp"
+#include "kernel/replica/mixed/links.hpp"
 
 namespace lockstep::replica::mesh {
 
@@ -121,7 +122,9 @@ void tell_of_removal(volume& target) {
     report said;
     said.is_gone = true;
     for (peer_volume* each : target.at) {
-        if (each->peer.is_connected()) {
+        if (target.owner->is_mixed()) {
+            mixed::connect_anew(each->peer, "a volume was removed");
+        } else if (each->peer.is_connected()) {
             each->peer.link.send(channel::data, target.number, command::replica_report, said);
         }
     }

@@ -35,35 +35,6 @@ bool is_ready_in(const peer_volume& there, connection state) {
            there.mesh.heard->to_you.is_ready;
 }
 
-// For what ends later: `then` is called if the run is still the same.
-template <class Then>
-auto resuming(peer_volume& there, Then then) {
-    there.mesh.step = step::busy;
-    return
-        [&other = there.peer, number = there.number, run = there.syncs_ended, then](auto result) {
-            if (peer_volume* const found = other.find(number);
-                found != nullptr && found->syncs_ended == run) {
-                then(*found, result);
-                look_again(other.all);
-            }
-        };
-}
-
-// The PING first: no answer of an earlier run is on its way after it.
-void ask_handler(peer_volume& there, const char* name, step next) {
-    there.peer.keepalive.ping(resuming(there, [name, next](peer_volume& pinged, bool) {
-        pinged.peer.all.helpers.call_for_peer(
-            name, pinged, resuming(pinged, [name, next](peer_volume& found, int code) {
-                if (handler_allows_resync(code, is_source(found))) {
-                    found.mesh.step = next;
-                } else {
-                    part(found.peer, fmt::format("{} handler returned {}", name, code),
-                         parting::refused);
-                }
-            }));
-    }));
-}
-
 bool can_be_source(const peer_volume& there) {
     const volume& target = there.own;
     const report& said = *there.mesh.heard;
@@ -162,17 +133,7 @@ void finish_target(peer_volume& there) {
     there.mesh.has_differences = false;
     set_disk(target, disk::up_to_date);
     end_run(there);
-    // It may remove a snapshot, which is needed until the disk says that it is good.
-    target.owner->mesh->commands.emplace_back([&other = there.peer, number = there.number] {
-        peer_volume* const found = other.find(number);
-        if (found != nullptr && !found->own.mesh.told_is_current) {
-            return false;
-        }
-        if (found != nullptr && found->own.has_disk(disk::outdated)) {
-            other.all.helpers.call_for_peer("after-resync-target", *found, {});
-        }
-        return true;
-    });
+    call_after_resync(there);
 }
 
 void drive_target(peer_volume& there) {
@@ -183,12 +144,7 @@ void drive_target(peer_volume& there) {
     } else if (now == connection::starting_sync_t) {
         prepare_target(there);
     } else if (now == connection::wf_sync_uuid && there.mesh.step == step::begun) {
-        there.own.disk->share_marks(there.peer.id);
-        there.own.disk->store_bitmap(resuming(there, [](peer_volume& found, bool) {
-            set_replication(found, connection::sync_target);
-            found.peer.resync.started(found);
-            found.peer.resync.tick(found);
-        }));
+        start_fetching(there);
     } else if (is_sync_target(now) && there.run.finishing) {
         there.mesh.step = step::ready;
         finish_target(there);
@@ -293,6 +249,44 @@ void end_runs_beside_roster(volume& target) {
             end_run(*each);
         }
     }
+}
+
+// The PING first: no answer of an earlier run is on its way after it.
+void ask_handler(peer_volume& there, const char* name, step next) {
+    there.peer.keepalive.ping(resuming(there, [name, next](peer_volume& pinged, bool) {
+        pinged.peer.all.helpers.call_for_peer(
+            name, pinged, resuming(pinged, [name, next](peer_volume& found, int code) {
+                if (handler_allows_resync(code, is_source(found))) {
+                    found.mesh.step = next;
+                } else {
+                    part(found.peer, fmt::format("{} handler returned {}", name, code),
+                         parting::refused);
+                }
+            }));
+    }));
+}
+
+void start_fetching(peer_volume& there) {
+    there.own.disk->share_marks(there.peer.id);
+    there.own.disk->store_bitmap(resuming(there, [](peer_volume& found, bool) {
+        set_replication(found, connection::sync_target);
+        found.peer.resync.started(found);
+        found.peer.resync.tick(found);
+    }));
+}
+
+// It may remove a snapshot, which is needed until the disk says that it is good.
+void call_after_resync(peer_volume& there) {
+    there.peer.all.mesh->commands.emplace_back([&other = there.peer, number = there.number] {
+        peer_volume* const found = other.find(number);
+        if (found != nullptr && !found->own.mesh.told_is_current) {
+            return false;
+        }
+        if (found != nullptr && found->own.has_disk(disk::outdated)) {
+            other.all.helpers.call_for_peer("after-resync-target", *found, {});
+        }
+        return true;
+    });
 }
 
 } // namespace lockstep::replica::mesh

@@ -16,6 +16,7 @@
 #pragma once
 
 #include "kernel/replica/mesh/facts.hpp"
+#include "kernel/replica/mesh/terms.hpp"
 
 namespace lockstep::replica::mesh {
 
@@ -27,5 +28,25 @@ void end_run(peer_volume& there);
 void end_runs(volume& target);
 // Those of which one end would miss what is written by the roster that was just taken.
 void end_runs_beside_roster(volume& target);
+
+// --- steps that are the same in a mixed mesh ---
+
+// For what ends later: `then` is called if the run is still the same.
+template <class Then>
+auto resuming(peer_volume& there, Then then) {
+    there.mesh.step = step::busy;
+    return
+        [&other = there.peer, number = there.number, run = there.syncs_ended, then](auto result) {
+            if (peer_volume* const found = other.find(number);
+                found != nullptr && found->syncs_ended == run) {
+                then(*found, result);
+                look_again(other.all);
+            }
+        };
+}
+
+void ask_handler(peer_volume& there, const char* name, step next);
+void start_fetching(peer_volume& there);
+void call_after_resync(peer_volume& there);
 
 } // namespace lockstep::replica::mesh

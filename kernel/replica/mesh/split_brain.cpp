@@ -32,8 +32,13 @@ victim victim_of(const peer_volume& there) {
     if (other.handshake.discard_my_data() != other.mesh.heard->discards) {
         return other.mesh.heard->discards ? victim::peer : victim::self;
     }
+    return victim_by_policy(there, said, other.mesh.heard->is_primary || said.roster != 0);
+}
+
+victim victim_by_policy(const peer_volume& there, const report& said, bool is_used_there) {
+    const peer& other = there.peer;
     const bool is_used_here = is_primary(other.all) || follows(there.own);
-    const bool is_used_there = other.mesh.heard->is_primary || said.roster != 0;
+
     if (is_used_here != is_used_there &&
         other.net.after_sb_1pri == after_split_brain::discard_secondary) {
         return is_used_here ? victim::peer : victim::self;

@@ -13,6 +13,7 @@ bool knows_policies(const options::net_options& net);
 
 enum class victim : std::uint8_t { nobody, self, peer };
 victim victim_of(const peer_volume& there);
+victim victim_by_policy(const peer_volume& there, const report& said, bool is_used_there);
 
 void refuse_split_brain(peer_volume& there);
 // The victim is about to be overwritten.

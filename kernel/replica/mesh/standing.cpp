@@ -40,20 +40,14 @@ void refuse_if_unfit(peer_volume& there, const report& said) {
             parting::refused);
     }
     if (has_disk(said) && there.mesh.is_client) {
-        part(other,
-             "the peer has a disk, and is configured without one here. Correct that, then: drbdadm "
-             "adjust.",
-             parting::refused);
+        part(other, client_has_disk, parting::refused);
     }
     if (!target.has_disk() || !has_disk(said) || other.mesh.stands_alone) {
         return;
     }
     const kinship found = kinship_of(target.mesh, said);
     if (found == kinship::unrelated) {
-        part(other,
-             "Unrelated data. Where they are to be overwritten: drbdadm down, create-md, up; on "
-             "the others: drbdadm connect.",
-             parting::refused);
+        part(other, unrelated_data, parting::refused);
     } else if (found == kinship::diverged && target.has_disk(disk::outdated) && is_complete(said) &&
                victim_of(there) == victim::nobody) {
         refuse_split_brain(there);
@@ -72,8 +66,10 @@ void refuse_if_unfit(peer_volume& there, const report& said) {
 bool sees_all_disks_at_rest(const volume& target) {
     node_mask missing = nodes_with_bitmaps(target);
     each_neighbour(target, [&missing](const peer_volume& there, const report& said) {
-        missing &= has_disk(said) && !is_blank(said.lineage) && said.roster == 0 ? ~bit_of(there)
-                                                                                 : missing;
+        missing &=
+            has_disk(said) && !is_blank(said.lineage) && said.roster == 0 && !there.mesh.may_be_dead
+                ? ~bit_of(there)
+                : missing;
     });
     return missing == 0 && nodes_with_bitmaps(target) != 0;
 }

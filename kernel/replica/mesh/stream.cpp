@@ -16,7 +16,11 @@ bool is_recipient(const volume& target, node_mask node) {
 
 void send(app_request& write, peer& to) {
     const std::uint64_t before = write.position - write.sectors();
-    if (std::exchange(to.mesh.sent_through, write.position) != before) {
+    // DRBD 9 does not count the writes to a disk that it has lost.
+    const bool may_be_miscounted =
+        std::exchange(to.mesh.last_volume, write.target->number) != write.target->number &&
+        to.is_numbered();
+    if (std::exchange(to.mesh.sent_through, write.position) != before || may_be_miscounted) {
         to.link.send(channel::data, wire::whole_resource, command::dagtag, wire::dagtag{before});
     }
     to.link.up ? to.sent.send(write) : to.sent.mark_out_of_sync(write);
@@ -29,7 +33,11 @@ bool is_waited_for(const peer_volume& there) {
 
 bool has_ended_everywhere(const app_request& write) {
     return write.started && write.local != local_part::pending &&
-           !write.at.any([](const peer_half& half) { return !half.net_done; });
+           std::ranges::all_of(write.target->at, [&write](const peer_volume* each) {
+               const peer_half& half = write.at[each->peer.id];
+               return half.net_done ||
+                      (write.position <= each->peer.mesh.stable_through && !half.under_way());
+           });
 }
 
 node_mask holders_of(const app_request& write) {
@@ -43,7 +51,13 @@ node_mask holders_of(const app_request& write) {
 
 void send_peer_ack(machinery& all, const wire::peer_ack& ack) {
     for (peer* each : all.peers) {
-        if (each->mesh.sent_through > each->mesh.acknowledged_through) {
+        // DRBD 9 drops the connection for a position that it has not had in this one.
+        const bool is_awaited = each->is_numbered()
+                                    ? each->is_connected() &&
+                                          (ack.nodes & mask_of(each->node_ids->peer)) != 0 &&
+                                          ack.position > each->mesh.acknowledged_through
+                                    : each->mesh.sent_through > each->mesh.acknowledged_through;
+        if (is_awaited) {
             each->mesh.acknowledged_through = ack.position;
             each->link.send(channel::meta, wire::whole_resource, command::peer_ack, ack);
         }
@@ -53,7 +67,8 @@ void send_peer_ack(machinery& all, const wire::peer_ack& ack) {
 // By the channel of PEER_ACK, so that it clears nothing which a later one has marked.
 void tell_in_step(volume& target) {
     office& ours = target.mesh.office;
-    if (ours.service != service::runs || !std::exchange(ours.may_tell_in_step, false)) {
+    if (ours.service != service::runs || target.owner->is_mixed() ||
+        !std::exchange(ours.may_tell_in_step, false)) {
         return;
     }
     each_neighbour(target, [&ours](peer_volume& there, const report& said) {
@@ -89,6 +104,10 @@ void start_write(app_request& write) {
             send(write, each->peer);
         } else if (is_local) {
             each->peer.sent.mark_out_of_sync(write);
+            if (each->mesh.mixed.run) {
+                each->peer.link.send(channel::data, target.number, command::out_of_sync,
+                                     wire::block_range{write.sector, write.size, 0});
+            }
         }
     }
     write.started = true;

@@ -14,6 +14,12 @@ using state::kinship;
 // DRBD's code for a request that is not valid.
 constexpr int code_invalid = 162;
 
+constexpr std::string_view client_has_disk =
+    "the peer has a disk, and is configured without one here. Correct that, then: drbdadm adjust.";
+constexpr std::string_view unrelated_data =
+    "Unrelated data. Where they are to be overwritten: drbdadm down, create-md, up; on the others: "
+    "drbdadm connect.";
+
 inline node_mask own_bit(const volume& target) {
     return mask_of(*target.owner->node_id);
 }

@@ -5,18 +5,22 @@
 #include "kernel/replica/mesh/resyncs.hpp"
 #include "kernel/replica/mesh/standing.hpp"
 #include "kernel/replica/mesh/terms.hpp"
+#include "kernel/replica/mixed/proposals.hpp"
 
 namespace lockstep::replica::mesh {
 
 using state::verdict;
 
-static bool can_be_compared(const peer_volume& there) {
+bool can_be_compared(const peer_volume& there) {
+    if (there.peer.all.is_mixed()) {
+        return there.mesh.mixed.is_even && !is_written_by_third(there);
+    }
     const node_mask both = own_bit(there.own) | bit_of(there);
     return is_equal(there) ||
            ((there.own.mesh.roster.in_step & both) == both && !is_written_by_third(there));
 }
 
-static outcome may_start(const peer_volume& there) {
+outcome may_verify(const peer_volume& there) {
     if (there.peer.net.verify_alg.empty()) {
         return outcome_of(verdict::no_verify_algorithm);
     }
@@ -41,7 +45,10 @@ void start_verify(peer_volume& there, const on_outcome& done) {
         if (found != nullptr && !found->own.mesh.told_is_current) {
             return false;
         }
-        const outcome judged = found != nullptr ? may_start(*found) : no_such_volume();
+        const outcome judged = found != nullptr ? may_verify(*found) : no_such_volume();
+        if (found != nullptr && judged.ok && other.all.is_mixed()) {
+            return mixed::propose_verify(*found, done);
+        }
         if (found != nullptr && judged.ok) {
             found->mesh.run = random_id(other.all);
             set_replication(*found, connection::verify_s);

@@ -6,6 +6,8 @@
 
 namespace lockstep::replica::mesh {
 
+bool can_be_compared(const peer_volume& there);
+outcome may_verify(const peer_volume& there);
 void start_verify(peer_volume& there, const on_outcome& done);
 void drive_verifies(volume& target);
 

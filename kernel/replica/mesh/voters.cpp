@@ -30,9 +30,9 @@ state::votes count_votes(const volume& target, node_mask here, node_mask up_to_d
 }
 
 static state::votes count_neighbours(const volume& target) {
-    const bool is_witness =
-        target.mesh.is_witness && !is_newer_than_office(target, target.mesh.told);
-    node_mask here = target.has_disk() || is_witness ? own_bit(target) : 0;
+    const bool has_vote = (target.has_disk() || target.mesh.is_witness) &&
+                          !is_newer_than_office(target, target.mesh.told);
+    node_mask here = has_vote ? own_bit(target) : 0;
     node_mask up_to_date = target.has_disk(disk::up_to_date) ? own_bit(target) : 0;
     each_neighbour(target, [&](const peer_volume& there, const report& said) {
         const bool is_free = there.peer.mesh.heard->backed == 0 || backs_same(there.peer);
@@ -50,7 +50,7 @@ bool may_have_caught_up(const volume& target) {
     if (roster.in_step != 0) {
         node_mask following = follows(target) ? own_bit(target) : 0;
         each_neighbour(target, [&following](const peer_volume& there, const report& said) {
-            following |= said.roster != 0 ? bit_of(there) : 0;
+            following |= said.roster != 0 || there.peer.all.is_mixed() ? bit_of(there) : 0;
         });
         return count_votes(target, roster.members() & following, 0).unknown > 0;
     }

@@ -10,6 +10,8 @@
 #include "kernel/replica/machinery.hpp"
 #include "kernel/replica/mesh/links.hpp"
 #include "kernel/replica/mesh/mesh.hpp"
+#include "kernel/replica/mixed/meeting.hpp"
+#include "kernel/replica/mixed/mixed.hpp"
 #include "kernel/replica/peer/peer_settings.hpp"
 
 namespace lockstep::replica {
@@ -97,7 +99,8 @@ void handshake::link_established(bool resolve_conflicts) {
     told_stayed_ = all_.continuity.unbroken();
     peer_.offer.send({all_.incarnation, peer_.lease.offered_ms(),
                       rule_survivor_counts | rule_unbroken_sync | rule_stayed_disk |
-                          rule_knows_mesh | (all_.mesh ? rule_is_mesh : 0) |
+                          rule_knows_mesh | rule_knows_mixed |
+                          (all_.is_mixed() ? rule_is_mixed : 0) | (all_.mesh ? rule_is_mesh : 0) |
                           (told_stayed_ ? has_stayed : 0)});
 }
 
@@ -234,6 +237,8 @@ void handshake::meet_in_mesh() {
                                 begun.text, begun.remedy));
             }
         });
+    } else if (peer_.is_numbered()) {
+        meet_in_mixed_mesh();
     } else if (peer_.link.rules.is_mesh) {
         phase_ = phase::parameters;
         mesh::set_connection(peer_, state::connection::wf_report_params);
@@ -242,8 +247,27 @@ void handshake::meet_in_mesh() {
     }
 }
 
+// Likewise who has not spoken that language until now.
+void handshake::meet_in_mixed_mesh() {
+    if (!all_.is_mixed()) {
+        all_.defer([this] {
+            if (const outcome begun = mixed::begin(all_); !begun.ok) {
+                peer_.disconnect_at_once(
+                    fmt::format("the peer, or one of its peers, is the in-kernel DRBD 9, and {}: "
+                                "{}; then: drbdadm connect.",
+                                begun.text, begun.remedy));
+            }
+        });
+    } else if (!peer_is_lockstep_ || (peer_rules_ & rule_is_mixed) != 0) {
+        phase_ = phase::parameters;
+        mixed::greet(peer_);
+        peer_.keepalive.start();
+        send_protocol(command::protocol);
+    }
+}
+
 void handshake::authenticated() {
-    if (all_.mesh || peer_.link.rules.is_mesh) {
+    if (all_.mesh || (peer_rules_ & rule_is_mesh) != 0) {
         meet_in_mesh();
         return;
     }
@@ -435,7 +459,7 @@ void handshake::send_protocol(command code) {
     out.after_sb_0pri = static_cast<std::uint32_t>(peer_.net.after_sb_0pri);
     out.after_sb_1pri = static_cast<std::uint32_t>(peer_.net.after_sb_1pri);
     out.after_sb_2pri = static_cast<std::uint32_t>(peer_.net.after_sb_2pri);
-    out.flags = (discard_my_data_ ? wire::protocol_flag::discard_my_data : 0) |
+    out.flags = (discard_my_data_ && !all_.is_mixed() ? wire::protocol_flag::discard_my_data : 0) |
                 (tentative_ ? wire::protocol_flag::dry_run : 0);
     out.two_primaries = peer_.net.allow_two_primaries ? 1 : 0;
     out.integrity = wire::make_algorithm_name(peer_.net.data_integrity_alg);
@@ -507,7 +531,7 @@ void handshake::protocol_update_received(const wire::connection_settings& settin
 }
 
 void handshake::sync_settings_received(peer_volume& target, const wire::sync_settings& settings) {
-    const bool connecting = target.state.connection == state::connection::wf_report_params;
+    const bool connecting = !target.connected();
     const auto differs = [&](std::string_view own, std::string_view theirs, const char* what) {
         if (own == theirs || !connecting) {
             return false;

@@ -104,6 +104,7 @@ private:
     bool authenticates() const { return phase_ == phase::challenge || phase_ == phase::response; }
     void authenticated();
     void meet_in_mesh();
+    void meet_in_mixed_mesh();
     void store_before_generation(peer_volume& target);
     bool needs_generation_for_marks(const peer_volume& target) const;
     void note_missing(const state::volume_state& reported);

@@ -60,6 +60,9 @@ std::optional<offer::agreement> offer::received(wire::connection_features theirs
     agreement made;
     if (has_second_mark || word(mark_offset) == lockstep_mark) {
         made.lockstep = {word(incarnation_offset), word(lease_offset), word(rules_offset)};
+    }
+    const std::uint64_t rules = made.lockstep ? made.lockstep->rules : 0;
+    if (made.lockstep && !all_.is_mixed() && (rules & rule_is_mixed) == 0) {
         theirs.version_max = std::min(theirs.version_max, wire::version_max);
         theirs.features &= wire::feature::all;
     }
@@ -80,17 +83,20 @@ std::optional<offer::agreement> offer::received(wire::connection_features theirs
         peer_.disconnect_at_once(agreed.error().text());
         return std::nullopt;
     }
-    const std::uint64_t rules = made.lockstep ? made.lockstep->rules : 0;
-    if (all_.mesh && (rules & rule_knows_mesh) == 0) {
+    const std::uint64_t needed_rule = all_.is_mixed() ? rule_knows_mixed : rule_knows_mesh;
+    const bool lacks_language =
+        (all_.is_mixed() || !made.lockstep) && !(agreed->has_node_ids() && agreed->has_twopc_v2());
+    if (all_.mesh && (lacks_language || (made.lockstep && (rules & needed_rule) == 0))) {
         peer_.disconnect_at_once(
             made.lockstep
-                ? "the peer's Lockstep knows only pairs without quorum. Upgrade it, then here: "
-                  "drbdadm connect."
-                : "the peer is the in-kernel DRBD, with which Lockstep makes only pairs without "
-                  "quorum. Run Lockstep on all hosts, or leave two of them and set quorum off.");
+                ? "the peer's Lockstep is too old for this mesh, or has no node-id. Mend that, "
+                  "then here: drbdadm "
+                  "connect."
+                : "the peer is an in-kernel DRBD before 9.1.15 or 9.2.5, with which Lockstep makes "
+                  "only pairs without quorum. Upgrade it, or leave two hosts and set quorum off.");
         return std::nullopt;
     }
-    agreed->is_mesh = (rules & rule_is_mesh) != 0;
+    agreed->is_mesh = (rules & rule_is_mesh) != 0 && !agreed->has_node_ids();
     if ((agreed->has_node_ids() || (agreed->is_mesh && peer_.node_ids)) && !node_ids_fit(theirs)) {
         return std::nullopt;
     }

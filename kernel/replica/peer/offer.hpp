@@ -31,6 +31,8 @@ struct lockstep_words {
 // Among `rules`.
 inline constexpr std::uint64_t rule_knows_mesh = 16;
 inline constexpr std::uint64_t rule_is_mesh = 32;
+inline constexpr std::uint64_t rule_knows_mixed = 64;
+inline constexpr std::uint64_t rule_is_mixed = 128;
 
 class offer {
 public:

@@ -253,7 +253,8 @@ bool online_verify::refused(peer_volume& target, const wire::block_ack& ack, boo
     if (target.state.connection != connection::verify_s) {
         return true;
     }
-    if (cancelled && peer_.link.rules.peer_is_drbd_9) {
+    // In a mesh a disk that fails is detached, which says nothing of its blocks.
+    if (cancelled ? peer_.link.rules.peer_is_drbd_9 : all_.mesh != nullptr) {
         ++target.run.skipped_bits; // and it waits for no result
         compared(target, ack.sector, size, true);
         tick(target);
@@ -272,6 +273,7 @@ void online_verify::compared(peer_volume& target, std::uint64_t sector, std::uin
     if (!same) {
         ++target.run.out_of_sync_bits;
         target.mesh.has_differences = true;
+
         if (target.own.disk != nullptr) {
             target.bits().set(sector, size / 512);
         }

@@ -88,6 +88,7 @@ public:
     bool is_numbered() const { return link.up && link.rules.has_node_ids(); }
 
     mesh::peer_facts mesh;
+    mixed::retry_facts retries;
 
     // See state_changes, whose work this is in a pair.
     void drop_link(state::connection why, std::string_view reason);

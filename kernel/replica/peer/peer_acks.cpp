@@ -9,7 +9,7 @@ namespace lockstep::replica {
 peer_acks::peer_acks(peer& to) : peer_(to), all_(to.all) {}
 
 void peer_acks::count(app_request& write) {
-    if (!peer_.is_numbered()) {
+    if (!peer_.is_numbered() || all_.mesh) {
         return;
     }
     const std::uint64_t before = std::exchange(position_, position_ + write.sectors());
@@ -52,6 +52,11 @@ void peer_acks::confirmed(const wire::confirm_stable& writes) {
         return;
     }
     youngest->at[peer_.id].of->confirmed += writes.count;
+    if (all_.mesh) {
+        peer_.mesh.stable_through = youngest->position;
+        all_.hurry_peers();
+        return;
+    }
     note_stable(*youngest);
     send_noted();
 }

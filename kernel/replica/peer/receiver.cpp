@@ -5,6 +5,7 @@
 #include "kernel/replica/mesh/follower.hpp"
 #include "kernel/replica/mesh/open_writes.hpp"
 #include "kernel/replica/mesh/reports.hpp"
+#include "kernel/replica/mixed/hearing.hpp"
 
 namespace lockstep::replica {
 
@@ -142,6 +143,10 @@ void receiver::packet(channel which, const wire::header& head, const_byte_span p
 }
 
 bool receiver::mesh_packet(const wire::header& head, const_byte_span payload) {
+    if (all_.is_mixed() && mixed::packet_received(peer_, head, payload)) {
+        return true;
+    }
+
     // The peer tells again of a volume when it hears that we have it.
     const auto for_volume = [&](auto use) {
         return [&, use](const auto& said) {
