@@ -188,6 +188,20 @@ result<peer_ack> decode(command code, const_byte_span payload, const protocol& r
     return decode_numbers(code, payload, rules, &peer_ack::nodes, &peer_ack::position);
 }
 
+std::size_t encoded_bytes(const peers_in_sync&, const protocol&) {
+    return 24;
+}
+
+void encode(byte_writer& to, const peers_in_sync& value, const protocol&) {
+    put_each(to, value.sector, value.nodes, value.size_bytes, value.pad);
+}
+
+template <>
+result<peers_in_sync> decode(command code, const_byte_span payload, const protocol& rules) {
+    return decode_numbers(code, payload, rules, &peers_in_sync::sector, &peers_in_sync::nodes,
+                          &peers_in_sync::size_bytes, &peers_in_sync::pad);
+}
+
 std::size_t encoded_bytes(const confirm_stable&, const protocol&) {
     return 24;
 }

@@ -12,6 +12,7 @@
 //   DAGTAG          0 position u64
 //   PEER_DAGTAG     0 position u64   8 node id u32
 //   PEER_ACK        0 nodes u64   8 position u64
+//   PEERS_IN_SYNC   0 sector u64   8 nodes u64   16 size u32   20 pad u32
 //   CONFIRM_STABLE  0 oldest block id u64   8 youngest u64   16 count u32   20 pad u32
 //
 // Source: drbd_protocol.h of drbd 9.3.3, and captures of it.
@@ -123,6 +124,15 @@ struct peer_ack {
     bool operator==(const peer_ack&) const = default;
 };
 
+struct peers_in_sync {
+    std::uint64_t sector = 0;
+    node_mask nodes = 0;
+    std::uint32_t size_bytes = 0;
+    std::uint32_t pad = 0;
+
+    bool operator==(const peers_in_sync&) const = default;
+};
+
 struct confirm_stable {
     std::uint64_t oldest_block_id = 0;
     std::uint64_t youngest_block_id = 0;
@@ -139,6 +149,7 @@ std::size_t encoded_bytes(const current_uuid& value, const protocol& rules);
 std::size_t encoded_bytes(const dagtag& value, const protocol& rules);
 std::size_t encoded_bytes(const peer_dagtag& value, const protocol& rules);
 std::size_t encoded_bytes(const peer_ack& value, const protocol& rules);
+std::size_t encoded_bytes(const peers_in_sync& value, const protocol& rules);
 std::size_t encoded_bytes(const confirm_stable& value, const protocol& rules);
 
 void encode(byte_writer& to, const twopc_request& value, const protocol& rules);
@@ -148,6 +159,7 @@ void encode(byte_writer& to, const current_uuid& value, const protocol& rules);
 void encode(byte_writer& to, const dagtag& value, const protocol& rules);
 void encode(byte_writer& to, const peer_dagtag& value, const protocol& rules);
 void encode(byte_writer& to, const peer_ack& value, const protocol& rules);
+void encode(byte_writer& to, const peers_in_sync& value, const protocol& rules);
 void encode(byte_writer& to, const confirm_stable& value, const protocol& rules);
 
 template <>
@@ -164,6 +176,8 @@ template <>
 result<peer_dagtag> decode(command code, const_byte_span payload, const protocol& rules);
 template <>
 result<peer_ack> decode(command code, const_byte_span payload, const protocol& rules);
+template <>
+result<peers_in_sync> decode(command code, const_byte_span payload, const protocol& rules);
 template <>
 result<confirm_stable> decode(command code, const_byte_span payload, const protocol& rules);
 

@@ -1,7 +1,8 @@
-"""Three hosts, each of which runs Lockstep or the in-kernel DRBD 9."""
+"""Hosts, each of which runs Lockstep or the in-kernel DRBD 9."""
 
 from __future__ import annotations
 
+import itertools
 import re
 from pathlib import Path
 
@@ -31,16 +32,22 @@ class MixedHosts:
         self.ours, self.theirs = [], []
         for at, (name, guest_name) in enumerate(zip(("alpha", "beta", "gamma"), ("karl", "kim", "kurt"))):
             node, guest = cluster.node(name), Guest(lab, cluster, guest_name, 21 + at, DISK)
-            self.ours.append(Side(node, node.add_disk("sdb1", DISK), ("/dev/sdb1",)))
-            self.theirs.append(Side(guest, guest.image, ("/dev/vda",)))
+            self.ours.append(Side(node, node.add_disk("sdb1", DISK), ("/dev/sdb1", "/dev/sdc1")))
+            node.add_disk("sdc1", 4 << 20)
+            self.theirs.append(Side(guest, guest.image, ("/dev/vda", "/dev/loop0")))
         self.running: list[Side] = []
         self.sides: list[Side] = []  # by node id
         self.client: Side | None = None
+        self.volumes = 1
         self.settings: dict[str, str] = {}
 
     def boot(self, side: Side) -> None:
         if side not in self.running:
-            side.node.start() if side in self.ours else boot_with_modules(side, self.modules)
+            if side in self.ours:
+                side.node.start()
+            else:
+                boot_with_modules(side, self.modules)
+                side.run("truncate -s 4M /tmp/second; losetup /dev/loop0 /tmp/second")
             self.running.append(side)
 
     def crash(self, side: Side) -> None:
@@ -53,13 +60,15 @@ class MixedHosts:
         side.adm("up")
 
     def configure(self, side: Side) -> None:
-        hosts = "".join(f"on {each.node.name} {{ node-id {at}; address {each.node.address}:7789; volume 0 {{ device minor 0; "
-                        f"disk {'none' if each is self.client else each.disks[0]}; meta-disk internal; }} }}\n"
+        def volumes(of: Side) -> str:
+            return "".join(f"volume {at} {{ device minor {at}; disk {'none' if of is self.client else disk}; meta-disk internal; }}"
+                           for at, disk in enumerate(of.disks[:self.volumes]))
+        hosts = "".join(f"on {each.node.name} {{ node-id {at}; address {each.node.address}:7789; {volumes(each)} }}\n"
                         for at, each in enumerate(self.sides))
         names = " ".join(each.node.name for each in self.sides)
         side.node.write("/etc/drbd.conf", CONFIGURATION.format(hosts=hosts, names=names, **self.settings))
 
-    def create(self, kinds: str, has_client: bool = False, **settings: str) -> list[Side]:
+    def create(self, kinds: str, has_client: bool = False, volumes: int = 1, **settings: str) -> list[Side]:
         """`kinds`: by node id, L for Lockstep and D for DRBD. The last one may have no disk."""
         for each in list(self.running):
             each.node.link(True)
@@ -68,6 +77,7 @@ class MixedHosts:
         unused = {"L": iter(self.ours), "D": iter(self.theirs)}
         self.sides = [next(unused[kind]) for kind in kinds]
         self.client = self.sides[-1] if has_client else None
+        self.volumes = volumes
         self.settings = {"options": "quorum majority; on-no-quorum io-error;", "net": "",
                          "disk": f"size {SIZE // 512}s;", **settings}
         for each in self.sides:
@@ -106,12 +116,24 @@ class MixedHosts:
         self.wait(lambda: side.checksum() != before, "the load runs")
 
     def links(self, side: Side, others: list[Side]) -> list[dict]:
-        return [link["peer_devices"][0] for link in side.status()["connections"] if self.sides[link["peer-node-id"]] in others]
+        return [each for link in side.status()["connections"] if self.sides[link["peer-node-id"]] in others
+                for each in link["peer_devices"]]
+
+    def mend_fault_of_9_3_3(self) -> None:
+        """It may give up its connection to another DRBD that has crashed as Primary, also among its own."""
+        guests = [each for each in self.sides if each in self.theirs and each in self.running]
+        for one, other in itertools.permutations(guests, 2):
+            name = other.node.name
+            one.try_run(f"dmesg | grep -q '{name}: Failed: repl( SyncSource -> WFBitMapS )' && drbdadm connect r0:{name}")
 
     def good(self, *sides: Side) -> list[Side]:
         disks = [each for each in sides or self.sides if each is not self.client]
-        self.wait(lambda: all((link["replication-state"], link["peer-disk-state"]) == ("Established", "UpToDate")
-                              for each in sides or self.sides for link in self.links(each, disks)), "all are UpToDate")
+
+        def are_good() -> bool:
+            self.mend_fault_of_9_3_3()
+            return all((link["replication-state"], link["peer-disk-state"]) == ("Established", "UpToDate")
+                       for each in sides or self.sides for link in self.links(each, disks))
+        self.wait(are_good, "all are UpToDate")
         return disks
 
     def in_sync(self, *sides: Side) -> None:

@@ -78,6 +78,20 @@ def a_secondary_that_was_away_gets_what_it_lacks(hosts, kinds):
     hosts.in_sync()
 
 
+@among("DLD LDL")
+def a_full_resync_ends_below_a_busy_primary(hosts, kinds):
+    first, second, _ = hosts.begin(kinds)
+    hosts.load(first)
+    second.adm("down", "--max-peers=3 --force create-md")
+    second.run(f"dd if=/dev/zero of={second.disks[0]} bs=1M count={SIZE >> 20} conv=fsync,notrunc")
+    second.adm("up")
+    hosts.good()
+    expect(first.try_run("pidof dd || pidof dd || pidof dd")[0] == 0, "the load has ended")
+    hosts.demote(first)
+    hosts.in_sync()
+    expect(not hosts.links(first, [second])[0]["out-of-sync"], "the source keeps marks")
+
+
 @among(ALL)
 def the_primary_dies_under_load_and_returns(hosts, kinds):
     first, second, third = hosts.begin(kinds)
@@ -100,6 +114,57 @@ def a_primary_that_is_cut_off_stops_and_the_others_go_on(hosts, kinds):
     takes_over(hosts, second, wanted)
     expect(first.try_run("dd if=/dev/zero of=/dev/drbd0 count=1 oflag=direct")[0] != 0, "it writes without a quorum")
     hosts.in_sync(second, third)
+    hosts.demote(first)
+    first.node.link(True)
+    hosts.in_sync()
+
+
+@among("DLL LDD")
+def a_frozen_primary_goes_on_or_gives_way(hosts, kinds):
+    first, second, _ = hosts.begin(kinds, options="quorum majority; on-no-data-accessible suspend-io; "
+                                                  "on-suspended-primary-outdated force-secondary;")
+    hosts.load(first)
+    for is_replaced in (False, True):
+        wanted = written(first)
+        first.node.link(False)
+        hosts.wait(lambda: not first.status()["devices"][0]["quorum"], "it is frozen")
+        if is_replaced:
+            wanted = takes_over(hosts, second, wanted)
+        first.node.link(True)
+        hosts.good()
+    hosts.in_sync()
+    expect(first.status()["role"] == "Secondary" and second.read(2) == wanted, "the old Primary has won")
+
+
+@among("DLD LLD")
+def a_primary_without_a_disk_writes_to_both(hosts, kinds):
+    first, second, client = hosts.begin(kinds, has_client=True)
+    wanted = written(first)
+    first.adm("secondary")
+    takes_over(hosts, client, wanted)
+    hosts.in_sync()
+    first.adm("down")
+    wanted = written(client)
+    client.adm("secondary")
+    first.adm("up")
+    hosts.in_sync()
+    takes_over(hosts, first, wanted)
+
+
+@among("DLDL LDLD")
+def four_hosts_with_two_volumes_a_secret_and_checksums(hosts, kinds):
+    first, *others = hosts.create(kinds, volumes=2, disk="", net="cram-hmac-alg sha256; shared-secret test; csums-alg crc32c;")
+    first.adm("new-current-uuid --clear-bitmap")
+    for each in hosts.good():
+        each.run(f"dd if=/dev/zero of={each.disks[0]} bs=1M count={SIZE >> 20} conv=fsync,notrunc")
+    hosts.promote(first)
+    hosts.load(first)
+    wanted = written(first)
+    first.write(1, minor=1)
+    beside = first.read(1, minor=1)
+    first.node.link(False)
+    takes_over(hosts, others[0], wanted)
+    expect(others[0].read(1, minor=1) == beside, "the second volume lacks what was written")
     hosts.demote(first)
     first.node.link(True)
     hosts.in_sync()
@@ -145,7 +210,9 @@ def a_verify_finds_a_difference_and_invalidate_mends_it(hosts, kinds):
     hosts.wait(lambda: second.checksum() == first.checksum(), "it is mended")
     hosts.in_sync()
     first.adm("primary")
-    expect(first.try_run("drbdadm resize --size=32M r0")[0] != 0, "a resize is not refused")
+    answer = first.try_run("drbdadm resize --size=32M r0")[1]  # DRBD 9 ends with 0 though it was refused
+    expect("a resize is not possible" in answer or "refused: a resize" in hosts.log(second), "nobody says why not")
+    expect({each.status()["devices"][0]["size"] for each in hosts.sides} == {SIZE >> 10}, "a size has changed")
     first.write(3)
     hosts.in_sync()
 

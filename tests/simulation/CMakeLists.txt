@@ -17,7 +17,7 @@ foreach(subject IN ITEMS
         handlers handshake_commands in_kernel_peer integrity large_bitmap lasting_marks leaning_primary metadata_v09
         net_options operation oracle pace peer_settings read_lease received_writes recovery resize resize_faults
         resize_races resource_options resync_order split_brain split_options sync_end two_primaries volume_added
-        volume_removed mesh_fencing mesh_protocols mesh_quorum mesh_resync mesh_split_brain)
+        volume_removed mesh_fencing mesh_mixed mesh_protocols mesh_quorum mesh_resync mesh_split_brain)
   lockstep_test(simulation_${subject} SOURCES ${subject}_test.cpp DEPENDS kernel/replica
                 LIBRARIES simulation_world LABELS simulation)
 endforeach()
@@ -30,7 +30,7 @@ add_library(simulation_recorded_peer STATIC recorded_peer.cpp ../support/drbd_ca
             ../support/tcp_capture.cpp)
 target_include_directories(simulation_recorded_peer PRIVATE ${CMAKE_SOURCE_DIR}/tests)
 target_link_libraries(simulation_recorded_peer PUBLIC simulation_world fmt::fmt)
-foreach(subject IN ITEMS drbd_9_recordings numbered_recordings versions)
+foreach(subject IN ITEMS drbd_9_recordings mixed_recordings numbered_recordings versions)
   lockstep_test(simulation_${subject} SOURCES ${subject}_test.cpp DEPENDS kernel/replica
                 LIBRARIES simulation_recorded_peer LABELS simulation)
   lockstep_use_fixtures(simulation_${subject})
@@ -130,7 +130,10 @@ add_test(NAME simulation_mesh_histories COMMAND simulate --mesh --seed 1 --count
 add_test(NAME simulation_mesh_cluster COMMAND simulate --mesh --cluster --seed 1 --count 500)
 add_test(NAME simulation_mesh_varied COMMAND simulate --mesh --varied --seed 1 --count 1000)
 add_test(NAME simulation_mesh_dense COMMAND simulate --mesh --dense --seed 1 --count 500)
+add_test(NAME simulation_mixed_histories COMMAND simulate --mesh --mixed --seed 1 --count 1500)
+add_test(NAME simulation_mixed_varied COMMAND simulate --mesh --mixed --varied --dense --seed 1 --count 400)
 set_tests_properties(simulation_mesh_histories simulation_mesh_cluster simulation_mesh_varied simulation_mesh_dense
+                     simulation_mixed_histories simulation_mixed_varied
                      PROPERTIES LABELS simulation TIMEOUT 600)
 
 # Each rule undone in a copy of the code, and found out. It takes the longest, and so begins first.
@@ -142,6 +145,6 @@ set_tests_properties(simulation_sabotage PROPERTIES LABELS simulation TIMEOUT 60
 get_property(histories DIRECTORY PROPERTY TESTS)
 list(FILTER histories EXCLUDE REGEX "^simulation_(fresh|sabotage|once_failed|.*_recordings|versions)")
 lockstep_same_each_time(TESTS ${histories})
-lockstep_same_each_time(TESTS simulation_drbd_9_recordings simulation_numbered_recordings
+lockstep_same_each_time(TESTS simulation_drbd_9_recordings simulation_mixed_recordings simulation_numbered_recordings
                         READS ${CMAKE_BINARY_DIR}/fixtures/wire9)
 lockstep_same_each_time(TESTS simulation_once_failed READS ${CMAKE_CURRENT_SOURCE_DIR})

@@ -142,6 +142,17 @@ void a_write_that_was_under_way_waits_also_with_a_quorum(void**) {
     assert_true(it.write(0) == fate::waits);
 }
 
+void who_has_left_in_order_is_fenced_when_another_node_is_lost(void**) {
+    mesh_story it(fenced());
+    answers(it, 0, 7);
+    assert_true(it.await([&](const auto& done) { it.peer(2, 0).disconnect(false, done); }).ok);
+    assert_true(it.write(0) == fate::done);
+    assert_string_equal(calls(it, 0).c_str(), "");
+    it.between(0, 1).faults.cut = true;
+    assert_true(it.write(0) == fate::done);
+    assert_string_equal(calls(it, 0).c_str(), "fence-peer 1;fence-peer 1;");
+}
+
 } // namespace
 
 int main() {
@@ -156,6 +167,7 @@ int main() {
         cmocka_unit_test(who_leaves_in_peace_is_outdated_and_not_fenced),
         cmocka_unit_test(a_primary_without_quorum_fences_nobody),
         cmocka_unit_test(a_write_that_was_under_way_waits_also_with_a_quorum),
+        cmocka_unit_test(who_has_left_in_order_is_fenced_when_another_node_is_lost),
     };
     return cmocka_run_group_tests_name("simulation_mesh_fencing", tests, nullptr, nullptr);
 }

@@ -135,7 +135,7 @@ void without_quorum_a_split_brain_waits_for_the_administrator(void**) {
     assert_int_equal(it.received_kib(0), 4);
 }
 
-void an_in_kernel_peer_is_refused_and_the_others_go_on(void**) {
+void a_peer_with_drbd_8_4_is_refused_and_the_others_go_on(void**) {
     mesh_story it;
     it.between(0, 2).dialect.marked = false;
     it.between(0, 2).break_connection();
@@ -143,7 +143,7 @@ void an_in_kernel_peer_is_refused_and_the_others_go_on(void**) {
     const auto keep = [&log](unsigned, std::string_view line) { log += line; };
     it.nodes[0]->on_log = it.nodes[2]->on_log = keep;
     assert_true(it.write(0) == fate::done);
-    assert_true(log.find("Run Lockstep on all hosts") != std::string::npos);
+    assert_true(log.find("in-kernel DRBD before 9.1.15") != std::string::npos);
     assert_true(it.peer(0, 2).state_of(0).connection < state::connection::connected);
     it.nodes[0]->on_log = it.nodes[2]->on_log = nullptr;
 }
@@ -188,7 +188,7 @@ int main() {
         cmocka_unit_test(an_outdated_primary_stands_alone_until_it_is_demoted),
         cmocka_unit_test(force_secondary_demotes_an_outdated_primary),
         cmocka_unit_test(without_quorum_a_split_brain_waits_for_the_administrator),
-        cmocka_unit_test(an_in_kernel_peer_is_refused_and_the_others_go_on),
+        cmocka_unit_test(a_peer_with_drbd_8_4_is_refused_and_the_others_go_on),
         cmocka_unit_test(the_last_node_is_forced_and_goes_on_without_quorum),
         cmocka_unit_test(who_has_left_stays_outdated_whatever_an_old_report_says),
     };

@@ -76,6 +76,21 @@ void a_disk_that_was_restored_from_a_copy_gets_everything(void**) {
     assert_int_equal(it.received_kib(2), it.nodes[0]->device_size(0) / 2);
 }
 
+void invalidate_mends_what_a_verify_has_found_and_no_marks_stay(void**) {
+    mesh_settings given;
+    given.each.net.verify_alg = "crc32c";
+    mesh_story it(given);
+    assert_true(it.write(0) == fate::done);
+    it.demote(0);
+    it.calm_down();
+    it.nodes[2]->data_disk(0).write_now(0, std::vector<std::byte>(4096));
+    assert_true(it.await([&](const auto& done) { it.peer(1, 2).verify(0, 0, 256, done); }).ok);
+    it.calm_down();
+    assert_false(it.is_in_sync());
+    assert_true(it.await([&](const auto& done) { it.engine(2).invalidate(0, done); }).ok);
+    it.all_equal();
+}
+
 void a_new_disk_gets_everything(void**) {
     mesh_story it;
     assert_true(it.write(0) == fate::done);
@@ -131,6 +146,7 @@ int main() {
         cmocka_unit_test(
             a_node_that_was_away_for_longer_than_the_history_gets_only_what_has_changed),
         cmocka_unit_test(a_disk_that_was_restored_from_a_copy_gets_everything),
+        cmocka_unit_test(invalidate_mends_what_a_verify_has_found_and_no_marks_stay),
         cmocka_unit_test(a_new_disk_gets_everything),
         cmocka_unit_test(all_grow_to_what_the_smallest_disk_allows),
         cmocka_unit_test(a_node_that_is_back_before_the_peer_ack_gets_the_write_that_it_has_missed),

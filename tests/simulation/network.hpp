@@ -78,6 +78,7 @@ public:
 
 protected:
     node* of_side(unsigned side) const { return nodes_[side]; }
+    replica::peer_id peer_of_side(unsigned side) const { return ids_[side]; }
 
 private:
     struct stream {

@@ -27,20 +27,6 @@ recording led_by(const std::string& who) {
     return *packets;
 }
 
-// What the engine has been heard to say is from nobody.
-template <class X>
-std::vector<X> all_of(const recording& said, command code, std::uint32_t from = 0) {
-    std::vector<X> found;
-    for (const auto& each : said) {
-        if (each.head.code == code && each.from == from) {
-            const const_byte_span payload = each.payload;
-            found.push_back(*wire::decode<X>(
-                code, wire::carries_data(code) ? payload.first(24) : payload, each.rules));
-        }
-    }
-    return found;
-}
-
 node_settings as_recorded() {
     node_settings settings;
     settings.device_sectors = 320 << 11;

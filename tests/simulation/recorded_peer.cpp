@@ -64,7 +64,18 @@ std::optional<command> recorded_peer::waits_for() const {
     return std::nullopt;
 }
 
-void recorded_peer::open(unsigned) {
+void recorded_peer::keep_order_with(recorded_peer& other) {
+    beside_ = &other;
+    other.beside_ = this;
+}
+
+bool recorded_peer::has_turn() const {
+    return beside_ == nullptr || beside_->is_over() ||
+           said_[next_].seconds <= beside_->said_[beside_->next_].seconds;
+}
+
+void recorded_peer::open(unsigned side) {
+    side_ = side;
     is_open_ = true;
     events_.after(pace, [this, life = ++life_] {
         if (life == life_) {
@@ -78,7 +89,7 @@ void recorded_peer::start() {
     directions_ = {};
     of(channel::meta).from_engine.restart(wire::socket_kind::meta);
     of(channel::meta).from_engine.set_rules(said_.back().rules);
-    of_side(0)->link_established(true);
+    of_side(side_)->link_established(true, peer_of_side(side_));
     go_on();
 }
 
@@ -89,7 +100,7 @@ void recorded_peer::close(unsigned) {
 
 void recorded_peer::hang_up() {
     close(0);
-    of_side(0)->link_lost(channel::data, 0);
+    of_side(side_)->link_lost(channel::data, 0, peer_of_side(side_));
 }
 
 void recorded_peer::crash(unsigned side, bool) {
@@ -105,7 +116,9 @@ void recorded_peer::go_on() {
         events_.after(pace, [this] {
             step_due_ = false;
             if (is_open_ && !waits_for()) {
-                say_next();
+                if (has_turn()) {
+                    say_next();
+                }
                 go_on();
             }
         });
@@ -133,7 +146,7 @@ void recorded_peer::deliver(channel which) {
     auto& arriving = of(which).arriving;
     const unsigned life = life_;
     while (is_open_ && life == life_ && !arriving.empty()) {
-        const std::size_t taken = of_side(0)->receive(which, arriving);
+        const std::size_t taken = of_side(side_)->receive(which, arriving, peer_of_side(side_));
         if (life != life_ || taken == 0) {
             return;
         }
@@ -158,14 +171,14 @@ void recorded_peer::want_send(unsigned, channel which) {
 
 void recorded_peer::pump(channel which) {
     std::array<replica::output_segment, 16> segments;
-    const std::size_t count = of_side(0)->peer().gather(which, segments);
+    const std::size_t count = of_side(side_)->peer(peer_of_side(side_)).gather(which, segments);
     std::vector<std::byte> bytes;
     for (std::size_t index = 0; index < count; ++index) {
         bytes.insert(bytes.end(), segments[index].bytes,
                      segments[index].bytes + segments[index].size);
     }
     if (!bytes.empty()) {
-        of_side(0)->sent(which, bytes.size());
+        of_side(side_)->sent(which, bytes.size(), peer_of_side(side_));
         want_send(0, which);
         hear(which, bytes);
         go_on();

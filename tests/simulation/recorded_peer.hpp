@@ -9,12 +9,27 @@
 #include <optional>
 #include <vector>
 
+#include "kernel/wire/payloads.hpp"
 #include "network.hpp"
 #include "support/drbd_capture.hpp"
 
 namespace lockstep::simulation {
 
 using recording = std::vector<support::drbd_packet>;
+
+// What the engine has been heard to say is from nobody.
+template <class X>
+std::vector<X> all_of(const recording& said, wire::command code, std::uint32_t from = 0) {
+    std::vector<X> found;
+    for (const auto& each : said) {
+        if (each.head.code == code && each.from == from) {
+            const const_byte_span payload = each.payload;
+            found.push_back(*wire::decode<X>(
+                code, wire::carries_data(code) ? payload.first(24) : payload, each.rules));
+        }
+    }
+    return found;
+}
 
 class recorded_peer final : public network {
 public:
@@ -32,6 +47,8 @@ public:
     std::optional<wire::command> waits_for() const;
 
     void hang_up();
+    // Two connections of one node that were recorded together.
+    void keep_order_with(recorded_peer& other);
 
     void open(unsigned side) override;
     void close(unsigned side) override;
@@ -49,6 +66,7 @@ private:
     void start();
     void go_on();
     void say_next();
+    bool has_turn() const;
     void pump(channel which);
     void hear(channel which, const_byte_span bytes);
     void hear_packet(channel which, const wire::packet_stream& packets);
@@ -59,6 +77,8 @@ private:
     const recording said_;
     const std::uint32_t speaker_;
     std::size_t next_ = 0;
+    recorded_peer* beside_ = nullptr;
+    unsigned side_ = 0; // of the engine
     bool is_open_ = false;
     unsigned life_ = 0; // of the connection: events of an older one do nothing
     bool step_due_ = false;

@@ -180,6 +180,8 @@ auto with_payload_type(wire::command code, Visitor&& visit) {
         return visit(payload_type<wire::dagtag>{});
     case wire::command::peer_dagtag:
         return visit(payload_type<wire::peer_dagtag>{});
+    case wire::command::peers_in_sync:
+        return visit(payload_type<wire::peers_in_sync>{});
     case wire::command::peer_ack:
         return visit(payload_type<wire::peer_ack>{});
     case wire::command::confirm_stable:
@@ -191,7 +193,7 @@ auto with_payload_type(wire::command code, Visitor&& visit) {
     case become_sync_source:
     case write_same:
     case enable_replication:
-    case peers_in_sync:
+
         return visit(payload_type<unused_payload>{});
     case unplug_remote:
     case disconnect:

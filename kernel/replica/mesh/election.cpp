@@ -5,7 +5,6 @@
 #include "kernel/replica/mesh/peer_fencing.hpp"
 #include "kernel/replica/mesh/standing.hpp"
 #include "kernel/replica/mesh/terms.hpp"
-#include "kernel/replica/mixed/links.hpp"
 #include "kernel/replica/mixed/mixed.hpp"
 
 namespace lockstep::replica::mesh {
@@ -75,6 +74,11 @@ void promote(machinery& all, bool force, on_outcome done) {
             force_disks(all);
         }
         finish_when_stored(all, std::move(done));
+        return;
+    }
+    if (all.is_mixed() &&
+        any_volume(all, [](const volume& each) { return each.disk == nullptr; })) {
+        done(mixed::not_with_drbd_9("a Primary without a disk", "promote a host that has one"));
         return;
     }
     if (!all.mesh->candidacy) {
@@ -237,10 +241,8 @@ void supersede(machinery& all) {
     for (auto& [number, each] : all.volumes) {
         each->mesh.office = {};
     }
-    for (peer* each : all.peers) {
-        if (all.is_mixed()) {
-            mixed::connect_anew(*each, "this Primary has older data");
-        }
+    if (all.is_mixed()) {
+        mixed::leave_peers(all);
     }
     if (all.resource_options.on_suspended_primary_outdated ==
         options::on_outdated_primary::force_secondary) {

@@ -109,6 +109,7 @@ static void close(peer& to, connection why) {
                 distrust_report(*other);
             }
         }
+        update_records(*each); // a detach may follow at once
         if (each->has_disk()) {
             each->disk->store_bitmap([](bool) {});
         }

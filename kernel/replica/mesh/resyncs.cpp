@@ -73,6 +73,13 @@ void choose_source(volume& target) {
             best = &there;
         }
     });
+    // What a verify has found is forgotten only by a resync between those two.
+    each_neighbour(target, [&](peer_volume& there, const report& said) {
+        if (best != nullptr && there.mesh.has_differences && can_be_source(there) &&
+            !is_ahead(*best->mesh.heard, said)) {
+            best = &there;
+        }
+    });
     if (best != nullptr) {
         best->mesh.run = random_id(*target.owner);
         set_replication(*best, connection::starting_sync_t);

@@ -16,6 +16,9 @@ constexpr int code_invalid = 162;
 
 constexpr std::string_view client_has_disk =
     "the peer has a disk, and is configured without one here. Correct that, then: drbdadm adjust.";
+constexpr std::string_view primary_is_superseded =
+    "this Primary has older data. Stop what uses the device, then: drbdadm secondary --force; "
+    "drbdadm connect.";
 constexpr std::string_view unrelated_data =
     "Unrelated data. Where they are to be overwritten: drbdadm down, create-md, up; on the others: "
     "drbdadm connect.";

@@ -69,10 +69,7 @@ static void yield_to_newer_data(volume& target, bool can_outvote) {
             supersede(all);
         }
         if (all.mesh->is_superseded && !stays) {
-            part(there.peer,
-                 "this Primary has older data. Stop what uses the device, then: drbdadm secondary "
-                 "--force; drbdadm connect.",
-                 parting::superseded);
+            part(there.peer, primary_is_superseded, parting::superseded);
         }
     });
 }

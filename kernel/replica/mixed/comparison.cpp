@@ -75,10 +75,10 @@ plan after_split(const peer_volume& there, const report& said) {
     }
     const bool counts_here = target.mesh.has_quorum && is_good(target);
     const bool counts_there = facts_of(there).has_quorum && is_good(said);
-    if (quorum_is_exclusive(target) && !(counts_here && counts_there)) {
+    if (quorum_is_exclusive(target)) {
         return counts_here != counts_there
                    ? plan{source_if(counts_here)}
-                   : waits("their data have diverged, and neither has a quorum. Start the other "
+                   : waits("their data have diverged, and no quorum decides. Start the other "
                            "hosts; or where changes are to be lost: drbdadm disconnect; drbdadm "
                            "connect --discard-my-data");
     }
@@ -99,10 +99,7 @@ plan by_generations(const peer_volume& there, const report& said) {
     if (found == kinship::diverged || found == kinship::unrelated) {
         return after_split(there, said);
     }
-    // DRBD 9 obeys that even against older data.
-    if (!is_lockstep(there) && says(there, uuid_flag::discard_my_data) && is_good(target)) {
-        return {sync_role::source};
-    }
+
     if (found != kinship::same) {
         return {source_if(found == kinship::newer)};
     }
@@ -253,6 +250,12 @@ plan make_plan(const peer_volume& there) {
                            : unless_held_here(there, {sync_role::source});
     }
     const plan made = by_generations(there, said);
+    // DRBD 9 would turn the resync round.
+    if (made.sync == sync_role::target && !is_lockstep(there) &&
+        says(there, uuid_flag::discard_my_data)) {
+        return waits("the peer has --discard-my-data, but its data count. There: drbdadm "
+                     "disconnect; drbdadm connect");
+    }
     const std::string_view why = obstacle_there(there, said, made.sync);
     return made.held == obstacle::none && !why.empty() ? waits(why, made.sync)
                                                        : unless_held_here(there, made);

@@ -87,6 +87,9 @@ struct peer_facts {
     bool has_asked_to_part = false;
     std::optional<wire::peer_dagtag> dagtag; // it has lost that Primary
     bool was_told_dagtag = false;
+    // In the stream of its writes: see busy_source.hpp.
+    std::uint64_t settled_through = 0;
+    std::uint64_t unlisted_through = 0;
 };
 
 // Outlasts a connection.
@@ -105,7 +108,8 @@ struct volume_facts {
 struct resource_facts {
     std::optional<mixed::transaction> transaction;
     instant proposes_from = 0;
-    // A link was lost, or a role given up: an empty transaction tells all nodes how they stand.
+    // The Primary has lost a link, or its role: an empty transaction tells all nodes how they
+    // stand.
     bool owes_round = false;
     instant leader_leaves_at = never; // it is demoted, and its last PEER_ACK may be on its way
     std::optional<wire::peer_dagtag> lost_primary; // how much of its writes we have

@@ -93,6 +93,7 @@ void speak(peer& other) {
     } else {
         facts_of(other.all).transaction->others =
             vote::retry; // it would vote only when it has heard us
+        facts_of(other).deadline = other.all.now() + time_for_last_words;
     }
     look_again(other.all);
 }
@@ -121,13 +122,12 @@ std::optional<vote> judge(peer& other, const transaction& open) {
         return facts_of(*held).plan.held == obstacle::waits ? vote::retry : vote::no;
     }
     const bool is_put_off = open.others == vote::no && other.handshake.peer_is_lockstep();
-    // The Primary knows first whom it has lost.
-    const bool lacks_primary =
-        is_initiator(other) &&
-        (open.sum.third & (bit_of(other) | mask_of(other.node_ids->own))) != 0 &&
-        other.any_volume([](const peer_volume& each) {
-            return each.own.has_disk() && has_disk(report_of(each));
-        });
+    // The Primary knows first whom it has lost. One that is stuck does not say.
+    const bool lacks_primary = is_initiator(other) && other.all.mesh->leader != nullptr &&
+                               (open.sum.third == 0 || (open.sum.third & bit_of(other)) != 0) &&
+                               other.any_volume([](const peer_volume& each) {
+                                   return each.own.has_disk() && has_disk(report_of(each));
+                               });
     return is_put_off || lacks_primary || std::popcount(open.sum.primaries) > 1 ||
                    other.any_volume(has_changed)
                ? vote::retry
@@ -146,6 +146,7 @@ void establish(peer_volume& there) {
     mesh::set_state(there, next);
     known.is_even = known.plan.sync == sync_role::none && is_good(there.own) && is_good(said) &&
                     !known.has_missed_write;
+    there.mesh.has_differences &= !known.is_even; // DRBD 9 forgets them, too
 }
 
 void commit(peer& other) {
@@ -177,7 +178,8 @@ void learn_from_plan(peer_volume& there) {
     }
     const report said = report_of(there);
     if (const std::uint64_t size = common_size(target, said);
-        has_disk(said) && size <= target.mesh.capacity_sectors && !is_syncing(target)) {
+        has_disk(said) && size != 0 && size <= target.mesh.capacity_sectors &&
+        !is_syncing(target)) {
         mesh::has_size(target, size);
     }
     const std::uint64_t own = target.mesh.lineage[0];
@@ -262,6 +264,7 @@ void drive_meeting(peer& other) {
         if (known.stage == stage::compares && !has_heard_all(other)) {
             put_off(other, "the peer does not tell of all volumes. Give both the same");
         }
+        ended(other, vote::retry);
         mesh::drop_link(other, connection::unconnected, {});
     } else if (known.stage == stage::greeted && is_initiator(other) && is_stored(all) &&
                may_propose(all)) {

@@ -141,7 +141,8 @@ void look(machinery& all) {
 
 void link_ends(peer& other) {
     machinery& all = other.all;
-    facts_of(all).owes_round |= other.is_connected();
+    facts_of(all).owes_round |=
+        other.is_connected() && (is_primary(all) || all.mesh->leader == &other);
     if (all.mesh->leader == &other) {
         lose_leader(all);
     }
@@ -154,6 +155,15 @@ void disk_attached(volume& target) {
         connect_anew(*each, "a disk was attached");
     }
     hasten_attempts(*target.owner);
+}
+
+void leave_peers(machinery& all) {
+    const bool returns = all.resource_options.on_suspended_primary_outdated ==
+                         options::on_outdated_primary::force_secondary;
+    for (peer* each : all.peers) {
+        returns ? connect_anew(*each, "this Primary has older data")
+                : mesh::stand_alone(*each, mesh::primary_is_superseded, parting::superseded);
+    }
 }
 
 void finish_demotion(machinery& all, on_outcome done) {

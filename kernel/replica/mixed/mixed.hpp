@@ -26,6 +26,8 @@ void look(machinery& all);
 // Before anything of the connection is forgotten.
 void link_ends(peer& other);
 void disk_attached(volume& target);
+// Of a Primary that has met newer data: they are free to follow another.
+void leave_peers(machinery& all);
 // Ends the command when the other nodes know.
 void finish_demotion(machinery& all, on_outcome done);
 

@@ -42,9 +42,7 @@ verdict judge_volume(const volume& target, bool force) {
     if (sees_primary(target)) {
         return verdict::two_primaries;
     }
-    if (!target.has_disk()) {
-        return verdict::no_local_disk;
-    }
+
     if (!is_good(target)) {
         return verdict::no_up_to_date_disk;
     }
@@ -70,9 +68,7 @@ verdict judge_candidacy(machinery& all) {
 
 // The survivors of a Primary may have to notice that, connect anew, and be made equal.
 instant patience_for(machinery& all, verdict obstacle) {
-    if (obstacle == verdict::no_local_disk) {
-        return 0;
-    }
+
     const bool may_pass =
         obstacle == verdict::in_transient_state || expects_peer(all) ||
         (obstacle == verdict::no_quorum && facts_of(all).lost_primary) ||

@@ -10,6 +10,8 @@ namespace lockstep::replica::mixed {
 namespace {
 
 constexpr instant twopc_timeout = seconds(30); // DRBD's default
+// Of an empty one, for which nobody has to ask a disk. It holds up all others.
+constexpr instant time_for_votes = seconds(5);
 
 node_mask connected_nodes(const machinery& all) {
     node_mask nodes = mask_of(*all.node_id);
@@ -185,7 +187,8 @@ void drive_transaction(machinery& all) {
     if (!open) {
         return;
     }
-    if (has_come(all, open->since + twopc_timeout)) {
+    const bool can_be_repeated = open->parent == nullptr && open->request.second == 0;
+    if (has_come(all, open->since + (can_be_repeated ? time_for_votes : twopc_timeout))) {
         all.log(log_level::warning, "a change that all nodes have to agree to has timed out");
         end_transaction(all, vote::retry, open->request);
         return;

@@ -105,6 +105,9 @@ void handshake::link_established(bool resolve_conflicts) {
 }
 
 void handshake::unexpected(command code) {
+    if (phase_ == phase::idle) {
+        return; // one of the two is about to take up the language of the other
+    }
     if (phase_ == phase::challenge) {
         // As in DRBD only who has the secret gives up. The other one waits for it to come again.
         peer_.disconnect_at_once(fmt::format(

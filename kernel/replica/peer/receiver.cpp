@@ -5,6 +5,7 @@
 #include "kernel/replica/mesh/follower.hpp"
 #include "kernel/replica/mesh/open_writes.hpp"
 #include "kernel/replica/mesh/reports.hpp"
+#include "kernel/replica/mixed/busy_source.hpp"
 #include "kernel/replica/mixed/hearing.hpp"
 
 namespace lockstep::replica {
@@ -109,7 +110,9 @@ void receiver::data_packet(wire::packet_stream& stream) {
         peer_.writes.write_received(*target, *fixed, size, std::move(data));
         break;
     case command::data_reply:
-        all_.reads.reply_received(*target, *fixed, size, data);
+        fixed->block_id == mixed::block_id_of_read&& all_.is_mixed()
+            ? peer_.resync.reply_received(*target, *fixed, size, std::move(data))
+            : all_.reads.reply_received(*target, *fixed, size, data);
         break;
     default:
         peer_.resync.reply_received(*target, *fixed, size, std::move(data));

@@ -25,6 +25,8 @@ void sent_writes::mark_out_of_sync(app_request& write) {
     volume& target = *write.target;
     half.lacks_it = true;
     half.settles_block = false;
+    peer_.of(target).mesh.mixed.is_even = false; // or the mark would be cleared again
+
     write.disk_was_lost = !target.has_disk();
     if (target.disk != nullptr && target.state.disk > disk::failed) {
         peer_.of(target).bits().set(write.sector, write.sectors());

@@ -42,11 +42,10 @@ wire::node_mask two_phase_commit::both() const {
 bool two_phase_commit::involves_third(wire::node_mask nodes) const {
     const wire::node_mask others = nodes & ~both();
     if (others != 0) {
-        all_.log(
-            log_level::error,
-            fmt::format("the peer replicates to node {} as well, and this engine takes part in "
-                        "a pair only: refused. Leave two hosts in its configuration.",
-                        std::countr_zero(others)));
+        all_.log(log_level::error,
+                 fmt::format("the peer replicates to node {} as well, which is not configured "
+                             "here: refused. Give all hosts the same configuration.",
+                             std::countr_zero(others)));
     }
     return others != 0;
 }

@@ -12,6 +12,7 @@ lockstep_test(state_handshake_walk_test LONG SOURCES handshake_walk_test.cpp mee
 lockstep_test(state_numbered_handshake_test LONG SOURCES numbered_handshake_test.cpp
               DEPENDS kernel/state)
 lockstep_test(state_lineage_test SOURCES lineage_test.cpp DEPENDS kernel/state)
+lockstep_test(state_presentation_test SOURCES presentation_test.cpp DEPENDS kernel/state)
 lockstep_test(state_sanitize_test SOURCES sanitize_test.cpp DEPENDS kernel/state)
 lockstep_test(state_transition_test SOURCES transition_test.cpp DEPENDS kernel/state)
 lockstep_test(state_transition_walk_test SOURCES transition_walk_test.cpp DEPENDS kernel/state)

@@ -1,0 +1,211 @@
+// A mesh in the language of DRBD 9, among nodes of our own.
+#include "mesh_story.hpp"
+
+using namespace lockstep;
+using namespace lockstep::simulation;
+
+namespace {
+
+mesh_settings mixed(unsigned disks = 3, unsigned clients = 0) {
+    mesh_settings given;
+    given.is_mixed = true;
+    given.disks = disks;
+    given.clients = clients;
+    return given;
+}
+
+replica::outcome resize(mesh_story& it) {
+    return it.await([&](const auto& done) {
+        it.engine(0).resize(0, it.nodes[0]->properties_now(0), {}, done);
+    });
+}
+
+bool says(const replica::outcome& end, std::string_view what) {
+    return !end.ok && end.text.find(what) != std::string::npos;
+}
+
+void leave(mesh_story& it, unsigned id) {
+    for (unsigned other = 0; other < it.size(); ++other) {
+        assert_true(other == id || it.await([&](const auto& done) {
+                                         it.peer(id, other).disconnect(false, done);
+                                     }).ok);
+    }
+}
+
+void the_survivor_that_is_ahead_gives_the_last_write_to_the_other(void**) {
+    for (const unsigned behind : {1U, 2U}) {
+        mesh_story it(mixed());
+        const auto before = it.received_kib(behind);
+        it.between(0, behind).faults.cut = true;
+        it.submit(0, 0, mesh_world::operation::write, 0, 8);
+        it.run_for(replica::milliseconds(100));
+        it.kill(0);
+        it.all_equal();
+        assert_int_equal(it.received_kib(behind) - before, 4);
+    }
+}
+
+void a_node_that_was_away_gets_what_it_lacks_once(void**) {
+    mesh_story it(mixed());
+    it.cut_off(2, true);
+    it.calm_down();
+    const auto before = it.received_kib(2);
+    assert_true(it.write(0, 3) == fate::done && it.write(0, 9) == fate::done);
+    it.demote(0);
+    it.cut_off(2, false);
+    it.all_equal();
+    assert_int_equal(it.received_kib(2) - before, 8);
+}
+
+void a_disk_that_was_restored_from_a_copy_gets_everything(void**) {
+    mesh_story it(mixed());
+    it.demote(0);
+    it.calm_down();
+    disk& device = it.nodes[2]->data_disk(0);
+    std::vector<std::byte> copy(device.sectors() * sector_bytes);
+    device.read_now(0, copy);
+    it.kill(1);
+    assert_true(it.promote(0).ok && it.write(0) == fate::done);
+    it.kill(2);
+    device.write_now(0, copy);
+    it.adjust(2);
+    it.all_equal();
+    assert_int_equal(it.received_kib(2), it.nodes[0]->device_size(0) / 2);
+}
+
+void through_a_node_without_a_disk_the_lost_one_learns_that_it_is_outdated(void**) {
+    mesh_story it(mixed(2, 1));
+    it.between(0, 1).faults.cut = true;
+    assert_true(it.write(0) == fate::done);
+    assert_true(it.nodes[1]->state().disk == state::disk::outdated);
+    it.kill(0);
+    assert_false(it.promote(1).ok);
+}
+
+void the_last_node_goes_on_when_the_others_have_left_in_order(void**) {
+    mesh_story it(mixed());
+    leave(it, 1);
+    leave(it, 2);
+    assert_true(it.write(0) == fate::done);
+    it.connect(1, 2);
+    it.connect(2, 1);
+    it.calm_down();
+    assert_false(it.promote(1).ok || it.promote(2).ok);
+}
+
+void a_primary_that_was_replaced_stands_alone(void**) {
+    mesh_story it(mixed());
+    it.cut_off(0, true);
+    assert_true(it.write(0) == fate::waits);
+    assert_true(it.promote(1).ok && it.write(1) == fate::done);
+    it.cut_off(0, false);
+    it.calm_down();
+    assert_true(it.peer(0, 1).state_of(0).connection == state::connection::standalone);
+    it.demote(0);
+    it.adjust(0);
+    it.calm_down();
+    it.all_equal();
+}
+
+void what_is_not_possible_is_refused_by_name(void**) {
+    mesh_story it(mixed(3, 1));
+    assert_true(says(resize(it), "a resize is not possible in a mesh with DRBD 9"));
+    assert_true(says(it.await([&](const auto& done) { it.engine(0).invalidate(0, done); }),
+                     "invalidate at the Primary"));
+    it.demote(0);
+    assert_true(says(it.promote(3), "a Primary without a disk"));
+    leave(it, 2);
+    it.settings.distant_protocol = options::protocol::a;
+    assert_true(says(it.connect(2, 0), "protocol A or B"));
+}
+
+void the_disks_remember_the_language_until_all_are_lockstep_and_at_rest(void**) {
+    for (const bool is_at_rest : {false, true}) {
+        mesh_story it(mixed());
+        it.settings.is_mixed = false;
+        assert_true(it.write(0) == fate::done);
+        if (is_at_rest) {
+            it.demote(0);
+        }
+        it.calm_down();
+        for (const auto& each : it.nodes) {
+            each->crash(true);
+        }
+        for (unsigned id = 0; id < it.size(); ++id) {
+            it.adjust(id);
+        }
+        it.calm_down();
+        it.all_equal();
+        assert_true(!is_at_rest ||
+                    it.received_kib(0) + it.received_kib(1) + it.received_kib(2) == 0);
+        assert_true(it.promote(0).ok);
+        it.calm_down();
+        assert_true(resize(it).ok == is_at_rest);
+    }
+}
+
+void a_plain_mesh_takes_up_the_language_when_it_has_no_primary(void**) {
+    mesh_story it;
+    it.kill(2);
+    mark_as_mixed(it.nodes[2]->metadata_at(0));
+    it.adjust(2);
+    it.calm_down();
+    assert_true(it.peer(0, 2).state_of(0).connection == state::connection::standalone);
+    assert_true(it.write(0) == fate::done);
+    it.demote(0);
+    it.adjust(0);
+    it.adjust(1);
+    it.calm_down();
+    it.all_equal();
+    assert_true(says(resize(it), "DRBD 9"));
+}
+
+void a_secondary_keeps_its_marks_for_one_that_has_not_noticed_the_loss_of_the_primary(void**) {
+    mesh_settings given = mixed();
+    given.each.resource.quorum = options::node_count::all; // so that no generation tells of it
+    given.each.net.ping_int_s = 10;
+    given.each.net.timeout_ds = 60;
+    mesh_story it(given);
+    assert_true(it.write(0) == fate::done);
+    it.between(0, 2).faults.cut = true;
+    it.submit(0, 0, mesh_world::operation::write, 0, 8);
+    it.peer(0, 2).check_peer([](const replica::outcome&) {});
+    it.run_for(replica::seconds(3));
+    it.kill(0);
+    it.run_for(replica::seconds(20));
+    it.all_equal();
+}
+
+void a_disk_that_has_crashed_is_synced_from_one_that_has_not(void**) {
+    for (const unsigned survivor : {1U, 2U}) {
+        mesh_story it(mixed());
+        const auto before = it.received_kib(survivor);
+        it.submit(0, 0, mesh_world::operation::write, 0, 8);
+        it.run_for(replica::milliseconds(20));
+        it.nodes[3 - survivor]->crash(false);
+        it.kill(0);
+        it.adjust(3 - survivor);
+        it.all_equal();
+        assert_int_equal(it.received_kib(survivor) - before, 4);
+    }
+}
+
+} // namespace
+
+int main() {
+    const CMUnitTest tests[] = {
+        cmocka_unit_test(the_survivor_that_is_ahead_gives_the_last_write_to_the_other),
+        cmocka_unit_test(a_node_that_was_away_gets_what_it_lacks_once),
+        cmocka_unit_test(a_disk_that_was_restored_from_a_copy_gets_everything),
+        cmocka_unit_test(through_a_node_without_a_disk_the_lost_one_learns_that_it_is_outdated),
+        cmocka_unit_test(the_last_node_goes_on_when_the_others_have_left_in_order),
+        cmocka_unit_test(a_primary_that_was_replaced_stands_alone),
+        cmocka_unit_test(what_is_not_possible_is_refused_by_name),
+        cmocka_unit_test(the_disks_remember_the_language_until_all_are_lockstep_and_at_rest),
+        cmocka_unit_test(a_plain_mesh_takes_up_the_language_when_it_has_no_primary),
+        cmocka_unit_test(
+            a_secondary_keeps_its_marks_for_one_that_has_not_noticed_the_loss_of_the_primary),
+        cmocka_unit_test(a_disk_that_has_crashed_is_synced_from_one_that_has_not),
+    };
+    return cmocka_run_group_tests_name("simulation_mesh_mixed", tests, nullptr, nullptr);
+}
