@@ -154,7 +154,7 @@ def a_primary_without_a_disk_writes_to_both(hosts, kinds):
 @among("DLDL LDLD")
 def four_hosts_with_two_volumes_a_secret_and_checksums(hosts, kinds):
     first, *others = hosts.create(kinds, volumes=2, disk="", net="cram-hmac-alg sha256; shared-secret test; csums-alg crc32c;")
-    first.adm("new-current-uuid --clear-bitmap")
+    first.run("drbdadm new-current-uuid --clear-bitmap r0/0 r0/1")
     for each in hosts.good():
         each.run(f"dd if=/dev/zero of={each.disks[0]} bs=1M count={SIZE >> 20} conv=fsync,notrunc")
     hosts.promote(first)

@@ -62,6 +62,9 @@ peer_volume* most_held(const peer& other) {
     return found;
 }
 
+bool is_replaced_primary(const peer_volume& there) {
+return facts_of(there).plan.sync == sync_role::source && primaries_there(there) == bit_of(there) && !facts_of(there).has_quorum; }
+
 // DRBD 9 changes its bitmap for what it is shown, even if the two do not connect.
 bool is_worth_presenting(const peer& other) {
     const peer_volume* const held = most_held(other);
@@ -69,8 +72,7 @@ bool is_worth_presenting(const peer& other) {
         facts_of(*held).plan.held != obstacle::waits) {
         return true;
     }
-    return facts_of(*held).plan.sync == sync_role::source &&
-           primaries_there(*held) == bit_of(other) && !facts_of(*held).has_quorum;
+    return is_replaced_primary(*held);
 }
 
 void speak(peer& other) {
@@ -115,8 +117,8 @@ std::optional<vote> judge(peer& other, const transaction& open) {
         other.each_volume([](peer_volume& each) { facts_of(each).plan = read_plan(each); });
     }
     if (const peer_volume* const held = most_held(other)) {
-        // Who has made the plan refuses; a RETRY would overrule that.
-        if (speaks_first(other)) {
+        // A RETRY would overrule the initiator, which may have to refuse, or to step down.
+if (speaks_first(other) || (!is_initiator(other) && is_replaced_primary(*held))) {
             return vote::no;
         }
         return facts_of(*held).plan.held == obstacle::waits ? vote::retry : vote::no;
