@@ -19,13 +19,14 @@ inline constexpr std::uint32_t numbered_version_max = 121;
 inline constexpr std::uint32_t version_unagreed = 80;
 
 namespace feature {
-inline constexpr std::uint32_t trim = 1;         // TRIM may be sent
-inline constexpr std::uint32_t thin_resync = 2;  // RS_THIN_REQ, RS_DEALLOCATED
-inline constexpr std::uint32_t write_same = 4;   // SIZES has queue limits; trims up to 128 MiB
-inline constexpr std::uint32_t write_zeroes = 8; // ZEROES may be sent
-inline constexpr std::uint32_t all = 15;         // of 8.4
-inline constexpr std::uint32_t twopc_v2 = 32;    // see twopc_request
-inline constexpr std::uint32_t skip_uuid = 64;   // a node without a disk hears of a skipped sync
+inline constexpr std::uint32_t trim = 1;           // TRIM may be sent
+inline constexpr std::uint32_t thin_resync = 2;    // RS_THIN_REQ, RS_DEALLOCATED
+inline constexpr std::uint32_t write_same = 4;     // SIZES has queue limits; trims up to 128 MiB
+inline constexpr std::uint32_t write_zeroes = 8;   // ZEROES may be sent
+inline constexpr std::uint32_t all = 15;           // of 8.4
+inline constexpr std::uint32_t resync_dagtag = 16; // not ours; it tells 9.2 from 9.1
+inline constexpr std::uint32_t twopc_v2 = 32;      // see twopc_request
+inline constexpr std::uint32_t skip_uuid = 64;     // a node without a disk hears of a skipped sync
 inline constexpr std::uint32_t numbered = all | twopc_v2 | skip_uuid;
 } // namespace feature
 
@@ -57,6 +58,8 @@ struct protocol {
     bool peer_is_drbd_9 = false;
     // Both are Lockstep nodes of a mesh: see mesh_payloads.hpp.
     bool is_mesh = false;
+    // DRBD 9.0 and 9.1 hold all writes in 128 MiB while a request of theirs in these is unanswered.
+    bool peer_locks_areas = false;
 
     bool operator==(const protocol&) const = default;
 

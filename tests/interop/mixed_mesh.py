@@ -122,7 +122,7 @@ def a_primary_that_is_cut_off_stops_and_the_others_go_on(hosts, kinds):
 @among("DLL LDD")
 def a_frozen_primary_goes_on_or_gives_way(hosts, kinds):
     first, second, _ = hosts.begin(kinds, options="quorum majority; on-no-data-accessible suspend-io; "
-                                                  "on-suspended-primary-outdated force-secondary;")
+                                                  "on-suspended-primary-outdated force-secondary;", net="rr-conflict retry-connect;")
     hosts.load(first)
     for is_replaced in (False, True):
         wanted = written(first)

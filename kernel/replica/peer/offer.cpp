@@ -96,6 +96,8 @@ std::optional<offer::agreement> offer::received(wire::connection_features theirs
                   "only pairs without quorum. Upgrade it, or leave two hosts and set quorum off.");
         return std::nullopt;
     }
+    agreed->peer_locks_areas = agreed->has_node_ids() && !made.lockstep &&
+                               (theirs.features & wire::feature::resync_dagtag) == 0;
     agreed->is_mesh = (rules & rule_is_mesh) != 0 && !agreed->has_node_ids();
     if ((agreed->has_node_ids() || (agreed->is_mesh && peer_.node_ids)) && !node_ids_fit(theirs)) {
         return std::nullopt;

@@ -115,6 +115,7 @@ private:
     void finished(peer_volume& target);
     void serve_request(peer_volume& target, const wire::digest_request& request, bool thin);
     void serve(peer_request& request);
+    bool cancel_if_locked_out(peer_request& request);
     void read_done(peer_request& request, int error);
     void answer_request(peer_request& request, int error);
     void serve_throttled(peer_volume& target);

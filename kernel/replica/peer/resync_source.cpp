@@ -79,7 +79,33 @@ void resync_runner::serve_throttled(peer_volume& target) {
     }
 }
 
+// The answer would stand behind a write that the peer holds until it has the answer. RS_CANCEL
+// takes the other channel.
+bool resync_runner::cancel_if_locked_out(peer_request& request) {
+    constexpr std::uint64_t area_sectors = (128 << 20) / 512;
+    const bool is_for_peer = request.what == peer_request::kind::resync_read ||
+                             request.what == peer_request::kind::verify_reply;
+    if (!peer_.link.rules.peer_locks_areas || !is_for_peer || !peer_.requests.current(request)) {
+        return false;
+    }
+    const auto& under_way = request.target->own.application_requests;
+    for (app_request* each = under_way.front(); each != nullptr; each = under_way.after(*each)) {
+        const bool is_open =
+            each->is_write() && (!each->completed || each->at[peer_.id].of != nullptr);
+        if (is_open && each->sector / area_sectors == request.sector / area_sectors) {
+            --request.target->counters.unacked;
+            peer_.requests.send_ack(request, command::rs_cancel);
+            peer_.requests.release(request);
+            return true;
+        }
+    }
+    return false;
+}
+
 void resync_runner::retry(peer_request& request) {
+    if (cancel_if_locked_out(request)) {
+        return;
+    }
     peer_volume& target = *request.target;
     if (request.what == peer_request::kind::resync_write) {
         admit_write(request);
@@ -140,6 +166,9 @@ void resync_runner::read_done(peer_request& request, int error) {
     if (error != 0 && from_disk) {
         all_.disks.io_error(target.own, disk_management::failed_operation::read, request.sector,
                             error);
+    }
+    if (error == 0 && cancel_if_locked_out(request)) {
+        return;
     }
     switch (request.what) {
     case peer_request::kind::checksum_read:
