@@ -51,6 +51,7 @@ def disk_of(side):
 @among(ALL)
 def each_host_is_primary_in_turn(hosts, kinds):
     sides = hosts.begin(kinds)
+    hosts.wait(lambda: not any(link["out-of-sync"] for each in sides for link in hosts.links(each, sides)), "no marks stay")
     for old, new in zip(sides, sides[1:] + sides[:1]):
         wanted = written(old)
         expect(new.try_run("drbdadm primary r0")[0] != 0, "there are two Primaries")

@@ -184,7 +184,7 @@ void end_candidacy(machinery& all, verdict found) {
     const candidacy ended = *std::exchange(own.candidacy, std::nullopt);
     if (found == verdict::success) {
         force_disks(all);
-        overrule_fencing(all);
+        ended.force ? overrule_fencing(all) : note_absent_are_fenced(all);
         for (peer* each : all.peers) {
             each->handshake.set_discard_my_data(false);
         }

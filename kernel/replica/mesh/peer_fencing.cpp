@@ -215,15 +215,22 @@ void drive_fencing(machinery& all) {
     }
 }
 
+// A connected peer that has not told of a volume may be waiting for its disk.
+void note_absent_are_fenced(machinery& all) {
+    for (peer* other : all.peers) {
+        other->each_volume([](peer_volume& each) {
+            each.mesh.must_be_fenced &=
+                each.peer.is_connected() &&
+                (each.mesh.heard ||
+                 each.own.mesh.bases.at(each.peer.node_ids->peer) != state::uuid_just_created);
+        });
+    }
+}
+
 void overrule_fencing(machinery& all) {
     for (peer* other : all.peers) {
-        // Its first report waits for its disk.
-        const bool is_silent =
-            other->is_connected() &&
-            !other->any_volume([](const peer_volume& each) { return each.mesh.heard.has_value(); });
-        other->each_volume([is_silent](peer_volume& each) {
-            each.mesh.must_be_fenced &= each.mesh.heard || is_silent;
-        });
+        other->each_volume(
+            [](peer_volume& each) { each.mesh.must_be_fenced &= each.mesh.heard.has_value(); });
     }
 }
 

@@ -18,6 +18,7 @@ options::fencing fencing_of(const peer& other);
 void begin_term(machinery& all);
 // Of a candidate that nothing else holds back. Empty while the handler has not answered.
 std::optional<state::verdict> fence_for_promotion(machinery& all);
+void note_absent_are_fenced(machinery& all);
 void drive_fencing(machinery& all);
 
 // The administrator says that all who are not here are out.

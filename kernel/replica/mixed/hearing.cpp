@@ -219,6 +219,8 @@ bool packet_received(peer& from, const wire::header& head, const_byte_span paylo
         return packet.for_volume(uuids_received);
     case command::current_uuid:
         return packet.for_volume(current_uuid_received);
+    case command::peers_in_sync:
+        return packet.for_volume(peers_in_sync_received);
     case command::out_of_sync:
         return packet.for_volume(out_of_sync_received);
     case command::state:

@@ -53,19 +53,22 @@ void propose_parting(peer& other) {
     machinery& all = other.all;
     auto wanted = state::state_change{}.with(connection::disconnecting);
     const bool outdates_peer = is_primary(all) && mesh::parting_outdates(other);
+    const bool outdates_self = all.mesh->leader == &other && mesh::leaves_outdated(all);
     if (outdates_peer) {
         wanted = wanted.with_peer(disk::outdated);
-    } else if (all.mesh->leader == &other && mesh::leaves_outdated(all)) {
+    } else if (outdates_self) {
         wanted = wanted.with(disk::outdated);
     }
     transaction made;
-    made.ended = [&other, outdates_peer](vote result) {
+    made.ended = [&other, outdates_peer, outdates_self](vote result) {
         if (result == vote::retry) {
             facts_of(other).has_asked_to_part = false;
             return;
         }
         if (result == vote::yes && outdates_peer) {
             other.each_volume(note_left_outdated);
+        } else if (result == vote::yes && outdates_self) {
+            outdate_disks(other.all);
         }
         // Our last word would be lost with a connection that we close.
         other.mesh.parts_at = other.all.now() + deciseconds(other.net.ping_timeout_ds);

@@ -231,4 +231,27 @@ void drive_resync(peer_volume& there) {
     }
 }
 
+void peers_in_sync_received(peer_volume& from, const wire::peers_in_sync& said) {
+    const volume& target = from.own;
+    if (said.sector >= target.size_sectors || !is_good(target)) {
+        return;
+    }
+    const std::uint64_t sectors =
+        std::min<std::uint64_t>(said.size_bytes / 512, target.size_sectors - said.sector);
+    node_mask equal = own_bit(target);
+    each_neighbour(target, [&](const peer_volume& there, const report&) {
+        const bool is_known = facts_of(there).is_even || is_sync_source(there.state.connection);
+        equal |= is_known && !there.bits().any_in(said.sector, sectors) ? bit_of(there) : 0;
+    });
+    if ((equal & bit_of(from)) == 0 || (equal & ~(said.nodes | bit_of(from))) == 0) {
+        return;
+    }
+    each_neighbour(target, [&](peer_volume& there, const report&) {
+        if ((equal & bit_of(there)) != 0 && !is_lockstep(there)) {
+            there.peer.link.send(channel::meta, there.number, command::peers_in_sync,
+                                 wire::peers_in_sync{said.sector, equal, said.size_bytes});
+        }
+    });
+}
+
 } // namespace lockstep::replica::mixed

@@ -20,5 +20,7 @@ void begin_resync(peer_volume& there, sync_role own);
 // What the peer's STATE says of it.
 void follow_resync(peer_volume& there, connection theirs);
 void drive_resync(peer_volume& there);
+// A target with DRBD 9 marks what it gets for all others, until its source says who has it, too.
+void peers_in_sync_received(peer_volume& from, const wire::peers_in_sync& said);
 
 } // namespace lockstep::replica::mixed
