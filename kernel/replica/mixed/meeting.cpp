@@ -63,7 +63,9 @@ peer_volume* most_held(const peer& other) {
 }
 
 bool is_replaced_primary(const peer_volume& there) {
-return facts_of(there).plan.sync == sync_role::source && primaries_there(there) == bit_of(there) && !facts_of(there).has_quorum; }
+    return facts_of(there).plan.sync == sync_role::source &&
+           primaries_there(there) == bit_of(there) && !facts_of(there).has_quorum;
+}
 
 // DRBD 9 changes its bitmap for what it is shown, even if the two do not connect.
 bool is_worth_presenting(const peer& other) {
@@ -118,7 +120,7 @@ std::optional<vote> judge(peer& other, const transaction& open) {
     }
     if (const peer_volume* const held = most_held(other)) {
         // A RETRY would overrule the initiator, which may have to refuse, or to step down.
-if (speaks_first(other) || (!is_initiator(other) && is_replaced_primary(*held))) {
+        if (speaks_first(other) || (!is_initiator(other) && is_replaced_primary(*held))) {
             return vote::no;
         }
         return facts_of(*held).plan.held == obstacle::waits ? vote::retry : vote::no;

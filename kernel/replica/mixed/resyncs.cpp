@@ -30,7 +30,7 @@ instant time_for_bitmaps(const volume& target) {
     return seconds(30 + target.size_sectors / sectors_per_second);
 }
 
-// A target is shown a generation that is not true before the two are connected.
+// At once, unlike DRBD 9: so a node with old data gets no quorum by this one.
 void adopt_generation(peer_volume& there) {
     volume& target = there.own;
     const report& said = *there.mesh.heard;

@@ -90,8 +90,7 @@ std::optional<offer::agreement> offer::received(wire::connection_features theirs
         peer_.disconnect_at_once(
             made.lockstep
                 ? "the peer's Lockstep is too old for this mesh, or has no node-id. Mend that, "
-                  "then here: drbdadm "
-                  "connect."
+                  "then here: drbdadm connect."
                 : "the peer is an in-kernel DRBD before 9.1.15 or 9.2.5, with which Lockstep makes "
                   "only pairs without quorum. Upgrade it, or leave two hosts and set quorum off.");
         return std::nullopt;

@@ -273,7 +273,6 @@ void online_verify::compared(peer_volume& target, std::uint64_t sector, std::uin
     if (!same) {
         ++target.run.out_of_sync_bits;
         target.mesh.has_differences = true;
-
         if (target.own.disk != nullptr) {
             target.bits().set(sector, size / 512);
         }

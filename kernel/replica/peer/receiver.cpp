@@ -110,9 +110,11 @@ void receiver::data_packet(wire::packet_stream& stream) {
         peer_.writes.write_received(*target, *fixed, size, std::move(data));
         break;
     case command::data_reply:
-        fixed->block_id == mixed::block_id_of_read&& all_.is_mixed()
-            ? peer_.resync.reply_received(*target, *fixed, size, std::move(data))
-            : all_.reads.reply_received(*target, *fixed, size, data);
+        if (all_.is_mixed() && fixed->block_id == mixed::block_id_of_read) {
+            peer_.resync.reply_received(*target, *fixed, size, std::move(data));
+        } else {
+            all_.reads.reply_received(*target, *fixed, size, data);
+        }
         break;
     default:
         peer_.resync.reply_received(*target, *fixed, size, std::move(data));
