@@ -137,7 +137,7 @@ void without_quorum_a_split_brain_waits_for_the_administrator(void**) {
 
 void a_peer_with_drbd_8_4_is_refused_and_the_others_go_on(void**) {
     mesh_story it;
-    it.between(0, 2).dialect.marked = false;
+    it.between(0, 2).dialect = {101, 15, false};
     it.between(0, 2).break_connection();
     std::string log;
     const auto keep = [&log](unsigned, std::string_view line) { log += line; };
