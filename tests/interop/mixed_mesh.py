@@ -250,7 +250,7 @@ def a_split_brain_stays_until_one_side_discards(hosts, kinds):
 
 
 @among("DDL LDL")
-def the_first_sync_is_skipped_and_the_activity_log_overflows(hosts, kinds):
+def the_first_sync_is_skipped_and_more_extents_are_written_than_the_log_holds(hosts, kinds):
     first = hosts.create(kinds, disk="al-extents 67;")[0]
     first.run("drbdadm new-current-uuid --clear-bitmap r0/0")
     hosts.good()
@@ -312,12 +312,14 @@ def random_troubles_under_load(hosts, kinds):
 
 def scenarios():
     stage, lab_directory, modules, *pattern = sys.argv[1:]
+    wanted = [each for each in SCENARIOS if re.search("".join(pattern), each.__name__)]
+    expect(wanted, f"no scenario has {pattern} in its name")
     lab = Lab(lab_directory)
     lab.prepare()
     with Cluster("mixed", stage, environment=[f"LOCKSTEP_ENGINE_OPTIONS=--log={LOG}"]) as cluster:
         hosts = MixedHosts(cluster, lab, modules)
         try:
-            return 1 if run_scenarios([each for each in SCENARIOS if re.search("".join(pattern), each.__name__)], hosts) else 0
+            return 1 if run_scenarios(wanted, hosts) else 0
         finally:
             for each in list(hosts.running):
                 hosts.crash(each)

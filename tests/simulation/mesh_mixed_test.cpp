@@ -190,6 +190,26 @@ void a_disk_that_has_crashed_is_synced_from_one_that_has_not(void**) {
     }
 }
 
+void disks_that_differ_are_synced_also_where_the_language_cannot_be_taken_up(void**) {
+    mesh_story it(mixed());
+    assert_true(it.write(0) == fate::done);
+    it.cut_off(2, true);
+    it.submit(0, 0, mesh_world::operation::write, 0, 8, true);
+    it.run_for(replica::milliseconds(100));
+    it.kill(0);
+    it.cut_off(2, false);
+    it.settings.distant_protocol = options::protocol::a;
+    for (const unsigned id : {1U, 2U}) {
+        it.nodes[id]->crash(true);
+        it.nodes[id]->start();
+        assert_true(it.nodes[id]->add_peer(3 - id, it.between(1, 2)).ok);
+        assert_true(it.connect(id, 3 - id).ok);
+    }
+    it.adjust(1);
+    it.adjust(2);
+    it.all_equal();
+}
+
 } // namespace
 
 int main() {
@@ -206,6 +226,7 @@ int main() {
         cmocka_unit_test(
             a_secondary_keeps_its_marks_for_one_that_has_not_noticed_the_loss_of_the_primary),
         cmocka_unit_test(a_disk_that_has_crashed_is_synced_from_one_that_has_not),
+        cmocka_unit_test(disks_that_differ_are_synced_also_where_the_language_cannot_be_taken_up),
     };
     return cmocka_run_group_tests_name("simulation_mesh_mixed", tests, nullptr, nullptr);
 }

@@ -138,11 +138,11 @@ void load_records(volume& target) {
         stored.position >= state::position_trailing && state::is_trailing(stored.position);
     const std::uint64_t unknown =
         has_trailed ? state::position_trailing : state::position_in_motion;
-    own.position = state::position_at_attach(is_resized ? unknown : stored.position, traces,
-                                             target.owner->world.random_number());
-    if (stored.position == state::position_mixed) {
-        mixed::begin(*target.owner); // what stands against it is said when such a peer comes
-    }
+    // Such a disk has counted no writes, so by the plain rules it must be equal to no other.
+    const bool is_uncounted =
+        stored.position == state::position_mixed && !mixed::begin(*target.owner).ok;
+    own.position = state::position_at_attach(is_resized || is_uncounted ? unknown : stored.position,
+                                             traces, target.owner->world.random_number());
 }
 
 void take_over_from_pair(volume& target) {

@@ -44,7 +44,7 @@ void change_size(volume& target, std::uint64_t sectors, bool is_clean,
 outcome may_resize(const volume& target) {
     if (target.owner->is_mixed()) {
         return mixed::not_with_drbd_9(
-            "a resize", "run Lockstep on all hosts first: see replicas.md in the manual");
+            "a resize", "run Lockstep on all hosts first: see beside-drbd-9.md in the manual");
     }
     const office& ours = target.mesh.office;
     if (!target.has_disk() || !is_primary(*target.owner)) {

@@ -5,6 +5,7 @@
 #include "kernel/replica/mesh/resyncs.hpp"
 #include "kernel/replica/mesh/split_brain.hpp"
 #include "kernel/replica/mesh/voters.hpp"
+#include "kernel/replica/mixed/resyncs.hpp"
 #include "kernel/state/presentation.hpp"
 
 namespace lockstep::replica::mixed {
@@ -40,8 +41,7 @@ bool is_even_by_third(const peer_volume& there) {
 
 // Who has been restarted may have lost its cache; a Primary that has not has the most.
 bool has_better_claim(const peer_volume& there) {
-    const bool has_stayed =
-        says(there, uuid_flag::reconnect) && !says(there, uuid_flag::crashed_primary);
+    const bool has_stayed = has_kept_cache(there);
     if (has_stayed == there.own.crashed_primary) {
         return !has_stayed;
     }
@@ -229,13 +229,11 @@ std::string_view local_obstacle(const peer_volume& there, sync_role own) {
     if (own == sync_role::source) {
         return is_good(target) ? "" : "this node has to be synced first";
     }
-    const bool is_busy = any_neighbour(target, [](const peer_volume& other, const report&) {
-        return facts_of(other).run.has_value();
-    });
+
     if (is_primary(all)) {
         return "the peer has newer data than this Primary";
     }
-    return is_busy ? "another resync has to end first" : "";
+    return is_syncing(target) ? "another resync has to end first" : "";
 }
 
 plan make_plan(const peer_volume& there) {

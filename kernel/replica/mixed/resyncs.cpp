@@ -69,9 +69,8 @@ void prepare_target(peer_volume& there) {
 
 void finish_target(peer_volume& there) {
     volume& target = there.own;
-    const bool has_stayed =
-        says(there, uuid_flag::reconnect) && !says(there, uuid_flag::crashed_primary);
-    target.mesh.position = has_stayed ? state::position_origin : state::position_in_motion;
+    target.mesh.position =
+        has_kept_cache(there) ? state::position_origin : state::position_in_motion;
     mesh::set_disk(target, disk::up_to_date);
     end_resync(there, true);
     mesh::call_after_resync(there);

@@ -66,6 +66,11 @@ inline bool says(const peer_volume& there, std::uint64_t flag) {
     return facts_of(there).uuids && (facts_of(there).uuids->flags & flag) != 0;
 }
 
+// It has not crashed since it had its last write, and so has lost no cache.
+inline bool has_kept_cache(const peer_volume& there) {
+    return says(there, uuid_flag::reconnect) && !says(there, uuid_flag::crashed_primary);
+}
+
 // The Primary that this node is, or is connected to.
 inline node_mask primaries_here(const machinery& all) {
     if (is_primary(all)) {
