@@ -29,7 +29,7 @@ lockstep_room(kernel/replica
           mesh/split_brain.cpp
           mixed/comparison.cpp mixed/hearing.cpp mixed/links.cpp mixed/meeting.cpp mixed/mixed.cpp
           mixed/primary.cpp mixed/proposals.cpp mixed/resyncs.cpp mixed/secondary.cpp mixed/telling.cpp
-          mixed/transactions.cpp mixed/busy_source.cpp
+          mixed/transactions.cpp mesh/resize.cpp peer/early_requests.cpp peer/generation_probe.cpp
   DEPENDS kernel/base kernel/options kernel/format kernel/wire kernel/state
   LIBRARIES fmt::fmt
   PRIVATE OpenSSL::Crypto)

@@ -12,7 +12,7 @@
 #include "kernel/replica/mesh/disk_commands.hpp"
 #include "kernel/replica/mesh/election.hpp"
 #include "kernel/replica/mesh/mesh.hpp"
-#include "kernel/replica/mesh/sizes.hpp"
+#include "kernel/replica/mesh/resize.hpp"
 #include "kernel/replica/option_checks.hpp"
 #include "kernel/replica/promotion.hpp"
 #include "kernel/replica/recovery.hpp"

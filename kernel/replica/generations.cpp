@@ -194,6 +194,7 @@ void generations::store(volume& target, std::function<void(bool)> done) {
     target.disk->store_superblock([this, number, done = std::move(done)](bool stored) {
         if (volume* found = all_.find(number)) {
             --found->generation_stores;
+            found->retry_overlaps |= !found->peer_waiting_overlap.empty(); // a generation_probe
             if (stored && found->generation_stores == 0 && found->unstored.current != 0) {
                 if (state::identity(found->effective_generation) ==
                     state::identity(found->unstored.before.current)) {

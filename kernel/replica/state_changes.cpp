@@ -329,6 +329,7 @@ void state_changes::at_change(volume& target, const state::volume_state& before,
     }
     note_change(target, before, after);
     all_.generations.at_change(target, before, after);
+    target.at_peer.probe.at_change(before, after);
     all_.peer.resync.at_change(target.at_peer, before, after);
     all_.peer.verify.at_change(target.at_peer, before, after);
     if (all_.peer.is_numbered()) {

@@ -1,4 +1,4 @@
-// Who synchronises whom among nodes with numbers (versions 118 to 121): the table of DRBD 9, beside
+// Who synchronises whom among nodes with numbers (versions 118 to 122): the table of DRBD 9, beside
 // that of 8.4 in handshake.hpp. The other node goes by this table whatever we think of it. So where
 // it would forget marks we do not connect, but say something else of ourselves the next time.
 //

@@ -33,6 +33,14 @@ auto fields_of(in_step_notice& of) {
     return std::tie(of.roster);
 }
 
+auto fields_of(resize_request& of) {
+    return std::tie(of.id, of.size_sectors, of.is_order, of.assume_clean);
+}
+
+auto fields_of(resize_reply& of) {
+    return std::tie(of.id, of.capacity_sectors, of.has_succeeded);
+}
+
 template <class Field>
 void put_field(byte_writer& to, const Field& field) {
     if constexpr (std::is_same_v<Field, bool>) {
@@ -86,6 +94,14 @@ bool makes_sense(const roster& said) {
 
 bool makes_sense(const in_step_notice& said) {
     return said.roster != 0;
+}
+
+bool makes_sense(const resize_request& said) {
+    return said.size_sectors < sectors_max;
+}
+
+bool makes_sense(const resize_reply& said) {
+    return said.capacity_sectors < sectors_max;
 }
 
 template <class X>
@@ -154,6 +170,32 @@ void encode(byte_writer& to, const in_step_notice& value, const protocol&) {
 template <>
 result<in_step_notice> decode(command code, const_byte_span payload, const protocol& rules) {
     return take_fields<in_step_notice>(code, payload, rules);
+}
+
+std::size_t encoded_bytes(const resize_request&, const protocol& rules) {
+    return fixed_bytes(command::resize_request, rules);
+}
+
+void encode(byte_writer& to, const resize_request& value, const protocol&) {
+    put_fields(to, value);
+}
+
+template <>
+result<resize_request> decode(command code, const_byte_span payload, const protocol& rules) {
+    return take_fields<resize_request>(code, payload, rules);
+}
+
+std::size_t encoded_bytes(const resize_reply&, const protocol& rules) {
+    return fixed_bytes(command::resize_reply, rules);
+}
+
+void encode(byte_writer& to, const resize_reply& value, const protocol&) {
+    put_fields(to, value);
+}
+
+template <>
+result<resize_reply> decode(command code, const_byte_span payload, const protocol& rules) {
+    return take_fields<resize_reply>(code, payload, rules);
 }
 
 } // namespace lockstep::wire

@@ -73,6 +73,23 @@ struct in_step_notice {
     bool operator==(const in_step_notice&) const = default;
 };
 
+struct resize_request {
+    std::uint64_t id = 0;           // random
+    std::uint64_t size_sectors = 0; // 0: as large as the disks allow
+    bool is_order = false;          // to the Primary; else the receiver only measures its disk
+    bool assume_clean = false;
+
+    bool operator==(const resize_request&) const = default;
+};
+
+struct resize_reply {
+    std::uint64_t id = 0;
+    std::uint64_t capacity_sectors = 0;
+    bool has_succeeded = false;
+
+    bool operator==(const resize_reply&) const = default;
+};
+
 std::size_t encoded_bytes(const node_report& value, const protocol& rules);
 void encode(byte_writer& to, const node_report& value, const protocol& rules);
 template <>
@@ -92,5 +109,15 @@ std::size_t encoded_bytes(const in_step_notice& value, const protocol& rules);
 void encode(byte_writer& to, const in_step_notice& value, const protocol& rules);
 template <>
 result<in_step_notice> decode(command code, const_byte_span payload, const protocol& rules);
+
+std::size_t encoded_bytes(const resize_request& value, const protocol& rules);
+void encode(byte_writer& to, const resize_request& value, const protocol& rules);
+template <>
+result<resize_request> decode(command code, const_byte_span payload, const protocol& rules);
+
+std::size_t encoded_bytes(const resize_reply& value, const protocol& rules);
+void encode(byte_writer& to, const resize_reply& value, const protocol& rules);
+template <>
+result<resize_reply> decode(command code, const_byte_span payload, const protocol& rules);
 
 } // namespace lockstep::wire

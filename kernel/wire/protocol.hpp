@@ -13,21 +13,22 @@ inline constexpr std::uint32_t version_min = 86;
 inline constexpr std::uint32_t version_max = 101;
 // The language of DRBD 9, whose nodes have numbers. A peer that ends below it gets 101.
 inline constexpr std::uint32_t numbered_version_min = 118;
-inline constexpr std::uint32_t numbered_version_max = 121;
+inline constexpr std::uint32_t numbered_version_max = 122;
 
 // Before CONNECTION_FEATURES have crossed, packets have the form of the oldest version.
 inline constexpr std::uint32_t version_unagreed = 80;
 
 namespace feature {
-inline constexpr std::uint32_t trim = 1;           // TRIM may be sent
-inline constexpr std::uint32_t thin_resync = 2;    // RS_THIN_REQ, RS_DEALLOCATED
-inline constexpr std::uint32_t write_same = 4;     // SIZES has queue limits; trims up to 128 MiB
-inline constexpr std::uint32_t write_zeroes = 8;   // ZEROES may be sent
-inline constexpr std::uint32_t all = 15;           // of 8.4
-inline constexpr std::uint32_t resync_dagtag = 16; // not ours; it tells 9.2 from 9.1
-inline constexpr std::uint32_t twopc_v2 = 32;      // see twopc_request
-inline constexpr std::uint32_t skip_uuid = 64;     // a node without a disk hears of a skipped sync
-inline constexpr std::uint32_t numbered = all | twopc_v2 | skip_uuid;
+inline constexpr std::uint32_t trim = 1;         // TRIM may be sent
+inline constexpr std::uint32_t thin_resync = 2;  // RS_THIN_REQ, RS_DEALLOCATED
+inline constexpr std::uint32_t write_same = 4;   // SIZES has queue limits; trims up to 128 MiB
+inline constexpr std::uint32_t write_zeroes = 8; // ZEROES may be sent
+inline constexpr std::uint32_t all = 15;         // of 8.4
+inline constexpr std::uint32_t resync_dagtag =
+    16;                                        // a resync goes on beside writes: earlier_form.hpp
+inline constexpr std::uint32_t twopc_v2 = 32;  // see twopc_request
+inline constexpr std::uint32_t skip_uuid = 64; // a node without a disk hears of a skipped sync
+inline constexpr std::uint32_t numbered = all | resync_dagtag | twopc_v2 | skip_uuid;
 } // namespace feature
 
 enum class header_kind : std::uint8_t { h80, h95, h100 };
@@ -85,6 +86,9 @@ struct protocol {
     // With them come two-phase commits, UUIDS110 and peer acks; SYNC_UUID is gone.
     bool has_node_ids() const { return version >= numbered_version_min; }
     bool has_twopc_v2() const { return (features & feature::twopc_v2) != 0; }
+    bool has_resync_dagtag() const { return (features & feature::resync_dagtag) != 0; }
+    // RS_WRITE_ACK is for the resync alone; the application gets WRITE_ACK_IN_SYNC.
+    bool has_resync_ids() const { return version >= 122; }
 
     // The header that a packet with this payload length is sent with.
     header_kind header_for(std::uint32_t payload_bytes) const;

@@ -3,18 +3,21 @@
     mesh_tools_9_scenarios.py STAGE     prints TAP
 """
 
+import os
 import sys
 
 from corosync_nodes import Lines
-from mesh import Mesh, peer_devices
-from nodes import Cluster, main, run_scenarios
+from mesh import DISK, Mesh, peer_devices
+from nodes import Cluster, main, run, run_scenarios
 from pair import Pair, ended, same
 from tools_9_scenarios import install_drbdadm_9
+
+GLOBAL = "global { usage-count no; cmd-timeout-short 60; }\n"
 
 
 class MeshOf9(Mesh):
     def text(self, **options):
-        return "global { usage-count no; cmd-timeout-short 60; }\n" + super().text(**options)
+        return GLOBAL + super().text(**options)
 
 
 def drbdadm_9_makes_three_replicas_and_names_each_peer(it):
@@ -72,14 +75,14 @@ def file_of_linstor(it, node):
     def connection(other):
         ends = (f'host "{each.name}" address ipv4 {each.address}:7000; ' for each in (node, other))
         return f"connection {{ {''.join(ends)}}}\n"
-    return ('global { usage-count no; cmd-timeout-short 60; }\nresource "r0" {\n'
+    return ('resource "r0" {\n'
             "options { on-no-quorum io-error; quorum majority; }\n"
             'net { cram-hmac-alg sha1; shared-secret "word"; ping-timeout 100; }\n' + "".join(map(host, it.hosts))
             + "".join(connection(each) for each in it.hosts if each is not node) + "}\n")
 
 
 def the_calls_of_a_linstor_satellite_make_a_resource_without_a_sync(it):
-    """Read in linstor-server 1.34. Not its resize, which reads /sys/block/drbd0/size."""
+    """Read in linstor-server 1.34."""
     it.take_down(clients=[it.gamma])
     events = Lines(it.alpha.command("drbdsetup", "events2", "all"))
     events.wait(lambda line: line == "exists -")
@@ -87,7 +90,10 @@ def the_calls_of_a_linstor_satellite_make_a_resource_without_a_sync(it):
     for command in ("resource-options", "peer-device-options", "new-peer", "disk-options", "new-minor"):
         ended(it.alpha.try_run("drbdsetup", "xml-help", command), 0, f'<command name="{command}">')
     for node in it.hosts:
-        node.write("/etc/drbd.conf", file_of_linstor(it, node))
+        node.write("/etc/drbd.conf", GLOBAL + 'include "/tmp/*.res";\n')
+        for name in "/tmp/r0.res", "/tmp/r0.res_tmp":
+            node.write(name, file_of_linstor(it, node))
+        node.shell("drbdadm --config-to-test /tmp/r0.res_tmp --config-to-exclude /tmp/r0.res sh-nop")
     for node in it.disks():
         node.run("blkdiscard", "--zeroout", "--force", "/dev/sdb1")
         ended(node.try_run(*"drbdmeta 0 v09 /dev/sdb1 internal get-gi --node-id 0 --force".split()), 1)
@@ -107,6 +113,49 @@ def the_calls_of_a_linstor_satellite_make_a_resource_without_a_sync(it):
     same({line.split()[0] for line in events.all} - {"exists", "create", "change", "destroy"}, set())
 
 
+def a_linstor_satellite_resizes_whoever_is_primary(it):
+    def cat(node, path):
+        return node.try_run("sh", "-c", f"PATH=/usr/lib/drbd/linstor:$PATH; cat {path}")
+
+    def kib(node):
+        return int(cat(node, "/sys/block/drbd0/size").stdout) // 2
+
+    def resize(*options):
+        it.beta.shell("drbdsetup wait-connect-resource --wait-after-sb=yes --wfc-timeout=10 r0")
+        it.beta.run("drbdadm", "-vvv", *options, "resize", "r0/0")
+
+    def set_disks(size):
+        for node in it.disks():
+            image, loop = node.disks["sdb1"]
+            os.truncate(image, size)
+            run("losetup", "--set-capacity", loop)
+
+    it.fresh(clients=[it.gamma])
+    ended(cat(it.beta, "/sys/block/drbd7/size"), 1, "No such file")
+    same(cat(it.beta, "/etc/drbd.conf").stdout, it.text())
+    first = kib(it.beta)
+    try:
+        for mib, primary in enumerate((it.alpha, it.gamma), 1):
+            primary.run("drbdadm", "primary", "r0")
+            writer = it.writer(primary)
+            set_disks(DISK + (mib << 20))
+            resize()
+            same(kib(it.alpha), kib(it.beta))
+            writer.wait_for_more(20)
+            same(int(primary.run("blockdev", "--getsize64", "/dev/drbd0")) >> 10, kib(it.beta))
+            same(round((kib(it.beta) - first) / 1024), mib)
+            writer.end()
+            it.has_all(primary)
+            primary.run("drbdadm", "secondary", "r0")
+            it.all_equal()
+        resize("--", "--assume-clean", f"--size={first}K")
+        same(kib(it.alpha), first)
+        it.all_equal()
+    finally:
+        it.take_down()
+        set_disks(DISK)
+
+
 def run_all():
     with Cluster("mesh-9", sys.argv[1]) as cluster:
         mesh = MeshOf9.started(cluster)
@@ -116,6 +165,7 @@ def run_all():
             a_peer_without_a_disk_has_no_bitmap,
             a_pair_gets_a_third_host_under_a_writer,
             the_calls_of_a_linstor_satellite_make_a_resource_without_a_sync,
+            a_linstor_satellite_resizes_whoever_is_primary,
         ], mesh) else 0
 
 

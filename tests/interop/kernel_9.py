@@ -25,9 +25,10 @@ def never_parted(pair):
 
 
 @contextmanager
-def writing(side):
-    side.run("touch /tmp/go; (while [ -e /tmp/go ]; do dd if=/dev/urandom of=/dev/drbd0 bs=4k count=200 "
-             "oflag=direct || touch /tmp/failed; done; touch /tmp/done) </dev/null >/dev/null 2>&1 &")
+def writing(side, writers=1):
+    side.run(f"touch /tmp/go; (for part in $(seq 0 {writers - 1}); do while [ -e /tmp/go ]; do dd if=/dev/urandom of=/dev/drbd0 "
+             "bs=4k seek=$((part * 512)) count=200 oflag=direct || touch /tmp/failed; done & done; wait; touch /tmp/done) "
+             "</dev/null >/dev/null 2>&1 &")
     try:
         yield
     finally:
@@ -90,6 +91,37 @@ def what_was_written_alone_is_resynced(pair, one, other):
         pair.equal()
         expect(other.peer_device()["received"] < 1024, "more was synced than written")
     expect("BrokenPipe" not in pair.theirs.run("dmesg"), "a disconnect was not agreed on")
+
+
+def a_resync_ends_below_a_primary_that_never_pauses(pair, one, other):
+    pair.synced(one, disk="c-min-rate 0;")
+    one.adm("primary")
+    with writing(one, writers=4):
+        for commands in ("disconnect", "connect"), ("invalidate",):
+            other.adm(*commands)
+            for side in other, one:
+                side.wait_for("Established UpToDate/UpToDate")
+    pair.equal()
+
+
+def a_primary_that_is_synced_keeps_what_it_writes(pair, one, other):
+    pair.synced(one, disk="c-min-rate 0;")
+    one.adm("primary")
+    for _ in range(3):
+        one.adm("detach")
+        one.write(0, 4000)
+        # Parts of blocks, each once: neither the write itself nor a later one makes them equal.
+        one.run("(for part in 0 1 2 3; do dd if=/dev/urandom of=/dev/drbd0 bs=3k seek=$((part * 1300)) count=1300 "
+                "oflag=direct & done; wait; touch /tmp/done) </dev/null >/dev/null 2>&1 &")
+        one.adm("attach")
+        until(lambda: one.try_run("rm /tmp/done")[0] == 0, "the writers have ended", 60)
+        pair.equal()
+    one.adm("detach")
+    one.write(7)
+    one.adm("secondary", "disconnect", "connect")
+    one.wait_for("Established Diskless/UpToDate")
+    one.adm("primary", "attach")  # nothing was written in this connection
+    pair.equal()
 
 
 def either_is_invalidated(pair, one, other):
@@ -336,7 +368,8 @@ def a_module_without_the_old_versions_connects(pair, one, other):
 
 
 SCENARIOS = [first_sync_and_change_of_roles, first_sync_goes_on_where_it_was, writes_outgrow_the_activity_log,
-             what_was_written_alone_is_resynced, either_is_invalidated, what_verify_finds_is_mended,
+             what_was_written_alone_is_resynced, a_resync_ends_below_a_primary_that_never_pauses,
+             a_primary_that_is_synced_keeps_what_it_writes, either_is_invalidated, what_verify_finds_is_mended,
              verify_beside_a_writer_finds_nothing, the_device_grows, a_split_brain_waits_for_a_person,
              a_split_brain_is_solved_by_policy, disks_are_detached_and_attached,
              a_node_without_a_disk_connects_and_writes, fencing_outdates_the_secondary_that_is_left,

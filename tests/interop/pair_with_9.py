@@ -186,7 +186,7 @@ class PairWith9:
 
     def connections(self):
         """Since fresh()."""
-        return self.theirs.run("dmesg").count("Agreed network protocol version 121")
+        return self.theirs.run("dmesg").count("Agreed network protocol version 12")
 
     def logs(self):
         return "\n".join((self.theirs.try_run("dmesg | grep -v -e helper -e thread -e AL-updates | tail -n 30")[1],

@@ -125,7 +125,7 @@ void draw_congestion(random_source& random, history_settings& drawn) {
 void draw_numbered(random_source& random, history_settings& drawn) {
     drawn.node.v09_bitmaps = std::max(drawn.node.v09_bitmaps, 1U);
     drawn.node.node_id = static_cast<std::uint32_t>(random.below(format::peers_max));
-    drawn.dialect = {121, 0x7f, false};
+    drawn.dialect = {122, 0x7f, false};
     if (random.percent(25)) {
         drawn.dialect = {static_cast<std::uint32_t>(random.between(118, 121)), 0xf, false};
     }

@@ -67,6 +67,25 @@ void fua_without_a_disk_is_durable_on_the_peer_under_any_protocol(void**) {
     }
 }
 
+void beside_the_in_kernel_drbd_a_flush_waits_for_the_generation_of_the_peer(void**) {
+    leaning_primary it;
+    it.disconnect(it.a);
+    it.net.dialect.marked = false;
+    it.connect_both();
+    it.expect(it.wait_in_sync(), "connected");
+    it.write(it.a, 0, 64, 8);
+    it.run_for(second);
+    auto& peers_metadata = it.nodes[it.b]->metadata_disk(0);
+    peers_metadata.faults.hung = true;
+    it.nodes[it.a]->data_disk(0).faults.dead = true;
+    it.flush(it.a, 0);
+    it.run_for(second);
+    it.expect(!it.quiet(), "it waits");
+    peers_metadata.unhang();
+    it.wait_quiet();
+    assert_int_equal(it.writes_failed, 0);
+}
+
 // The same if the disk fails in that very write.
 void fua_that_the_own_disk_fails_is_durable_on_the_peer(void**) {
     for (const auto wanted : {protocol::a, protocol::b, protocol::c}) {
@@ -530,6 +549,7 @@ void a_completed_write_that_is_sent_again_gets_its_barrier(void**) {
 
 int main() {
     const CMUnitTest tests[] = {
+        cmocka_unit_test(beside_the_in_kernel_drbd_a_flush_waits_for_the_generation_of_the_peer),
         cmocka_unit_test(a_block_is_read_from_the_peer_until_our_disk_has_it_as_well),
         cmocka_unit_test(fua_without_a_disk_is_durable_on_the_peer_under_any_protocol),
         cmocka_unit_test(fua_that_the_own_disk_fails_is_durable_on_the_peer),

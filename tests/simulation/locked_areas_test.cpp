@@ -14,7 +14,7 @@ void beside_a_write_a_resync_request_is_cancelled_for_9_1_only(void**) {
         auto settings = simulation::small_pair();
         settings.node_id = 0;
         simulation::pair_story it(settings);
-        it.net.dialect = {121, features, false};
+        it.net.dialect = {features == 0x6f ? 121U : 122U, features, false};
         it.net.faults.cuts_anywhere = false;
         bool was_cancelled = false;
         it.net.tamper = [&was_cancelled](unsigned from, replica::channel which,

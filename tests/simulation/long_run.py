@@ -296,7 +296,7 @@ def main() -> int:
     parser.add_argument("--congested", action="store_true", help="on-congestion is pull-ahead or disconnect")
     parser.add_argument("--foreign", action="store_true",
                         help="each node takes the other for the in-kernel DRBD")
-    parser.add_argument("--numbered", action="store_true", help="for DRBD 9: protocol versions 118 to 121")
+    parser.add_argument("--numbered", action="store_true", help="for DRBD 9: protocol versions 118 to 122")
     parser.add_argument("--mesh", action="store_true", help="three to five replicas, with quorum")
     parser.add_argument("--varied", action="store_true", help="a mesh with fencing, or with protocol A or B")
     parser.add_argument("--mixed", action="store_true", help="a mesh in the language of DRBD 9")

@@ -44,6 +44,22 @@ void a_write_waits_for_the_answer_and_the_peer_is_unfenced_when_it_has_all(void*
     assert_string_equal(calls(it, 2).c_str(), "");
 }
 
+void beside_drbd_9_a_demotion_waits_for_unfence_peer(void**) {
+    mesh_settings given = fenced();
+    given.is_mixed = true;
+    mesh_story it(given);
+    answers(it, 0, 7);
+    it.kill(1);
+    it.nodes[0]->helper_answers["unfence-peer"] = {0, replica::seconds(20)};
+    it.adjust(1);
+    it.calm_down();
+    it.engine(0).secondary([](const auto&) {});
+    it.calm_down();
+    assert_true(it.peer(2, 0).state_of(0).peer_role == state::role::primary);
+    it.run_for(replica::seconds(20));
+    assert_true(it.promote(2).ok);
+}
+
 void each_exit_code_has_its_meaning(void**) {
     for (const int code : {0, 1, 3, 4, 5, 6, 7, 124}) {
         mesh_story it(fenced());
@@ -158,6 +174,7 @@ void who_has_left_in_order_is_fenced_when_another_node_is_lost(void**) {
 int main() {
     const CMUnitTest tests[] = {
         cmocka_unit_test(a_write_waits_for_the_answer_and_the_peer_is_unfenced_when_it_has_all),
+        cmocka_unit_test(beside_drbd_9_a_demotion_waits_for_unfence_peer),
         cmocka_unit_test(each_exit_code_has_its_meaning),
         cmocka_unit_test(resource_only_asks_and_does_not_wait),
         cmocka_unit_test(resume_io_and_force_overrule_the_handler),

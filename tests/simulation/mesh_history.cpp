@@ -446,8 +446,10 @@ private:
         for (auto& each : nodes) {
             each->grow_device(0, each->data_disk(0).sectors() + 128);
         }
-        for (const unsigned id : primaries()) {
-            engine(id).resize(0, nodes[id]->properties_now(0), {}, counted(id));
+        for (unsigned left = random.percent(20) ? 2 : 1; left > 0; --left) {
+            if (const unsigned id = any_node(); nodes[id]->alive()) {
+                engine(id).resize(0, nodes[id]->properties_now(0), {}, counted(id));
+            }
         }
     }
 

@@ -102,22 +102,6 @@ void a_new_disk_gets_everything(void**) {
     assert_int_equal(it.received_kib(2), it.nodes[0]->device_size(0) / 2);
 }
 
-void all_grow_to_what_the_smallest_disk_allows(void**) {
-    mesh_story it;
-    const auto before = it.nodes[0]->device_size(0);
-    for (unsigned id = 0; id < 3; ++id) {
-        it.nodes[id]->grow_device(0, it.settings.each.device_sectors + 1024 - id * 256);
-    }
-    assert_true(it.await([&](const auto& done) {
-                      it.engine(0).resize(0, it.nodes[0]->properties_now(0), {}, done);
-                  }).ok);
-    assert_true(it.write(0, before / 8) == fate::done);
-    it.all_equal();
-    for (const auto& each : it.nodes) {
-        assert_int_equal(each->device_size(0), before + 512);
-    }
-}
-
 void a_node_that_is_back_before_the_peer_ack_gets_the_write_that_it_has_missed(void**) {
     mesh_settings given;
     given.clients = 1;
@@ -148,7 +132,7 @@ int main() {
         cmocka_unit_test(a_disk_that_was_restored_from_a_copy_gets_everything),
         cmocka_unit_test(invalidate_mends_what_a_verify_has_found_and_no_marks_stay),
         cmocka_unit_test(a_new_disk_gets_everything),
-        cmocka_unit_test(all_grow_to_what_the_smallest_disk_allows),
+
         cmocka_unit_test(a_node_that_is_back_before_the_peer_ack_gets_the_write_that_it_has_missed),
     };
     return cmocka_run_group_tests_name("simulation_mesh_resync", tests, nullptr, nullptr);

@@ -153,6 +153,40 @@ void a_secondary_whose_activity_log_is_full_gets_its_peer_acks(void**) {
     it.check(it.peer.is_over() && it.peer.connections == 1, "all is said in one connection");
 }
 
+void in_version_122_it_is_synced_and_verifies(void**) {
+    replay it(led_by("drbd-122"), 2, 128);
+    it.check(it.run_until([&] { return it.peer.is_over(); }), "all is said");
+    it.run_for(second);
+    it.says_as_recorded<wire::digest_request>(command::ov_reply, 16);
+    it.check(it.log.find("Resync done") != std::string::npos, "it was synced");
+    it.check(it.log.find("Out of sync: start=40, size=8") != std::string::npos &&
+                 it.log.find("verify done: 1 block(s)") != std::string::npos,
+             "that block alone differs");
+    assert_int_equal(it.peer.connections, 1);
+}
+
+void a_request_that_has_overtaken_a_write_is_answered_behind_it(void**) {
+    for (const bool write_comes : {false, true}) {
+        recording said = led_by("drbd-122");
+        const auto code_of = [](const auto& each) { return each.head.code; };
+        const auto request = std::ranges::find(said, command::rs_dagtag_req, code_of);
+        const auto next_write = *std::ranges::find(request, said.end(), command::data, code_of);
+        store_big(&request->payload[24], load_big<std::uint64_t>(&request->payload[24]) + 8);
+        said.erase(request + 1, said.end());
+        if (write_comes) {
+            said.push_back(next_write);
+        }
+        replay it(said, 2, 128);
+        it.check(it.run_until([&] { return it.peer.is_over(); }), "all is said");
+        it.run_for(second);
+        const auto& heard = it.peer.heard;
+        const auto reply = std::ranges::find(heard, command::rs_data_reply, code_of);
+        assert_int_equal(reply != heard.end(), write_comes);
+        assert_int_equal(std::ranges::count(heard.begin(), reply, command::write_ack, code_of),
+                         write_comes ? 2 : 1);
+    }
+}
+
 void a_peer_that_has_a_third_node_is_refused(void**) {
     recording said = led_by("drbd");
     const auto first = std::ranges::find_if(
@@ -172,6 +206,8 @@ int main() {
         cmocka_unit_test(its_packets_are_read_and_written_byte_for_byte),
         cmocka_unit_test(drbd_9_connects_writes_without_its_disk_resizes_and_leaves),
         cmocka_unit_test(a_secondary_whose_activity_log_is_full_gets_its_peer_acks),
+        cmocka_unit_test(in_version_122_it_is_synced_and_verifies),
+        cmocka_unit_test(a_request_that_has_overtaken_a_write_is_answered_behind_it),
         cmocka_unit_test(a_peer_that_has_a_third_node_is_refused),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);

@@ -127,6 +127,12 @@ void recorded_peer::go_on() {
 
 void recorded_peer::say_next() {
     support::drbd_packet packet = said_[next_++];
+    // The engine may know a later version than the one that was recorded.
+    if (packet.head.code == command::connection_features && said_.back().rules.has_node_ids() &&
+        !said_.back().rules.has_resync_ids()) {
+        store_big(&packet.payload[4], said_.back().rules.features);
+        store_big(&packet.payload[8], said_.back().rules.version);
+    }
     if (adapt) {
         adapt(packet);
     }

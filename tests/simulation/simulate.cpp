@@ -131,7 +131,7 @@ int main(int argc, char** argv) try {
         ->excludes("--cluster");
     app.add_flag("--foreign", options.foreign, "each node takes the other for the in-kernel DRBD")
         ->excludes("--cluster");
-    app.add_flag("--numbered", options.numbered, "for DRBD 9: protocol versions 118 to 121")
+    app.add_flag("--numbered", options.numbered, "for DRBD 9: protocol versions 118 to 122")
         ->excludes("--cluster");
     app.add_flag("--v09", options.v09, "the metadata of a pair are of DRBD 9")
         ->excludes("--cluster");

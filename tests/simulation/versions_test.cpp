@@ -24,7 +24,7 @@ struct release {
 };
 
 const release releases[] = {
-    {"Lockstep", {86, 121, 0x6f, 1, 0}, 48},
+    {"Lockstep", {86, 122, 0x7f, 1, 0}, 48},
     {"Lockstep, from before it had version 121", {86, 101, 0xf}, 16},
     {"DRBD 8.3", {86, 96, 0}},
     {"DRBD 8.4", {86, 101, 0xf}},
@@ -32,6 +32,7 @@ const release releases[] = {
     {"DRBD 9.0.26", {86, 118, 0xf, 1, 0}},
     {"DRBD 9.1.7", {110, 121, 0xf, 1, 0}},
     {"DRBD 9.1.23", {86, 121, 0x6f, 1, 0}},
+    {"DRBD 9.2.2", {86, 121, 0x1f, 1, 0}},
     {"DRBD 9.2.12", {86, 122, 0x7f, 1, 0}},
     {"DRBD 9.3.3", {86, 124, 0x3ff, 1, 0}},
 };

@@ -15,6 +15,8 @@ struct payload_type {
 struct no_payload {};
 // BITMAP, COMPRESSED_BITMAP: see kernel/wire/bitmap_transfer.hpp.
 struct bitmap_payload {};
+// See kernel/wire/earlier_form.hpp.
+struct later_form {};
 // BECOME_SYNC_*, WSAME.
 struct unused_payload {};
 
@@ -75,16 +77,33 @@ inline constexpr wire::command all_commands[] = {
     wire::command::connection_features,
 };
 
-// What the versions 118 to 121 add.
+// What the versions 118 to 122 add.
 inline constexpr wire::command numbered_commands[] = {
-    wire::command::twopc_prepare,   wire::command::twopc_abort,
-    wire::command::dagtag,          wire::command::twopc_prepare_resize,
-    wire::command::peer_ack,        wire::command::peers_in_sync,
-    wire::command::uuids110,        wire::command::peer_dagtag,
-    wire::command::current_uuid,    wire::command::twopc_yes,
-    wire::command::twopc_no,        wire::command::twopc_commit,
-    wire::command::twopc_retry,     wire::command::confirm_stable,
-    wire::command::rs_cancel_ahead, wire::command::disconnect,
+    wire::command::twopc_prepare,
+    wire::command::twopc_abort,
+    wire::command::dagtag,
+    wire::command::twopc_prepare_resize,
+    wire::command::peer_ack,
+    wire::command::peers_in_sync,
+    wire::command::uuids110,
+    wire::command::peer_dagtag,
+    wire::command::current_uuid,
+    wire::command::twopc_yes,
+    wire::command::twopc_no,
+    wire::command::twopc_commit,
+    wire::command::twopc_retry,
+    wire::command::confirm_stable,
+    wire::command::rs_cancel_ahead,
+    wire::command::disconnect,
+    wire::command::rs_dagtag_req,
+    wire::command::rs_csum_dagtag_req,
+    wire::command::rs_thin_dagtag_req,
+    wire::command::ov_dagtag_req,
+    wire::command::ov_dagtag_reply,
+    wire::command::write_ack_in_sync,
+    wire::command::rs_neg_ack,
+    wire::command::ov_result_id,
+    wire::command::rs_deallocated_id,
 };
 
 // Calls visit(payload_type<X>{}) with the structure of a known command.
@@ -104,6 +123,10 @@ auto with_payload_type(wire::command code, Visitor&& visit) {
         return visit(payload_type<wire::roster>{});
     case in_step_notice:
         return visit(payload_type<wire::in_step_notice>{});
+    case resize_request:
+        return visit(payload_type<wire::resize_request>{});
+    case resize_reply:
+        return visit(payload_type<wire::resize_reply>{});
     case trim:
     case zeroes:
         return visit(payload_type<wire::discard>{});
@@ -186,6 +209,16 @@ auto with_payload_type(wire::command code, Visitor&& visit) {
         return visit(payload_type<wire::peer_ack>{});
     case wire::command::confirm_stable:
         return visit(payload_type<wire::confirm_stable>{});
+    case rs_dagtag_req:
+    case rs_csum_dagtag_req:
+    case rs_thin_dagtag_req:
+    case ov_dagtag_req:
+    case ov_dagtag_reply:
+    case write_ack_in_sync:
+    case rs_neg_ack:
+    case ov_result_id:
+    case rs_deallocated_id:
+        return visit(payload_type<later_form>{});
     case bitmap:
     case compressed_bitmap:
         return visit(payload_type<bitmap_payload>{});

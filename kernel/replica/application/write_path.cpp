@@ -195,7 +195,7 @@ void write_path::start(app_request& request) {
 
 void write_path::start_flush(app_request& flush) {
     volume& target = *flush.target;
-    if (target.failing_handler) {
+    if (target.failing_handler || target.at_peer.probe.holds_up(target.at_peer)) {
         target.waiting_data.push_back(flush); // the peer does not know yet that it alone counts
         return;
     }
@@ -277,7 +277,7 @@ void write_path::go(app_request& write) {
         mesh::start_write(write);
         return;
     }
-    if (target.failing_handler) {
+    if (target.failing_handler || (write.fua && target.at_peer.probe.holds_up(target.at_peer))) {
         hold(write); // the peer does not know yet that it has to note what our disk lacks
         return;
     }

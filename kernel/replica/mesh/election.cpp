@@ -198,6 +198,22 @@ void end_candidacy(machinery& all, verdict found) {
     }
 }
 
+// There a candidate fences before it asks anybody, and our unfence-peer would undo that.
+static void demote_beside_drbd_9(machinery& all, const on_outcome& done) {
+    const auto step_down = [&all, done] {
+        if (all.mesh->fence.is_unfencing) {
+            return false;
+        }
+        --all.demotions;
+        set_role(all, state::role::secondary);
+        mixed::finish_demotion(all, done);
+        return true;
+    };
+    if (!step_down()) {
+        all.mesh->commands.emplace_back(step_down);
+    }
+}
+
 void demote(machinery& all, bool force, on_outcome done) {
     if (!is_primary(all)) {
         done(outcome_of(verdict::nothing_to_do));
@@ -211,8 +227,12 @@ void demote(machinery& all, bool force, on_outcome done) {
     ++all.demotions;
     look_again(all);
     all.wait_idle([&all, done = std::move(done)](bool is_idle) {
-        --all.demotions;
         look_again(all);
+        if (is_idle && all.is_mixed()) {
+            demote_beside_drbd_9(all, done);
+            return;
+        }
+        --all.demotions;
         if (!is_idle) {
             outcome busy = outcome_of(verdict::device_in_use);
             busy.remedy = "requests are still under way: drbdadm secondary --force fails those "
@@ -220,11 +240,7 @@ void demote(machinery& all, bool force, on_outcome done) {
             done(std::move(busy));
             return;
         }
-        if (all.is_mixed()) {
-            set_role(all, state::role::secondary);
-            mixed::finish_demotion(all, done);
-            return;
-        }
+
         back_nobody(all);
         set_role(all, state::role::secondary);
         finish_when_stored(all, done);

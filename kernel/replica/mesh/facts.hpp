@@ -40,7 +40,6 @@ struct office {
     std::uint64_t flushed_writes = 0; // of these
     bool lacks_data = false;
     bool gives_up = false;         // resume-io, while it does
-    bool asks_anew = false;        // the next roster is due though nothing has changed
     bool may_tell_in_step = false; // a member may have marks that it does not need
     mesh::service service = service::waits;
 };
@@ -78,6 +77,8 @@ struct peer_volume_facts {
     std::uint64_t run = 0;
     mesh::step step = step::begun;
     std::uint64_t end_position = 0;
+    std::uint64_t resize_asked = 0;                 // the id of our last request in this connection
+    std::optional<wire::resize_reply> resize_reply; // to that
     bool skips_sync = false;
     bool has_differences = false; // found by a verify: only a resync clears the marks
     bool is_client = false;       // `bitmap no`
@@ -121,14 +122,16 @@ struct candidacy {
     bool force = false;
     instant since = 0;
     std::vector<on_outcome> waiting;
+    bool has_lost_peer = false; // which in a mixed mesh may only connect anew
 };
 
 struct fence_facts {
     bool handler_runs = false;
-    std::uint64_t term = 0; // counts the candidacies: an answer is for one of them
-    node_mask current = 0;  // the nodes with all data, at the last look
-    node_mask refused = 0;  // fence-peer has failed for these
-    node_mask unfenced = 0; // of the current ones: unfence-peer was called
+    bool is_unfencing = false; // that handler is unfence-peer
+    std::uint64_t term = 0;    // counts the candidacies: an answer is for one of them
+    node_mask current = 0;     // the nodes with all data, at the last look
+    node_mask refused = 0;     // fence-peer has failed for these
+    node_mask unfenced = 0;    // of the current ones: unfence-peer was called
 };
 
 struct resource_facts {

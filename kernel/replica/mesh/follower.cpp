@@ -44,9 +44,7 @@ void take_roster(volume& target, const wire::roster& offered) {
     target.mesh.lineage = offered.lineage;
     target.mesh.position = offered.position;
     doubt_recipients(target);
-    if (target.has_disk()) {
-        target.mesh.capacity_sectors = target.owner->sizes.capacity_now(target);
-    }
+
     if ((offered.in_step & own_bit(target)) != 0) {
         target.mesh.was_in_step = true;
         set_disk(target, disk::up_to_date);

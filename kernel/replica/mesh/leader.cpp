@@ -315,7 +315,7 @@ void lead(volume& target) {
         return;
     }
     const wire::roster next = next_roster(target);
-    if (std::exchange(ours.asks_anew, false) || next != ours.roster) {
+    if (next != ours.roster) {
         if (next.recipients != ours.roster.recipients || next.in_step != ours.roster.in_step) {
             all.log(log_level::info, target,
                     fmt::format("writes go to the nodes {:#x}, of which {:#x} have all data",

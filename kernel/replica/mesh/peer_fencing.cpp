@@ -86,7 +86,7 @@ void call_handler(peer& other, const char* name, const char* reason,
     other.all.helpers.call_with_id(std::move(call),
                                    [&other, &fence, term = fence.term, link = other.link.serial,
                                     done = std::move(done)](std::uint64_t, int exit_code) {
-                                       fence.handler_runs = false;
+                                       fence.handler_runs = fence.is_unfencing = false;
                                        if (fence.term == term && other.link.serial == link) {
                                            done(exit_code);
                                        }
@@ -210,6 +210,7 @@ void drive_fencing(machinery& all) {
         if (!fence.handler_runs && (fence.current & ~fence.unfenced & bit_of_peer(*each)) != 0 &&
             fencing_of(*each) != options::fencing::dont_care) {
             fence.unfenced |= bit_of_peer(*each);
+            fence.is_unfencing = true;
             call_handler(*each, "unfence-peer", "resync-finished", [](int) {});
         }
     }

@@ -146,6 +146,9 @@ void link_ends(peer& other) {
     if (all.mesh->leader == &other) {
         lose_leader(all);
     }
+    if (all.mesh->candidacy) {
+        all.mesh->candidacy->has_lost_peer |= other.is_connected();
+    }
     facts_of(other).stage = stage::none;
     leave_transaction(other);
 }

@@ -71,7 +71,8 @@ instant patience_for(machinery& all, verdict obstacle) {
 
     const bool may_pass =
         obstacle == verdict::in_transient_state || expects_peer(all) ||
-        (obstacle == verdict::no_quorum && facts_of(all).lost_primary) ||
+        (obstacle == verdict::no_quorum &&
+         (facts_of(all).lost_primary || all.mesh->candidacy->has_lost_peer)) ||
         (obstacle == verdict::no_up_to_date_disk && any_volume(all, has_good_neighbour));
     return may_pass ? time_to_be_promoted : mesh::patience_for(all, obstacle);
 }

@@ -29,8 +29,9 @@ wire::connection_features offer::own() const {
     if (!peer_.node_ids || form_ == form::only_8_4) {
         return {};
     }
-    return {wire::version_min, wire::numbered_version_max, wire::feature::numbered,
-            peer_.node_ids->own, peer_.node_ids->peer};
+    return {wire::version_min, wire::numbered_version_max,
+            wire::feature::numbered & ~withheld_features_, peer_.node_ids->own,
+            peer_.node_ids->peer};
 }
 
 void offer::send(const lockstep_words& words) {
@@ -73,7 +74,13 @@ std::optional<offer::agreement> offer::received(wire::connection_features theirs
     } else if (peer_.link.input(channel::data).head().kind == wire::header_kind::h100) {
         needed = form::long_header;
     }
-    if (peer_.node_ids && std::exchange(form_, needed) != needed) {
+    const bool has_early_dagtag = theirs.version_max >= wire::numbered_version_min &&
+                                  !wire::protocol{theirs.version_max}.has_resync_ids();
+    const std::uint32_t withheld =
+        has_early_dagtag ? theirs.features & wire::feature::resync_dagtag : 0;
+    if (peer_.node_ids && (form_ != needed || withheld_features_ != withheld)) {
+        form_ = needed;
+        withheld_features_ = withheld;
         peer_.drop_link(state::connection::network_failure,
                         "this peer needs another offer of versions: they connect anew");
         return std::nullopt;

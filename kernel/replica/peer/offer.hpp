@@ -8,6 +8,7 @@
 //     Lockstep that has no numbers on the wire    86 to 101: its mark lies where a node id does
 //     DRBD 9.0.25 or older, up to version 117     likewise
 //     DRBD 9 without the versions of 8.4          under the long header
+//     DRBD 9.2.0 to 9.2.2                         without RESYNC_DAGTAG, which differs there
 #pragma once
 
 #include <cstdint>
@@ -55,7 +56,8 @@ private:
 
     peer& peer_;
     machinery& all_;
-    form form_ = form::both_languages; // that the peer needed last
+    form form_ = form::both_languages;    // that the peer needed last
+    std::uint32_t withheld_features_ = 0; // likewise
 };
 
 } // namespace lockstep::replica

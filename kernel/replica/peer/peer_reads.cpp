@@ -53,7 +53,9 @@ void peer_reads::begin(peer_request& read) {
         done(read, EIO);
         return;
     }
-    if (write_on_its_way(read)) {
+    const bool awaits_generation =
+        read.block_id == generation_probe::block_id && target.own.generation_stores > 0;
+    if (awaits_generation || write_on_its_way(read)) {
         target.own.peer_waiting_overlap.push_back(read);
         return;
     }

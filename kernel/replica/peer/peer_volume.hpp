@@ -12,6 +12,7 @@
 
 #include "kernel/replica/intrusive_list.hpp"
 #include "kernel/replica/mesh/facts.hpp"
+#include "kernel/replica/peer/generation_probe.hpp"
 #include "kernel/replica/peer/rate_marks.hpp"
 #include "kernel/replica/peer/resync_pace.hpp"
 #include "kernel/replica/ports.hpp"
@@ -151,6 +152,7 @@ struct peer_volume {
 
     // --- under way ---
     peer_counters counters;
+    generation_probe probe;
     // Writes that the peer has not acknowledged with their epoch.
     std::uint64_t application_in_flight_sectors = 0;
     std::uint32_t sequence = 0;      // of our DATA and acks

@@ -389,7 +389,9 @@ void peer_writes::done(peer_request& write, int error) {
         if (in_sync && target.own.disk != nullptr) {
             target.clear_marks(write.sector, write.sectors());
         }
-        peer_.requests.send_ack(write, in_sync ? command::rs_write_ack : command::write_ack);
+        const command ack_in_sync =
+            peer_.link.rules.has_resync_ids() ? command::write_ack_in_sync : command::rs_write_ack;
+        peer_.requests.send_ack(write, in_sync ? ack_in_sync : command::write_ack);
         if (in_sync) {
             peer_.resync.bits_cleared(target);
         }

@@ -5,14 +5,14 @@
 #include "kernel/replica/mesh/follower.hpp"
 #include "kernel/replica/mesh/open_writes.hpp"
 #include "kernel/replica/mesh/reports.hpp"
-#include "kernel/replica/mixed/busy_source.hpp"
+#include "kernel/replica/mesh/resize.hpp"
 #include "kernel/replica/mixed/hearing.hpp"
 
 namespace lockstep::replica {
 
 using wire::command;
 
-receiver::receiver(peer& from) : peer_(from), all_(from.all) {}
+receiver::receiver(peer& from) : peer_(from), all_(from.all), early_(from) {}
 
 void receiver::malformed(channel which, const error& what) {
     all_.log(log_level::error, "the peer sent something unusable: " + what.text());
@@ -26,6 +26,7 @@ void receiver::malformed(channel which, const error& what) {
 }
 
 void receiver::stop() {
+    early_.link_lost();
     data_.reset();
     skipping_ = false;
 }
@@ -74,6 +75,14 @@ bool receiver::data_intact(const wire::packet_stream& stream, const_byte_span da
 }
 
 void receiver::data_packet(wire::packet_stream& stream) {
+    const std::uint32_t written = stream.head().code == command::data ? stream.data_bytes() : 0;
+    dispatch_data(stream);
+    if (peer_.link.up && peer_.link.rules.has_resync_dagtag()) {
+        early_.writes_came(written / 512);
+    }
+}
+
+void receiver::dispatch_data(wire::packet_stream& stream) {
     const wire::header head = stream.head();
     buffer_ref data = std::move(data_);
     data_.reset();
@@ -110,8 +119,8 @@ void receiver::data_packet(wire::packet_stream& stream) {
         peer_.writes.write_received(*target, *fixed, size, std::move(data));
         break;
     case command::data_reply:
-        if (all_.is_mixed() && fixed->block_id == mixed::block_id_of_read) {
-            peer_.resync.reply_received(*target, *fixed, size, std::move(data));
+        if (fixed->block_id == generation_probe::block_id) {
+            target->probe.answered(*target);
         } else {
             all_.reads.reply_received(*target, *fixed, size, data);
         }
@@ -135,6 +144,37 @@ void receiver::with(const wire::header& head, const_byte_span payload, Use use) 
 }
 
 void receiver::packet(channel which, const wire::header& head, const_byte_span payload) {
+    if (!wire::has_earlier_form(head.code, peer_.link.rules)) {
+        dispatch(which, head, payload);
+        count_writes(head, payload);
+        return;
+    }
+    const auto earlier = wire::to_earlier_form(head.code, payload, peer_.link.rules);
+    if (!earlier) {
+        malformed(which, earlier.error());
+        return;
+    }
+    wire::header its_head = head;
+    its_head.code = earlier->code;
+    if (!early_.keep(its_head, *earlier)) {
+        dispatch(which, its_head, earlier->payload());
+    }
+}
+
+void receiver::count_writes(const wire::header& head, const_byte_span payload) {
+    if (!peer_.link.up || !peer_.link.rules.has_resync_dagtag()) {
+        return;
+    }
+    if (head.code == command::dagtag) {
+        with<wire::dagtag>(head, payload,
+                           [this](const auto& said) { early_.reached(said.position); });
+    } else if (head.code == command::trim || head.code == command::zeroes) {
+        with<wire::discard>(
+            head, payload, [this](const auto& said) { early_.writes_came(said.size_bytes / 512); });
+    }
+}
+
+void receiver::dispatch(channel which, const wire::header& head, const_byte_span payload) {
     if (all_.mesh && !peer_.handshake.before_parameters() && mesh_packet(head, payload)) {
         return;
     }
@@ -173,6 +213,12 @@ bool receiver::mesh_packet(const wire::header& head, const_byte_span payload) {
         return true;
     case command::in_step_notice:
         with<wire::in_step_notice>(head, payload, for_volume(mesh::in_step_received));
+        return true;
+    case command::resize_request:
+        with<wire::resize_request>(head, payload, for_volume(mesh::resize_requested));
+        return true;
+    case command::resize_reply:
+        with<wire::resize_reply>(head, payload, for_volume(mesh::resize_answered));
         return true;
     case command::dagtag:
         with<wire::dagtag>(head, payload,
@@ -487,7 +533,8 @@ void receiver::acknowledgement(const wire::header& head, peer_volume& target,
         }
         return;
     case command::neg_dreply:
-        all_.reads.refused(target, ack);
+        ack.block_id == generation_probe::block_id ? target.probe.answered(target)
+                                                   : all_.reads.refused(target, ack);
         return;
     case command::neg_rs_dreply:
     case command::rs_cancel:

@@ -3,6 +3,7 @@
 
 #include "kernel/base/error.hpp"
 #include "kernel/replica/buffer_pool.hpp"
+#include "kernel/replica/peer/early_requests.hpp"
 #include "kernel/replica/ports.hpp"
 #include "kernel/wire/payloads.hpp"
 #include "kernel/wire/stream.hpp"
@@ -23,6 +24,8 @@ public:
     void data_packet(wire::packet_stream& stream);
     // A packet without data.
     void packet(channel which, const wire::header& head, const_byte_span payload);
+    // The same, when it is due, and in the form that the mechanisms know.
+    void dispatch(channel which, const wire::header& head, const_byte_span payload);
     // The stream makes no sense: the connection is dropped by DRBD's rules.
     void malformed(channel which, const error& what);
     // The connection is gone: what was placed is given back.
@@ -34,6 +37,8 @@ private:
     // Hands the payload to `use`, or drops the connection if it is malformed.
     template <class X, class Use>
     void with(const wire::header& head, const_byte_span payload, Use use);
+    void dispatch_data(wire::packet_stream& stream);
+    void count_writes(const wire::header& head, const_byte_span payload);
     void data_channel(const wire::header& head, const_byte_span payload);
     // False: it is none of those by which a transaction is led.
     bool transaction_packet(const wire::header& head, const_byte_span payload);
@@ -49,6 +54,7 @@ private:
 
     peer& peer_;
     machinery& all_;
+    early_requests early_;
     buffer_ref data_; // of the packet under way
     bool skipping_ = false;
 };

@@ -400,7 +400,7 @@ void transfer_log::send_again() {
 
 // What the peer has of the old epochs has not been flushed there for all we know, and those epochs
 // are gone. An empty write comes behind it on that node, and ends a new epoch: flushes wait for
-// that one. (The in-kernel DRBD, which has nothing of the kind, is not asked.)
+// that one. (The in-kernel DRBD has nothing of the kind, but see generation_probe.hpp.)
 void transfer_log::send_empty_writes() {
     request_list none(peer_.id);
     send_empty_writes(none);

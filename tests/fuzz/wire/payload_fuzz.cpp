@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <vector>
 
+#include "kernel/wire/earlier_form.hpp"
 #include "kernel/wire/mesh_payloads.hpp"
 #include "kernel/wire/payloads.hpp"
 #include "support/payload_types.hpp"
@@ -50,7 +51,7 @@ void check_of_mesh(wire::command code, const_byte_span payload) {
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     byte_reader from(std::as_bytes(std::span(data, size)));
-    const wire::protocol rules{86U + from.take<std::uint8_t>() % 36U, from.take<std::uint8_t>()};
+    const wire::protocol rules{86U + from.take<std::uint8_t>() % 37U, from.take<std::uint8_t>()};
     const auto which = from.take<std::uint8_t>();
     const auto input = from.rest();
     if (const auto head = wire::decode_header(input, rules)) {
@@ -68,9 +69,15 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
             : support::all_commands[which % std::size(support::all_commands)];
     support::with_payload_type(
         code, [&](auto type) { check<typename decltype(type)::type>(code, input, rules); });
+    if (wire::has_earlier_form(code, rules)) {
+        const auto earlier = wire::to_earlier_form(code, input, rules);
+        LOCKSTEP_CHECK(!earlier || wire::check_length(earlier->code, earlier->size, rules));
+    }
     check_of_mesh<wire::node_report>(wire::command::node_report, input);
     check_of_mesh<wire::replica_report>(wire::command::replica_report, input);
     check_of_mesh<wire::roster>(wire::command::roster, input);
     check_of_mesh<wire::in_step_notice>(wire::command::in_step_notice, input);
+    check_of_mesh<wire::resize_request>(wire::command::resize_request, input);
+    check_of_mesh<wire::resize_reply>(wire::command::resize_reply, input);
     return 0;
 }

@@ -186,8 +186,9 @@ void data_part_is_what_header_and_digest_leave(void**) {
 }
 
 void every_command_has_a_name_and_a_socket(void**) {
-    constexpr std::array of_mesh{command::node_report, command::replica_report, command::roster,
-                                 command::in_step_notice};
+    constexpr std::array of_mesh{command::node_report,    command::replica_report,
+                                 command::roster,         command::in_step_notice,
+                                 command::resize_request, command::resize_reply};
     for (unsigned value = 0; value <= UINT16_MAX; ++value) {
         const command code{static_cast<std::uint16_t>(value)};
         const bool listed = std::ranges::count(support::all_commands, code) +

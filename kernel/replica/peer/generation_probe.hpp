@@ -1,0 +1,31 @@
+// A Primary without its disk may call nothing durable before the peer has stored a new generation:
+// after a crash the old disk would be the source. A Lockstep peer puts its answers off until then.
+// The in-kernel DRBD does not, but it answers a read only behind that store. So one block is read.
+#pragma once
+
+#include <cstdint>
+
+#include "kernel/state/types.hpp"
+#include "kernel/wire/io_payloads.hpp"
+
+namespace lockstep::replica {
+
+struct peer_volume;
+
+class generation_probe {
+public:
+    static constexpr std::uint64_t block_id = wire::block_id_resync - 1;
+
+    // Whether a flush, or a write with FUA, has to wait. The peer is asked if that is due.
+    bool holds_up(peer_volume& target);
+    void answered(peer_volume& target);
+    void at_change(const state::volume_state& before, const state::volume_state& after);
+
+private:
+    void send(peer_volume& target);
+
+    bool is_due_ = true;
+    unsigned unanswered_ = 0;
+};
+
+} // namespace lockstep::replica

@@ -1,0 +1,123 @@
+// A resize of a mesh, wherever it is typed and whoever is Primary.
+#include "mesh_story.hpp"
+
+namespace {
+
+using namespace lockstep;
+using namespace lockstep::simulation;
+
+constexpr unsigned client = 3;
+constexpr unsigned nobody = 4;
+
+mesh_settings with_client() {
+    mesh_settings given;
+    given.clients = 1;
+    return given;
+}
+
+// The disks have grown: the smallest by 512 sectors.
+struct grown : mesh_story {
+    explicit grown(unsigned primary) : mesh_story(with_client()) {
+        assert_true(write(0) == fate::done);
+        demote(0);
+        assert_true(primary == nobody || promote(primary).ok);
+        all_equal();
+        for (unsigned id = 0; id < client; ++id) {
+            nodes[id]->grow_device(0, settings.each.device_sectors + 1024 - id * 256);
+        }
+    }
+
+    void begin_resize(unsigned id, const replica::resize_arguments& how,
+                      const replica::on_outcome& done) {
+        engine(id).resize(0, nodes[id]->properties_now(0), how, done);
+    }
+    replica::outcome resize(unsigned id, const replica::resize_arguments& how = {}) {
+        return await([&](const auto& done) { begin_resize(id, how, done); });
+    }
+    void disks_have(std::uint64_t sectors) {
+        for (unsigned id = 0; id < client; ++id) {
+            assert_int_equal(nodes[id]->device_size(0), sectors);
+        }
+    }
+
+    const std::uint64_t before = nodes[0]->device_size(0);
+};
+
+void all_grow_to_what_the_smallest_disk_allows(void**) {
+    for (const unsigned primary : {0U, 1U, client, nobody}) {
+        grown it(primary);
+        assert_string_equal(it.resize(0).text.c_str(), "");
+        it.disks_have(it.before + 512);
+        const unsigned writer = primary == nobody ? 2 : primary;
+        assert_true(it.promote(writer).ok);
+        assert_true(it.write(writer, it.before / 8) == fate::done);
+        it.all_equal();
+        assert_int_equal(it.nodes[client]->device_size(0), it.before + 512);
+    }
+}
+
+void with_assume_clean_nothing_is_copied_and_they_shrink_again(void**) {
+    for (const unsigned primary : {0U, 1U, client, nobody}) {
+        grown it(primary);
+        const auto received = it.received_kib(2);
+        for (const std::uint64_t sectors : {it.before + 256, it.before}) {
+            assert_true(it.resize(0, {.size_sectors = sectors, .assume_clean = true}).ok);
+            it.disks_have(sectors);
+            it.calm_down();
+            assert_int_equal(it.nodes[client]->device_size(0), sectors);
+        }
+        assert_int_equal(it.received_kib(2), received);
+        it.all_equal();
+    }
+}
+
+void of_two_resizes_at_once_one_size_is_left(void**) {
+    for (const unsigned primary : {0U, 2U, client, nobody}) {
+        grown it(primary);
+        it.begin_resize(1, {.size_sectors = it.before + 256}, [](const auto&) {});
+        it.resize(0);
+        it.all_equal();
+        it.disks_have(it.nodes[client]->device_size(0));
+    }
+}
+
+void whoever_dies_at_whichever_moment_all_end_with_one_size(void**) {
+    for (const unsigned primary : {1U, client, nobody}) {
+        for (const unsigned victim : {0U, 1U, client}) {
+            for (unsigned moment = 1; moment < 100; moment += 1 + moment / 3) {
+                grown it(primary);
+                it.begin_resize(0, {}, [](const auto&) {});
+                it.run_for(replica::milliseconds(moment));
+                it.kill(victim);
+                it.adjust(victim);
+                it.calm_down();
+                it.all_equal();
+                it.disks_have(it.nodes[client]->device_size(0));
+            }
+        }
+    }
+}
+
+void what_stands_against_it_is_named(void**) {
+    grown it(1);
+    assert_string_equal(it.resize(client).text.c_str(), "this node has no disk");
+    assert_true(it.resize(0, {.size_sectors = it.before + 520})
+                    .text.starts_with("the smallest disk has room for"));
+    it.kill(2);
+    assert_string_equal(it.resize(0).text.c_str(),
+                        "a resize needs all disks connected and in sync");
+    assert_int_equal(it.nodes[1]->device_size(0), it.before);
+}
+
+} // namespace
+
+int main() {
+    const CMUnitTest tests[] = {
+        cmocka_unit_test(all_grow_to_what_the_smallest_disk_allows),
+        cmocka_unit_test(with_assume_clean_nothing_is_copied_and_they_shrink_again),
+        cmocka_unit_test(of_two_resizes_at_once_one_size_is_left),
+        cmocka_unit_test(whoever_dies_at_whichever_moment_all_end_with_one_size),
+        cmocka_unit_test(what_stands_against_it_is_named),
+    };
+    return cmocka_run_group_tests_name("simulation_mesh_resize", tests, nullptr, nullptr);
+}
