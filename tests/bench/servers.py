@@ -174,14 +174,15 @@ def built(bench, path):
 
 
 class BareMirror:
-    """bare_mirror/main.cpp on one file, or on two with its peer on the loopback."""
+    """bare_mirror/main.cpp on one file, or on more with its peers on the loopback, from `port` on."""
 
     def __init__(self, bench, name, *images, port=None):
         self.socket = f"{bench.directory}/{name}.sock"
         self.processes = []
         bench.cleanup.callback(self.stop)
-        peer = ["127.0.0.1", str(port)] if port else []
-        for words in [*([image, "peer", *peer] for image in images[1:]), [images[0], "nbd", self.socket, *peer]]:
+        peers = {image: ["127.0.0.1", str(port + at)] for at, image in enumerate(images[1:])}
+        for words in [*([image, "peer", *address] for image, address in peers.items()),
+                      [images[0], "nbd", self.socket, *(word for address in peers.values() for word in address)]]:
             self.processes.append(subprocess.Popen([built(bench, "bench/bare_mirror"), *words],
                                                    stdout=subprocess.PIPE, start_new_session=True))
             if not self.processes[-1].stdout.readline():

@@ -1,6 +1,6 @@
 """What a third replica costs: three engines on the loopback against two."""
 
-from servers import Engine, synced, wait_until
+from servers import BareMirror, Engine, synced, wait_until
 
 NODES = range(3)
 
@@ -37,10 +37,14 @@ def three(bench) -> None:
     targets = {"pair": left.uri(), "three": first.uri()}
     deep = bench.compare(targets, "randwrite", "4k", 32)
     bench.row("three replicas, randwrite 4k depth 32", deep["three"][0], "iops", "our own pair", deep["pair"][0], 0.6)
-    single = bench.compare(targets, "randwrite", "4k", 1)
+    bare = {"bare pair": BareMirror(bench, "bare-two", left.image, right.image, port=7887),
+            "bare three": BareMirror(bench, "bare-three", *(each.image for each in (first, *others)), port=7888)}
+    single = bench.compare(targets | {name: each.uri() for name, each in bare.items()}, "randwrite", "4k", 1)
     bench.row("three replicas, latency of randwrite 4k depth 1", single["three"][2], "us", "our own pair",
               single["pair"][2], 1.25, below=True)
+    bench.row("three bare mirrors, latency of randwrite 4k depth 1", single["bare three"][2], "us", "the bare pair",
+              single["bare pair"][2], None)
     if not first.all_disks_are("UpToDate"):
         raise SystemExit("a replica was lost while it was measured")
-    for each in (left, right, first, *others):
+    for each in (left, right, first, *others, *bare.values()):
         each.stop()

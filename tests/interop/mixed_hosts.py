@@ -17,6 +17,7 @@ resource r0 {{
     options {{ auto-promote no; {options} }}
     net {{ connect-int 2; ping-int 1; ping-timeout 15; socket-check-timeout 2; verify-alg crc32c; {net} }}
     disk {{ c-fill-target 1M; c-min-rate 0; {disk} }}
+    handlers {{ {handlers} }}
     {hosts}
     connection-mesh {{ hosts {names}; }}
 }}
@@ -78,7 +79,7 @@ class MixedHosts:
         self.sides = [next(unused[kind]) for kind in kinds]
         self.client = self.sides[-1] if has_client else None
         self.volumes = volumes
-        self.settings = {"options": "quorum majority; on-no-quorum io-error;", "net": "",
+        self.settings = {"options": "quorum majority; on-no-quorum io-error;", "net": "", "handlers": "",
                          "disk": f"size {SIZE // 512}s;", **settings}
         for each in self.sides:
             self.boot(each)

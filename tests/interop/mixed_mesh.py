@@ -310,6 +310,34 @@ def random_troubles_under_load(hosts, kinds):
         takes_over(hosts, primary, wanted)
 
 
+@among(ALL)
+def without_a_quorum_the_lost_host_is_fenced_before_writes_go_on(hosts, kinds):
+    def was_called(side, line):
+        hosts.wait(lambda: line in side.try_run("cat /tmp/calls")[1].splitlines(), f"{side.node.name} has called {line}")
+
+    note = "$DRBD_PEER_NODE_ID $(($UP_TO_DATE_NODES)) >>/tmp/calls"
+    first, second, third = hosts.begin(
+        kinds, options="", net="fencing resource-and-stonith;",
+        handlers=f'fence-peer "echo fence {note}; while test -e /tmp/hold; do sleep 0.1; done; exit 7"; unfence-peer "echo unfence {note}";')
+    first.run("rm -f /tmp/calls; touch /tmp/hold")
+    third.node.link(False)
+    try:
+        was_called(first, "fence 2 3")
+        expect(first.status()["suspended"], "it writes before the answer")
+    finally:
+        first.run("rm /tmp/hold")
+    wanted = written(first)
+    third.node.link(True)
+    hosts.in_sync()
+    was_called(first, "unfence 2 7")
+    second.run("rm -f /tmp/calls")
+    hosts.crash(first)
+    takes_over(hosts, second, wanted)
+    was_called(second, "fence 0 6")
+    hosts.come_back(first)
+    hosts.in_sync()
+
+
 def scenarios():
     stage, lab_directory, modules, *pattern = sys.argv[1:]
     wanted = [each for each in SCENARIOS if re.search("".join(pattern), each.__name__)]

@@ -17,8 +17,8 @@ using namespace lockstep;
 using namespace lockstep::bench;
 
 constexpr const char* usage = R"(usage: bare_mirror DISK peer ADDRESS PORT
-       bare_mirror DISK nbd SOCKET [ADDRESS PORT]
-       bare_mirror DISK ublk [ADDRESS PORT]
+       bare_mirror DISK nbd SOCKET [ADDRESS PORT]...
+       bare_mirror DISK ublk [ADDRESS PORT]...
 It prints a line when it is ready, and overwrites DISK.
 )";
 
@@ -73,14 +73,18 @@ int main(int argc, char** argv) try {
     const std::vector<std::string> words(argv + 1, argv + argc);
     const std::string kind = words.size() >= 2 ? words[1] : "";
     const std::size_t own = kind == "peer" ? 4 : kind == "nbd" ? 3 : kind == "ublk" ? 2 : 0;
-    const bool has_peer = kind != "peer" && words.size() == own + 2;
+    const bool has_peer = kind != "peer" && words.size() > own && (words.size() - own) % 2 == 0;
     if (own == 0 || (words.size() != own && !has_peer)) {
         std::fputs(usage, stderr);
         return 2;
     }
+    std::vector<owned_fd> peers;
+    for (std::size_t at = own; at < words.size(); at += 2) {
+        peers.push_back(connected_to(address_of(words[at], words[at + 1])));
+    }
     ring events(IORING_SETUP_SINGLE_ISSUER | IORING_SETUP_DEFER_TASKRUN);
     mirror to(events, owned_fd(succeeded(open(argv[1], O_RDWR | O_DIRECT), argv[1])),
-              has_peer ? connected_to(address_of(words[own], words[own + 1])) : owned_fd());
+              std::move(peers));
     if (kind == "ublk") {
         serve_ublk(events, to);
     }

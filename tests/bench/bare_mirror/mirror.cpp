@@ -28,16 +28,18 @@ void send_all(int socket, std::vector<iovec>& parts) {
     parts.clear();
 }
 
-mirror::mirror(ring& events, owned_fd disk, owned_fd peer)
-    : events_(events), disk_(std::move(disk)), peer_(std::move(peer)),
+mirror::mirror(ring& events, owned_fd disk, std::vector<owned_fd> peers)
+    : events_(events), disk_(std::move(disk)), peers_(peers.size()),
       memory_(static_cast<std::byte*>(std::aligned_alloc(2U << 20U, slots * slot_bytes))) {
     madvise(memory_, slots * slot_bytes, MADV_HUGEPAGE); // where the kernel has them
     events_.register_buffer({memory_, slots * slot_bytes});
     for (request& each : requests_) {
         each.of = this;
     }
-    if (peer_.valid()) {
-        receive_replies();
+    for (std::size_t at = 0; at < peers.size(); ++at) {
+        peers_[at].of = this;
+        peers_[at].socket = std::move(peers[at]);
+        peers_[at].receive_replies();
     }
 }
 
@@ -52,17 +54,24 @@ std::uint64_t mirror::size_bytes() const {
 void mirror::write(std::size_t slot, std::uint64_t offset, std::uint32_t size) {
     request& write = requests_.at(slot);
     write.size = size;
-    write.awaited = peer_.valid() ? 2 : 1;
+    write.awaited = 1 + peers_.size();
     events_.start(write, [&](io_uring_sqe* entry) {
         io_uring_prep_write_fixed(entry, disk_.get(), memory(slot), size, offset, 0);
     });
-    if (peer_.valid()) {
-        store_big<std::uint16_t>(&write.header[6], 1); // NBD_CMD_WRITE
-        store_big<std::uint64_t>(&write.header[8], slot);
-        store_big(&write.header[16], offset);
-        store_big(&write.header[24], size);
-        unsent_.push_back({write.header.data(), write.header.size()});
-        unsent_.push_back({memory(slot), size});
+
+    store_big<std::uint16_t>(&write.header[6], 1); // NBD_CMD_WRITE
+    store_big<std::uint64_t>(&write.header[8], slot);
+    store_big(&write.header[16], offset);
+    store_big(&write.header[24], size);
+    for (peer& each : peers_) {
+        each.unsent.push_back({write.header.data(), write.header.size()});
+        each.unsent.push_back({memory(slot), size});
+    }
+}
+
+void mirror::send() {
+    for (peer& each : peers_) {
+        send_all(each.socket.get(), each.unsent);
     }
 }
 
@@ -79,23 +88,23 @@ void mirror::one_has_it(request& write) {
     }
 }
 
-void mirror::receive_replies() {
-    events_.start(*this, [this](io_uring_sqe* entry) {
-        io_uring_prep_recv(entry, peer_.get(), &replies_[replies_bytes_],
-                           replies_.size() - replies_bytes_, 0);
+void mirror::peer::receive_replies() {
+    of->events_.start(*this, [this](io_uring_sqe* entry) {
+        io_uring_prep_recv(entry, socket.get(), &replies[replies_bytes],
+                           replies.size() - replies_bytes, 0);
     });
 }
 
-void mirror::done(int received) {
+void mirror::peer::done(int received) {
     if (succeeded(received, "recv") == 0) {
         throw std::runtime_error("the peer is gone");
     }
-    auto left = std::span(replies_).first(replies_bytes_ + static_cast<std::size_t>(received));
+    auto left = std::span(replies).first(replies_bytes + static_cast<std::size_t>(received));
     for (; left.size() >= nbd_reply_bytes; left = left.subspan(nbd_reply_bytes)) {
-        one_has_it(requests_.at(load_big<std::uint64_t>(&left[8])));
+        of->one_has_it(of->requests_.at(load_big<std::uint64_t>(&left[8])));
     }
-    std::memmove(replies_.data(), left.data(), left.size());
-    replies_bytes_ = left.size();
+    std::memmove(replies.data(), left.data(), left.size());
+    replies_bytes = left.size();
     receive_replies();
 }
 

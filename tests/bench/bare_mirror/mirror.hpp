@@ -1,4 +1,4 @@
-// Writes go to the disk and to the peer, and end when both have them. The peer is an NBD server
+// Writes go to the disk and to the peers, and end when all have them. A peer is an NBD server
 // that needs no negotiation.
 #pragma once
 
@@ -20,14 +20,13 @@ constexpr std::size_t nbd_reply_bytes = 16;
 // Blocks until the socket has taken all; empties `parts`.
 void send_all(int socket, std::vector<iovec>& parts);
 
-class mirror : operation {
+class mirror {
 public:
     static constexpr std::size_t slots = 64;
     static constexpr std::size_t slot_bytes = 1U << 20U;
 
-    // Without a valid `peer` it writes alone.
-    mirror(ring& events, owned_fd disk, owned_fd peer);
-    ~mirror() override;
+    mirror(ring& events, owned_fd disk, std::vector<owned_fd> peers);
+    ~mirror();
     mirror(const mirror&) = delete;
     mirror& operator=(const mirror&) = delete;
 
@@ -35,7 +34,7 @@ public:
     std::byte* memory(std::size_t slot) const { return memory_ + slot * slot_bytes; }
     void write(std::size_t slot, std::uint64_t offset, std::uint32_t size);
     // At the end of a pass: what it has brought leaves together.
-    void send() { send_all(peer_.get(), unsent_); }
+    void send();
 
     std::function<void(std::size_t slot, std::uint32_t size)> on_written;
 
@@ -43,24 +42,30 @@ private:
     struct request : operation {
         mirror* of = nullptr;
         std::uint32_t size = 0;
-        unsigned awaited = 0;
+        std::size_t awaited = 0;
         std::array<std::byte, nbd_request_bytes> header{};
 
         void done(int result) override;
     };
 
-    void receive_replies();
-    void done(int received) override;
+    struct peer : operation {
+        mirror* of = nullptr;
+        owned_fd socket;
+        std::vector<iovec> unsent;
+        std::array<std::byte, slots * nbd_reply_bytes> replies{};
+        std::size_t replies_bytes = 0;
+
+        void receive_replies();
+        void done(int received) override;
+    };
+
     void one_has_it(request& write);
 
     ring& events_;
     owned_fd disk_;
-    owned_fd peer_;
+    std::vector<peer> peers_;
     std::byte* memory_;
     std::array<request, slots> requests_;
-    std::vector<iovec> unsent_;
-    std::array<std::byte, slots * nbd_reply_bytes> replies_{};
-    std::size_t replies_bytes_ = 0;
 };
 
 } // namespace lockstep::bench
