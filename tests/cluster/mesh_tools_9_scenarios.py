@@ -100,17 +100,23 @@ def the_calls_of_a_linstor_satellite_make_a_resource_without_a_sync(it):
         node.shell("drbdadm -vvv --max-peers 7 -- --force create-md r0/0")
         node.shell(f"drbdmeta --force --node-id {it.nodes.index(node)} 0 v09 /dev/sdb1 internal "
                    "set-gi 1234567890ABCDE0:0:0:0:1:1")
+        same(node.shell("tail -c 4036 /dev/sdb1 | od -An -N4 -tx1").split(), ["83", "74", "02", "6d"])
+    it.each("drbdadm", "-vvv", "adjust", "--skip-net", "r0")
+    it.beta.run("drbdadm", "-vvv", "adjust", "--discard-my-data", "--skip-disk", "r0")
     it.each("drbdadm", "-vvv", "adjust", "r0")
+    ended(it.alpha.try_run("drbdsetup", "status", "r0"), 0, "r0 role:")
     events.wait(lambda line: "may_promote:yes" in line)
     it.in_sync()
     same([each["received"] for node in it.disks() for each in peer_devices(node).values()], [0] * 4)
     it.alpha.shell("drbdadm -vvv primary --force r0 && mkfs.ext4 -q /dev/drbd0 && drbdadm suspend-io r0 && "
                    "drbdadm resume-io r0 && drbdadm -vvv secondary r0")
     it.all_equal()
+    it.beta.shell("drbdsetup resume-io 0 && drbdadm invalidate r0")
+    it.all_equal()
     it.beta.shell("drbdsetup detach 0 --diskless && drbdsetup down r0")
     it.alpha.shell("drbdsetup del-peer r0 1 && drbdsetup forget-peer r0 1 && drbdsetup down r0")
     events.wait(lambda line: line.startswith("destroy resource name:r0"))
-    same({line.split()[0] for line in events.all} - {"exists", "create", "change", "destroy"}, set())
+    same({line.split()[0] for line in events.all} - {"exists", "create", "change", "destroy", "call", "response"}, set())
 
 
 def a_linstor_satellite_resizes_whoever_is_primary(it):

@@ -141,7 +141,7 @@ add_test(NAME simulation_sabotage
          COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/sabotage.py ${CMAKE_BINARY_DIR})
 set_tests_properties(simulation_sabotage PROPERTIES LABELS simulation TIMEOUT 600 COST 100)
 
-# All but those that draw fresh seeds, and the sabotage, which sees the whole build.
+# All but those that draw fresh seeds, and the sabotage, which remembers rule by rule.
 get_property(histories DIRECTORY PROPERTY TESTS)
 list(FILTER histories EXCLUDE REGEX "^simulation_(fresh|sabotage|once_failed|.*_recordings|versions)")
 lockstep_same_each_time(TESTS ${histories})

@@ -8,15 +8,23 @@ Prints TAP. The build directory has to hold a finished `simulate`, and the stori
 Only the one file is compiled, in
 a hurry (no optimisation, no debugging); all rules are tried at once, as many as there are
 processors. Each rule names the seed at which its absence shows, so that it is found at once; where
-the code has moved on since, the seeds from there on are tried, and the one that shows it is said."""
+the code has moved on since, the seeds from there on are tried, and the one that shows it is said.
+
+What was found is remembered as tests/run_tests.py does, by the whole program, the source file, and this file."""
 
 import concurrent.futures
+import hashlib
 import os
 import re
 import shlex
 import shutil
 import subprocess
 import sys
+from pathlib import Path
+
+sys.dont_write_bytecode = True
+sys.path.insert(0, str(Path(__file__).resolve().parent.parent))
+from run_tests import MEMORY, content, machine
 
 SEEDS = 1500
 
@@ -117,7 +125,7 @@ RULES = [
      "kernel/replica/promotion.cpp", 267, ["--story", "takeover"],
      "        if (left == 0 || !is_granted()) {\n", "        if (true) {\n"),
     ("the last writes of a lost Primary are marked for all survivors",
-     "kernel/replica/mesh/follower.cpp", 17, ["--mesh"],
+     "kernel/replica/mesh/follower.cpp", 18, ["--mesh"],
      "    give_up_open_writes(target);\n", ""),
     ("a Secondary marks what a third node has not got",
      "kernel/replica/mesh/open_writes.cpp", 9, ["--mesh"],
@@ -126,10 +134,10 @@ RULES = [
      "kernel/replica/mesh/leader.cpp", 4025, ["--mesh"],
      "generations_of_new_office = 2", "generations_of_new_office = 1"),
     ("a new generation follows when a member is lost",
-     "kernel/replica/mesh/leader.cpp", 7, ["--mesh"],
+     "kernel/replica/mesh/leader.cpp", 31, ["--mesh"],
      "if ((ours.roster.recipients & ~next.recipients) != 0)", "if (false)"),
     ("a write waits until the roster is stored",
-     "kernel/replica/mesh/stream.cpp", 1, ["--mesh"],
+     "kernel/replica/mesh/stream.cpp", 13, ["--mesh"],
      " || ours.service == service::waits", ""),
     ("a target marks for all nodes what it is about to change",
      "kernel/replica/mesh/resyncs.cpp", 8, ["--mesh"],
@@ -138,13 +146,13 @@ RULES = [
      "kernel/replica/mesh/records.cpp", 2, ["--mesh"],
      "is_in_motion ? position_while_written(target) : own.position", "own.position"),
     ("a disk that hears of a later generation is Outdated",
-     "kernel/replica/mesh/standing.cpp", 3, ["--mesh"],
+     "kernel/replica/mesh/standing.cpp", 4, ["--mesh"],
      "is_behind |= found == kinship::newer;", ""),
     ("a block of a resync does not overwrite a later write of a third node",
      "kernel/replica/mesh/open_writes.cpp", 919, ["--mesh"],
      "each->failed |= ", "each->failed |= false && "),
     ("a report says nothing that is not stored",
-     "kernel/replica/mesh/reports.cpp", 38, ["--mesh"],
+     "kernel/replica/mesh/reports.cpp", 44, ["--mesh"],
      "target.disk->superblock_dirty()", "false"),
     ("a source waits for the PEER_ACK of what its target may have missed",
      "kernel/replica/mesh/follower.cpp", None, "simulation_mesh_resync",
@@ -198,13 +206,13 @@ RULES = [
      "kernel/replica/mixed/comparison.cpp", 1, ["--mesh", "--mixed"],
      "(!have_marks || are_even)", "true"),
     ("a Primary of a mixed mesh makes a generation when it loses a disk",
-     "kernel/replica/mixed/primary.cpp", 1, ["--mesh", "--mixed"],
+     "kernel/replica/mixed/primary.cpp", 10, ["--mesh", "--mixed"],
      "generations_owed = 1;", "generations_owed = 0;"),
     ("writes during WFBitMapS are told to the target",
      "kernel/replica/mesh/stream.cpp", 83, ["--mesh", "--mixed"],
      "each->mesh.mixed.run", "false"),
     ("a Secondary keeps its marks for a node that has missed a write",
-     "kernel/replica/mesh/open_writes.cpp", 1, ["--mesh", "--mixed"],
+     "kernel/replica/mesh/open_writes.cpp", 2, ["--mesh", "--mixed"],
      "std::exchange(there.mesh.mixed.is_even, false)", "false"),
     ("a write that was refused stays marked",
      "kernel/replica/peer/sent_writes_answers.cpp", 71268, ["--mesh", "--mixed"],
@@ -215,6 +223,18 @@ RULES = [
     ("a disk that has crashed yields to one that has not",
      "kernel/replica/mixed/comparison.cpp", None, "simulation_mesh_mixed",
      "return !has_stayed;", "return has_stayed;"),
+    ("a flush without a disk waits for the generation of an in-kernel peer",
+     "kernel/replica/peer/generation_probe.cpp", None, "simulation_leaning_primary",
+     "return is_due_ || unanswered_ > 0;", "return false;"),
+    ("a disk that is resized below a Primary equals no other",
+     "kernel/replica/mesh/resize.cpp", None, "simulation_mesh_resize",
+     "++ours.roster.position;", ""),
+    ("a resize ends when all disks have the size",
+     "kernel/replica/mesh/resize.cpp", None, "simulation_mesh_resize",
+     "return has_disk(said) && said.size_sectors != wanted_;", "return false;"),
+    ("beside DRBD 9 a demotion waits for unfence-peer",
+     "kernel/replica/mesh/election.cpp", None, "simulation_mesh_fencing",
+     "if (all.mesh->fence.is_unfencing) {", "if (false) {"),
 ]
 
 
@@ -265,7 +285,13 @@ def link_command(lines, patched, output):
 def undone(root, build, rule):
     """The line of TAP, and what was found."""
     name, path, seed, where, old, new = rule
-    lines = commands(build, f"tests/simulation/{where if seed is None else 'simulate'}")
+    program = f"tests/simulation/{where if seed is None else 'simulate'}"
+    seen = [name, machine(), *map(content, (Path(__file__), Path(root, path), Path(build, program)))]
+    remembered = MEMORY / hashlib.sha256("\0".join(seen).encode()).hexdigest()
+    if remembered.exists():
+        remembered.touch()
+        return name, "", remembered.read_text(encoding="utf-8") + " (remembered)"
+    lines = commands(build, program)
     # Of the same name each time: ccache knows what was compiled there before.
     work = os.path.join(build, "tests/simulation/sabotage", re.sub(r"\W+", "-", name))
     os.makedirs(work, exist_ok=True)
@@ -273,6 +299,9 @@ def undone(root, build, rule):
         problem, found = try_out(root, build, lines, (path, seed, where, old, new), work)
     finally:
         shutil.rmtree(work)
+    if not problem:
+        MEMORY.mkdir(parents=True, exist_ok=True)
+        remembered.write_text(found, encoding="utf-8")
     return name, problem, found
 
 

@@ -251,4 +251,19 @@ void peers_in_sync_received(peer_volume& from, const wire::peers_in_sync& said) 
     });
 }
 
+void marks_cleared(peer_volume& there, std::uint64_t sector) {
+    constexpr std::uint32_t area_bytes = 128U << 20U;
+    constexpr std::uint64_t area_sectors = area_bytes / 512;
+    const std::uint64_t first = sector - sector % area_sectors;
+    if (!is_sync_source(there.state.connection) ||
+        there.bits().any_in(first, std::min(area_sectors, there.own.size_sectors - first))) {
+        return;
+    }
+    there.peer.all.defer([&other = there.peer, number = there.number, first] {
+        if (peer_volume* const found = other.find(number)) {
+            peers_in_sync_received(*found, {first, own_bit(found->own), area_bytes});
+        }
+    });
+}
+
 } // namespace lockstep::replica::mixed

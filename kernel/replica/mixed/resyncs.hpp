@@ -22,5 +22,7 @@ void follow_resync(peer_volume& there, connection theirs);
 void drive_resync(peer_volume& there);
 // A target with DRBD 9 marks what it gets for all others, until its source says who has it, too.
 void peers_in_sync_received(peer_volume& from, const wire::peers_in_sync& said);
+// Of a source. The target tells of no area whose last marks were cleared by a write.
+void marks_cleared(peer_volume& there, std::uint64_t sector);
 
 } // namespace lockstep::replica::mixed

@@ -3,6 +3,7 @@
 #include "kernel/replica/machinery.hpp"
 #include "kernel/replica/mesh/links.hpp"
 #include "kernel/replica/mesh/open_writes.hpp"
+#include "kernel/replica/mixed/resyncs.hpp"
 #include <fmt/format.h>
 
 namespace lockstep::replica {
@@ -40,6 +41,9 @@ void peer::log(log_level level, std::string_view text) const {
 void peer_volume::clear_marks(std::uint64_t sector, std::uint64_t sectors) {
     if (bits().clear(sector, sectors) != 0 && peer.all.mesh) {
         mesh::restore_marks(*this);
+        if (peer.all.is_mixed()) {
+            mixed::marks_cleared(*this, sector);
+        }
     }
 }
 

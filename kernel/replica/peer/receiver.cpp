@@ -154,10 +154,10 @@ void receiver::packet(channel which, const wire::header& head, const_byte_span p
         malformed(which, earlier.error());
         return;
     }
-    wire::header its_head = head;
-    its_head.code = earlier->code;
-    if (!early_.keep(its_head, *earlier)) {
-        dispatch(which, its_head, earlier->payload());
+    wire::header earlier_head = head;
+    earlier_head.code = earlier->code;
+    if (!early_.keep(earlier_head, *earlier)) {
+        dispatch(which, earlier_head, earlier->payload());
     }
 }
 

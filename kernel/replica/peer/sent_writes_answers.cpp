@@ -57,7 +57,7 @@ void sent_writes::clear_if_settled(app_request& write) {
     if (write.local == local_part::failed) {
         peer_.of(*write.target).bits().set(write.sector, write.sectors());
     } else if (!write.disk_is_gone) {
-        peer_.of(*write.target).bits().clear(write.sector, write.sectors());
+        peer_.of(*write.target).clear_marks(write.sector, write.sectors());
     }
     peer_.resync.finish_if_settled(peer_.of(*write.target));
 }
