@@ -15,9 +15,8 @@ struct payload_type {
 struct no_payload {};
 // BITMAP, COMPRESSED_BITMAP: see kernel/wire/bitmap_transfer.hpp.
 struct bitmap_payload {};
-// See kernel/wire/earlier_form.hpp.
-struct later_form {};
-// BECOME_SYNC_*, WSAME.
+
+// BECOME_SYNC_*, WSAME; and what is only read in another form: kernel/wire/earlier_form.hpp.
 struct unused_payload {};
 
 // Every command of DRBD 8.4, ascending.
@@ -209,6 +208,9 @@ auto with_payload_type(wire::command code, Visitor&& visit) {
         return visit(payload_type<wire::peer_ack>{});
     case wire::command::confirm_stable:
         return visit(payload_type<wire::confirm_stable>{});
+    case bitmap:
+    case compressed_bitmap:
+        return visit(payload_type<bitmap_payload>{});
     case rs_dagtag_req:
     case rs_csum_dagtag_req:
     case rs_thin_dagtag_req:
@@ -218,10 +220,7 @@ auto with_payload_type(wire::command code, Visitor&& visit) {
     case rs_neg_ack:
     case ov_result_id:
     case rs_deallocated_id:
-        return visit(payload_type<later_form>{});
-    case bitmap:
-    case compressed_bitmap:
-        return visit(payload_type<bitmap_payload>{});
+
     case become_sync_target:
     case become_sync_source:
     case write_same:

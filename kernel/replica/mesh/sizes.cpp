@@ -21,6 +21,7 @@ void change_size(volume& target, std::uint64_t sectors, bool is_clean,
         all.moves.end(found);
         look_again(all);
     };
+    target.mesh.capacity_sectors = layout->data_sectors_max;
     target.mesh.told_is_current = false;
     all.moves.begin(target, measured, *layout,
                     [&all, &target, sectors, is_clean, end](const result<>& moved) {

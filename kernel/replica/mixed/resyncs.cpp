@@ -245,8 +245,9 @@ void peers_in_sync_received(peer_volume& from, const wire::peers_in_sync& said) 
     }
     each_neighbour(target, [&](peer_volume& there, const report&) {
         if ((equal & bit_of(there)) != 0 && !is_lockstep(there)) {
-            there.peer.link.send(channel::meta, there.number, command::peers_in_sync,
-                                 wire::peers_in_sync{said.sector, equal, said.size_bytes});
+            there.peer.link.send(
+                channel::meta, there.number, command::peers_in_sync,
+                wire::peers_in_sync{said.sector, equal, static_cast<std::uint32_t>(sectors * 512)});
         }
     });
 }

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <fmt/format.h>
 
+#include "kernel/wire/earlier_form.hpp"
 #include "kernel/wire/payloads.hpp"
 #include "support/payload_types.hpp"
 
@@ -185,6 +186,36 @@ void data_part_is_what_header_and_digest_leave(void**) {
                    "DATA: length 43, expected 44 to 1048620");
 }
 
+void packets_of_version_122_are_read_in_their_earlier_form(void**) {
+    const wire::protocol rules{122, wire::feature::numbered};
+    std::array<std::byte, 36> bytes{};
+    byte_writer to(bytes);
+    wire::encode(to, wire::block_ack{8, 77, 4096, 3}, rules);
+    to.put(std::uint64_t{5} << 32U);
+    to.put(std::uint32_t{0xd16e57});
+    const auto first = [&bytes](std::size_t count) { return const_byte_span(bytes).first(count); };
+    const auto reads_as = [&]<class X>(command code, std::size_t size, command earlier,
+                                       const X& wanted) {
+        const auto found = wire::to_earlier_form(code, first(size), rules).value();
+        return found.code == earlier &&
+               wire::decode<X>(earlier, found.payload(), rules).value() == wanted;
+    };
+    const wire::block_request request{8, 77, 4096, 0};
+    const wire::digest_request with_digest{request, wire::make_digest(first(36).last(4))};
+    const wire::block_ack of_resync{8, wire::block_id_resync, 4096, 3};
+    assert_true(reads_as(command::rs_thin_dagtag_req, 32, command::rs_thin_req, request));
+    assert_true(reads_as(command::rs_csum_dagtag_req, 36, command::csum_rs_request, with_digest));
+    assert_true(reads_as(command::ov_dagtag_reply, 36, command::ov_reply, with_digest));
+    assert_true(reads_as(command::rs_write_ack, 24, command::rs_write_ack, of_resync));
+    assert_true(reads_as(command::rs_neg_ack, 24, command::neg_ack, of_resync));
+    assert_true(reads_as(command::write_ack_in_sync, 24, command::rs_write_ack,
+                         wire::block_ack{8, 77, 4096, 3}));
+    assert_true(reads_as(command::rs_deallocated_id, 24, command::rs_deallocated,
+                         wire::block_range{8, 4096, 0}));
+    assert_refused(wire::to_earlier_form(command::ov_result_id, first(32), rules),
+                   "OV_RESULT_ID: result 5, expected 0 to 2");
+}
+
 void every_command_has_a_name_and_a_socket(void**) {
     constexpr std::array of_mesh{command::node_report,    command::replica_report,
                                  command::roster,         command::in_step_notice,
@@ -263,6 +294,7 @@ int main() {
         cmocka_unit_test(limits_follow_the_version),
         cmocka_unit_test(lengths_follow_version_and_features),
         cmocka_unit_test(data_part_is_what_header_and_digest_leave),
+        cmocka_unit_test(packets_of_version_122_are_read_in_their_earlier_form),
         cmocka_unit_test(every_command_has_a_name_and_a_socket),
         cmocka_unit_test(the_table_agrees_with_the_structures),
         cmocka_unit_test(default_payloads_fit_the_small_buffer),
