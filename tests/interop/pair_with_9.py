@@ -108,6 +108,7 @@ def boot_with_modules(side, modules):
             archive.add(modules, "9")
     side.node.boot()
     side.try_run("dd if=/dev/vda bs=1M skip=300 count=16 | tar -x -C /m; insmod /m/9/handshake.ko")
+    side.run("rm /bin && mkdir /bin && ln -s /bb/* /bin/ && ln -sf /usr/bin/* /bin/")  # handlers need /bin/sh
     load_module(side)
 
 
