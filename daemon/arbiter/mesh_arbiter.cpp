@@ -7,6 +7,12 @@ namespace lockstep::arbiter {
 
 constexpr instant mesh_command_again_after = 1'000'000'000;
 
+// The loss of the quorum and the demotion may be heard of together.
+static bool may_have_given_way(const engine_facts& before, const engine_facts& now) {
+    return before.lacks_quorum || before.superseded || now.lacks_quorum ||
+           (before.up_to_date && !now.up_to_date);
+}
+
 mesh_arbiter::mesh_arbiter(resource_settings settings, resource_ports& ports)
     : settings_(std::move(settings)), ports_(ports), has_parted_(settings_.link_dropped) {}
 
@@ -15,7 +21,7 @@ void mesh_arbiter::engine(const engine_facts& now) {
     if (!is_same || engine_->primary != now.primary) {
         // One without a quorum may have demoted itself; and the daemon before this one may have
         // told it to.
-        demoted_by_hand_ = is_same && engine_->primary && !engine_->lacks_quorum &&
+        demoted_by_hand_ = is_same && engine_->primary && !may_have_given_way(*engine_, now) &&
                            !is_before(demoting_until_) && settings_.automatic &&
                            !is_before(now.started + 2 * mesh_command_again_after);
         promoting_until_ = demoting_until_ = 0;

@@ -6,6 +6,7 @@ speak of: each line of a block on the node that its comment names.
 There is no systemd here, and no package: what these lines would do is done by others (STANDS_FOR).
 """
 
+import json
 import os
 import re
 import sys
@@ -143,6 +144,8 @@ def a_cluster_is_set_up_as_the_page_has_it(reader):
         node.run("drbdadm", "create-md", "r0")
     reader.types(units[0], nodes)
     reader.alpha.shell("drbdadm primary --force r0 && mkfs.ext4 -q /dev/drbd0 && drbdadm secondary r0")
+    until(lambda: len(json.loads(reader.alpha.try_run("lockstep", "status", "--json").stdout or "{}").get("members", [])) == len(nodes),
+          "the daemons see each other")
     reader.types(units[1], [reader.alpha])
     served_by(reader, reader.alpha)
     reader.in_sync()

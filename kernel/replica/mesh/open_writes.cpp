@@ -2,6 +2,7 @@
 
 #include "kernel/replica/mesh/resyncs.hpp"
 #include "kernel/replica/mesh/terms.hpp"
+#include "kernel/replica/mixed/busy_source.hpp"
 
 namespace lockstep::replica::mesh {
 
@@ -58,6 +59,7 @@ void make_room(resource_facts& own) {
         &each->peer == own.leader ? mark(oldest, *each) : mark_as_missed(oldest, *each);
     }
     forget(own, oldest);
+    mixed::note_unlisted_writes(*own.leader);
 }
 
 void settle_write(const open_write& write, peer_volume& there, bool has_it) {
@@ -104,17 +106,19 @@ bool write_arrives(peer_request& write) {
         from.link.hold_data();
     }
     // The source may have answered before it had this write.
-    const bool may_spoil =
-        target.state.disk == disk::inconsistent && !is_target(*write.target) && !own.mixed;
+    const bool is_from_third = !is_target(*write.target) && !own.mixed;
+    const bool may_spoil = target.state.disk == disk::inconsistent && (is_from_third || own.mixed);
     for (peer_request* each = may_spoil ? target.peer_requests.front() : nullptr; each != nullptr;
          each = target.peer_requests.after(*each)) {
-        each->failed |= each->what != peer_request::kind::write && each->overlaps(write);
+        each->failed |= each->what != peer_request::kind::write && each->overlaps(write) &&
+                        (is_from_third || each->block_id == mixed::block_id_of_read);
     }
     return true;
 }
 
 void peer_ack_received(peer& from, const wire::peer_ack& said) {
     resource_facts& own = *from.all.mesh;
+    from.mesh.mixed.settled_through = said.position;
     while (own.leader == &from && !own.open_writes.empty() &&
            own.open_writes.front()->position <= said.position) {
         const open_write write = *own.open_writes.front();

@@ -175,6 +175,10 @@ void report_received(peer_volume& there, const report& said) {
 
 void forget_reports(peer_volume& there, connection next) {
     drop_member(there.own, bit_of(there));
+    // Also for a peer that was no member: its disk may be back.
+    if (there.mesh.must_be_fenced && there.own.mesh.office.service == service::runs) {
+        there.own.mesh.office.service = service::waits;
+    }
     end_run(there);
     peer_volume_facts kept;
     kept.has_differences = there.mesh.has_differences;

@@ -87,6 +87,9 @@ struct peer_facts {
     bool has_asked_to_part = false;
     std::optional<wire::peer_dagtag> dagtag; // it has lost that Primary
     bool was_told_dagtag = false;
+    // In the stream of its writes: see busy_source.hpp.
+    std::uint64_t settled_through = 0;
+    std::uint64_t unlisted_through = 0;
 };
 
 // Outlasts a connection.

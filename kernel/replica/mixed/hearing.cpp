@@ -5,6 +5,7 @@
 #include "kernel/replica/mesh/mesh.hpp"
 #include "kernel/replica/mesh/resyncs.hpp"
 #include "kernel/replica/mesh/standing.hpp"
+#include "kernel/replica/mixed/busy_source.hpp"
 #include "kernel/replica/mixed/comparison.hpp"
 #include "kernel/replica/mixed/links.hpp"
 #include "kernel/replica/mixed/meeting.hpp"
@@ -144,6 +145,7 @@ void out_of_sync_received(peer_volume& there, const wire::block_range& range) {
     }
     there.own.disk->mark_for_all(range.sector, range.size_bytes / 512);
     if (mesh::is_target(there)) {
+        note_unlisted_writes(there.peer);
         there.run.finishing = false;
         there.peer.resync.tick(there);
     } else if (there.peer.all.mesh->leader == &there.peer && is_good(there.own)) {
@@ -229,7 +231,11 @@ bool packet_received(peer& from, const wire::header& head, const_byte_span paylo
         return packet.for_volume(state_received);
     case command::peer_dagtag:
         return packet.as<wire::peer_dagtag>([&](const auto& said) { dagtag_received(from, said); });
-
+    case command::neg_dreply:
+        if (!is_primary(from.all)) {
+            connect_anew(from, "it can't read a block of the resync");
+        }
+        return !is_primary(from.all);
     case command::bitmap:
     case command::compressed_bitmap:
         return is_stray_bitmap(packet);

@@ -11,6 +11,7 @@
 #include "kernel/replica/mesh/records.hpp"
 #include "kernel/replica/mesh/resyncs.hpp"
 #include "kernel/replica/mesh/split_brain.hpp"
+#include "kernel/replica/mixed/busy_source.hpp"
 #include "kernel/replica/mixed/comparison.hpp"
 #include "kernel/replica/mixed/links.hpp"
 #include "kernel/replica/mixed/secondary.hpp"
@@ -81,6 +82,7 @@ void drive_target(peer_volume& there) {
         prepare_target(there);
     } else if (now == connection::wf_sync_uuid) {
         if (there.mesh.step != step::busy && facts_of(there).run->has_begun_there) {
+            note_unlisted_writes(there.peer);
             mesh::start_fetching(there);
         }
     } else if (there.own.mesh.lineage[0] != there.mesh.heard->lineage[0]) {

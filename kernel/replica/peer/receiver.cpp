@@ -6,6 +6,7 @@
 #include "kernel/replica/mesh/open_writes.hpp"
 #include "kernel/replica/mesh/reports.hpp"
 #include "kernel/replica/mesh/resize.hpp"
+#include "kernel/replica/mixed/busy_source.hpp"
 #include "kernel/replica/mixed/hearing.hpp"
 
 namespace lockstep::replica {
@@ -119,7 +120,9 @@ void receiver::dispatch_data(wire::packet_stream& stream) {
         peer_.writes.write_received(*target, *fixed, size, std::move(data));
         break;
     case command::data_reply:
-        if (fixed->block_id == generation_probe::block_id) {
+        if (all_.is_mixed() && fixed->block_id == mixed::block_id_of_read) {
+            peer_.resync.reply_received(*target, *fixed, size, std::move(data));
+        } else if (fixed->block_id == generation_probe::block_id) {
             target->probe.answered(*target);
         } else {
             all_.reads.reply_received(*target, *fixed, size, data);

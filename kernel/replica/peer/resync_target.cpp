@@ -5,6 +5,7 @@
 #include "kernel/replica/digests.hpp"
 #include "kernel/replica/machinery.hpp"
 #include "kernel/replica/mesh/open_writes.hpp"
+#include "kernel/replica/mixed/busy_source.hpp"
 #include "kernel/replica/peer/resync.hpp"
 
 namespace lockstep::replica {
@@ -209,7 +210,7 @@ void resync_runner::reply_received(peer_volume& target, const wire::data_header&
     write->op = disk_request::operation::write;
     write->sector = head.sector;
     write->size = size;
-    write->block_id = wire::block_id_resync;
+    write->block_id = all_.is_mixed() ? head.block_id : wire::block_id_resync;
     write->buffer = std::move(data);
     ++target.counters.unacked;
     admit_write(*write);
@@ -281,12 +282,16 @@ void resync_runner::write_done(peer_request& write, int error) {
         if (target.own.disk != nullptr && current) {
             target.clear_marks(write.sector, write.sectors());
         }
-        peer_.requests.send_ack(write, wire::command::rs_write_ack);
+        write.block_id == mixed::block_id_of_read
+            ? mixed::tell_in_sync(write)
+            : peer_.requests.send_ack(write, wire::command::rs_write_ack);
     } else {
         if (current) {
             count_failed(target, write.sector, write.size);
         }
-        peer_.requests.send_ack(write, wire::command::neg_ack);
+        if (write.block_id != mixed::block_id_of_read) {
+            peer_.requests.send_ack(write, wire::command::neg_ack);
+        }
         if (write.disk.finished != nullptr) {
             all_.disks.io_error(target.own, disk_management::failed_operation::write, write.sector,
                                 error);
@@ -324,7 +329,7 @@ void resync_runner::in_sync_received(peer_volume& target, const wire::block_ack&
 void resync_runner::refused(peer_volume& target, const wire::block_ack& ack, bool cancelled) {
     if (peer_.verify.refused(target, ack, cancelled) ||
         target.state.connection == connection::verify_s ||
-
+        (cancelled && all_.is_mixed() && mixed::read_instead(target, ack)) ||
         !give_back_asked(target, ack.sector, ack.size_bytes)) {
         return;
     }

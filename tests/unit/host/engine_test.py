@@ -320,13 +320,19 @@ class Engines(unittest.TestCase):
         self.assertEqual(os.major(shown), 7)
         loop = f"/sys/dev/block/7:{os.minor(shown)}/loop/backing_file"
         self.assertTrue(os.path.exists(loop))
+
+        def binding():  # the kernel counts each one
+            with open(f"/sys/dev/block/7:{os.minor(shown)}/diskseq", encoding="ascii") as file:
+                return file.read()
+        ours = binding()
         subprocess.run(["dd", "if=/dev/urandom", f"of={nodes}/drbd0", "bs=64k", "count=16",
                         "oflag=direct"], check=True, timeout=60, capture_output=True)
         os.kill(self.pid("r0"), signal.SIGKILL)
         until(lambda: not self.processes(), "the end of the keeper", 60)
         self.assertFalse(os.path.lexists(nodes + "/drbd0"))
         self.assertFalse(os.path.lexists(nodes + "/drbd/by-res/r0"))
-        self.assertFalse(os.path.exists(loop))
+        # Another test may have that number by now.
+        until(lambda: not os.path.exists(loop) or binding() != ours, "the end of the loop device")
         with open("/proc/self/mounts", encoding="utf-8") as mounts:
             self.assertNotIn(self.directory, mounts.read())
 
