@@ -310,6 +310,7 @@ void node_daemon::evict(client_number who, const std::string& resource, std::opt
         others += fmt::format("; {}: {}", cluster_.name_of(node),
                               node == record->primary           ? "is primary"
                               : !record->in_sync.contains(node) ? "not in sync"
+                              : said.able                       ? "could, but was not named"
                               : said.trouble.empty()            ? "not able, or about to leave"
                                                                 : said.trouble);
     }

@@ -329,6 +329,12 @@ void arbiter::want_primary(const std::string& resource, bool wanted, bool by_han
     take_up();
 }
 
+void arbiter::steps_down_by_hand(const std::string& resource) {
+    if (role_arbiter* const found = find(resource)) {
+        found->steps_down_by_hand();
+    }
+}
+
 void arbiter::steps_down(const std::string& resource, bool begun) {
     if (role_arbiter* const found = find(resource)) {
         found->steps_down(begun);

@@ -63,6 +63,7 @@ public:
     void promoted(const std::string& resource, bool done);
     void want_primary(const std::string& resource, bool wanted, bool by_hand = false);
     void steps_down(const std::string& resource, bool begun);
+    void steps_down_by_hand(const std::string& resource);
     void demoted(const std::string& resource);
     void link_dropped(const std::string& resource);
     void connect_failed(const std::string& resource);

@@ -7,10 +7,11 @@ namespace lockstep::arbiter {
 
 constexpr instant mesh_command_again_after = 1'000'000'000;
 
-// The loss of the quorum and the demotion may be heard of together.
+// The loss of the quorum and the demotion may be heard of together. Every demotion leaves the disk
+// Consistent for a moment.
 static bool may_have_given_way(const engine_facts& before, const engine_facts& now) {
     return before.lacks_quorum || before.superseded || now.lacks_quorum ||
-           (before.up_to_date && !now.up_to_date);
+           (before.up_to_date && !now.up_to_date && !now.consistent);
 }
 
 mesh_arbiter::mesh_arbiter(resource_settings settings, resource_ports& ports)
@@ -21,9 +22,12 @@ void mesh_arbiter::engine(const engine_facts& now) {
     if (!is_same || engine_->primary != now.primary) {
         // One without a quorum may have demoted itself; and the daemon before this one may have
         // told it to.
-        demoted_by_hand_ = is_same && engine_->primary && !may_have_given_way(*engine_, now) &&
-                           !is_before(demoting_until_) && settings_.automatic &&
-                           !is_before(now.started + 2 * mesh_command_again_after);
+        const bool is_unexplained = is_same && !may_have_given_way(*engine_, now) &&
+                                    !is_before(demoting_until_) &&
+                                    !is_before(now.started + 2 * mesh_command_again_after);
+        const bool was_asked = std::exchange(asked_to_step_down_, false);
+        demoted_by_hand_ =
+            is_same && engine_->primary && settings_.automatic && (was_asked || is_unexplained);
         promoting_until_ = demoting_until_ = 0;
     }
     engine_ = now;
@@ -66,6 +70,7 @@ void mesh_arbiter::want_primary(bool wanted, bool by_hand) {
 }
 
 void mesh_arbiter::steps_down(bool begun) {
+    asked_to_step_down_ = asked_to_step_down_ && begun;
     demoting_until_ = begun ? never : 0;
     look();
 }

@@ -23,6 +23,7 @@ public:
     void timer() override;
     void want_primary(bool wanted, bool by_hand) override;
     void steps_down(bool begun) override;
+    void steps_down_by_hand() override { asked_to_step_down_ = true; }
     void demoted() override;
     void link_dropped() override;
     void abandon() override;
@@ -31,6 +32,7 @@ public:
 
     reason waits_for() const override { return waits_for_; }
     bool is_promoting() const override { return commanded_; }
+    bool resigns_by_hand() const override { return demoted_by_hand_; }
     bool may_follow_peer() const override { return false; }
 
 private:
@@ -49,6 +51,7 @@ private:
     bool proposed_ = false; // and not judged, or not committed yet
     bool wanted_ = false;
     bool wanted_by_hand_ = false;
+    bool asked_to_step_down_ = false;
     bool demoted_by_hand_ = false;
     bool commanded_ = false; // to promote, and promoted() comes
     bool parting_ = false;

@@ -53,6 +53,7 @@ public:
 
     void want_primary(bool wanted, bool by_hand = false) override;
     void steps_down(bool begun) override;
+    void steps_down_by_hand() override {} // as every demotion that it has not been told of
     void demoted() override;
     void link_dropped() override;
     void connect_failed();
@@ -66,6 +67,7 @@ public:
 
     reason waits_for() const override { return waits_for_; }
     bool is_promoting() const override { return commanded_; }
+    bool resigns_by_hand() const override { return demoted_by_hand_; }
     bool may_follow_peer() const override;
 
 private:

@@ -24,6 +24,8 @@ public:
     virtual void want_primary(bool wanted, bool by_hand) = 0;
     // The daemon itself demotes the engine, which is no wish of a person's; or could not do it.
     virtual void steps_down(bool begun) = 0;
+    // It demotes the engine because a person has asked it to.
+    virtual void steps_down_by_hand() = 0;
     // The engine has done what it was told to by demote_with_errors.
     virtual void demoted() = 0;
     // The same of drop_link and disconnect, or it could not do it.
@@ -57,6 +59,8 @@ public:
     virtual reason waits_for() const = 0;
     // It was told to promote the engine, and that has not ended: the device may not be there yet.
     virtual bool is_promoting() const = 0;
+    // A person has demoted the engine, and the record may not say so yet.
+    virtual bool resigns_by_hand() const = 0;
     // Its disk has what was flushed, and that is enough once the peer has lost its power, too.
     virtual bool may_follow_peer() const = 0;
 };

@@ -9,8 +9,8 @@ duty duty_of(const local_situation& now) {
     duty due;
     // What was claimed is brought to its end, also if a change of the view came in between.
     const bool claimed = now.was_wanted && (now.holds || !now.decided);
-    due.want_primary = !is_primary && !now.asked_to_demote &&
-                       (now.asked_to_promote || is_place || (claimed && !is_elsewhere));
+    const bool is_placed = !now.resigns && (is_place || (claimed && !is_elsewhere));
+    due.want_primary = !is_primary && !now.asked_to_demote && (now.asked_to_promote || is_placed);
     due.demote = is_primary && now.decided && (now.asked_to_demote || is_elsewhere);
     // Cut off from the majority and from the peer it writes nothing any more, and another node may
     // be about to start the same services. With the link it is still the only one.

@@ -367,6 +367,8 @@ placement::local_situation local_resource::situation() const {
     now.engine_connected = engine_ && (is_mesh() ? !engine_->lacks_quorum : engine_->connected);
     now.asked_to_promote = !promoting_.empty();
     now.asked_to_demote = !demoting_.empty() || node_.leaving != departure::none;
+    const auto* const role = node_.arbiter.resource(name());
+    now.resigns = role != nullptr && role->resigns_by_hand() && (now.holds || !now.decided);
     now.was_wanted = duty_.want_primary;
     now.was_served = duty_.serve;
     return now;
@@ -504,6 +506,8 @@ void local_resource::step_down() {
     }
     if (demoting_.empty()) {
         node_.arbiter.steps_down(name(), true);
+    } else {
+        node_.arbiter.steps_down_by_hand(name());
     }
     run(engines::command::demote, [this](const engines::command_end& how) { stepped_down(how); });
 }

@@ -126,6 +126,7 @@ def it_is_moved_by_hand(it):
     expect(it.explained(it.gamma) == "no-replica", "gamma only votes")
     refused = it.alpha.try_run("lockstep", "evict", "r0", "--to", "gamma")
     expect(refused.returncode == 1 and "no node can take" in refused.stdout, refused.stdout)
+    expect("beta: could, but was not named" in refused.stdout, refused.stdout)
     it.gamma.run("lockstep", "hold", "r0")
     it.alpha.run("lockstep", "demote", "r0")
     expect(it.explained(it.alpha) == "held", "it is on hold")

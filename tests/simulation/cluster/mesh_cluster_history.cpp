@@ -45,6 +45,10 @@ public:
             lose_primary();
             make_peace();
         }
+        if (failure().empty()) {
+            demote_by_hand();
+            make_peace();
+        }
         result_.failure = failure().empty() ? group_.fault() : failure();
         result_.requests = completed;
         result_.settings = fmt::format("{} disks, {} clients", settings.disks, settings.clients);
@@ -222,6 +226,30 @@ private:
         }
         expect("another node serves", [&] { return server().value_or(lost) != lost; });
         ++result_.promotions;
+    }
+
+    // By the daemon's command, also just after its start, or by drbdadm.
+    void demote_by_hand() {
+        const unsigned id = *server();
+        const auto how = random.below(3);
+        say(fmt::format("== {} is demoted by hand in the way {}", id, how));
+        has_load_ = false;
+        if (how == 2) {
+            end_daemon(id);
+            mend(id);
+        }
+        pass(random.below(second));
+        if (how == 0) {
+            engine(id).secondary([](const replica::outcome&) {});
+        } else {
+            daemons_[id]->demote();
+        }
+        arbiter::ledger& book = *group_.at(id + 1).book;
+        expect("it is on hold, and nobody is primary", [&] {
+            const auto* const record = book.committed_resource(mesh_daemon::resource);
+            return record != nullptr && record->held && !record->primary && !is_primary(id);
+        });
+        book.propose(mesh_daemon::resource, arbiter::set_held{false});
     }
 
     arbiter::test::group group_;

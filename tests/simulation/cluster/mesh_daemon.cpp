@@ -28,6 +28,11 @@ void mesh_daemon::turn() {
     if (world_.random.percent(60)) {
         read_engine();
     }
+    if (daemon::local_resource& served = *resources_.find(resource);
+        is_asked_to_demote_ && served.engine()) {
+        is_asked_to_demote_ = !served.is_free();
+        is_asked_to_demote_ ? served.demote(1) : served.forget(1);
+    }
     for (const auto& each : std::exchange(due_, {})) {
         each();
     }

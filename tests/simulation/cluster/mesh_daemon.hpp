@@ -30,6 +30,8 @@ public:
 
     // One turn of its loop.
     void turn();
+    // `lockstep demote`
+    void demote() { is_asked_to_demote_ = true; }
     daemon::local_resources& resources() { return resources_; }
     daemon::explanation explain() const;
 
@@ -91,6 +93,7 @@ private:
     instant resources_wake_ = arbiter::never;
     instant arbiter_wakes_ = arbiter::never;
     bool has_news_ = true;
+    bool is_asked_to_demote_ = false;
     daemon::local_resources resources_;
 };
 
