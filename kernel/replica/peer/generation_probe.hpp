@@ -1,6 +1,9 @@
 // A Primary without its disk may call nothing durable before the peer has stored a new generation:
 // after a crash the old disk would be the source. A Lockstep peer puts its answers off until then.
 // The in-kernel DRBD does not, but it answers a read only behind that store. So one block is read.
+//
+// Likewise under protocol A or B after a resync to this node: until the source has stored that end,
+// it would be the source again after a crash of both, and undo what has not reached it.
 #pragma once
 
 #include <cstdint>
@@ -22,9 +25,11 @@ public:
     void at_change(const state::volume_state& before, const state::volume_state& after);
 
 private:
+    bool is_needed(const peer_volume& target) const;
     void send(peer_volume& target);
 
     bool is_due_ = true;
+    bool follows_resync_ = false;
     unsigned unanswered_ = 0;
 };
 

@@ -53,9 +53,11 @@ void peer_reads::begin(peer_request& read) {
         done(read, EIO);
         return;
     }
-    const bool awaits_generation =
-        read.block_id == generation_probe::block_id && target.own.generation_stores > 0;
-    if (awaits_generation || write_on_its_way(read)) {
+    const bool is_probe = read.block_id == generation_probe::block_id;
+    if (is_probe && target.own.generation_stores == 0 && target.own.disk->superblock_dirty()) {
+        peer_.all.generations.store(target.own, [](bool) {});
+    }
+    if ((is_probe && target.own.generation_stores > 0) || write_on_its_way(read)) {
         target.own.peer_waiting_overlap.push_back(read);
         return;
     }

@@ -478,7 +478,9 @@ void resync_runner::finished(peer_volume& target) {
     const auto go_on = [this, ours = own.generation(), theirs = target.uuids,
                         so_far = target.run](peer_volume& again) {
         again.own.disk->set_generation(ours);
-        again.own.disk->set_flags(again.own.disk->super.flags & ~flags_of_good_disk);
+        again.own.disk->set_flags(
+            (again.own.disk->super.flags & ~flags_of_good_disk) |
+            (again.own.crashed_primary ? format::md_flag::crashed_primary : 0));
         again.uuids = theirs;
         again.run = so_far;
         tick(again);
@@ -548,7 +550,9 @@ void resync_runner::finished(peer_volume& target) {
             return;
         }
         if (complete && found->bits().weight() == 0) {
-            found->own.disk->set_flags(found->own.disk->super.flags | flags_of_good_disk);
+            // A good disk that still tells of an old crash could be the source after the next.
+            found->own.disk->set_flags((found->own.disk->super.flags | flags_of_good_disk) &
+                                       ~format::md_flag::crashed_primary);
         }
         found->own.disk->store_superblock([take](bool done) {
             if (done) {
