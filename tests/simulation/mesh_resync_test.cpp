@@ -120,6 +120,48 @@ void a_node_that_is_back_before_the_peer_ack_gets_the_write_that_it_has_missed(v
     it.all_equal();
 }
 
+void both_ends_show_a_pause_until_it_is_lifted(void**) {
+    mesh_story it;
+    assert_done(it.await([&](const auto& done) { it.peer(0, 2).pause_sync(0, done); }));
+    assert_done(it.invalidate(2));
+    it.calm_down();
+    assert_int_equal(it.link(2, 0), state::connection::paused_sync_t);
+    assert_done(it.await([&](const auto& done) { it.peer(0, 2).resume_sync(0, done); }));
+    it.all_equal();
+}
+
+void what_is_known_of_a_node_that_is_away_outlives_restarts(void**) {
+    mesh_story it(hosts(3, 0, options::node_count::off));
+    it.demote(0);
+    it.calm_down();
+    it.kill(2);
+    for (unsigned turn = 0; turn < 40; ++turn) {
+        assert_done(it.promote(0));
+        assert_true(it.write(0, turn) == fate::done);
+        it.demote(0);
+    }
+    it.calm_down();
+    it.kill(0);
+    it.kill(1);
+    it.adjust_all();
+    it.all_equal();
+    assert_int_equal(it.received_kib(2), 40 * 4);
+}
+
+void what_a_verify_has_found_outlives_the_connection(void**) {
+    mesh_settings given;
+    given.each.net.verify_alg = "crc32c";
+    mesh_story it(given);
+    assert_true(it.write(0) == fate::done);
+    it.nodes[2]->data_disk(0).write_now(0, std::vector<std::byte>(4096));
+    assert_done(it.await([&](const auto& done) { it.peer(0, 2).verify(0, 0, 256, done); }));
+    it.calm_down();
+    assert_int_equal(it.marked_kib(0, 2), 4);
+    assert_done(it.disconnect(0, 2));
+    it.adjust_all();
+    it.all_equal();
+}
+
 } // namespace
 
 int main() {
@@ -134,6 +176,9 @@ int main() {
         cmocka_unit_test(a_new_disk_gets_everything),
 
         cmocka_unit_test(a_node_that_is_back_before_the_peer_ack_gets_the_write_that_it_has_missed),
+        cmocka_unit_test(both_ends_show_a_pause_until_it_is_lifted),
+        cmocka_unit_test(what_is_known_of_a_node_that_is_away_outlives_restarts),
+        cmocka_unit_test(what_a_verify_has_found_outlives_the_connection),
     };
     return cmocka_run_group_tests_name("simulation_mesh_resync", tests, nullptr, nullptr);
 }

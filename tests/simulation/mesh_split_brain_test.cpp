@@ -68,6 +68,28 @@ void changes_on_both_sides_stay_with_two_primaries_and_with_none(void**) {
     }
 }
 
+void discard_my_data_is_for_one_split_brain_only(void**) {
+    mesh_story it(hosts(3, 0, options::node_count::off));
+    for (unsigned round = 0; round < 2; ++round) {
+        split(it);
+        assert_true(it.write(0) == fate::done);
+        assert_true(it.write(1) == fate::done);
+        it.demote(0);
+        const unsigned before = it.called(0, "initial-split-brain");
+        it.cut_off(0, false);
+        it.calm_down();
+        assert_int_equal(it.parted(0, 1), replica::parting::split_brain);
+        assert_true(it.called(0, "initial-split-brain") > before);
+        assert_done(it.connect(0, 1, true));
+        assert_done(it.connect(0, 2, true));
+        it.adjust_all();
+        it.all_equal();
+        it.demote(1);
+        assert_done(it.promote(0));
+        it.calm_down();
+    }
+}
+
 } // namespace
 
 int main() {
@@ -75,6 +97,7 @@ int main() {
         cmocka_unit_test(the_side_without_changes_gives_way),
         cmocka_unit_test(the_side_without_a_primary_gives_way),
         cmocka_unit_test(changes_on_both_sides_stay_with_two_primaries_and_with_none),
+        cmocka_unit_test(discard_my_data_is_for_one_split_brain_only),
     };
     return cmocka_run_group_tests_name("simulation_mesh_split_brain", tests, nullptr, nullptr);
 }

@@ -11,17 +11,49 @@ namespace lockstep::simulation {
 
 enum class fate : std::uint8_t { done, failed, waits };
 
+// A macro, so that a failure names the line of the story.
+#define assert_done(command)                                                                       \
+    do {                                                                                           \
+        const replica::outcome ended = (command);                                                  \
+        assert_string_equal(ended.ok ? "" : ended.text.c_str(), "");                               \
+    } while (false)
+
+inline bool says(const replica::outcome& end, std::string_view words) {
+    return !end.ok && end.text.find(words) != std::string::npos;
+}
+
+inline mesh_settings hosts(unsigned disks, unsigned clients = 0,
+                           options::node_count quorum = options::node_count::majority) {
+    mesh_settings made;
+    made.disks = disks;
+    made.clients = clients;
+    made.each.resource.quorum = quorum;
+    return made;
+}
+
+inline mesh_settings as_asked(mesh_settings given) {
+    given.verbose = std::getenv("SIMULATION_VERBOSE") != nullptr;
+    return given;
+}
+
 // It begins with all in sync, and node 0 Primary.
 struct mesh_story : mesh_world {
-    explicit mesh_story(const mesh_settings& given = {}) : mesh_world(1, given) {
-        for (unsigned id = 0; id < size(); ++id) {
-            adjust(id);
-        }
-        calm_down();
+    explicit mesh_story(const mesh_settings& given = {}) : mesh_world(1, as_asked(given)) {
+        adjust_all();
         assert_true(promote(0, true).ok);
         all_equal();
     }
 
+    // Or with nothing: no node runs.
+    struct unstarted {};
+    mesh_story(const mesh_settings& given, unstarted) : mesh_world(1, as_asked(given)) {}
+
+    void adjust_all() {
+        for (unsigned id = 0; id < size(); ++id) {
+            adjust(id);
+        }
+        calm_down();
+    }
     void calm_down() { run_for(replica::seconds(5)); }
 
     replica::outcome promote(unsigned id, bool force = false) {
@@ -34,6 +66,21 @@ struct mesh_story : mesh_world {
                     }).ok);
     }
 
+    replica::outcome detach(unsigned id) {
+        return await([&](const auto& done) { engine(id).detach(0, false, done); });
+    }
+    replica::outcome outdate(unsigned id) {
+        return await([&](const auto& done) { engine(id).outdate(0, done); });
+    }
+    replica::outcome invalidate(unsigned id) {
+        return await([&](const auto& done) { engine(id).invalidate(0, done); });
+    }
+    replica::outcome disconnect(unsigned id, unsigned other) {
+        return await([&](const auto& done) { peer(id, other).disconnect(false, done); });
+    }
+    replica::outcome skip_first_sync(unsigned id) {
+        return await([&](const auto& done) { engine(id).new_current_uuid(0, true, done); });
+    }
     void kill(unsigned id) {
         nodes[id]->crash(true);
         calm_down();
@@ -49,6 +96,19 @@ struct mesh_story : mesh_world {
         return errors == before ? fate::done : fate::failed;
     }
 
+    state::disk disk_of(unsigned id) const { return nodes[id]->state().disk; }
+    state::connection link(unsigned id, unsigned other) {
+        return peer(id, other).state_of(0).connection;
+    }
+    replica::parting parted(unsigned id, unsigned other) {
+        return nodes[id]->status().peers[*engine(id).find_peer(other)].parted;
+    }
+    std::uint64_t marked_kib(unsigned id, unsigned other) {
+        return nodes[id]->status().volumes[0].at[*engine(id).find_peer(other)].out_of_sync_kib;
+    }
+    unsigned called(unsigned id, const std::string& handler) {
+        return nodes[id]->helpers_called[handler];
+    }
     std::uint64_t received_kib(unsigned id) {
         std::uint64_t sum = 0;
         const auto status = nodes[id]->status();

@@ -1,0 +1,247 @@
+// What the commands of an administrator do to a mesh, and when they are refused.
+#include "mesh_story.hpp"
+
+using namespace lockstep;
+using namespace lockstep::simulation;
+using options::node_count;
+using state::connection;
+using state::verdict;
+
+namespace {
+
+void the_last_good_disk_is_not_given_up(void**) {
+    mesh_story it(hosts(3, 0, node_count::off));
+    assert_done(it.detach(0));
+    assert_done(it.detach(2));
+    assert_true(it.write(0) == fate::done);
+    assert_int_equal(it.detach(1).code, verdict::no_up_to_date_disk);
+    assert_int_equal(it.invalidate(1).code, verdict::no_up_to_date_disk);
+    assert_int_equal(it.disconnect(1, 0).code, verdict::no_up_to_date_disk);
+    assert_int_equal(it.disconnect(0, 1).code, verdict::no_up_to_date_disk);
+    assert_false(it.invalidate(2).ok);
+    assert_true(it.write(0) == fate::done);
+    it.adjust_all();
+    it.all_equal();
+}
+
+void a_primary_without_a_disk_does_not_leave_both_of_its_peers_at_once(void**) {
+    mesh_story it(hosts(3, 0, node_count::off));
+    assert_done(it.detach(0));
+    it.calm_down();
+    it.peer(0, 1).disconnect(false, [](const auto&) {});
+    assert_int_equal(it.disconnect(0, 2).code, verdict::no_up_to_date_disk);
+    assert_true(it.write(0) == fate::done);
+}
+
+void only_a_disk_that_is_apart_is_outdated_and_stays_so(void**) {
+    mesh_story it;
+    assert_int_equal(it.outdate(2).code, verdict::connected_outdates);
+    it.demote(0);
+    it.cut_off(2, true);
+    it.calm_down();
+    assert_done(it.outdate(2));
+    it.kill(2);
+    it.adjust(2);
+    assert_int_equal(it.disk_of(2), state::disk::outdated);
+    assert_done(it.detach(2));
+    assert_int_equal(it.outdate(2).code, verdict::is_diskless);
+}
+
+void an_outdated_disk_is_good_again_by_one_with_the_same_data(void**) {
+    mesh_story it;
+    it.demote(0);
+    it.calm_down();
+    it.kill(0);
+    it.cut_off(2, true);
+    it.calm_down();
+    assert_done(it.outdate(2));
+    it.cut_off(2, false);
+    it.all_equal();
+}
+
+void disks_that_are_all_outdated_are_good_again_when_none_is_missing(void**) {
+    mesh_story it;
+    it.demote(0);
+    it.calm_down();
+    it.cut_off(0, true);
+    it.cut_off(1, true);
+    it.calm_down();
+    for (unsigned id = 0; id < it.size(); ++id) {
+        assert_done(it.outdate(id));
+    }
+    it.between(0, 1).faults.cut = false;
+    it.calm_down();
+    assert_int_equal(it.disk_of(0), state::disk::outdated);
+    it.cut_off(2, false);
+    it.all_equal();
+}
+
+void invalidate_fetches_everything_in_either_role(void**) {
+    for (const unsigned id : {0U, 1U}) {
+        mesh_story it;
+        assert_true(it.write(0) == fate::done);
+        it.nodes[id]->data_disk(0).write_now(0, std::vector<std::byte>(4096));
+        const auto before = it.received_kib(id);
+        it.engine(id).invalidate(0, [](const auto&) {});
+        it.submit(0, 0, mesh_world::operation::read, 0, 8);
+        it.all_equal();
+        const unsigned read_from_peer = id == 0 ? 4 : 0;
+        assert_int_equal(it.received_kib(id) - before,
+                         it.nodes[0]->device_size(0) / 2 + read_from_peer);
+    }
+}
+
+void only_the_first_sync_is_skipped(void**) {
+    for (const bool is_mixed : {false, true}) {
+        mesh_settings given;
+        given.is_mixed = is_mixed;
+        mesh_story it(given, {});
+        it.adjust_all();
+        it.calm_down();
+        assert_true(
+            says(it.await([&](const auto& done) { it.engine(0).new_current_uuid(0, false, done); }),
+                 "only skips"));
+        assert_done(it.skip_first_sync(0));
+        it.all_equal();
+        assert_int_equal(it.received_kib(1) + it.received_kib(2), 0);
+        assert_true(is_mixed || it.called(1, "before-resync-target") == 0);
+        assert_true(says(it.skip_first_sync(0), "only skips"));
+    }
+}
+
+void writes_wait_between_suspend_io_and_resume_io(void**) {
+    mesh_story it;
+    assert_done(it.await([&](const auto& done) { it.engine(0).suspend_io(done); }));
+    assert_true(it.write(0) == fate::waits);
+    assert_done(it.await([&](const auto& done) { it.engine(0).resume_io(done); }));
+    it.all_equal();
+    assert_int_equal(it.completed, 1);
+}
+
+void a_primary_whose_device_is_open_or_frozen_stays_one(void**) {
+    mesh_story it;
+    const auto secondary = [&](unsigned id) {
+        return it.await([&](const auto& done) { it.engine(id).secondary(done); });
+    };
+    it.nodes[0]->device_in_use = it.nodes[1]->device_in_use = true;
+    assert_int_equal(secondary(0).code, verdict::device_in_use);
+    assert_done(secondary(1));
+    it.nodes[0]->device_in_use = false;
+    it.cut_off(0, true);
+    assert_true(it.write(0) == fate::waits);
+    assert_true(secondary(0).remedy.find("secondary --force") != std::string::npos);
+    it.cut_off(0, false);
+    it.all_equal();
+    assert_int_equal(it.completed, 1);
+}
+
+void of_two_candidates_the_lower_node_id_wins_at_once(void**) {
+    mesh_story it;
+    it.demote(0);
+    it.calm_down();
+    it.engine(2).primary(false, [](const auto&) {});
+    it.engine(1).primary(false, [](const auto&) {});
+    it.run_for(replica::milliseconds(200));
+    assert_true(it.is_primary(1));
+    it.calm_down();
+    assert_false(it.is_primary(2));
+}
+
+void a_candidate_does_not_wait_for_the_next_ping_to_a_dead_primary(void**) {
+    mesh_settings given;
+    given.each.net.ping_int_s = 120;
+    mesh_story it(given);
+    it.cut_off(0, true);
+    assert_done(it.promote(1));
+}
+
+void a_candidate_hears_of_a_primary_that_it_does_not_reach(void**) {
+    mesh_story it;
+    it.between(0, 2).faults.cut = true;
+    it.calm_down();
+    assert_int_equal(it.promote(2, true).code, verdict::two_primaries);
+}
+
+void a_verify_says_what_it_lacks(void**) {
+    const auto verify = [](mesh_story& it, unsigned id, unsigned other) {
+        return it.await([&](const auto& done) { it.peer(id, other).verify(0, 0, 256, done); });
+    };
+    mesh_story plain;
+    assert_int_equal(verify(plain, 0, 1).code, verdict::no_verify_algorithm);
+    mesh_settings given;
+    given.each.net.verify_alg = "crc32c";
+    mesh_story it(given);
+    assert_true(says(verify(it, 1, 2), "two Secondaries"));
+    assert_done(it.detach(2));
+    it.calm_down();
+    assert_int_equal(verify(it, 0, 2).code, verdict::no_up_to_date_disk);
+}
+
+void a_verify_between_secondaries_ends_when_a_third_node_is_promoted(void**) {
+    mesh_settings given;
+    given.each.net.verify_alg = "crc32c";
+    given.each.device_sectors = 16384;
+    given.each.disk.resync_rate_kib = 250;
+    mesh_story it(given, {});
+    it.adjust_all();
+    assert_done(it.skip_first_sync(0));
+    it.all_equal();
+    assert_done(it.await([&](const auto& done) { it.peer(1, 2).verify(0, 0, 16000, done); }));
+    it.calm_down();
+    assert_int_equal(it.link(2, 1), connection::verify_t);
+    assert_done(it.promote(0));
+    it.all_equal();
+}
+
+void the_options_of_a_pair_are_refused_by_name(void**) {
+    mesh_story it;
+    assert_done(it.disconnect(1, 2));
+    const auto connect = [&](auto change) {
+        replica::connect_arguments given{it.settings.each.net, false, false, {}};
+        change(given);
+        return it.peer(1, 2).connect(given);
+    };
+    assert_true(says(connect([](auto& given) { given.tentative = true; }), "--tentative"));
+    assert_true(says(connect([](auto& given) { given.net.allow_two_primaries = true; }),
+                     "allow-two-primaries"));
+    assert_true(says(connect([](auto& given) {
+                         given.net.after_sb_0pri = options::after_split_brain::discard_local;
+                     }),
+                     "after-sb"));
+    assert_true(
+        says(connect([](auto& given) { given.net.rr_conflict = options::rr_conflict::violently; }),
+             "rr-conflict"));
+    assert_true(says(connect([](auto& given) {
+                         given.net.protocol = options::protocol::a;
+                         given.net.on_congestion = options::on_congestion::pull_ahead;
+                     }),
+                     "on-congestion"));
+    options::disk_options wanted = it.settings.each.disk;
+    wanted.on_io_error = options::on_io_error::pass_on;
+    assert_true(says(it.engine(1).change_disk_options(0, wanted), "pass_on"));
+    it.adjust_all();
+    it.all_equal();
+}
+
+} // namespace
+
+int main() {
+    const CMUnitTest tests[] = {
+        cmocka_unit_test(the_last_good_disk_is_not_given_up),
+        cmocka_unit_test(a_primary_without_a_disk_does_not_leave_both_of_its_peers_at_once),
+        cmocka_unit_test(only_a_disk_that_is_apart_is_outdated_and_stays_so),
+        cmocka_unit_test(an_outdated_disk_is_good_again_by_one_with_the_same_data),
+        cmocka_unit_test(disks_that_are_all_outdated_are_good_again_when_none_is_missing),
+        cmocka_unit_test(invalidate_fetches_everything_in_either_role),
+        cmocka_unit_test(only_the_first_sync_is_skipped),
+        cmocka_unit_test(writes_wait_between_suspend_io_and_resume_io),
+        cmocka_unit_test(a_primary_whose_device_is_open_or_frozen_stays_one),
+        cmocka_unit_test(of_two_candidates_the_lower_node_id_wins_at_once),
+        cmocka_unit_test(a_candidate_does_not_wait_for_the_next_ping_to_a_dead_primary),
+        cmocka_unit_test(a_candidate_hears_of_a_primary_that_it_does_not_reach),
+        cmocka_unit_test(a_verify_says_what_it_lacks),
+        cmocka_unit_test(a_verify_between_secondaries_ends_when_a_third_node_is_promoted),
+        cmocka_unit_test(the_options_of_a_pair_are_refused_by_name),
+    };
+    return cmocka_run_group_tests_name("simulation_mesh_commands", tests, nullptr, nullptr);
+}

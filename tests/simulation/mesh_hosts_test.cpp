@@ -1,0 +1,206 @@
+// Hosts that come to a mesh, that leave it, and that do not fit.
+#include "mesh_story.hpp"
+
+using namespace lockstep;
+using namespace lockstep::simulation;
+using options::node_count;
+using state::connection;
+using state::verdict;
+
+namespace {
+
+replica::outcome forget(mesh_story& it, unsigned id, unsigned other) {
+    assert_done(it.disconnect(id, other));
+    it.peer(id, other).remove();
+    return it.await([&](const auto& done) { it.engine(id).forget_peer(other, done); });
+}
+
+void begin_as_pair(mesh_story& it) {
+    it.adjust(0, 2);
+    it.adjust(1, 2);
+    it.calm_down();
+    assert_done(it.promote(0, true));
+    assert_true(it.write(0) == fate::done);
+    it.all_equal();
+    assert_false(it.nodes[0]->status().is_mesh);
+}
+
+void a_pair_becomes_a_mesh_below_its_primary(void**) {
+    mesh_story it(hosts(3, 0, node_count::off), {});
+    begin_as_pair(it);
+    const auto before = it.received_kib(1);
+    it.adjust(0);
+    assert_true(it.write(0, 1) == fate::done);
+    it.adjust_all();
+    it.all_equal();
+    assert_true(it.received_kib(1) <= before + 8);
+    assert_int_equal(it.received_kib(2), it.nodes[0]->device_size(0) / 2);
+}
+
+void a_primary_that_lives_on_its_peer_stays_in_its_pair(void**) {
+    mesh_story it(hosts(3, 0, node_count::off), {});
+    begin_as_pair(it);
+    assert_done(it.detach(0));
+    it.calm_down();
+    assert_true(says(it.engine(0).add_peer(2), "can't do without its peer"));
+    assert_true(it.write(0) == fate::done);
+}
+
+void a_host_that_is_forgotten_has_no_vote_and_gets_everything_if_it_returns(void**) {
+    mesh_story it(hosts(4));
+    it.kill(3);
+    for (unsigned id = 0; id < 3; ++id) {
+        assert_done(forget(it, id, 3));
+    }
+    it.kill(2);
+    assert_true(it.write(0) == fate::done);
+    it.kill(0);
+    it.adjust(0, 3);
+    it.calm_down();
+    assert_done(it.promote(0));
+    assert_true(it.write(0, 1) == fate::done);
+    it.adjust_all();
+    it.all_equal();
+    assert_int_equal(it.received_kib(3), it.nodes[0]->device_size(0) / 2);
+}
+
+void a_host_for_which_the_metadata_have_no_room_is_refused(void**) {
+    mesh_settings given = hosts(4);
+    given.each.v09_bitmaps = 2;
+    mesh_story it(given, {});
+    it.adjust(0, 3);
+    assert_done(it.nodes[0]->add_peer(3, it.between(0, 3)));
+    assert_true(says(it.connect(0, 3), "Not enough free bitmap slots"));
+    assert_done(it.detach(0));
+    assert_true(says(it.await([&](const auto& done) { it.nodes[0]->attach(0, done); }),
+                     "Not enough free bitmap slots"));
+}
+
+void hosts_leave_one_by_one_and_the_last_writes_on_also_after_a_restart(void**) {
+    mesh_story it;
+    for (const unsigned id : {2U, 1U}) {
+        assert_done(it.disconnect(id, 0));
+        assert_int_equal(it.disk_of(id), state::disk::outdated);
+        it.kill(id);
+        assert_true(it.write(0, id) == fate::done);
+    }
+    it.demote(0);
+    it.kill(0);
+    it.adjust(0);
+    assert_done(it.promote(0));
+    assert_true(it.write(0) == fate::done);
+    it.adjust_all();
+    it.all_equal();
+    it.cut_off(0, true);
+    assert_true(it.write(0) == fate::waits);
+}
+
+void a_host_that_has_left_counts_again_when_a_good_disk_is_lost(void**) {
+    mesh_story it(hosts(4));
+    assert_done(it.disconnect(3, 0));
+    assert_true(it.write(0) == fate::done);
+    it.between(0, 2).faults.cut = true;
+    assert_true(it.write(0) == fate::waits);
+}
+
+void a_disk_with_unrelated_data_is_left_as_it_is(void**) {
+    mesh_story it(hosts(3, 0, node_count::off), {});
+    it.cut_off(2, true);
+    it.adjust_all();
+    for (const unsigned id : {0U, 2U}) {
+        assert_done(it.promote(id, true));
+        it.calm_down();
+    }
+    it.demote(2);
+    it.cut_off(2, false);
+    it.calm_down();
+    assert_int_equal(it.link(2, 0), connection::standalone);
+    assert_int_equal(it.parted(2, 0), replica::parting::refused);
+    assert_int_equal(it.received_kib(2), 0);
+    assert_true(it.write(0) == fate::done);
+}
+
+void a_host_with_a_disk_that_is_configured_without_one_is_refused(void**) {
+    mesh_story it(hosts(2, 1));
+    assert_done(it.await([&](const auto& done) { it.nodes[2]->attach(0, done); }));
+    it.calm_down();
+    assert_int_equal(it.link(0, 2), connection::standalone);
+    assert_true(it.write(0) == fate::done);
+}
+
+void two_primaries_part_also_if_one_has_no_disk(void**) {
+    mesh_story it(hosts(2, 1, node_count::off));
+    it.cut_off(0, true);
+    it.calm_down();
+    assert_done(it.promote(2));
+    it.between(0, 2).faults.cut = false;
+    it.calm_down();
+    assert_int_equal(it.link(0, 2), connection::standalone);
+}
+
+void enlarge_blank_disk(mesh_story& it, unsigned id) {
+    it.nodes[id]->grow_device(0, 2 * it.settings.each.device_sectors);
+}
+
+mesh_settings with_external_metadata() {
+    mesh_settings made;
+    made.each.external_metadata = true;
+    return made;
+}
+
+void blank_disks_agree_on_the_smallest(void**) {
+    mesh_story it(with_external_metadata(), {});
+    enlarge_blank_disk(it, 0);
+    it.adjust_all();
+    assert_done(it.promote(0, true));
+    it.all_equal();
+    assert_int_equal(it.nodes[0]->device_size(0), it.settings.each.device_sectors);
+}
+
+void a_disk_that_is_too_small_for_the_data_is_refused(void**) {
+    mesh_story it(with_external_metadata(), {});
+    for (const unsigned id : {0U, 1U}) {
+        enlarge_blank_disk(it, id);
+        it.adjust(id);
+    }
+    it.calm_down();
+    assert_done(it.promote(0, true));
+    it.adjust_all();
+    assert_int_equal(it.link(2, 0), connection::standalone);
+    assert_int_equal(it.nodes[0]->device_size(0), 2 * it.settings.each.device_sectors);
+    assert_true(it.write(0) == fate::done);
+}
+
+void a_host_without_a_disk_is_not_promoted_on_older_data_than_it_has_seen(void**) {
+    mesh_story it(hosts(2, 1, node_count::off));
+    it.kill(1);
+    it.kill(2);
+    assert_true(it.write(0) == fate::done);
+    it.demote(0);
+    it.adjust(2);
+    it.calm_down();
+    it.kill(0);
+    it.adjust(1);
+    it.calm_down();
+    assert_int_equal(it.promote(2).code, verdict::no_up_to_date_disk);
+}
+
+} // namespace
+
+int main() {
+    const CMUnitTest tests[] = {
+        cmocka_unit_test(a_pair_becomes_a_mesh_below_its_primary),
+        cmocka_unit_test(a_primary_that_lives_on_its_peer_stays_in_its_pair),
+        cmocka_unit_test(a_host_that_is_forgotten_has_no_vote_and_gets_everything_if_it_returns),
+        cmocka_unit_test(a_host_for_which_the_metadata_have_no_room_is_refused),
+        cmocka_unit_test(hosts_leave_one_by_one_and_the_last_writes_on_also_after_a_restart),
+        cmocka_unit_test(a_host_that_has_left_counts_again_when_a_good_disk_is_lost),
+        cmocka_unit_test(a_disk_with_unrelated_data_is_left_as_it_is),
+        cmocka_unit_test(a_host_with_a_disk_that_is_configured_without_one_is_refused),
+        cmocka_unit_test(two_primaries_part_also_if_one_has_no_disk),
+        cmocka_unit_test(blank_disks_agree_on_the_smallest),
+        cmocka_unit_test(a_disk_that_is_too_small_for_the_data_is_refused),
+        cmocka_unit_test(a_host_without_a_disk_is_not_promoted_on_older_data_than_it_has_seen),
+    };
+    return cmocka_run_group_tests_name("simulation_mesh_hosts", tests, nullptr, nullptr);
+}
