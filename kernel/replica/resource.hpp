@@ -43,6 +43,8 @@ struct memory_pools {
     // What the peer and the resync may have under way here.
     std::size_t peer_requests_max = 3072;
     pool_filling filling = pool_filling::at_once;
+    // Of each activity log, whatever al-extents says: with few a small device makes it forget.
+    std::uint32_t log_slots_max = UINT32_MAX;
 };
 
 // The longest read lease; see read_lease.hpp.

@@ -18,7 +18,7 @@ void the_last_good_disk_is_not_given_up(void**) {
     assert_int_equal(it.invalidate(1).code, verdict::no_up_to_date_disk);
     assert_int_equal(it.disconnect(1, 0).code, verdict::no_up_to_date_disk);
     assert_int_equal(it.disconnect(0, 1).code, verdict::no_up_to_date_disk);
-    assert_false(it.invalidate(2).ok);
+    assert_int_equal(it.invalidate(2).code, replica::no_disk().code);
     assert_true(it.write(0) == fate::done);
     it.adjust_all();
     it.all_equal();
@@ -223,6 +223,44 @@ void the_options_of_a_pair_are_refused_by_name(void**) {
     it.all_equal();
 }
 
+void a_disconnect_from_a_silent_peer_ends_after_timeout(void**) {
+    mesh_settings given;
+    given.each.net.ping_int_s = 120;
+    mesh_story it(given);
+    it.between(1, 2).faults.cut = true;
+    const auto begun = it.events.now();
+    assert_done(it.disconnect(1, 2));
+    assert_true(it.events.now() - begun < replica::seconds(2));
+    assert_int_equal(it.disconnect(1, 2).code, verdict::nothing_to_do);
+}
+
+void force_is_added_to_a_promotion_that_waits(void**) {
+    mesh_story it(hosts(3), {});
+    it.adjust_all();
+    it.engine(0).primary(false, [](const auto&) {});
+    assert_done(it.promote(0, true));
+    it.all_equal();
+    assert_int_equal(it.peer(1, 0).state_of(0).peer_role, state::role::primary);
+}
+
+void a_resync_waits_for_the_device_that_resync_after_names(void**) {
+    mesh_settings given;
+    given.each.disk.resync_rate_kib = 250;
+    mesh_story it(given);
+    options::disk_options wanted = given.each.disk;
+    wanted.resync_after = 7;
+    assert_done(it.engine(2).change_disk_options(0, wanted));
+    it.nodes[2]->busy_elsewhere.insert(7);
+    assert_done(it.invalidate(2));
+    it.calm_down();
+    assert_int_equal(it.link(0, 2), connection::paused_sync_s);
+    assert_true(it.nodes[0]->shown_busy.contains(0));
+    it.nodes[2]->busy_elsewhere.clear();
+    it.calm_down();
+    it.all_equal();
+    assert_true(it.nodes[0]->shown_busy.empty());
+}
+
 } // namespace
 
 int main() {
@@ -242,6 +280,9 @@ int main() {
         cmocka_unit_test(a_verify_says_what_it_lacks),
         cmocka_unit_test(a_verify_between_secondaries_ends_when_a_third_node_is_promoted),
         cmocka_unit_test(the_options_of_a_pair_are_refused_by_name),
+        cmocka_unit_test(a_disconnect_from_a_silent_peer_ends_after_timeout),
+        cmocka_unit_test(force_is_added_to_a_promotion_that_waits),
+        cmocka_unit_test(a_resync_waits_for_the_device_that_resync_after_names),
     };
     return cmocka_run_group_tests_name("simulation_mesh_commands", tests, nullptr, nullptr);
 }

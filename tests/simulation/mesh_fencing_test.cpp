@@ -169,6 +169,46 @@ void who_has_left_in_order_is_fenced_when_another_node_is_lost(void**) {
     assert_string_equal(calls(it, 0).c_str(), "fence-peer 1;fence-peer 1;");
 }
 
+void the_handler_is_told_which_peer_is_meant_and_why(void**) {
+    mesh_story it(fenced());
+    answers(it, 0, 7);
+    it.kill(2);
+    assert_int_equal(it.nodes[0]->helper_calls.size(), 1);
+    assert_true(it.nodes[0]->helper_calls[0].peer == it.engine(0).find_peer(2));
+    assert_true(it.nodes[0]->helper_calls[0].reason == "peer-lost");
+}
+
+void a_candidate_calls_a_slow_handler_once(void**) {
+    mesh_story it(fenced());
+    answers(it, 1, 7, 40);
+    it.kill(0);
+    it.engine(1).primary(false, [](const auto&) {});
+    it.calm_down();
+    assert_done(it.promote(1));
+    assert_int_equal(it.called(1, "fence-peer"), 1);
+}
+
+void a_refusal_is_asked_about_again_when_another_disk_is_good(void**) {
+    mesh_story it(fenced(options::fencing::resource_only));
+    answers(it, 0, 1);
+    it.kill(1);
+    it.kill(2);
+    answers(it, 0, 4);
+    it.adjust(1);
+    it.all_equal();
+    assert_string_equal(calls(it, 0).c_str(), "fence-peer 3;unfence-peer 3;");
+}
+
+void a_primary_whose_own_disk_is_good_again_is_unfenced(void**) {
+    mesh_story it(fenced());
+    assert_done(it.detach(0));
+    assert_true(it.write(0) == fate::done);
+    calls(it, 0);
+    it.adjust(0);
+    it.all_equal();
+    assert_string_equal(calls(it, 0).c_str(), "unfence-peer 7;unfence-peer 7;");
+}
+
 } // namespace
 
 int main() {
@@ -185,6 +225,10 @@ int main() {
         cmocka_unit_test(a_primary_without_quorum_fences_nobody),
         cmocka_unit_test(a_write_that_was_under_way_waits_also_with_a_quorum),
         cmocka_unit_test(who_has_left_in_order_is_fenced_when_another_node_is_lost),
+        cmocka_unit_test(the_handler_is_told_which_peer_is_meant_and_why),
+        cmocka_unit_test(a_candidate_calls_a_slow_handler_once),
+        cmocka_unit_test(a_refusal_is_asked_about_again_when_another_disk_is_good),
+        cmocka_unit_test(a_primary_whose_own_disk_is_good_again_is_unfenced),
     };
     return cmocka_run_group_tests_name("simulation_mesh_fencing", tests, nullptr, nullptr);
 }

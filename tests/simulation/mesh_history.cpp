@@ -47,9 +47,9 @@ mesh_settings draw_settings(const run_options& options) {
     each.volumes = random.percent(20) ? 2 : 1;
     each.external_metadata = random.percent(20);
     each.device_sectors = 512;
-    if (random.percent(3)) {
+    if (random.percent(3) || options.wide) {
         each.device_sectors = 5 * extent_sectors;
-        each.disk.al_extents = 2; // so that the log forgets
+        each.log_slots_max = 2; // so that the log forgets
         each.volumes = 1;
     } else if (random.percent(30)) {
         each.disk.resync_rate_kib = 500;

@@ -93,6 +93,9 @@ void hosts_leave_one_by_one_and_the_last_writes_on_also_after_a_restart(void**) 
     it.all_equal();
     it.cut_off(0, true);
     assert_true(it.write(0) == fate::waits);
+    it.kill(0);
+    it.adjust(0);
+    assert_int_equal(it.promote(0).code, verdict::no_quorum);
 }
 
 void a_host_that_has_left_counts_again_when_a_good_disk_is_lost(void**) {
@@ -185,6 +188,86 @@ void a_host_without_a_disk_is_not_promoted_on_older_data_than_it_has_seen(void**
     assert_int_equal(it.promote(2).code, verdict::no_up_to_date_disk);
 }
 
+void a_primary_that_would_fence_its_peer_stays_in_its_pair(void**) {
+    mesh_settings given = hosts(3, 0, node_count::off);
+    given.fencing = given.each.disk.fencing = options::fencing::resource_only;
+    mesh_story it(given, {});
+    begin_as_pair(it);
+    assert_true(says(it.engine(0).add_peer(2), "would fence its peer"));
+    it.demote(0);
+    it.calm_down();
+    assert_done(it.nodes[0]->add_peer(2, it.between(0, 2)));
+}
+
+void what_a_crashed_pair_differs_in_is_copied_when_it_comes_up_as_a_mesh(void**) {
+    mesh_story it(hosts(3, 0, node_count::off), {});
+    begin_as_pair(it);
+    it.cut_off(0, true);
+    it.submit(0, 0, mesh_world::operation::write, 8, 8, true);
+    it.run_for(replica::milliseconds(100));
+    it.nodes[0]->crash(false);
+    it.kill(1);
+    it.cut_off(0, false);
+    it.adjust_all();
+    it.all_equal();
+}
+
+void what_one_of_a_pair_wrote_alone_is_copied_when_it_comes_up_as_a_mesh(void**) {
+    mesh_story it(hosts(3, 0, node_count::off), {});
+    begin_as_pair(it);
+    it.kill(1);
+    assert_true(it.write(0, 1) == fate::done);
+    it.demote(0);
+    assert_done(it.detach(0));
+    it.kill(0);
+    it.adjust_all();
+    it.all_equal();
+}
+
+void a_volume_is_removed_from_one_host_and_added_again(void**) {
+    mesh_settings given;
+    given.each.volumes = 2;
+    mesh_story it(given);
+    assert_done(it.await([&](const auto& done) { it.engine(2).detach(1, false, done); }));
+    assert_done(it.await([&](const auto& done) { it.engine(2).remove_volume(1, done); }));
+    it.calm_down();
+    assert_int_equal(it.peer(0, 2).state_of(1).peer_disk, state::disk::unknown);
+    it.submit(0, 1, mesh_world::operation::write, 0, 8, true);
+    assert_true(it.write(0) == fate::done);
+    assert_true(it.nodes[2]->add_volume(1));
+    it.adjust(2);
+    it.calm_down();
+    it.all_equal();
+}
+
+void a_host_without_a_disk_takes_the_block_size_of_the_data(void**) {
+    mesh_story it(hosts(2, 1), {});
+    it.nodes[0]->settings().block_bytes = it.nodes[1]->settings().block_bytes = 4096;
+    it.adjust_all();
+    assert_done(it.promote(0, true));
+    it.all_equal();
+    assert_int_equal(it.nodes[2]->status().volumes[0].logical_block_bytes, 4096);
+}
+
+void a_primary_without_a_disk_does_not_go_on_with_disks_that_have_lost_their_caches(void**) {
+    for (const bool is_flushed : {false, true}) {
+        mesh_story it(hosts(2, 1));
+        it.demote(0);
+        assert_done(it.promote(2));
+        it.calm_down();
+        it.submit(2, 0, mesh_world::operation::write, 0, 8);
+        assert_true(it.run_until([&] { return it.completed == 1; }, replica::seconds(1)));
+        if (is_flushed) {
+            it.submit(2, 0, mesh_world::operation::flush, 0, 0);
+            it.calm_down();
+        }
+        it.nodes[0]->crash(true);
+        it.kill(1);
+        it.adjust_all();
+        assert_int_equal(it.nodes[2]->status().volumes[0].lacks_data, !is_flushed);
+    }
+}
+
 } // namespace
 
 int main() {
@@ -201,6 +284,13 @@ int main() {
         cmocka_unit_test(blank_disks_agree_on_the_smallest),
         cmocka_unit_test(a_disk_that_is_too_small_for_the_data_is_refused),
         cmocka_unit_test(a_host_without_a_disk_is_not_promoted_on_older_data_than_it_has_seen),
+        cmocka_unit_test(a_primary_that_would_fence_its_peer_stays_in_its_pair),
+        cmocka_unit_test(what_a_crashed_pair_differs_in_is_copied_when_it_comes_up_as_a_mesh),
+        cmocka_unit_test(what_one_of_a_pair_wrote_alone_is_copied_when_it_comes_up_as_a_mesh),
+        cmocka_unit_test(a_volume_is_removed_from_one_host_and_added_again),
+        cmocka_unit_test(a_host_without_a_disk_takes_the_block_size_of_the_data),
+        cmocka_unit_test(
+            a_primary_without_a_disk_does_not_go_on_with_disks_that_have_lost_their_caches),
     };
     return cmocka_run_group_tests_name("simulation_mesh_hosts", tests, nullptr, nullptr);
 }

@@ -210,6 +210,18 @@ void disks_that_differ_are_synced_also_where_the_language_cannot_be_taken_up(voi
     it.all_equal();
 }
 
+void a_verify_finds_a_difference(void**) {
+    mesh_settings given;
+    given.is_mixed = true;
+    given.each.net.verify_alg = "crc32c";
+    mesh_story it(given);
+    assert_true(it.write(0) == fate::done);
+    it.nodes[2]->data_disk(0).write_now(0, std::vector<std::byte>(4096));
+    assert_done(it.await([&](const auto& done) { it.peer(0, 2).verify(0, 0, 256, done); }));
+    it.calm_down();
+    assert_int_equal(it.marked_kib(0, 2), 4);
+}
+
 } // namespace
 
 int main() {
@@ -227,6 +239,7 @@ int main() {
             a_secondary_keeps_its_marks_for_one_that_has_not_noticed_the_loss_of_the_primary),
         cmocka_unit_test(a_disk_that_has_crashed_is_synced_from_one_that_has_not),
         cmocka_unit_test(disks_that_differ_are_synced_also_where_the_language_cannot_be_taken_up),
+        cmocka_unit_test(a_verify_finds_a_difference),
     };
     return cmocka_run_group_tests_name("simulation_mesh_mixed", tests, nullptr, nullptr);
 }

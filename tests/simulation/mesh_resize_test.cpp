@@ -109,6 +109,31 @@ void what_stands_against_it_is_named(void**) {
     assert_int_equal(it.nodes[1]->device_size(0), it.before);
 }
 
+void a_resize_that_does_not_get_through_says_why(void**) {
+    for (const bool is_lost : {false, true}) {
+        grown it(nobody);
+        it.nodes[2]->helper_answers["before-resync-target"].delay = replica::seconds(150);
+        replica::outcome end;
+        it.begin_resize(0, {}, [&end](replica::outcome how) { end = std::move(how); });
+        assert_true(says(it.resize(0), "another resize is under way"));
+        it.calm_down();
+        if (is_lost) {
+            it.kill(2);
+        }
+        it.run_for(replica::seconds(101));
+        assert_true(says(end, is_lost ? "was lost" : "takes too long"));
+    }
+}
+
+void a_resize_to_the_present_size_disturbs_no_disk(void**) {
+    grown it(0);
+    const unsigned resyncs = it.called(1, "before-resync-target");
+    assert_done(it.resize(0, {.size_sectors = it.before}));
+    it.all_equal();
+    assert_int_equal(it.called(1, "before-resync-target"), resyncs);
+    assert_int_equal(it.nodes[0]->status().volumes[0].disk_options.size_sectors, it.before);
+}
+
 } // namespace
 
 int main() {
@@ -118,6 +143,8 @@ int main() {
         cmocka_unit_test(of_two_resizes_at_once_one_size_is_left),
         cmocka_unit_test(whoever_dies_at_whichever_moment_all_end_with_one_size),
         cmocka_unit_test(what_stands_against_it_is_named),
+        cmocka_unit_test(a_resize_that_does_not_get_through_says_why),
+        cmocka_unit_test(a_resize_to_the_present_size_disturbs_no_disk),
     };
     return cmocka_run_group_tests_name("simulation_mesh_resize", tests, nullptr, nullptr);
 }

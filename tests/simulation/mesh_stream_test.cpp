@@ -7,6 +7,7 @@ using namespace lockstep::simulation;
 namespace {
 
 constexpr std::uint64_t extent = format::al_extent_sectors;
+constexpr std::uint64_t extents = 5;
 
 void begin_without_a_sync(mesh_story& it) {
     it.adjust_all();
@@ -17,20 +18,21 @@ void begin_without_a_sync(mesh_story& it) {
     it.all_equal();
 }
 
-// Node 2 is not waited for, so the Primary's log moves on, and so does that of node 1.
+// Node 2 is not waited for, so the log of node 1 moves on.
 void a_secondary_marks_an_open_write_before_its_log_forgets_it(void**) {
     mesh_settings given;
     given.distant_protocol = options::protocol::a;
-    given.each.device_sectors = 6 * extent;
+    given.each.device_sectors = (extents + 1) * extent;
     mesh_story it(given, {});
-    it.nodes[1]->settings().disk.al_extents = 2;
+    it.nodes[1]->settings().log_slots_max = 2;
     begin_without_a_sync(it);
     it.between(0, 2).faults.data_cut_from = {true, true};
-    for (std::uint64_t at = 0; at < 5; ++at) {
+    for (std::uint64_t at = 0; at < extents; ++at) {
         it.submit(0, 0, mesh_world::operation::write, at * extent, 8, true);
         it.run_for(replica::milliseconds(50));
     }
-    assert_int_equal(it.completed, 5);
+    assert_int_equal(it.completed, extents);
+    assert_int_equal(it.marked_kib(1, 2), 3 * 4);
     it.nodes[1]->crash(false);
     it.kill(0);
     it.adjust(1);

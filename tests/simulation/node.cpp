@@ -68,7 +68,7 @@ void node::start_engine() {
     resource_ = std::make_unique<replica::resource>(
         name(), *this,
         replica::memory_pools{*peer_pool_, application_requests_max, peer_requests_max,
-                              replica::pool_filling::as_needed},
+                              replica::pool_filling::as_needed, settings_.log_slots_max},
         settings_.resource, settings_.read_lease_ms);
     if (net_ == nullptr) {
         resource_->set_node_id(side_);

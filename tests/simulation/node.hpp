@@ -38,6 +38,7 @@ struct node_settings {
     std::uint32_t discard_unit = 0;  // see disk_properties
     std::uint32_t peer_pool_bytes = 4U << 20U;
     std::uint32_t read_lease_ms = 500;
+    std::uint32_t log_slots_max = UINT32_MAX;
 };
 
 // How a handler ends.

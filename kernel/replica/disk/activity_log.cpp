@@ -18,7 +18,7 @@ activity_log::activity_log(std::uint32_t slots, format::al_striping ring,
     : slots_(slots), committed_extents_(slots, format::al_free),
       buckets_(std::bit_ceil(slots) * std::size_t{2}, nil), ring_(ring),
       next_transaction_(first_transaction) {
-    LOCKSTEP_CHECK(slots == slots_for(slots, ring));
+    LOCKSTEP_CHECK(slots > 0 && slots <= slots_for(slots, ring));
     for (index at = 0; at < slots; ++at) {
         push_back(free_, at);
     }

@@ -287,7 +287,9 @@ bool disk_management::prepare(volume& target) {
     }
     const auto ring = own.super.striping();
     own.log = std::make_unique<activity_log>(
-        activity_log::slots_for(target.options.al_extents, ring), ring);
+        std::min(activity_log::slots_for(target.options.al_extents, ring),
+                 all_.memory.log_slots_max),
+        ring);
     const options::fencing policy = found->remembers_fencing() && !all_.mesh
                                         ? options::fencing::resource_only
                                         : target.options.fencing;

@@ -276,7 +276,9 @@ void metadata_moves::write_areas(volume& target) {
     target.move->old_is_true = false;
     const auto ring = target.move->layout.striping;
     own.log = std::make_unique<activity_log>(
-        activity_log::slots_for(target.options.al_extents, ring), ring);
+        std::min(activity_log::slots_for(target.options.al_extents, ring),
+                 all_.memory.log_slots_max),
+        ring);
     own.super.al_nr_extents = own.log->slots();
     own.initialise_log(then(target, &metadata_moves::write_bitmap));
 }

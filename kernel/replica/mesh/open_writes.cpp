@@ -176,8 +176,15 @@ void clear_marks(peer_volume& there) {
         there.state.connection > connection::connected) {
         return;
     }
+    const auto before = there.bits().weight();
+    const bool was_due = there.peer.all.mesh->is_due;
     there.bits().clear_all();
     restore_marks(there);
+    if (there.bits().weight() == before) {
+        // All are of open writes: another look would find the same.
+        there.peer.all.mesh->is_due = was_due;
+        return;
+    }
     if (there.bits().weight() == 0 && !there.own.disk->storing_bitmap() &&
         there.own.move == nullptr) {
         there.own.disk->store_bitmap([](bool) {});
