@@ -550,9 +550,12 @@ void resync_runner::finished(peer_volume& target) {
             return;
         }
         if (complete && found->bits().weight() == 0) {
-            // A good disk that still tells of an old crash could be the source after the next.
+            // A good disk that still tells of an old crash could be the source after the next. Only
+            // under protocol C would it have all that was flushed.
+            const std::uint32_t settled =
+                peer_.net.protocol != options::protocol::c ? format::md_flag::crashed_primary : 0;
             found->own.disk->set_flags((found->own.disk->super.flags | flags_of_good_disk) &
-                                       ~format::md_flag::crashed_primary);
+                                       ~settled);
         }
         found->own.disk->store_superblock([take](bool done) {
             if (done) {
