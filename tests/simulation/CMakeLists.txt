@@ -18,7 +18,7 @@ foreach(subject IN ITEMS
         net_options operation oracle pace peer_settings read_lease received_writes recovery resize resize_faults
         resize_races resource_options resync_order split_brain split_options sync_end two_primaries volume_added
         volume_removed locked_areas mesh_commands mesh_fencing mesh_handlers mesh_hosts mesh_mixed mesh_protocols
-        mesh_quorum mesh_resize mesh_resync mesh_split_brain mesh_stream)
+        mesh_quorum mesh_resize mesh_resync mesh_split_brain mesh_stream generation_probe)
   lockstep_test(simulation_${subject} SOURCES ${subject}_test.cpp DEPENDS kernel/replica
                 LIBRARIES simulation_world LABELS simulation)
 endforeach()

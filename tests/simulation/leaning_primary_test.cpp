@@ -67,50 +67,6 @@ void fua_without_a_disk_is_durable_on_the_peer_under_any_protocol(void**) {
     }
 }
 
-void beside_the_in_kernel_drbd_a_flush_waits_for_the_generation_of_the_peer(void**) {
-    leaning_primary it;
-    it.disconnect(it.a);
-    it.net.dialect.marked = false;
-    it.connect_both();
-    it.expect(it.wait_in_sync(), "connected");
-    it.write(it.a, 0, 64, 8);
-    it.run_for(second);
-    auto& peers_metadata = it.nodes[it.b]->metadata_disk(0);
-    peers_metadata.faults.hung = true;
-    it.nodes[it.a]->data_disk(0).faults.dead = true;
-    it.flush(it.a, 0);
-    it.run_for(second);
-    it.expect(!it.quiet(), "it waits");
-    peers_metadata.unhang();
-    it.wait_quiet();
-    assert_int_equal(it.writes_failed, 0);
-}
-
-void beside_the_in_kernel_drbd_a_flush_waits_until_the_source_has_stored_the_end(void**) {
-    leaning_primary it(protocol::a);
-    it.disconnect(it.a);
-    it.net.dialect.marked = false;
-    it.connect_both();
-    it.expect(it.wait_in_sync(), "connected");
-    it.run([&](replica::on_outcome done) {
-        it.nodes[it.a]->machine().invalidate(0, std::move(done));
-    });
-    it.wait([&] { return it.disk_of(it.a) == disk::inconsistent; }, "A is synced");
-    it.wait([&] { return it.volume(it.a).at[only_peer].received_kib > 0; }, "blocks come");
-    auto& peers_metadata = it.nodes[it.b]->metadata_disk(0);
-    peers_metadata.faults.hung = true;
-    it.wait([&] { return it.disk_of(it.a) == disk::up_to_date; }, "A has all");
-    it.write(it.a, 0, 64, 8, true);
-    it.run_for(second);
-    it.expect(!it.quiet(), "it waits");
-    peers_metadata.unhang();
-    it.wait_quiet();
-    it.net.faults.cut = true;
-    it.write(it.a, 0, 64, 8, true);
-    it.run_for(100 * millisecond);
-    it.expect(it.quiet(), "the next one does not");
-}
-
 // The same if the disk fails in that very write.
 void fua_that_the_own_disk_fails_is_durable_on_the_peer(void**) {
     for (const auto wanted : {protocol::a, protocol::b, protocol::c}) {
@@ -574,9 +530,6 @@ void a_completed_write_that_is_sent_again_gets_its_barrier(void**) {
 
 int main() {
     const CMUnitTest tests[] = {
-        cmocka_unit_test(beside_the_in_kernel_drbd_a_flush_waits_for_the_generation_of_the_peer),
-        cmocka_unit_test(
-            beside_the_in_kernel_drbd_a_flush_waits_until_the_source_has_stored_the_end),
         cmocka_unit_test(a_block_is_read_from_the_peer_until_our_disk_has_it_as_well),
         cmocka_unit_test(fua_without_a_disk_is_durable_on_the_peer_under_any_protocol),
         cmocka_unit_test(fua_that_the_own_disk_fails_is_durable_on_the_peer),

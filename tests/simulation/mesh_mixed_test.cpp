@@ -215,10 +215,7 @@ void a_verify_finds_a_difference(void**) {
     given.is_mixed = true;
     given.each.net.verify_alg = "crc32c";
     mesh_story it(given);
-    assert_true(it.write(0) == fate::done);
-    it.nodes[2]->data_disk(0).write_now(0, std::vector<std::byte>(4096));
-    assert_done(it.await([&](const auto& done) { it.peer(0, 2).verify(0, 0, 256, done); }));
-    it.calm_down();
+    it.spoil_block_and_verify();
     assert_int_equal(it.marked_kib(0, 2), 4);
 }
 

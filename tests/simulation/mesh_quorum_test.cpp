@@ -8,10 +8,7 @@ using options::node_count;
 namespace {
 
 mesh_settings with(unsigned disks, node_count quorum, unsigned clients = 0) {
-    mesh_settings made;
-    made.disks = disks;
-    made.clients = clients;
-    made.each.resource.quorum = quorum;
+    mesh_settings made = hosts(disks, clients, quorum);
     made.each.resource.on_no_quorum = options::on_no_data::io_error;
     return made;
 }

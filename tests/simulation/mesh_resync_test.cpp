@@ -126,6 +126,7 @@ void both_ends_show_a_pause_until_it_is_lifted(void**) {
     assert_done(it.invalidate(2));
     it.calm_down();
     assert_int_equal(it.link(2, 0), state::connection::paused_sync_t);
+    assert_int_equal(it.link(0, 2), state::connection::paused_sync_s);
     assert_done(it.await([&](const auto& done) { it.peer(0, 2).resume_sync(0, done); }));
     it.all_equal();
 }
@@ -152,10 +153,7 @@ void what_a_verify_has_found_outlives_the_connection(void**) {
     mesh_settings given;
     given.each.net.verify_alg = "crc32c";
     mesh_story it(given);
-    assert_true(it.write(0) == fate::done);
-    it.nodes[2]->data_disk(0).write_now(0, std::vector<std::byte>(4096));
-    assert_done(it.await([&](const auto& done) { it.peer(0, 2).verify(0, 0, 256, done); }));
-    it.calm_down();
+    it.spoil_block_and_verify();
     assert_int_equal(it.marked_kib(0, 2), 4);
     assert_done(it.disconnect(0, 2));
     it.adjust_all();

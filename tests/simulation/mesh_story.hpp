@@ -16,6 +16,7 @@ enum class fate : std::uint8_t { done, failed, waits };
     do {                                                                                           \
         const replica::outcome ended = (command);                                                  \
         assert_string_equal(ended.ok ? "" : ended.text.c_str(), "");                               \
+        assert_true(ended.ok);                                                                     \
     } while (false)
 
 inline bool says(const replica::outcome& end, std::string_view words) {
@@ -54,7 +55,11 @@ struct mesh_story : mesh_world {
         }
         calm_down();
     }
-    void calm_down() { run_for(replica::seconds(5)); }
+    // After a failure time stands still, and every request would seem to wait.
+    void calm_down() {
+        run_for(replica::seconds(5));
+        assert_string_equal(failure().c_str(), "");
+    }
 
     replica::outcome promote(unsigned id, bool force = false) {
         return await([&](const replica::on_outcome& done) { engine(id).primary(force, done); });
@@ -94,6 +99,14 @@ struct mesh_story : mesh_world {
             return fate::waits;
         }
         return errors == before ? fate::done : fate::failed;
+    }
+
+    // Of node 2, behind its back; the Primary's verify has to find it.
+    void spoil_block_and_verify() {
+        assert_true(write(0) == fate::done);
+        nodes[2]->data_disk(0).write_now(0, std::vector<std::byte>(4096));
+        assert_done(await([&](const auto& done) { peer(0, 2).verify(0, 0, 256, done); }));
+        calm_down();
     }
 
     state::disk disk_of(unsigned id) const { return nodes[id]->state().disk; }

@@ -1,4 +1,4 @@
-"""Leaves out each branch and each step of the mesh's sources, and lists those that no simulation misses.
+"""Leaves out each branch and each step of the mesh's sources, and lists those without which the simulations pass.
 
     mutants.py BUILD [HISTORIES [PART OF A FILE'S NAME...]]
 

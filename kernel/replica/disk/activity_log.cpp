@@ -14,12 +14,12 @@ std::uint32_t activity_log::slots_for(std::uint32_t al_extents, format::al_strip
 }
 
 activity_log::activity_log(std::uint32_t slots, format::al_striping ring,
-                           std::uint32_t first_transaction)
-    : slots_(slots), committed_extents_(slots, format::al_free),
-      buckets_(std::bit_ceil(slots) * std::size_t{2}, nil), ring_(ring),
+                           std::uint32_t first_transaction, std::uint32_t slots_max)
+    : slots_(std::min(slots, slots_max)), committed_extents_(slots_.size(), format::al_free),
+      buckets_(std::bit_ceil(slots_.size()) * std::size_t{2}, nil), ring_(ring),
       next_transaction_(first_transaction) {
-    LOCKSTEP_CHECK(slots > 0 && slots <= slots_for(slots, ring));
-    for (index at = 0; at < slots; ++at) {
+    LOCKSTEP_CHECK(slots == slots_for(slots, ring) && slots_max > 0);
+    for (index at = 0; at < slots_.size(); ++at) {
         push_back(free_, at);
     }
 }

@@ -55,10 +55,11 @@ public:
     // one transaction more: 919 * (blocks - 1), 6433 for the ring of 32 KiB.
     static std::uint32_t slots_for(std::uint32_t al_extents, format::al_striping ring);
 
-    // `slots` from slots_for(), or fewer. The log is empty (what was in it has been applied:
-    // apply-al) and goes on with `first_transaction`; DRBD starts with 0 after each attach.
-    activity_log(std::uint32_t slots, format::al_striping ring,
-                 std::uint32_t first_transaction = 0);
+    // `slots` from slots_for(); it uses `slots_max` of them at most. The log is empty (what was in
+    // it has been applied: apply-al) and goes on with `first_transaction`; DRBD starts with 0 after
+    // each attach.
+    activity_log(std::uint32_t slots, format::al_striping ring, std::uint32_t first_transaction = 0,
+                 std::uint32_t slots_max = UINT32_MAX);
 
     enum class grant : std::uint8_t { active, wait_transaction, full };
     struct begun {

@@ -286,10 +286,9 @@ bool disk_management::prepare(volume& target) {
         return false;
     }
     const auto ring = own.super.striping();
-    own.log = std::make_unique<activity_log>(
-        std::min(activity_log::slots_for(target.options.al_extents, ring),
-                 all_.memory.log_slots_max),
-        ring);
+    own.log =
+        std::make_unique<activity_log>(activity_log::slots_for(target.options.al_extents, ring),
+                                       ring, 0, all_.memory.log_slots_max);
     const options::fencing policy = found->remembers_fencing() && !all_.mesh
                                         ? options::fencing::resource_only
                                         : target.options.fencing;

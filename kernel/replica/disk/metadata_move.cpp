@@ -275,10 +275,9 @@ void metadata_moves::write_areas(volume& target) {
     local_disk& own = *target.disk;
     target.move->old_is_true = false;
     const auto ring = target.move->layout.striping;
-    own.log = std::make_unique<activity_log>(
-        std::min(activity_log::slots_for(target.options.al_extents, ring),
-                 all_.memory.log_slots_max),
-        ring);
+    own.log =
+        std::make_unique<activity_log>(activity_log::slots_for(target.options.al_extents, ring),
+                                       ring, 0, all_.memory.log_slots_max);
     own.super.al_nr_extents = own.log->slots();
     own.initialise_log(then(target, &metadata_moves::write_bitmap));
 }

@@ -109,6 +109,16 @@ void a_primary_serves_where_it_is_to_be(void**) {
     assert_true(duty_of(now) == (duty{false, false, true}));
 }
 
+void who_is_demoted_by_hand_is_not_promoted_again_before_the_record_has_it(void**) {
+    local_situation now = primary_here();
+    now.engine_primary = false;
+    assert_true(duty_of(now).want_primary);
+    now.resigns = true;
+    assert_false(duty_of(now).want_primary);
+    now.asked_to_promote = true;
+    assert_true(duty_of(now).want_primary);
+}
+
 void without_a_majority_nothing_is_handed_over(void**) {
     local_situation now = primary_here();
     now.chosen = {b, rule::moved};
@@ -192,6 +202,7 @@ int main() {
         cmocka_unit_test(nothing_is_placed_against_a_persons_will),
         cmocka_unit_test(nobody_decides_before_all_have_spoken),
         cmocka_unit_test(a_primary_serves_where_it_is_to_be),
+        cmocka_unit_test(who_is_demoted_by_hand_is_not_promoted_again_before_the_record_has_it),
         cmocka_unit_test(without_a_majority_nothing_is_handed_over),
         cmocka_unit_test(nothing_starts_before_the_resource_is_recorded),
         cmocka_unit_test(services_stop_only_where_another_node_may_start_them),
