@@ -348,6 +348,7 @@ bool resource_arbiter::keep_set(const resource_record& record) {
     const bool needs_peer =
         is_without_the_peer() && !has_data() && ports_.members().contains(settings_.peer);
     const bool expected = member && !needs_peer && (wanted_ || questions_.about_peer());
+    demoted_by_hand_ = demoted_by_hand_ && holds;
     if (holds && !engine_->primary && !promoting_ && !expected) {
         propose(resign{demoted_by_hand_});
         return true;

@@ -67,7 +67,7 @@ public:
 
     reason waits_for() const override { return waits_for_; }
     bool is_promoting() const override { return commanded_; }
-
+    bool resigns_by_hand() const override { return demoted_by_hand_; }
     bool may_follow_peer() const override;
 
 private:

@@ -37,7 +37,7 @@ struct resource_services final : daemon::services {
 
 // Node 1 of three; node 2 has the other replica.
 struct node final : daemon::node_ports, arbiter::test::surroundings {
-    node() : daemons(1, 3) {
+    explicit node(bool is_automatic = false) : daemons(1, 3) {
         daemons.settle();
         arbiter::ledger& book = *daemons.at(1).book;
         book.found_cluster(7, 1);
@@ -58,6 +58,10 @@ struct node final : daemon::node_ports, arbiter::test::surroundings {
         terms.arbitration = {name, 1, 2, second / 2, 5 * second};
         terms.policy.services.resize(1);
         terms.protects = true;
+        if (is_automatic) {
+            terms.policy.by = daemon::promotion::self;
+            terms.arbitration.automatic = true;
+        }
         here->serve(terms);
         here->configured({1, 2, 3});
         here->received(2, {true, {}});
@@ -167,6 +171,26 @@ void services_run_where_it_is_primary_and_stop_before_it_is_demoted(void**) {
     assert_true(at.here->is_free());
 }
 
+void a_demotion_by_hand_holds_while_the_record_is_being_changed(void**) {
+    node at(true);
+    at.is_promoted();
+    at.services_end(chain_state::running);
+    at.here->received(1, at.here->news().value());
+    at.daemons.crash(3);
+    at.daemons.at(2).book->propose(name, arbiter::set_held{false});
+    while (at.daemons.at(1).book->committed_resource(name) != nullptr) {
+        assert_true(at.daemons.has_work());
+        at.daemons.step();
+    }
+    at.engine.primary = false;
+    at.say();
+    at.settle();
+    const auto& record = *at.daemons.at(1).book->committed_resource(name);
+    assert_true(record.held);
+    assert_false(record.primary.has_value());
+    assert_true(at.orders.empty());
+}
+
 void a_promotion_that_failed_is_tried_again_after_a_while(void**) {
     node at;
     at.here->find(name)->promote(1);
@@ -241,6 +265,7 @@ void a_node_that_leaves_waits_for_its_successor_and_not_for_ever(void**) {
 int main() {
     const CMUnitTest tests[] = {
         cmocka_unit_test(services_run_where_it_is_primary_and_stop_before_it_is_demoted),
+        cmocka_unit_test(a_demotion_by_hand_holds_while_the_record_is_being_changed),
         cmocka_unit_test(a_promotion_that_failed_is_tried_again_after_a_while),
         cmocka_unit_test(a_demotion_that_failed_is_somebody_s_trouble),
         cmocka_unit_test(a_node_that_leaves_waits_for_its_successor_and_not_for_ever),
