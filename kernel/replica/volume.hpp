@@ -114,6 +114,8 @@ struct volume {
 
     // --- under way ---
     intrusive_list<app_request, in_volume> application_requests;
+    // So many of them are completed, and kept to be sent again.
+    std::uint32_t writes_kept = 0;
     intrusive_list<peer_request, in_volume> peer_requests;
     // io_requests not yet cut into parts, oldest first.
     io_request* io_first = nullptr;

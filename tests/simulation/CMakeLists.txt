@@ -14,11 +14,11 @@ set_source_files_properties(disk.cpp PROPERTIES COMPILE_OPTIONS "-fno-builtin-me
 foreach(subject IN ITEMS
         attach block_size both_disks completion concurrent_writes congestion disk_options disk_return drbd_9_peer
         failed_write fencing fencing_disk fencing_promotion fencing_resync full_log full_sync_start generation
-        handlers handshake_commands in_kernel_peer integrity large_bitmap lasting_marks leaning_primary metadata_v09
-        net_options operation oracle pace peer_settings read_lease received_writes recovery resize resize_faults
-        resize_races resource_options resync_order split_brain split_options sync_end two_primaries volume_added
-        volume_removed locked_areas mesh_commands mesh_fencing mesh_handlers mesh_hosts mesh_mixed mesh_protocols
-        mesh_quorum mesh_resize mesh_resync mesh_split_brain mesh_stream generation_probe)
+        generation_probe handlers handshake_commands in_kernel_peer integrity large_bitmap lasting_marks
+        leaning_primary locked_areas mesh_commands mesh_fencing mesh_handlers mesh_hosts mesh_mixed mesh_protocols
+        mesh_quorum mesh_resize mesh_resync mesh_split_brain mesh_stream metadata_v09 net_options operation oracle
+        pace peer_settings read_lease received_writes recovery resent_writes resize resize_faults resize_races
+        resource_options resync_order split_brain split_options sync_end two_primaries volume_added volume_removed)
   lockstep_test(simulation_${subject} SOURCES ${subject}_test.cpp DEPENDS kernel/replica
                 LIBRARIES simulation_world LABELS simulation)
 endforeach()

@@ -1,6 +1,6 @@
 // A Primary whose own disk does not count, or only for itself, leans on its peer: what that one has
 // only received, or only in its cache, is not safe yet.
-#include "story.hpp"
+#include "leaning_primary.hpp"
 
 namespace {
 
@@ -8,50 +8,12 @@ using namespace lockstep;
 using options::protocol;
 using replica::only_peer;
 using simulation::instant;
+using simulation::leaning_primary;
 using simulation::millisecond;
 using simulation::second;
+using simulation::settings_with;
 using simulation::story;
 using state::disk;
-
-simulation::node_settings settings_with(protocol wanted, options::on_io_error policy) {
-    auto settings = story::small_pair();
-    settings.external_metadata = true;
-    settings.net.verify_alg = "crc32c";
-    settings.net.protocol = wanted;
-    settings.disk.on_io_error = policy;
-    settings.resource.on_no_data_accessible = options::on_no_data::suspend_io;
-    return settings;
-}
-
-struct leaning_primary : story {
-    explicit leaning_primary(protocol wanted = protocol::c,
-                             options::on_io_error policy = options::on_io_error::detach)
-        : story(settings_with(wanted, policy)) {}
-
-    void lose_disk() {
-        run([&](replica::on_outcome done) {
-            nodes[a]->machine().detach(0, false, std::move(done));
-        });
-        expect(disk_of(a) == disk::diskless, "A has no disk");
-    }
-    void peer_loses_power() {
-        nodes[b]->crash(false);
-        run_for(second);
-        nodes[b]->start();
-        expect(attach(b), "B is back");
-        connect_both();
-    }
-    void fua_waits_for_the_peers_disk() {
-        auto& peers_disk = nodes[b]->data_disk(0);
-        peers_disk.faults.hung = true;
-        write(a, 0, 64, 8, true);
-        run_for(second);
-        expect(!quiet(), "it waits for the peer's disk");
-        peers_disk.unhang();
-        wait_quiet();
-        assert_int_equal(writes_failed, 0);
-    }
-};
 
 void fua_without_a_disk_is_durable_on_the_peer_under_any_protocol(void**) {
     for (const std::uint32_t version : {93U, 96U, 101U}) {

@@ -97,6 +97,36 @@ void marks_that_were_cleared_do_not_come_back_with_a_restart(void**) {
     }
 }
 
+// The slots are held by writes that wait for the end of that resync.
+void writes_that_wait_for_the_log_hold_up_no_resync(void**) {
+    for (const bool is_mixed : {false, true}) {
+        mesh_settings given;
+        given.is_mixed = is_mixed;
+        given.each.resource.quorum = options::node_count::majority;
+        given.each.resource.quorum_minimum_redundancy = options::node_count::majority;
+        given.each.device_sectors = (extents + 1) * extent;
+        given.each.log_slots_max = 2;
+        mesh_story it(given, {});
+        begin_without_a_sync(it);
+        const auto write_to_each_extent = [&] {
+            for (std::uint64_t at = 0; at < extents; ++at) {
+                it.submit(0, 0, mesh_world::operation::write, at * extent, 8, true);
+            }
+            it.calm_down();
+        };
+        it.kill(2);
+        write_to_each_extent();
+        it.nodes[1]->data_disk(0).faults.hung = true;
+        write_to_each_extent();
+        it.kill(1);
+        assert_int_equal(it.completed, extents);
+        it.adjust(2);
+        it.calm_down();
+        it.all_equal();
+        assert_int_equal(it.completed, 2 * extents);
+    }
+}
+
 } // namespace
 
 int main() {
@@ -105,6 +135,7 @@ int main() {
         cmocka_unit_test(a_secondary_whose_peer_acks_are_held_up_takes_any_number_of_writes),
         cmocka_unit_test(a_node_whose_metadata_hang_does_not_hold_the_others_up_for_ever),
         cmocka_unit_test(marks_that_were_cleared_do_not_come_back_with_a_restart),
+        cmocka_unit_test(writes_that_wait_for_the_log_hold_up_no_resync),
     };
     return cmocka_run_group_tests_name("simulation_mesh_stream", tests, nullptr, nullptr);
 }

@@ -414,6 +414,29 @@ void what_was_written_alone_stays_a_change_when_its_resync_has_begun(void**) {
             "a split brain");
 }
 
+void a_source_that_loses_its_disk_at_the_end_believes_its_target(void**) {
+    for (simulation::instant after = 0; after < 4'000'000; after += 100'000) {
+        story it(story::small_pair());
+        const auto detach = [&](unsigned side) {
+            it.run([&](replica::on_outcome done) {
+                it.nodes[side]->machine().detach(0, true, std::move(done));
+            });
+        };
+        detach(it.a);
+        it.write(it.a, 0, 0, 64);
+        it.wait_quiet();
+        it.expect(it.attach(it.a), "A has its disk again");
+        it.wait([&] { return it.disk_of(it.a) == disk::up_to_date; }, "A finishes");
+        it.run_for(after);
+        detach(it.b);
+        it.write(it.a, 0, 0, 8);
+        it.run_for(second);
+        it.expect(it.peer_disk_of(it.b) == disk::up_to_date, "B knows that A has all");
+        it.expect(it.attach(it.b), "B has its disk again");
+        it.converge();
+    }
+}
+
 } // namespace
 
 int main() {
@@ -438,6 +461,7 @@ int main() {
         cmocka_unit_test(a_source_that_detaches_as_its_resync_ends_knows_that_the_peer_went_on),
         cmocka_unit_test(what_a_command_has_marked_is_no_change_after_a_second_start),
         cmocka_unit_test(what_was_written_alone_stays_a_change_when_its_resync_has_begun),
+        cmocka_unit_test(a_source_that_loses_its_disk_at_the_end_believes_its_target),
     };
     return cmocka_run_group_tests_name("the end of a resync", tests, nullptr, nullptr);
 }

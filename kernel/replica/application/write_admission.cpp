@@ -26,6 +26,15 @@ bool must_wait(const volume& target, const app_request& write) {
     return each != nullptr;
 }
 
+// No slot of the log comes free then, perhaps until a resync has ended: so a write that waits for
+// one must not keep its blocks from that.
+bool is_halted(const volume& target) {
+    const machinery& all = *target.owner;
+    return !all.fails_all(target) &&
+           (target.state.suspended() ||
+            (all.mesh && target.mesh.office.service == mesh::service::waits));
+}
+
 } // namespace
 
 void write_path::start_write(app_request& write) {
@@ -70,6 +79,10 @@ void write_path::enter_log(app_request& write) {
     if (!target.has_disk() || !target.options.al_updates || target.log_suspended ||
         target.disk->log == nullptr || write.extent_held || target.move != nullptr) {
         go(write);
+        return;
+    }
+    if (is_halted(target)) {
+        hold(write);
         return;
     }
     if (!target.waiting_slot.empty()) {

@@ -194,6 +194,7 @@ bool write_path::is_kept(const app_request& write) const {
 // Disk and peers are done with it: a resync of these blocks, which may be what lets it end, does
 // not wait for it. Its epochs end here as well, or the peers would seem to owe an answer.
 void write_path::park(app_request& request) {
+    request.target->retry_slots |= !request.target->waiting_slot.empty();
     if (request.interval.linked()) {
         request.target->in_flight.erase(request.interval);
         request.target->retry_overlaps = true;
@@ -254,6 +255,7 @@ void write_path::complete(app_request& request, int error) {
     LOCKSTEP_CHECK(!request.completed);
     request.completed = true;
     request.kept = error == 0 && is_kept(request);
+    request.target->writes_kept += request.kept ? 1 : 0;
     if (!request.kept && (!request.on_disk || request.left_to_disk)) {
         request.buffer.reset();
     }
@@ -293,6 +295,7 @@ void write_path::retire(app_request& request) {
             target.retry_slots |= target.disk->log->end(extent, extent);
         }
     }
+    target.writes_kept -= request.kept ? 1 : 0;
     target.application_requests.remove(request);
     all_.application_pool.give_back(request);
     part_is_back_ |= part_wanted_;

@@ -363,6 +363,7 @@ void resync_runner::believe_target(peer_volume& target) {
         if (found != nullptr && peer_.link.serial == serial &&
             found->state.connection == connection::connected &&
             found->state.peer_disk == disk::inconsistent) {
+            found->is_behind = false;
             all_.states.change(*found, state::state_change{}.with_peer(disk::up_to_date),
                                state::change_kind::hard);
         }
@@ -550,12 +551,9 @@ void resync_runner::finished(peer_volume& target) {
             return;
         }
         if (complete && found->bits().weight() == 0) {
-            // A good disk that still tells of an old crash could be the source after the next. Only
-            // under protocol C would it have all that was flushed.
-            const std::uint32_t settled =
-                peer_.net.protocol != options::protocol::c ? format::md_flag::crashed_primary : 0;
+            // A good disk that still tells of an old crash could be the source after the next.
             found->own.disk->set_flags((found->own.disk->super.flags | flags_of_good_disk) &
-                                       ~settled);
+                                       ~format::md_flag::crashed_primary);
         }
         found->own.disk->store_superblock([take](bool done) {
             if (done) {

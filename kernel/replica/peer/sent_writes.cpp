@@ -44,6 +44,19 @@ std::uint32_t data_flags(const app_request& write, const peer& to) {
     return flags;
 }
 
+// If that one were sent again the peer would lack this one for a moment, which may be our last.
+bool writes_over_kept(const app_request& write) {
+    const auto& requests = write.target->application_requests;
+    for (app_request* each = write.target->writes_kept > 0 ? requests.front() : nullptr;
+         each != nullptr; each = requests.after(*each)) {
+        if (each->kept && each->sector < write.sector + write.sectors() &&
+            write.sector < each->sector + each->sectors()) {
+            return true;
+        }
+    }
+    return false;
+}
+
 } // namespace
 
 sent_writes::sent_writes(peer& to) : peer_(to), all_(to.all) {}
@@ -120,7 +133,8 @@ void sent_writes::send(app_request& write) {
     ++there.counters.net_pending;
     there.counters.sent_sectors += write.sectors();
     half.awaits_barrier =
-        write.fua && !peer_.link.rules.has_flush_flags() && needs_peer_flush(target);
+        write.fua && ((!peer_.link.rules.has_flush_flags() && needs_peer_flush(target)) ||
+                      (!write.completed && writes_over_kept(write)));
     send_packet(write);
     if (half.awaits_barrier) {
         peer_.transfers.hurry();

@@ -350,8 +350,8 @@ void transfer_log::send_again() {
     request_list received(peer_.id);
     unsent_ = nullptr;
     bool some_lost = false;
-    bool some_completed = false;
     while (epoch* oldest = old.pop_front()) {
+        bool some_completed = false;
         while (app_request* write = oldest->requests.pop_front()) {
             write->at[peer_.id].of = nullptr;
             if (write_path::may_be_lost(*write)) {
@@ -382,11 +382,11 @@ void transfer_log::send_again() {
             }
         }
         pool_.give_back(*oldest);
+        if (some_completed) {
+            close_current(); // as their completion did the first time
+        }
     }
     send_empty_writes(received);
-    if (some_completed) {
-        close_current(); // as their completion did the first time
-    }
     while (app_request* write = received.pop_front()) {
         peer_.sent.covered_by_barrier(*write); // nothing would tell when it is flushed
     }
