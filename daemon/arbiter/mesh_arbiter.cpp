@@ -15,7 +15,8 @@ static bool may_have_given_way(const engine_facts& before, const engine_facts& n
 }
 
 mesh_arbiter::mesh_arbiter(resource_settings settings, resource_ports& ports)
-    : settings_(std::move(settings)), ports_(ports), has_parted_(settings_.link_dropped) {}
+    : settings_(std::move(settings)), ports_(ports), has_parted_(settings_.link_dropped),
+      predecessors_until_(has_parted_ ? ports.now() + settings_.command_limit() : 0) {}
 
 void mesh_arbiter::engine(const engine_facts& now) {
     const bool is_same = engine_ && now.running && engine_->started == now.started;
@@ -104,8 +105,8 @@ void mesh_arbiter::configure(const resource_settings& settings) {
 void mesh_arbiter::look() {
     waits_for_ = next_step();
     instant next = never;
-    for (const instant each :
-         {promoting_until_, demoting_until_, linking_until_, refused_until_, joined_until_}) {
+    for (const instant each : {promoting_until_, demoting_until_, linking_until_, refused_until_,
+                               joined_until_, predecessors_until_}) {
         next = is_before(each) ? std::min(next, each) : next;
     }
     ports_.set_timer(next);
@@ -161,7 +162,9 @@ void mesh_arbiter::keep_links() {
         parting_ ? !engine_->stands_alone
                  : engine_->mesh.was_superseded ||
                        (has_parted_ && engine_->mesh.some_stand_alone && !engine_->split_brain);
-    if (const bool is_ours = parting_ || is_due; std::exchange(has_parted_, is_ours) != is_ours) {
+    predecessors_until_ = engine_->stands_alone ? 0 : predecessors_until_;
+    if (const bool is_ours = parting_ || is_due || is_before(predecessors_until_);
+        std::exchange(has_parted_, is_ours) != is_ours) {
         ports_.keep_dropped(is_ours);
     }
     if (is_due) {

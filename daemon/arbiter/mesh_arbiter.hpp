@@ -55,7 +55,8 @@ private:
     bool demoted_by_hand_ = false;
     bool commanded_ = false; // to promote, and promoted() comes
     bool parting_ = false;
-    bool has_parted_; // and is to connect again
+    bool has_parted_;            // and is to connect again
+    instant predecessors_until_; // the disconnect of the daemon before this one may be under way
     // Until then the engine's word of a command is waited for.
     instant promoting_until_ = 0;
     instant demoting_until_ = 0;

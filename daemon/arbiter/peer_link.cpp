@@ -8,10 +8,8 @@ namespace lockstep::arbiter {
 // What the daemon before this one told the engine may take its effect only now.
 peer_link::peer_link(const resource_settings& settings, resource_ports& ports)
     : settings_(settings), ports_(ports), dropped_(settings.link_dropped) {
-    constexpr unsigned limits_of_a_command = 30;
     if (dropped_) {
-        ours_until_ = predecessors_until_ =
-            ports.now() + limits_of_a_command * settings.outdate_limit;
+        ours_until_ = predecessors_until_ = ports.now() + settings.command_limit();
     }
 }
 

@@ -102,6 +102,9 @@ struct resource_settings {
     // a promotion that nobody asked for by hand.
     instant peer_boots_within = 0;
     std::vector<mesh_host> mesh{}; // in the place of `peer`
+
+    // By then the engine has carried out what it was told.
+    instant command_limit() const { return 30 * outdate_limit; }
 };
 
 // What fence-peer tells the engine: the exit codes of DRBD's handlers.

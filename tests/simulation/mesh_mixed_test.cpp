@@ -219,6 +219,21 @@ void a_verify_finds_a_difference(void**) {
     assert_int_equal(it.marked_kib(0, 2), 4);
 }
 
+void who_leaves_while_the_disk_of_the_primary_fails_is_not_outdated(void**) {
+    for (unsigned moment = 0; moment < 120; ++moment) {
+        mesh_story it(mixed());
+        it.nodes[0]->data_disk(0).faults.dead = true; // the next generation finds that out
+        it.nodes[1]->crash(true);
+        it.run_for(moment * replica::milliseconds(1) / 20);
+        it.disconnect(2, 0);
+        it.calm_down();
+        it.demote(0);
+        it.nodes[0]->data_disk(0).faults = {};
+        it.adjust_all();
+        it.all_equal();
+    }
+}
+
 } // namespace
 
 int main() {
@@ -237,6 +252,7 @@ int main() {
         cmocka_unit_test(a_disk_that_has_crashed_is_synced_from_one_that_has_not),
         cmocka_unit_test(disks_that_differ_are_synced_also_where_the_language_cannot_be_taken_up),
         cmocka_unit_test(a_verify_finds_a_difference),
+        cmocka_unit_test(who_leaves_while_the_disk_of_the_primary_fails_is_not_outdated),
     };
     return cmocka_run_group_tests_name("simulation_mesh_mixed", tests, nullptr, nullptr);
 }

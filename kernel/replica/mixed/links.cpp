@@ -60,6 +60,12 @@ void propose_parting(peer& other) {
         wanted = wanted.with(disk::outdated);
     }
     transaction made;
+    // The Primary may lose its disk meanwhile, and tells of its next generation before it tells of
+    // that.
+    made.judge = [&other, outdates = outdates_peer || outdates_self](const transaction&) {
+        return !outdates || (mesh::parting_outdates(other) && is_stored(other.all)) ? vote::yes
+                                                                                    : vote::retry;
+    };
     made.ended = [&other, outdates_peer, outdates_self](vote result) {
         if (result == vote::retry) {
             facts_of(other).has_asked_to_part = false;
