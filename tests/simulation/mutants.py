@@ -1,9 +1,9 @@
 """Leaves out each branch and each step of the mesh's sources, and lists those without which the simulations pass.
 
-    mutants.py BUILD [HISTORIES [PART OF A FILE'S NAME...]]
+    mutants.py BUILD [HISTORIES [PART OF FILE:LINE:...]]
 
 sabotage.py undoes rules that somebody has named; this finds the rules that nobody has. One build has all mutants,
-switched by the environment. Many are tried at once, and a run that fails is repeated with each half of them: a mutant
+switched by the environment. Of those that a run reaches many are tried at once, and a run that fails is repeated with each half of them: a mutant
 counts as found only if it fails a run alone. The runs are the stories of the mesh, its histories that once failed,
 and the first HISTORIES of each kind that ./check runs. What is left wants a story, or is redundant.
 """
@@ -21,20 +21,24 @@ sys.dont_write_bytecode = True
 from sabotage import commands, compile_command, link_command, with_output
 
 ROOT = Path(__file__).resolve().parents[2]
-SOURCES = sorted((ROOT / "kernel/replica/mesh").glob("*.cpp"))
-KINDS = ["", "--varied", "--dense", "--mixed", "--mixed --varied --dense"]
+SOURCES = sorted(each for room in ("mesh", "mixed") for each in ROOT.glob(f"kernel/replica/{room}/*.cpp"))
+KINDS = ["", "--varied", "--dense", "--mixed", "--mixed --varied --dense", "--wide", "--mixed --wide"]
 MOST_AT_ONCE = 40
 
 SWITCH = """
 #include <bitset>
+#include <cstdio>
 #include <cstdlib>
 #include <sstream>
-inline const auto left_out = [] {
-    std::bitset<4096> all;
-    std::istringstream numbers(std::getenv("MUTANTS"));
-    for (std::size_t each = 0; numbers >> each;) all.set(each);
-    return all;
-}();
+inline struct mutants {
+    std::bitset<4096> chosen, reached;
+    mutants() {
+        std::istringstream numbers(std::getenv("MUTANTS"));
+        for (std::size_t each = 0; numbers >> each;) chosen.set(each);
+    }
+    ~mutants() { std::printf("%s", reached.to_string().c_str()); }
+    bool operator[](std::size_t number) { reached[number] = true; return chosen[number]; }
+} left_out;
 """
 # Both lean on clang-format. A step is a call or an assignment that stands by itself.
 BRANCH = re.compile(r"\bif \(")
@@ -45,14 +49,18 @@ DECLARES = re.compile(r"[\w:*& ]+ =\s")
 
 def insertions(text: str) -> Iterator[list[tuple[int, str]]]:
     """For each mutant what is put where; {} is its number."""
+    conditions = set()
     for found in BRANCH.finditer(text):
         begin, end, depth = found.end(), found.end(), 1
         while depth := depth + (text[end] in "({") - (text[end] in ")}"):
             end += 1
             begin = end if depth == 1 and text[end - 1] == ";" else begin
+        conditions.add(begin)
         if not DECLARES.match(text, begin):
             yield [(begin, "("), (end, ") && !left_out[{}]")]
     for found in STEP.finditer(text):
+        if found.start() + 1 in conditions:
+            continue
         if not NO_RULE.match(text, found.end()) and re.match(r"[^\n]*[^{]\n", text[found.end():]):
             yield [(found.end(), "if (!left_out[{}]) ")]
 
@@ -71,13 +79,14 @@ def instrument(source: Path, names: list[str]) -> str:
 
 def build_programs(build: Path, work: Path, programs: list[str]) -> list[str]:
     """The mutants, by their numbers."""
+    subprocess.run(["ninja", *programs], cwd=build, check=True, stdout=sys.stderr)
     names: list[str] = []
     lines = commands(build, "tests/simulation/simulate")
     units = {}
     for source in SOURCES:
-        (work / source.name).write_text(instrument(source, names), encoding="utf-8")
+        (work / f"{source.parent.name}_{source.name}").write_text(instrument(source, names), encoding="utf-8")
         words, together = compile_command(lines, str(source.relative_to(ROOT)))
-        units[re.sub(r'"[^"]*kernel/replica/mesh/', f'"{work}/', together)] = words
+        units[re.sub(r'"[^"]*kernel/replica/(mesh|mixed)/', rf'"{work}/\1_', together)] = words
     objects, compilations = [], []
     for number, (together, words) in enumerate(units.items()):
         unit = work / f"unit_{number}.cpp"
@@ -91,6 +100,13 @@ def build_programs(build: Path, work: Path, programs: list[str]) -> list[str]:
         for stage in compilations, links:
             list(pool.map(lambda words: subprocess.run(words, cwd=build, check=True), stage))
     return names
+
+
+def reached_by(run: list[str]) -> set[int]:
+    ended = subprocess.run(run, env={**os.environ, "MUTANTS": ""}, capture_output=True, text=True, check=False)
+    if ended.returncode != 0:
+        sys.exit(f"fails without a mutant: {' '.join(run)}")
+    return {number for number, bit in enumerate(reversed(ended.stdout.splitlines()[-1])) if bit == "1"}
 
 
 def passes(run: list[str], mutants: list[int]) -> bool:
@@ -126,24 +142,28 @@ def main(words: list[str]) -> None:
     work = build / "tests/simulation/mutants"
     work.mkdir(exist_ok=True)
     stories = [f"simulation_{each.name.removesuffix('_test.cpp')}"
-               for each in sorted(ROOT.glob("tests/simulation/mesh_*_test.cpp"))]
+               for each in sorted(ROOT.glob("tests/simulation/*_test.cpp")) if each.name.startswith(("mesh_", "mixed_"))]
     names = build_programs(build, work, ["simulate", *stories])
-    left = [number for number, name in enumerate(names) if any(part in name.split(":")[0] for part in words[2:] or [""])]
+    os.chdir(work.parent)  # as ctest does: fixtures are found from there
+    left = [number for number, name in enumerate(names) if any(part in name.split()[0] for part in words[2:] or [""])]
     total, dice, at_once = len(left), random.Random(1), 1
+    ever_reached: set[int] = set()
     with ThreadPoolExecutor(os.cpu_count()) as pool:
         for program, *options in runs(stories, int(words[1]) if words[1:] else 400):
             run = [str(work / program), *options]
-            dice.shuffle(left)
-            groups = [left[at:at + at_once] for at in range(0, len(left), at_once)]
+            reached = sorted(reached_by(run).intersection(left))
+            ever_reached.update(reached)
+            dice.shuffle(reached)
+            groups = [reached[at:at + at_once] for at in range(0, len(reached), at_once)]
             found = sum(pool.map(found_by, [run] * len(groups), groups), [])
             at_once = min(MOST_AT_ONCE, at_once + 2)
             if found and not passes(run, []):
-                sys.exit(f"fails without a mutant, too: {' '.join(run)}")
+                sys.exit(f"takes too long without a mutant, too: {' '.join(run)}")
             for each in found:
                 left.remove(each)
                 print(f"found by {' '.join([program, *options])}: {names[each]}", flush=True)
     for each in sorted(left):
-        print(f"not found: {names[each]}")
+        print(f"{'not found' if each in ever_reached else 'not reached'}: {names[each]}")
     print(f"{total - len(left)} of {total} are found")
 
 
