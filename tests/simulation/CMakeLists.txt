@@ -3,7 +3,7 @@
 add_library(simulation_world STATIC disk.cpp history.cpp history_commands.cpp history_faults.cpp
             history_fencing.cpp history_peace.cpp history_settings.cpp history_takeover.cpp
             metadata_tools.cpp model.cpp network.cpp node.cpp node_recovery.cpp observer.cpp world.cpp
-            mesh_constraint.cpp mesh_history.cpp mesh_world.cpp)
+            mesh_constraint.cpp mesh_history.cpp mesh_world.cpp wiretap.cpp)
 target_include_directories(simulation_world PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(simulation_world PUBLIC kernel_replica)
 # It compares and copies sectors by the million.
@@ -16,7 +16,8 @@ foreach(subject IN ITEMS
         failed_write fencing fencing_disk fencing_promotion fencing_resync full_log full_sync_start generation
         generation_probe handlers handshake_commands in_kernel_peer integrity large_bitmap lasting_marks
         leaning_primary locked_areas mesh_commands mesh_fencing mesh_handlers mesh_hosts mesh_mixed mesh_protocols
-        mesh_quorum mesh_resize mesh_resync mesh_split_brain mesh_stream metadata_v09 net_options operation oracle
+        mesh_quorum mesh_resize mesh_resync mesh_split_brain mesh_stream metadata_v09
+        mixed_meeting mixed_packets mixed_resync net_options operation oracle
         pace peer_settings read_lease received_writes recovery resent_writes resize resize_faults resize_races
         resource_options resync_order split_brain split_options sync_end two_primaries volume_added volume_removed)
   lockstep_test(simulation_${subject} SOURCES ${subject}_test.cpp DEPENDS kernel/replica

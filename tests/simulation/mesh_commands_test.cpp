@@ -261,28 +261,106 @@ void a_resync_waits_for_the_device_that_resync_after_names(void**) {
     assert_true(it.nodes[0]->shown_busy.empty());
 }
 
+void a_verify_of_the_second_volume_ends_at_both_nodes(void**) {
+    mesh_settings given;
+    given.each.net.verify_alg = "crc32c";
+    given.each.volumes = 2;
+    given.each.disk.resync_rate_kib = 250;
+    mesh_story it(given);
+    const auto verify = [&] {
+        return it.await([&](const auto& done) { it.peer(0, 1).verify(1, 0, 800, done); });
+    };
+    const auto told = it.watch_log(1, "Online verify");
+    assert_done(verify());
+    it.run_for(replica::milliseconds(300));
+    assert_int_equal(it.peer(1, 0).state_of(1).connection, connection::verify_t);
+    assert_int_equal(verify().code, verdict::resync_running);
+    it.all_equal();
+    assert_int_equal(*told, 1);
+    it.kill(1);
+    assert_int_equal(verify().code, verdict::need_connection);
+}
+
+void a_primary_that_disconnects_its_peers_outdates_them_and_goes_on(void**) {
+    mesh_story it;
+    const auto lost = it.watch_log(1, "connection lost");
+    const auto parted = it.watch_log(1, "-> TearDown");
+    assert_done(it.disconnect(1, 2));
+    const auto begun = it.events.now();
+    for (const unsigned other : {1U, 2U}) {
+        assert_done(it.disconnect(0, other));
+        it.run_for(replica::milliseconds(50));
+        assert_int_equal(it.disk_of(other), state::disk::outdated);
+    }
+    assert_true(it.events.now() - begun < replica::milliseconds(450));
+    assert_true(it.write(0) == fate::done);
+    assert_int_equal(*lost, 0);
+    assert_int_equal(*parted, 1);
+}
+
+void hosts_that_leave_at_once_are_not_missed(void**) {
+    mesh_story it(hosts(4));
+    for (const unsigned id : {2U, 3U}) {
+        it.peer(id, 0).disconnect(false, [](const auto&) {});
+    }
+    it.calm_down();
+    assert_true(it.write(0) == fate::done);
+}
+
+void the_log_tells_of_roles_lost_connections_and_who_gets_the_writes(void**) {
+    mesh_story it;
+    const auto lost = it.watch_log(0, "connection lost: PingAck");
+    const auto members = it.watch_log(0, "writes go to the nodes 0x3");
+    const auto retried = it.watch_log(0, "Unconnected -> WFConnection");
+    const auto demoted = it.watch_log(0, "role( Primary -> Secondary )");
+    it.cut_off(2, true);
+    it.calm_down();
+    assert_int_equal(it.peer(2, 0).state_of(0).peer_role, state::role::unknown);
+    it.demote(0);
+    assert_int_equal(*lost, 1);
+    assert_int_equal(*members, 1);
+    assert_int_equal(*retried, 1);
+    assert_int_equal(*demoted, 1);
+}
+
+void connect_is_refused_during_an_attach(void**) {
+    mesh_story it;
+    assert_done(it.disconnect(1, 2));
+    assert_done(it.detach(1));
+    it.nodes[1]->attach(0, [](const auto&) {});
+    assert_true(says(it.connect(1, 2), "a disk is being attached"));
+    it.calm_down();
+    assert_done(it.connect(1, 2));
+    it.all_equal();
+}
+
 } // namespace
 
 int main() {
     const CMUnitTest tests[] = {
         cmocka_unit_test(the_last_good_disk_is_not_given_up),
-        cmocka_unit_test(a_primary_without_a_disk_does_not_leave_both_of_its_peers_at_once),
-        cmocka_unit_test(only_a_disk_that_is_apart_is_outdated_and_stays_so),
-        cmocka_unit_test(an_outdated_disk_is_good_again_by_one_with_the_same_data),
+        in_both_languages(a_primary_without_a_disk_does_not_leave_both_of_its_peers_at_once),
+        in_both_languages(only_a_disk_that_is_apart_is_outdated_and_stays_so),
+        in_both_languages(an_outdated_disk_is_good_again_by_one_with_the_same_data),
         cmocka_unit_test(disks_that_are_all_outdated_are_good_again_when_none_is_missing),
         cmocka_unit_test(invalidate_fetches_everything_in_either_role),
         cmocka_unit_test(only_the_first_sync_is_skipped),
-        cmocka_unit_test(writes_wait_between_suspend_io_and_resume_io),
-        cmocka_unit_test(a_primary_whose_device_is_open_or_frozen_stays_one),
+        in_both_languages(writes_wait_between_suspend_io_and_resume_io),
+        in_both_languages(a_primary_whose_device_is_open_or_frozen_stays_one),
         cmocka_unit_test(of_two_candidates_the_lower_node_id_wins_at_once),
-        cmocka_unit_test(a_candidate_does_not_wait_for_the_next_ping_to_a_dead_primary),
-        cmocka_unit_test(a_candidate_hears_of_a_primary_that_it_does_not_reach),
-        cmocka_unit_test(a_verify_says_what_it_lacks),
-        cmocka_unit_test(a_verify_between_secondaries_ends_when_a_third_node_is_promoted),
+        in_both_languages(a_candidate_does_not_wait_for_the_next_ping_to_a_dead_primary),
+        in_both_languages(a_candidate_hears_of_a_primary_that_it_does_not_reach),
+        in_both_languages(a_verify_says_what_it_lacks),
+        in_both_languages(a_verify_between_secondaries_ends_when_a_third_node_is_promoted),
         cmocka_unit_test(the_options_of_a_pair_are_refused_by_name),
-        cmocka_unit_test(a_disconnect_from_a_silent_peer_ends_after_timeout),
-        cmocka_unit_test(force_is_added_to_a_promotion_that_waits),
-        cmocka_unit_test(a_resync_waits_for_the_device_that_resync_after_names),
+        in_both_languages(a_disconnect_from_a_silent_peer_ends_after_timeout),
+        in_both_languages(force_is_added_to_a_promotion_that_waits),
+        in_both_languages(a_resync_waits_for_the_device_that_resync_after_names),
+        in_both_languages(a_verify_of_the_second_volume_ends_at_both_nodes),
+        in_both_languages(a_primary_that_disconnects_its_peers_outdates_them_and_goes_on),
+        in_both_languages(hosts_that_leave_at_once_are_not_missed),
+        in_both_languages(the_log_tells_of_roles_lost_connections_and_who_gets_the_writes),
+        in_both_languages(connect_is_refused_during_an_attach),
     };
     return cmocka_run_group_tests_name("simulation_mesh_commands", tests, nullptr, nullptr);
 }

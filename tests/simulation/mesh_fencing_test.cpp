@@ -209,26 +209,71 @@ void a_primary_whose_own_disk_is_good_again_is_unfenced(void**) {
     assert_string_equal(calls(it, 0).c_str(), "unfence-peer 7;unfence-peer 7;");
 }
 
+void a_primary_that_is_demoted_while_it_is_frozen_is_not_suspended(void**) {
+    mesh_story it(fenced());
+    it.kill(2);
+    assert_true(it.nodes[0]->status().suspended);
+    it.demote(0);
+    assert_false(it.nodes[0]->status().suspended);
+}
+
+void a_peer_is_fenced_each_time_that_it_is_lost(void**) {
+    mesh_story it(fenced());
+    for (unsigned round = 0; round < 2; ++round) {
+        answers(it, 0, 7);
+        it.kill(2);
+        assert_string_equal(calls(it, 0).c_str(), "fence-peer 3;");
+        it.adjust(2);
+        it.all_equal();
+    }
+}
+
+void nobody_is_promoted_while_the_handler_of_another_node_runs(void**) {
+    mesh_story it(fenced());
+    answers(it, 0, 7, 100);
+    answers(it, 1, 7);
+    it.kill(2);
+    it.demote(0);
+    assert_false(it.promote(1).ok);
+    it.run_for(replica::seconds(100));
+    assert_done(it.promote(1));
+}
+
+void unreachable_is_no_consent_after_a_detach(void**) {
+    mesh_story it(fenced());
+    it.demote(0);
+    it.cut_off(0, true);
+    it.calm_down();
+    assert_done(it.detach(0));
+    it.adjust(0);
+    answers(it, 0, 5);
+    assert_false(it.promote(0).ok);
+}
+
 } // namespace
 
 int main() {
     const CMUnitTest tests[] = {
-        cmocka_unit_test(a_write_waits_for_the_answer_and_the_peer_is_unfenced_when_it_has_all),
+        in_both_languages(a_write_waits_for_the_answer_and_the_peer_is_unfenced_when_it_has_all),
         cmocka_unit_test(beside_drbd_9_a_demotion_waits_for_unfence_peer),
-        cmocka_unit_test(each_exit_code_has_its_meaning),
-        cmocka_unit_test(resource_only_asks_and_does_not_wait),
-        cmocka_unit_test(resume_io_and_force_overrule_the_handler),
-        cmocka_unit_test(a_primary_that_was_refused_gives_way_without_a_split_brain),
-        cmocka_unit_test(unreachable_is_no_consent_for_a_disk_that_was_just_attached),
-        cmocka_unit_test(an_answer_is_void_when_the_peer_was_back_meanwhile),
-        cmocka_unit_test(who_leaves_in_peace_is_outdated_and_not_fenced),
-        cmocka_unit_test(a_primary_without_quorum_fences_nobody),
-        cmocka_unit_test(a_write_that_was_under_way_waits_also_with_a_quorum),
-        cmocka_unit_test(who_has_left_in_order_is_fenced_when_another_node_is_lost),
-        cmocka_unit_test(the_handler_is_told_which_peer_is_meant_and_why),
-        cmocka_unit_test(a_candidate_calls_a_slow_handler_once),
-        cmocka_unit_test(a_refusal_is_asked_about_again_when_another_disk_is_good),
+        in_both_languages(each_exit_code_has_its_meaning),
+        in_both_languages(resource_only_asks_and_does_not_wait),
+        in_both_languages(resume_io_and_force_overrule_the_handler),
+        in_both_languages(a_primary_that_was_refused_gives_way_without_a_split_brain),
+        in_both_languages(unreachable_is_no_consent_for_a_disk_that_was_just_attached),
+        in_both_languages(an_answer_is_void_when_the_peer_was_back_meanwhile),
+        in_both_languages(who_leaves_in_peace_is_outdated_and_not_fenced),
+        in_both_languages(a_primary_without_quorum_fences_nobody),
+        in_both_languages(a_write_that_was_under_way_waits_also_with_a_quorum),
+        in_both_languages(who_has_left_in_order_is_fenced_when_another_node_is_lost),
+        in_both_languages(the_handler_is_told_which_peer_is_meant_and_why),
+        in_both_languages(a_candidate_calls_a_slow_handler_once),
+        in_both_languages(a_refusal_is_asked_about_again_when_another_disk_is_good),
         cmocka_unit_test(a_primary_whose_own_disk_is_good_again_is_unfenced),
+        in_both_languages(a_primary_that_is_demoted_while_it_is_frozen_is_not_suspended),
+        in_both_languages(a_peer_is_fenced_each_time_that_it_is_lost),
+        in_both_languages(nobody_is_promoted_while_the_handler_of_another_node_runs),
+        in_both_languages(unreachable_is_no_consent_after_a_detach),
     };
     return cmocka_run_group_tests_name("simulation_mesh_fencing", tests, nullptr, nullptr);
 }

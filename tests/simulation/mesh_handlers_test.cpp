@@ -94,12 +94,12 @@ void a_disk_that_fails_calls_its_handler_and_is_let_go(void**) {
 
 int main() {
     const CMUnitTest tests[] = {
-        cmocka_unit_test(quorum_lost_is_called_on_the_primary_alone),
-        cmocka_unit_test(a_handler_forbids_a_resync),
-        cmocka_unit_test(after_resync_target_is_called_when_the_disk_says_that_it_is_good),
+        in_both_languages(quorum_lost_is_called_on_the_primary_alone),
+        in_both_languages(a_handler_forbids_a_resync),
+        in_both_languages(after_resync_target_is_called_when_the_disk_says_that_it_is_good),
         cmocka_unit_test(a_survivor_is_not_up_to_date_before_it_has_the_last_write),
         cmocka_unit_test(a_primary_without_data_calls_its_handler_and_waits_until_resume_io),
-        cmocka_unit_test(a_disk_that_fails_calls_its_handler_and_is_let_go),
+        in_both_languages(a_disk_that_fails_calls_its_handler_and_is_let_go),
     };
     return cmocka_run_group_tests_name("simulation_mesh_handlers", tests, nullptr, nullptr);
 }

@@ -268,29 +268,65 @@ void a_primary_without_a_disk_does_not_go_on_with_disks_that_have_lost_their_cac
     }
 }
 
+void a_new_disk_that_is_larger_takes_the_size_of_the_data(void**) {
+    for (const unsigned late : {0U, 2U}) {
+        mesh_story it(with_external_metadata(), {});
+        enlarge_blank_disk(it, late);
+        it.adjust(1);
+        it.adjust(2 - late);
+        it.calm_down();
+        assert_done(it.promote(1, true));
+        assert_true(it.write(1) == fate::done);
+        it.adjust(late);
+        it.all_equal();
+        assert_int_equal(it.nodes[late]->device_size(0), it.settings.each.device_sectors);
+    }
+}
+
+void metadata_of_v08_are_refused(void**) {
+    mesh_settings given;
+    given.each.v09_bitmaps = 0;
+    mesh_story it(given, {});
+    it.adjust(0);
+    assert_true(says(it.await([&](const auto& done) { it.nodes[0]->attach(0, done); }),
+                     "need metadata of v09"));
+}
+
+void a_pair_becomes_no_mesh_during_an_attach(void**) {
+    mesh_story it(hosts(3, 0, node_count::off), {});
+    begin_as_pair(it);
+    assert_done(it.detach(1));
+    it.nodes[1]->attach(0, [](const auto&) {});
+    assert_true(says(it.engine(1).add_peer(2), "another command is under way"));
+    it.all_equal();
+}
+
 } // namespace
 
 int main() {
     const CMUnitTest tests[] = {
         cmocka_unit_test(a_pair_becomes_a_mesh_below_its_primary),
         cmocka_unit_test(a_primary_that_lives_on_its_peer_stays_in_its_pair),
-        cmocka_unit_test(a_host_that_is_forgotten_has_no_vote_and_gets_everything_if_it_returns),
-        cmocka_unit_test(a_host_for_which_the_metadata_have_no_room_is_refused),
+        in_both_languages(a_host_that_is_forgotten_has_no_vote_and_gets_everything_if_it_returns),
+        in_both_languages(a_host_for_which_the_metadata_have_no_room_is_refused),
         cmocka_unit_test(hosts_leave_one_by_one_and_the_last_writes_on_also_after_a_restart),
-        cmocka_unit_test(a_host_that_has_left_counts_again_when_a_good_disk_is_lost),
-        cmocka_unit_test(a_disk_with_unrelated_data_is_left_as_it_is),
-        cmocka_unit_test(a_host_with_a_disk_that_is_configured_without_one_is_refused),
+        in_both_languages(a_host_that_has_left_counts_again_when_a_good_disk_is_lost),
+        in_both_languages(a_disk_with_unrelated_data_is_left_as_it_is),
+        in_both_languages(a_host_with_a_disk_that_is_configured_without_one_is_refused),
         cmocka_unit_test(two_primaries_part_also_if_one_has_no_disk),
-        cmocka_unit_test(blank_disks_agree_on_the_smallest),
-        cmocka_unit_test(a_disk_that_is_too_small_for_the_data_is_refused),
+        in_both_languages(blank_disks_agree_on_the_smallest),
+        in_both_languages(a_disk_that_is_too_small_for_the_data_is_refused),
         cmocka_unit_test(a_host_without_a_disk_is_not_promoted_on_older_data_than_it_has_seen),
         cmocka_unit_test(a_primary_that_would_fence_its_peer_stays_in_its_pair),
         cmocka_unit_test(what_a_crashed_pair_differs_in_is_copied_when_it_comes_up_as_a_mesh),
         cmocka_unit_test(what_one_of_a_pair_wrote_alone_is_copied_when_it_comes_up_as_a_mesh),
-        cmocka_unit_test(a_volume_is_removed_from_one_host_and_added_again),
-        cmocka_unit_test(a_host_without_a_disk_takes_the_block_size_of_the_data),
+        in_both_languages(a_volume_is_removed_from_one_host_and_added_again),
+        in_both_languages(a_host_without_a_disk_takes_the_block_size_of_the_data),
         cmocka_unit_test(
             a_primary_without_a_disk_does_not_go_on_with_disks_that_have_lost_their_caches),
+        in_both_languages(a_new_disk_that_is_larger_takes_the_size_of_the_data),
+        cmocka_unit_test(metadata_of_v08_are_refused),
+        cmocka_unit_test(a_pair_becomes_no_mesh_during_an_attach),
     };
     return cmocka_run_group_tests_name("simulation_mesh_hosts", tests, nullptr, nullptr);
 }

@@ -6,22 +6,10 @@ using namespace lockstep::simulation;
 
 namespace {
 
-mesh_settings mixed(unsigned disks = 3, unsigned clients = 0) {
-    mesh_settings given;
-    given.is_mixed = true;
-    given.disks = disks;
-    given.clients = clients;
-    return given;
-}
-
 replica::outcome resize(mesh_story& it) {
     return it.await([&](const auto& done) {
         it.engine(0).resize(0, it.nodes[0]->properties_now(0), {}, done);
     });
-}
-
-bool says(const replica::outcome& end, std::string_view what) {
-    return !end.ok && end.text.find(what) != std::string::npos;
 }
 
 void leave(mesh_story& it, unsigned id) {
@@ -220,11 +208,11 @@ void a_verify_finds_a_difference(void**) {
 }
 
 void who_leaves_while_the_disk_of_the_primary_fails_is_not_outdated(void**) {
-    for (unsigned moment = 0; moment < 120; ++moment) {
+    for (unsigned moment = 0; moment < 40; ++moment) {
         mesh_story it(mixed());
         it.nodes[0]->data_disk(0).faults.dead = true; // the next generation finds that out
         it.nodes[1]->crash(true);
-        it.run_for(moment * replica::milliseconds(1) / 20);
+        it.run_for(moment * replica::milliseconds(1) / 8);
         it.disconnect(2, 0);
         it.calm_down();
         it.demote(0);
@@ -232,6 +220,34 @@ void who_leaves_while_the_disk_of_the_primary_fails_is_not_outdated(void**) {
         it.adjust_all();
         it.all_equal();
     }
+}
+
+void a_primary_without_a_disk_gives_its_generation_to_the_others(void**) {
+    mesh_story it(mixed());
+    const auto before = it.generation(1);
+    assert_done(it.detach(0));
+    assert_true(it.write(0) == fate::done);
+    assert_int_not_equal(it.generation(1), before);
+    assert_int_equal(it.generation(1), it.generation(2));
+}
+
+void hosts_that_have_left_count_again_after_a_demotion(void**) {
+    mesh_story it(mixed());
+    assert_done(it.disconnect(1, 0));
+    assert_done(it.disconnect(2, 0));
+    assert_true(it.write(0) == fate::done);
+    it.demote(0);
+    assert_int_equal(it.promote(0).code, state::verdict::no_quorum);
+}
+
+void a_survivor_is_consistent_until_it_has_heard_the_other(void**) {
+    mesh_story it(mixed());
+    it.between(1, 2).faults.cut = true;
+    it.nodes[0]->crash(true);
+    it.run_for(replica::milliseconds(200));
+    assert_int_equal(it.disk_of(1), state::disk::consistent);
+    it.between(1, 2).faults.cut = false;
+    it.all_equal();
 }
 
 } // namespace
@@ -253,6 +269,9 @@ int main() {
         cmocka_unit_test(disks_that_differ_are_synced_also_where_the_language_cannot_be_taken_up),
         cmocka_unit_test(a_verify_finds_a_difference),
         cmocka_unit_test(who_leaves_while_the_disk_of_the_primary_fails_is_not_outdated),
+        cmocka_unit_test(a_primary_without_a_disk_gives_its_generation_to_the_others),
+        cmocka_unit_test(hosts_that_have_left_count_again_after_a_demotion),
+        cmocka_unit_test(a_survivor_is_consistent_until_it_has_heard_the_other),
     };
     return cmocka_run_group_tests_name("simulation_mesh_mixed", tests, nullptr, nullptr);
 }

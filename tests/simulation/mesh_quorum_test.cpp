@@ -178,16 +178,16 @@ void who_has_left_stays_outdated_whatever_an_old_report_says(void**) {
 
 int main() {
     const CMUnitTest tests[] = {
-        cmocka_unit_test(quorum_is_a_majority_all_a_number_or_off),
-        cmocka_unit_test(minimum_redundancy_counts_only_disks_that_are_up_to_date),
-        cmocka_unit_test(a_tie_breaker_keeps_a_quorum_and_gives_none_back),
-        cmocka_unit_test(a_tie_breaker_remembers_which_disk_is_behind),
-        cmocka_unit_test(an_outdated_primary_stands_alone_until_it_is_demoted),
-        cmocka_unit_test(force_secondary_demotes_an_outdated_primary),
-        cmocka_unit_test(without_quorum_a_split_brain_waits_for_the_administrator),
-        cmocka_unit_test(a_peer_with_drbd_8_4_is_refused_and_the_others_go_on),
-        cmocka_unit_test(the_last_node_is_forced_and_goes_on_without_quorum),
-        cmocka_unit_test(who_has_left_stays_outdated_whatever_an_old_report_says),
+        in_both_languages(quorum_is_a_majority_all_a_number_or_off),
+        in_both_languages(minimum_redundancy_counts_only_disks_that_are_up_to_date),
+        in_both_languages(a_tie_breaker_keeps_a_quorum_and_gives_none_back),
+        in_both_languages(a_tie_breaker_remembers_which_disk_is_behind),
+        in_both_languages(an_outdated_primary_stands_alone_until_it_is_demoted),
+        in_both_languages(force_secondary_demotes_an_outdated_primary),
+        in_both_languages(without_quorum_a_split_brain_waits_for_the_administrator),
+        in_both_languages(a_peer_with_drbd_8_4_is_refused_and_the_others_go_on),
+        in_both_languages(the_last_node_is_forced_and_goes_on_without_quorum),
+        in_both_languages(who_has_left_stays_outdated_whatever_an_old_report_says),
     };
     return cmocka_run_group_tests_name("simulation_mesh_quorum", tests, nullptr, nullptr);
 }

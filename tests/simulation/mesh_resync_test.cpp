@@ -160,23 +160,134 @@ void what_a_verify_has_found_outlives_the_connection(void**) {
     it.all_equal();
 }
 
+void what_is_written_while_a_resync_begins_is_copied_too(void**) {
+    for (const char* handler : {"before-resync-source", "before-resync-target"}) {
+        mesh_story it;
+        it.kill(2);
+        assert_true(it.write(0) == fate::done);
+        for (auto& each : it.nodes) {
+            each->helper_answers[handler].delay = replica::seconds(2);
+        }
+        const auto begun = it.called(2, "before-resync-target");
+        it.adjust(2);
+        for (std::uint64_t block = 1; block < 30; ++block) {
+            it.submit(0, 0, mesh_world::operation::write, block * 8, 8, true);
+            it.run_for(replica::milliseconds(100));
+        }
+        it.all_equal();
+        assert_int_equal(it.called(2, "before-resync-target"), begun + 1);
+    }
+}
+
+void a_target_is_inconsistent_also_after_a_crash_and_both_ends_log_the_resync(void**) {
+    mesh_settings given;
+    given.each.disk.resync_rate_kib = 250;
+    mesh_story it(given);
+    it.kill(2);
+    it.between(1, 2).faults.cut = true;
+    for (std::uint64_t block = 0; block < 64; ++block) {
+        it.submit(0, 0, mesh_world::operation::write, block * 8, 8, true);
+    }
+    it.calm_down();
+    const auto begun = it.watch_log(2, "Began resync as SyncTarget (will sync 256 KB");
+    it.adjust(2);
+    assert_true(it.run_until([&] { return it.received_kib(2) > 0; }, replica::seconds(5)));
+    assert_int_equal(*begun, 1);
+    it.kill(2);
+    it.adjust(2);
+    assert_int_equal(it.disk_of(2), state::disk::inconsistent);
+    const auto at_source = it.watch_log(0, "Resync done");
+    const auto at_target = it.watch_log(2, "Resync done");
+    it.calm_down();
+    assert_int_equal(*at_source, 1);
+    assert_int_equal(*at_target, 1);
+    it.cut_off(2, false);
+    it.all_equal();
+}
+
+void a_target_takes_the_block_size_of_the_data(void**) {
+    mesh_story it(hosts(3), {});
+    it.nodes[0]->settings().block_bytes = 4096;
+    it.adjust_all();
+    assert_done(it.promote(0, true));
+    it.all_equal();
+    assert_int_equal(it.nodes[2]->status().volumes[0].logical_block_bytes, 4096);
+}
+
+void invalidate_during_a_resync_begins_it_anew(void**) {
+    mesh_settings given;
+    given.each.disk.resync_rate_kib = 250;
+    mesh_story it(given);
+    assert_true(it.write(0) == fate::done);
+    const auto before = it.received_kib(2);
+    assert_done(it.invalidate(2));
+    assert_true(
+        it.run_until([&] { return it.received_kib(2) > before + 100; }, replica::seconds(5)));
+    it.nodes[2]->data_disk(0).write_now(0, std::vector<std::byte>(4096));
+    assert_done(it.invalidate(2));
+    it.calm_down();
+    it.all_equal();
+}
+
+void a_difference_that_was_mended_keeps_no_later_marks(void**) {
+    for (const unsigned invalidated : {1U, 2U}) {
+        mesh_settings given;
+        given.each.net.verify_alg = "crc32c";
+        mesh_story it(given);
+        it.demote(0);
+        it.calm_down();
+        it.nodes[invalidated]->data_disk(0).write_now(0, std::vector(4096, std::byte{1}));
+        assert_done(it.await([&](const auto& done) { it.peer(1, 2).verify(0, 0, 256, done); }));
+        it.calm_down();
+        assert_done(it.invalidate(invalidated));
+        it.all_equal();
+        assert_done(it.promote(0));
+        it.cut_off(2, true);
+        assert_true(it.write(0) == fate::done);
+        it.between(0, 2).faults.cut = false;
+        it.calm_down();
+        it.cut_off(2, false);
+        it.all_equal();
+    }
+}
+
+void a_difference_between_secondaries_stays_marked_when_they_connect_again(void**) {
+    mesh_settings given;
+    given.each.net.verify_alg = "crc32c";
+    mesh_story it(given);
+    it.demote(0);
+    it.calm_down();
+    it.nodes[2]->data_disk(0).write_now(0, std::vector(4096, std::byte{1}));
+    assert_done(it.await([&](const auto& done) { it.peer(1, 2).verify(0, 0, 256, done); }));
+    it.calm_down();
+    it.between(1, 2).break_connection();
+    it.calm_down();
+    assert_int_equal(it.marked_kib(1, 2), 4);
+}
+
 } // namespace
 
 int main() {
     const CMUnitTest tests[] = {
         cmocka_unit_test(the_last_write_of_a_lost_primary_reaches_all_survivors),
-        cmocka_unit_test(a_secondary_knows_what_another_has_missed),
-        cmocka_unit_test(the_end_of_a_chain_is_outdated_until_the_primary_is_demoted),
-        cmocka_unit_test(
+        in_both_languages(a_secondary_knows_what_another_has_missed),
+        in_both_languages(the_end_of_a_chain_is_outdated_until_the_primary_is_demoted),
+        in_both_languages(
             a_node_that_was_away_for_longer_than_the_history_gets_only_what_has_changed),
         cmocka_unit_test(a_disk_that_was_restored_from_a_copy_gets_everything),
-        cmocka_unit_test(invalidate_mends_what_a_verify_has_found_and_no_marks_stay),
-        cmocka_unit_test(a_new_disk_gets_everything),
+        in_both_languages(invalidate_mends_what_a_verify_has_found_and_no_marks_stay),
+        in_both_languages(a_new_disk_gets_everything),
 
         cmocka_unit_test(a_node_that_is_back_before_the_peer_ack_gets_the_write_that_it_has_missed),
-        cmocka_unit_test(both_ends_show_a_pause_until_it_is_lifted),
-        cmocka_unit_test(what_is_known_of_a_node_that_is_away_outlives_restarts),
-        cmocka_unit_test(what_a_verify_has_found_outlives_the_connection),
+        in_both_languages(both_ends_show_a_pause_until_it_is_lifted),
+        in_both_languages(what_is_known_of_a_node_that_is_away_outlives_restarts),
+        in_both_languages(what_a_verify_has_found_outlives_the_connection),
+        in_both_languages(what_is_written_while_a_resync_begins_is_copied_too),
+        in_both_languages(a_target_is_inconsistent_also_after_a_crash_and_both_ends_log_the_resync),
+        in_both_languages(a_target_takes_the_block_size_of_the_data),
+        in_both_languages(invalidate_during_a_resync_begins_it_anew),
+        in_both_languages(a_difference_that_was_mended_keeps_no_later_marks),
+        cmocka_unit_test(a_difference_between_secondaries_stays_marked_when_they_connect_again),
     };
     return cmocka_run_group_tests_name("simulation_mesh_resync", tests, nullptr, nullptr);
 }

@@ -90,14 +90,30 @@ void discard_my_data_is_for_one_split_brain_only(void**) {
     }
 }
 
+void in_a_mixed_mesh_the_lower_node_id_tells_of_one_that_is_solved(void**) {
+    for (const unsigned loser : {0U, 1U}) {
+        mesh_settings given = with_policies();
+        given.is_mixed = true;
+        mesh_story it(given);
+        split(it);
+        assert_true(it.write(loser) == fate::done);
+        assert_true(it.write(1 - loser) == fate::done);
+        it.demote(loser);
+        it.cut_off(0, false);
+        it.all_equal();
+        assert_int_equal(it.called(0, "initial-split-brain"), loser == 0 ? 1 : 2);
+    }
+}
+
 } // namespace
 
 int main() {
     const CMUnitTest tests[] = {
-        cmocka_unit_test(the_side_without_changes_gives_way),
+        in_both_languages(the_side_without_changes_gives_way),
         cmocka_unit_test(the_side_without_a_primary_gives_way),
-        cmocka_unit_test(changes_on_both_sides_stay_with_two_primaries_and_with_none),
-        cmocka_unit_test(discard_my_data_is_for_one_split_brain_only),
+        in_both_languages(changes_on_both_sides_stay_with_two_primaries_and_with_none),
+        in_both_languages(discard_my_data_is_for_one_split_brain_only),
+        cmocka_unit_test(in_a_mixed_mesh_the_lower_node_id_tells_of_one_that_is_solved),
     };
     return cmocka_run_group_tests_name("simulation_mesh_split_brain", tests, nullptr, nullptr);
 }

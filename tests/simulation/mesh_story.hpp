@@ -32,7 +32,29 @@ inline mesh_settings hosts(unsigned disks, unsigned clients = 0,
     return made;
 }
 
+inline mesh_settings mixed(unsigned disks = 3, unsigned clients = 0) {
+    mesh_settings made = hosts(disks, clients);
+    made.is_mixed = true;
+    return made;
+}
+
+inline bool every_mesh_is_mixed = false;
+
+template <bool Mixed>
+int choose_language(void**) {
+    every_mesh_is_mixed = Mixed;
+    return 0;
+}
+
+// In the place of cmocka_unit_test(): a story that holds in the language of DRBD 9, too.
+#define in_both_languages(story)                                                                   \
+    cmocka_unit_test(story), CMUnitTest {                                                          \
+#story "_in_a_mixed_mesh", story, choose_language < true>, choose_language < false>,       \
+            nullptr                                                                                \
+    }
+
 inline mesh_settings as_asked(mesh_settings given) {
+    given.is_mixed |= every_mesh_is_mixed;
     given.verbose = std::getenv("SIMULATION_VERBOSE") != nullptr;
     return given;
 }
@@ -129,6 +151,22 @@ struct mesh_story : mesh_world {
             sum += each.received_kib;
         }
         return sum;
+    }
+
+    // Counts, from now on, the lines of its log that have these words.
+    std::shared_ptr<const unsigned> watch_log(unsigned id, const std::string& words) {
+        auto count = std::make_shared<unsigned>();
+        nodes[id]->on_log = [count, words, next = nodes[id]->on_log](unsigned who,
+                                                                     std::string_view line) {
+            *count += line.find(words) != std::string_view::npos ? 1 : 0;
+            if (next) {
+                next(who, line);
+            }
+        };
+        return count;
+    }
+    std::uint64_t generation(unsigned id) const {
+        return nodes[id]->status().volumes[0].current_uuid;
     }
 
     // Those that run, and with all that was acknowledged.

@@ -133,8 +133,8 @@ int main() {
     const CMUnitTest tests[] = {
         cmocka_unit_test(a_secondary_marks_an_open_write_before_its_log_forgets_it),
         cmocka_unit_test(a_secondary_whose_peer_acks_are_held_up_takes_any_number_of_writes),
-        cmocka_unit_test(a_node_whose_metadata_hang_does_not_hold_the_others_up_for_ever),
-        cmocka_unit_test(marks_that_were_cleared_do_not_come_back_with_a_restart),
+        in_both_languages(a_node_whose_metadata_hang_does_not_hold_the_others_up_for_ever),
+        in_both_languages(marks_that_were_cleared_do_not_come_back_with_a_restart),
         cmocka_unit_test(writes_that_wait_for_the_log_hold_up_no_resync),
     };
     return cmocka_run_group_tests_name("simulation_mesh_stream", tests, nullptr, nullptr);

@@ -96,7 +96,7 @@ void give_up_data(peer_volume& there) {
         target.disk->mark_for_all(0, target.size_sectors);
     }
     if (target.has_disk(disk::outdated) && kinship_of(said, target.mesh) == kinship::diverged) {
-        note_split_brain_solved(there);
+        note_split_brain_solved(there, victim::self);
     }
     set_disk(target, disk::inconsistent);
     target.mesh.told_is_current = false;

@@ -61,10 +61,11 @@ void refuse_split_brain(peer_volume& there) {
          parting::split_brain);
 }
 
-void note_split_brain_solved(peer_volume& there) {
+void note_split_brain_solved(peer_volume& there, victim loser) {
     there.peer.all.helpers.call_for_peer("initial-split-brain", there, {});
     there.peer.all.log(log_level::warning, there,
-                       there.peer.handshake.discard_my_data()
+                       loser == victim::peer ? "Split-Brain detected, solved. Sync from this node"
+                       : there.peer.handshake.discard_my_data()
                            ? "Split-Brain detected, manually solved. Sync from peer node"
                            : "Split-Brain detected, automatically solved. Sync from peer node");
 }

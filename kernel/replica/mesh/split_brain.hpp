@@ -17,6 +17,6 @@ victim victim_by_policy(const peer_volume& there, const report& said, bool is_us
 
 void refuse_split_brain(peer_volume& there);
 // The victim is about to be overwritten.
-void note_split_brain_solved(peer_volume& there);
+void note_split_brain_solved(peer_volume& there, victim loser);
 
 } // namespace lockstep::replica::mesh

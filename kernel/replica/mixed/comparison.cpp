@@ -233,7 +233,9 @@ std::string_view local_obstacle(const peer_volume& there, sync_role own) {
     if (is_primary(all)) {
         return "the peer has newer data than this Primary";
     }
-    return is_syncing(target) ? "another resync has to end first" : "";
+    // A Primary takes it over, and may have no quorum until then.
+    const bool takes_over = !there.connected() && primaries_there(there) == bit_of(there);
+    return is_syncing(target) && !takes_over ? "another resync has to end first" : "";
 }
 
 plan make_plan(const peer_volume& there) {
@@ -279,6 +281,11 @@ bool bitmaps_suffice(const peer_volume& there, const report& said) {
                (base != said.lineage[0] && state::is_in(said.lineage, base));
     }
     const bool has_own_changes = mesh::kinship_of(own, said) > kinship::newer;
+    // Its first sync was interrupted. All was marked for that, here and there.
+    if (base == state::uuid_just_created && is_lockstep(there) &&
+        disk_of(said) == disk::inconsistent) {
+        return state::is_in(own.lineage, said.lineage[0]);
+    }
     return state::remembers({said.lineage, said.bases}, base) &&
            (!has_own_changes || is_lockstep(there) ||
             state::remembers({own.lineage, own.bases}, its_base));

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "kernel/replica/mesh/mesh.hpp"
+#include "kernel/replica/mesh/open_writes.hpp"
 #include "kernel/replica/mesh/resyncs.hpp"
 #include "kernel/replica/mesh/standing.hpp"
 #include "kernel/replica/mixed/busy_source.hpp"
@@ -47,6 +48,13 @@ void skip_first_sync(peer_volume& there) {
     target.mesh.position = state::position_origin;
     if (is_good(target)) {
         take_for_equal(there);
+        // The others skip it as well, or get everything as any blank disk does.
+        each_neighbour(target, [](peer_volume& third, const report& said) {
+            if (has_disk(said) &&
+                (is_blank(said.lineage) || said.lineage[0] == third.own.mesh.lineage[0])) {
+                mesh::clear_marks(third);
+            }
+        });
     }
 }
 

@@ -161,6 +161,9 @@ void commit(peer& other) {
     }
     const bool leads = other.any_volume(
         [](const peer_volume& each) { return facts_of(each).state->role == role::primary; });
+    if (leads) {
+        leave_resyncs_to_primary(other.all);
+    }
     facts_of(other) = {};
     other.retries = {};
     other.common.connection = connection::wf_report_params;

@@ -24,6 +24,9 @@ namespace {
 using mesh::resuming;
 using mesh::step;
 
+constexpr std::string_view primary_takes_over =
+    "a third node is Primary, and takes over the resync";
+
 // A peer that has come to another result says nothing.
 instant time_for_bitmaps(const volume& target) {
     constexpr std::uint64_t sectors_per_second = std::uint64_t{1} << 26U; // a MiB of bitmap
@@ -97,6 +100,16 @@ void drive_target(peer_volume& there) {
 // which we have left out during WFBitMapS: too late, if the resync was short.
 void finish_source(peer_volume& there) {
     const machinery& all = there.peer.all;
+    if (is_good(*there.mesh.heard)) {
+        // DRBD 9 forgets the generation that it had, and the marks that are left have to count from
+        // one that it knows.
+        there.own.mesh.bases.at(there.peer.node_ids->peer) =
+            is_lockstep(there) ? there.mesh.heard->lineage[0] : there.own.mesh.lineage[0];
+    } else if (there.bits().weight() != 0) {
+        // While this connection lasts DRBD 9 takes no other source.
+        connect_anew(there.peer, "it has broken off the resync");
+        return;
+    }
     const bool was_long =
         all.now() > facts_of(there).run->since + 2 * deciseconds(there.peer.net.timeout_ds);
     const bool has_all = there.bits().weight() == 0 || all.mesh->leader == &there.peer ||
@@ -124,7 +137,7 @@ std::string_view obstacle_to_run(const peer_volume& there) {
         primaries_here(*target.owner) | (mesh::is_target(there) ? primaries_there(there) : 0);
     const connection now = there.state.connection;
     if ((primaries & ~(own_bit(target) | bit_of(there))) != 0) {
-        return "a third node is Primary, and takes over the resync";
+        return primary_takes_over;
     }
     const bool has_source = mesh::is_target(there) ? is_good(*there.mesh.heard) : is_good(target);
     if (now == connection::connected || !has_source || !has_disk(*there.mesh.heard) ||
@@ -193,6 +206,13 @@ void begin_planned_resync(peer_volume& there) {
         return;
     }
     const report said = report_of(there);
+    // Only the node that has made the plan sees that.
+    const bool loses_data =
+        own == sync_role::target ? target.has_disk(disk::outdated) : mesh::is_complete(said);
+    if (loses_data && mesh::kinship_of(target.mesh, said) == kinship::diverged) {
+        mesh::note_split_brain_solved(there, own == sync_role::target ? mesh::victim::self
+                                                                      : mesh::victim::peer);
+    }
     if (own == sync_role::source && !bitmaps_suffice(there, said)) {
         target.owner->log(log_level::notice, there, "Writing the whole bitmap, full sync required");
         there.bits().set_all();
@@ -202,11 +222,17 @@ void begin_planned_resync(peer_volume& there) {
     }
     if (own == sync_role::target && is_blank(target.mesh.lineage)) {
         target.disk->mark_for_all(0, target.size_sectors);
-    } else if (own == sync_role::target && target.has_disk(disk::outdated) &&
-               mesh::kinship_of(target.mesh, said) == kinship::diverged) {
-        mesh::note_split_brain_solved(there);
     }
     begin_resync(there, own);
+}
+
+void leave_resyncs_to_primary(machinery& all) {
+    for (peer* each : all.peers) {
+        if (each->any_volume(
+                [](const peer_volume& there) { return facts_of(there).run.has_value(); })) {
+            connect_anew(*each, primary_takes_over);
+        }
+    }
 }
 
 void follow_resync(peer_volume& there, connection theirs) {

@@ -16,6 +16,7 @@ namespace lockstep::replica::mixed {
 bool is_syncing(const volume& target);
 bool is_target(const volume& target);
 void begin_planned_resync(peer_volume& there);
+void leave_resyncs_to_primary(machinery& all);
 void begin_resync(peer_volume& there, sync_role own);
 // What the peer's STATE says of it.
 void follow_resync(peer_volume& there, connection theirs);
