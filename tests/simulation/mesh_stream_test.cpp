@@ -127,6 +127,21 @@ void writes_that_wait_for_the_log_hold_up_no_resync(void**) {
     }
 }
 
+void a_write_that_was_refused_stays_marked_though_the_disk_still_seems_good(void**) {
+    mesh_story it;
+    it.between(0, 2).faults.data_cut_from[1] = true;
+    it.nodes[2]->data_disk(0).faults.dead = true;
+    it.submit(0, 0, mesh_world::operation::write, 0, 8, true);
+    assert_true(it.run_until([&] { return it.completed == 1; }, replica::seconds(1)));
+    assert_int_equal(it.peer(0, 2).state_of(0).peer_disk, state::disk::up_to_date);
+    assert_int_equal(it.marked_kib(0, 2), 4);
+    it.between(0, 2).faults = {};
+    it.nodes[2]->data_disk(0).faults = {};
+    it.calm_down();
+    it.adjust(2);
+    it.all_equal();
+}
+
 } // namespace
 
 int main() {
@@ -136,6 +151,7 @@ int main() {
         in_both_languages(a_node_whose_metadata_hang_does_not_hold_the_others_up_for_ever),
         in_both_languages(marks_that_were_cleared_do_not_come_back_with_a_restart),
         cmocka_unit_test(writes_that_wait_for_the_log_hold_up_no_resync),
+        in_both_languages(a_write_that_was_refused_stays_marked_though_the_disk_still_seems_good),
     };
     return cmocka_run_group_tests_name("simulation_mesh_stream", tests, nullptr, nullptr);
 }

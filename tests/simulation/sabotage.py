@@ -214,7 +214,7 @@ RULES = [
      "kernel/replica/mesh/open_writes.cpp", 2, ["--mesh", "--mixed"],
      "std::exchange(there.mesh.mixed.is_even, false)", "false"),
     ("a write that was refused stays marked",
-     "kernel/replica/peer/sent_writes_answers.cpp", 71268, ["--mesh", "--mixed"],
+     "kernel/replica/peer/sent_writes_answers.cpp", None, "simulation_mesh_stream",
      "mesh.mixed.is_even = false;", "mesh.mixed.is_even |= false;"),
     ("two Secondaries connect only if the Primary has both",
      "kernel/replica/mixed/meeting.cpp", None, "simulation_mesh_mixed",

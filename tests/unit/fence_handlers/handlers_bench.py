@@ -108,6 +108,7 @@ class Bench:
                 f'<instance_attributes id="{name}-a"><nvpair id="{name}-site" name="site" '
                 f'value="site-{name}"/></instance_attributes>' if site else "") + "</node>"
             for name in (self.host, "beta", *more))
+        self.beta_is_online = beta is None or bool(re.search('crmd="(online|[1-9])', beta))
         states = node_state(self.host) + (node_state("beta") if beta is None else beta)
         states += "".join(node_state(each) for each in more)
         pairs = "".join(f'<nvpair id="option-{name}" name="{name}" value="{value}"/>'
@@ -145,7 +146,9 @@ class Bench:
         return done.returncode
 
     def fence(self, *words, **more):
-        return self.run("crm-fence-peer.9.sh", "--timeout=1", "--dc-timeout=20", "--lock-file=NONE",
+        # The time is short only where it is meant to run out: a busy machine may hold an answer up.
+        timeout = 30 if self.beta_is_online and os.path.exists(f"{self.path}/answers.beta") else 1
+        return self.run("crm-fence-peer.9.sh", f"--timeout={timeout}", "--dc-timeout=20", "--lock-file=NONE",
                         *words, **more)
 
     def unfence(self, *words, **more):

@@ -29,6 +29,14 @@ def a_reachable_peer_is_kept_from_promotion(b):
     equal(b.generation(), (b.host, "1"))
 
 
+def a_controller_that_hangs_once_is_asked_again(b):
+    b.answers("beta")
+    equal(b.fence(), 4)
+    b.cluster()
+    b.during(b.asked.index("crmadmin --status=beta") + 1, "sleep 60")
+    equal((b.fence(), b.permitted()), (4, {b.host}))
+
+
 def the_exit_code_says_what_has_become_of_the_peer(b):
     for beta, disk, stonith, code, placed in (
             (GONE, "UpToDate", "true", 7, True), (GONE, "Consistent", "true", 5, False),
