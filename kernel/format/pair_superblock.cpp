@@ -89,6 +89,13 @@ superblock as_v08(const superblock_v09& value) {
     return seen;
 }
 
+// These count for DRBD 9's quorum: not for a number that may be nobody's.
+void note_seen(peer_record& record, const superblock& value) {
+    if (record.bitmap_index >= 0 && value.has(md_flag::connected_ind)) {
+        record.flags |= peer_flag::device_seen | peer_flag::node_exists;
+    }
+}
+
 void put_peer(peer_record& record, const superblock& value, bool with_fencing) {
     record.bitmap_uuid = value.uuids.bitmap;
     for (const auto& [in_v08, in_record] : flags_of_peer) {
@@ -96,10 +103,7 @@ void put_peer(peer_record& record, const superblock& value, bool with_fencing) {
     }
     record.flags =
         with_fencing ? record.flags | peer_flag::fencing : record.flags & ~peer_flag::fencing;
-    // These count for DRBD 9's quorum: not for a number that may be nobody's.
-    if (record.bitmap_index >= 0 && value.has(md_flag::connected_ind)) {
-        record.flags |= peer_flag::device_seen | peer_flag::node_exists;
-    }
+    note_seen(record, value);
 }
 
 void put_past(superblock_v09& into, const std::array<std::uint64_t, 2>& youngest) {
@@ -188,6 +192,12 @@ std::uint32_t pair_superblock::bitmap_index() const {
 void pair_superblock::remember(const std::array<std::uint64_t, 2>& youngest) {
     if (v09_) {
         put_past(*v09_, youngest);
+    }
+}
+
+void pair_superblock::remember_peer(const superblock& value) {
+    if (v09_ && !has_several_) {
+        note_seen(v09_->peers.at(record_of_peer(*v09_)), value);
     }
 }
 

@@ -55,6 +55,8 @@ public:
 
     // The two of v08 have become these: v09 keeps those that they push out.
     void remember(const std::array<std::uint64_t, 2>& youngest);
+    // v08 says whether the peer is connected, v09 also whether it ever was.
+    void remember_peer(const superblock& value);
     // The youngest first; nothing of v08.
     std::span<const std::uint64_t> past() const;
 

@@ -79,6 +79,12 @@ lineage remembering(lineage line, std::span<const std::uint64_t> ancestors) {
     return line;
 }
 
+lineage with_parent(const lineage& line, std::uint64_t parent) {
+    return is_in(line, identity(parent))
+               ? line
+               : remembering(remembering({line[0]}, std::array{parent}), line);
+}
+
 kinship kinship_of(const ancestry& one, const ancestry& other) {
     const std::uint64_t own = one.line[0];
     const std::uint64_t theirs = other.line[0];

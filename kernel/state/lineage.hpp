@@ -36,6 +36,8 @@ struct ancestry {
 bool remembers(const ancestry& who, std::uint64_t uuid);
 // With those of them at its end that it lacks, as far as there is room.
 lineage remembering(lineage line, std::span<const std::uint64_t> ancestors);
+// With that one right behind the current generation, unless it has it.
+lineage with_parent(const lineage& line, std::uint64_t parent);
 
 enum class kinship : std::uint8_t { same, older, newer, diverged, unrelated };
 // What `one` is to `other`.

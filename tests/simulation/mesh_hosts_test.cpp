@@ -301,6 +301,23 @@ void a_pair_becomes_no_mesh_during_an_attach(void**) {
     it.all_equal();
 }
 
+void a_new_host_that_was_synced_by_the_older_one_of_a_pair_has_no_split_brain(void**) {
+    mesh_story it(hosts(3, 0, node_count::off), {});
+    begin_as_pair(it);
+    it.cut_off(0, true);
+    it.calm_down();
+    assert_true(it.write(0, 1) == fate::done);
+    it.adjust_all();
+    assert_int_equal(it.disk_of(2), state::disk::up_to_date);
+    it.cut_off(2, true);
+    it.between(0, 1).faults.cut = false;
+    it.run_for(replica::seconds(15));
+    const auto before = it.received_kib(2);
+    it.cut_off(2, false);
+    it.all_equal();
+    assert_true(it.received_kib(2) > before);
+}
+
 } // namespace
 
 int main() {
@@ -327,6 +344,7 @@ int main() {
         in_both_languages(a_new_disk_that_is_larger_takes_the_size_of_the_data),
         cmocka_unit_test(metadata_of_v08_are_refused),
         cmocka_unit_test(a_pair_becomes_no_mesh_during_an_attach),
+        cmocka_unit_test(a_new_host_that_was_synced_by_the_older_one_of_a_pair_has_no_split_brain),
     };
     return cmocka_run_group_tests_name("simulation_mesh_hosts", tests, nullptr, nullptr);
 }

@@ -69,7 +69,8 @@ struct mesh_story : mesh_world {
 
     // Or with nothing: no node runs.
     struct unstarted {};
-    mesh_story(const mesh_settings& given, unstarted) : mesh_world(1, as_asked(given)) {}
+    mesh_story(const mesh_settings& given, unstarted, std::uint64_t seed = 1)
+        : mesh_world(seed, as_asked(given)) {}
 
     void adjust_all() {
         for (unsigned id = 0; id < size(); ++id) {

@@ -178,6 +178,19 @@ void what_is_written_upon_a_torn_superblock_reaches_drbd_9(void**) {
     it.converge();
 }
 
+void a_peer_that_is_lost_stays_one_that_has_a_vote(void**) {
+    growing it(of_9(8 * mib));
+    make_in_sync(it);
+    it.expect(it.attach(0) && it.attach(1), "both have their disks");
+    it.nodes[0]->connect();
+    it.nodes[1]->connect();
+    it.converge();
+    it.nodes[1]->crash(true);
+    it.run_for(second);
+    assert_int_equal(disk_of_a(it).block.peers[peer_of_a].flags,
+                     format::peer_flag::device_seen | format::peer_flag::node_exists);
+}
+
 } // namespace
 
 int main() {
@@ -188,6 +201,7 @@ int main() {
         cmocka_unit_test(a_superblock_that_tears_while_it_moves_is_not_found),
         cmocka_unit_test(a_superblock_that_tears_keeps_the_generation_of_the_peer),
         cmocka_unit_test(what_is_written_upon_a_torn_superblock_reaches_drbd_9),
+        cmocka_unit_test(a_peer_that_is_lost_stays_one_that_has_a_vote),
     };
     return cmocka_run_group_tests_name("metadata_v09", tests, nullptr, nullptr);
 }

@@ -55,6 +55,7 @@ void local_disk::set_flags(std::uint32_t flags) {
     if (flags != super.flags) {
         demoted_meanwhile_ |= (super.flags & ~flags & format::md_flag::primary_ind) != 0;
         super.flags = flags;
+        on_disk_.remember_peer(super);
         mark_superblock();
     }
 }

@@ -129,6 +129,11 @@ void load_records(volume& target) {
         if ((record.flags & peer_flag::device_seen) != 0) {
             traces.went_on |= record.bitmap_uuid != 0;
             traces.may_differ |= each->bits().weight() != 0;
+            // A pair, and DRBD, put it into the history only after the resync. A third disk may
+            // have it for longer than that peer.
+            if (stored.position == state::position_unset) {
+                own.lineage = state::with_parent(own.lineage, record.bitmap_uuid);
+            }
         }
     }
     const bool is_resized =

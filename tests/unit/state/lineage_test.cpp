@@ -39,6 +39,17 @@ void a_history_that_was_stored_without_its_current_generation_is_cut(void**) {
     assert_true(stored_lineage(400, past) == (lineage{400, 300, 200, 100}));
 }
 
+void a_parent_finds_room_in_a_full_history(void**) {
+    lineage line = blank_lineage;
+    assert_true(with_parent(line, 500) == line);
+    for (std::uint64_t each = 100; each <= 200; each += 2) {
+        line = continued(line, each);
+    }
+    assert_true(with_parent(line, 0) == line && with_parent(line, 191) == line);
+    const lineage next = with_parent(line, 501);
+    assert_true(next[0] == 200 && next[1] == 500 && next[2] == 198);
+}
+
 void a_disk_that_was_cut_off_while_written_is_behind_all_that_know_their_position(void**) {
     for (const std::uint64_t random : {0UL, ~0UL}) {
         assert_in_range(position_at_attach(position_in_motion, {}, random), position_in_motion + 1,
@@ -51,6 +62,7 @@ void a_disk_that_was_cut_off_while_written_is_behind_all_that_know_their_positio
 
 int main() {
     const CMUnitTest tests[] = {
+        cmocka_unit_test(a_parent_finds_room_in_a_full_history),
         cmocka_unit_test(the_longer_of_two_counted_branches_is_newer_also_where_the_count_wraps),
         cmocka_unit_test(random_branches_have_diverged_or_are_unrelated),
         cmocka_unit_test(a_history_that_was_stored_without_its_current_generation_is_cut),
