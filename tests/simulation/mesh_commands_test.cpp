@@ -334,6 +334,60 @@ void connect_is_refused_during_an_attach(void**) {
     it.all_equal();
 }
 
+void a_skipped_sync_leaves_no_marks_for_a_peer_that_is_lost_at_once(void**) {
+    mesh_story it(hosts(3), {});
+    it.adjust_all();
+    assert_done(it.skip_first_sync(0));
+    assert_int_equal(it.marked_kib(0, 1), 0);
+    assert_true(it.run_until([&] { return it.disk_of(1) == state::disk::up_to_date; },
+                             replica::seconds(1)));
+    assert_int_equal(it.marked_kib(1, 0), 0);
+}
+
+void a_pause_lasts_through_a_new_connection_and_a_lost_peer_has_none(void**) {
+    for (const unsigned pauser : {0U, 2U}) {
+        mesh_story it;
+        const unsigned other = 2 - pauser;
+        assert_done(
+            it.await([&](const auto& done) { it.peer(pauser, other).pause_sync(0, done); }));
+        it.calm_down();
+        it.cut_off(2, true);
+        assert_true(it.write(0) == fate::done);
+        assert_false(it.peer(other, pauser).state_of(0).sync_paused_peer);
+        const auto before = it.received_kib(2);
+        it.cut_off(2, false);
+        it.calm_down();
+        assert_int_equal(it.link(2, 0), state::connection::paused_sync_t);
+        assert_int_equal(it.received_kib(2), before);
+    }
+}
+
+void the_host_hears_of_roles_and_gets_a_detached_disk_back(void**) {
+    mesh_story it;
+    assert_int_equal(it.nodes[0]->told_role, state::role::primary);
+    it.demote(0);
+    assert_int_equal(it.nodes[0]->told_role, state::role::secondary);
+    const unsigned before = it.nodes[1]->disks_released;
+    assert_done(it.detach(1));
+    it.calm_down();
+    assert_int_equal(it.nodes[1]->disks_released, before + 1);
+    assert_int_equal(it.invalidate(1).code, 138);
+}
+
+void peers_with_other_digests_for_a_verify_do_not_connect(void**) {
+    for (const unsigned odd : {0U, 2U}) {
+        mesh_settings given;
+        given.each.net.verify_alg = "crc32c";
+        mesh_story it(given, {});
+        it.nodes[odd]->settings().net.verify_alg = "sha1";
+        const auto told = it.watch_log(1, "verify-alg");
+        const auto told_there = it.watch_log(odd, "verify-alg");
+        it.adjust_all();
+        assert_true(*told + *told_there > 0);
+        assert_true(it.link(1, odd) < state::connection::connected);
+    }
+}
+
 } // namespace
 
 int main() {
@@ -361,6 +415,10 @@ int main() {
         in_both_languages(hosts_that_leave_at_once_are_not_missed),
         in_both_languages(the_log_tells_of_roles_lost_connections_and_who_gets_the_writes),
         in_both_languages(connect_is_refused_during_an_attach),
+        in_both_languages(a_skipped_sync_leaves_no_marks_for_a_peer_that_is_lost_at_once),
+        in_both_languages(a_pause_lasts_through_a_new_connection_and_a_lost_peer_has_none),
+        in_both_languages(the_host_hears_of_roles_and_gets_a_detached_disk_back),
+        in_both_languages(peers_with_other_digests_for_a_verify_do_not_connect),
     };
     return cmocka_run_group_tests_name("simulation_mesh_commands", tests, nullptr, nullptr);
 }

@@ -318,6 +318,44 @@ void a_new_host_that_was_synced_by_the_older_one_of_a_pair_has_no_split_brain(vo
     assert_true(it.received_kib(2) > before);
 }
 
+void a_host_that_gives_up_its_disk_for_good_loses_its_vote(void**) {
+    mesh_story it(hosts(4));
+    it.demote(0);
+    it.kill(3);
+    it.settings.disks = 3;
+    it.settings.clients = 1;
+    for (const unsigned id : {0U, 1U, 2U}) {
+        it.kill(id);
+    }
+    it.adjust(0);
+    it.adjust(1);
+    it.calm_down();
+    assert_done(it.promote(0));
+    assert_true(it.write(0) == fate::done);
+}
+
+void a_host_is_forgotten_on_disk_when_the_command_has_ended(void**) {
+    mesh_story it(hosts(4));
+    it.demote(0);
+    it.kill(3);
+    it.kill(2);
+    assert_done(forget(it, 0, 3));
+    assert_done(forget(it, 1, 3));
+    it.nodes[1]->crash(true);
+    it.adjust(1, 3);
+    it.calm_down();
+    assert_done(it.promote(1));
+}
+
+void a_frozen_primary_goes_on_when_a_lost_host_is_forgotten(void**) {
+    mesh_story it(hosts(4));
+    it.kill(3);
+    it.kill(2);
+    assert_true(it.write(0) == fate::waits);
+    assert_done(forget(it, 0, 3));
+    assert_true(it.write(0, 1) == fate::done);
+}
+
 } // namespace
 
 int main() {
@@ -345,6 +383,9 @@ int main() {
         cmocka_unit_test(metadata_of_v08_are_refused),
         cmocka_unit_test(a_pair_becomes_no_mesh_during_an_attach),
         cmocka_unit_test(a_new_host_that_was_synced_by_the_older_one_of_a_pair_has_no_split_brain),
+        in_both_languages(a_host_that_gives_up_its_disk_for_good_loses_its_vote),
+        in_both_languages(a_host_is_forgotten_on_disk_when_the_command_has_ended),
+        in_both_languages(a_frozen_primary_goes_on_when_a_lost_host_is_forgotten),
     };
     return cmocka_run_group_tests_name("simulation_mesh_hosts", tests, nullptr, nullptr);
 }

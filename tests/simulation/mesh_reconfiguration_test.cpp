@@ -45,8 +45,97 @@ void perhaps_lose_a_node(mesh_story& it) {
     }
 }
 
-void all_return(mesh_story& it) {
-    it.adjust_all();
+void start(mesh_story& it, unsigned count) {
+    for (unsigned id = 0; id < count; ++id) {
+        it.adjust(id, count);
+    }
+    it.calm_down();
+}
+
+// Among the first `count` hosts. It may end in the middle of a resync.
+void have_a_past(mesh_story& it, unsigned count) {
+    const auto any = [&] { return static_cast<unsigned>(it.random.below(count)); };
+    const unsigned primary = any();
+    start(it, count);
+    assert_done(it.promote(primary, true));
+    it.calm_down();
+    for (auto left = it.random.below(5); left > 0; --left) {
+        write_a_little(it, primary);
+        const unsigned id = any();
+        if (it.random.percent(40)) {
+            it.between(id, (id + 1) % count).break_connection();
+        } else {
+            it.say(fmt::format("node {} restarts", id));
+            it.nodes[id]->crash(true);
+            it.note_lost_cache(id);
+            write_a_little(it, primary);
+            it.adjust(id, count);
+        }
+        it.run_for(it.random.below(milliseconds(1500)));
+    }
+    write_a_little(it, primary);
+}
+
+void lose_power_one_by_one(mesh_story& it, unsigned count) {
+    const auto first = static_cast<unsigned>(it.random.below(count));
+    for (unsigned turn = 0; turn < count; ++turn) {
+        const unsigned id = (first + turn) % count;
+        it.say(fmt::format("node {} dies", id));
+        it.nodes[id]->crash(true);
+        it.note_lost_cache(id);
+        for (unsigned writer = 0; writer < count && it.random.percent(70); ++writer) {
+            write_a_little(it, writer);
+        }
+    }
+}
+
+void forget(mesh_story& it, unsigned id, unsigned other) {
+    assert_done(it.disconnect(id, other));
+    it.peer(id, other).remove();
+    assert_done(it.await([&](const auto& done) { it.engine(id).forget_peer(other, done); }));
+}
+
+// It is not waited for, and may be refused.
+void type_any_command(mesh_story& it, std::span<unsigned> open) {
+    const auto kind = it.random.below(12);
+    // Two disks keep their data.
+    const auto id =
+        kind == 2 || kind == 3 || kind == 7 ? 2 : static_cast<unsigned>(it.random.below(it.size()));
+    const auto other = static_cast<unsigned>((id + 1 + it.random.below(it.size() - 1)) % it.size());
+
+    it.say(fmt::format("command {} at node {}, about node {}", kind, id, other));
+    ++open[id];
+    const replica::on_outcome done = [open, id](const auto&) { --open[id]; };
+    switch (kind) {
+    case 0:
+        return it.engine(id).primary(false, done);
+    case 1:
+        return it.engine(id).secondary_with_errors(done);
+    case 2:
+        return it.engine(id).invalidate(0, done);
+    case 3:
+        return it.engine(id).detach(0, false, done);
+    case 4:
+        return it.peer(id, other).disconnect(false, done);
+    case 5:
+        return it.peer(id, other).verify(0, 0, 256, done);
+    case 6:
+        return it.engine(id).outdate(0, done);
+    case 7:
+        return it.nodes[id]->attach(0, done);
+    case 8:
+        return done(it.connect(id, other));
+    case 9:
+        write_a_little(it, id);
+        return done({});
+    default:
+        return it.engine(id).resize(0, it.nodes[id]->properties_now(0),
+                                    {.size_sectors = 512 + 8 * it.random.below(100)}, done);
+    }
+}
+
+void all_return(mesh_story& it, unsigned count = 0) {
+    start(it, count != 0 ? count : it.size());
     it.run_for(seconds(30));
     assert_done(it.promote(0));
     assert_true(it.write(0, 40) == fate::done);
@@ -56,9 +145,7 @@ void all_return(mesh_story& it) {
 
 void a_pair_becomes_a_mesh(void**) {
     with_each_seed(hosts(3, 0, node_count::off), [](mesh_story& it) {
-        it.adjust(0, 2);
-        it.adjust(1, 2);
-        it.calm_down();
+        start(it, 2);
         assert_done(it.promote(0, true));
         it.calm_down();
         const auto first = static_cast<unsigned>(it.random.below(3));
@@ -75,10 +162,7 @@ void a_pair_becomes_a_mesh(void**) {
 
 void a_fourth_host_is_added(void**) {
     with_each_seed(hosts(4), [](mesh_story& it) {
-        for (unsigned id = 0; id < 3; ++id) {
-            it.adjust(id, 3);
-        }
-        it.calm_down();
+        start(it, 3);
         assert_done(it.promote(0, true));
         it.calm_down();
         const auto first = static_cast<unsigned>(it.random.below(4));
@@ -101,10 +185,7 @@ void a_host_is_forgotten_by_some_and_added_again(void**) {
         for (unsigned id = 0; id < 3; ++id) {
             write_a_little(it);
             if (it.random.percent(70)) {
-                assert_done(it.disconnect(id, 3));
-                it.peer(id, 3).remove();
-                assert_done(
-                    it.await([&](const auto& done) { it.engine(id).forget_peer(3, done); }));
+                forget(it, id, 3);
             }
         }
         write_a_little(it);
@@ -193,6 +274,143 @@ void a_volume_is_added_below_the_primary(void**) {
     });
 }
 
+void a_pair_with_a_past_becomes_a_mesh(void**) {
+    with_each_seed(hosts(3, 0, node_count::off), [](mesh_story& it) {
+        have_a_past(it, 2);
+        if (it.random.percent(60)) {
+            lose_power_one_by_one(it, 2);
+        }
+        it.adjust_all();
+        it.calm_down();
+        it.demote(1);
+        all_return(it);
+    });
+}
+
+void a_pair_with_a_past_becomes_a_mixed_mesh(void**) {
+    with_each_seed(hosts(3, 0, node_count::off), [](mesh_story& it) {
+        have_a_past(it, 2);
+        lose_power_one_by_one(it, 2);
+        it.settings.is_mixed = true;
+        it.adjust(2);
+        it.settings.is_mixed = false;
+        all_return(it);
+    });
+}
+
+void a_mesh_with_a_past_takes_up_the_language_of_drbd_9(void**) {
+    with_each_seed(hosts(4), [](mesh_story& it) {
+        have_a_past(it, 3);
+        lose_power_one_by_one(it, 3);
+        it.settings.is_mixed = true;
+        it.adjust(3);
+        it.settings.is_mixed = false;
+        all_return(it);
+    });
+}
+
+void a_mesh_with_a_past_comes_up_as_a_pair(void**) {
+    with_each_seed(hosts(2), [](mesh_story& it) {
+        have_a_past(it, 2);
+        lose_power_one_by_one(it, 2);
+        it.settings.is_mixed = false;
+        for (auto& each : it.nodes) {
+            each->settings().resource.quorum = node_count::off;
+        }
+        all_return(it);
+        assert_false(it.nodes[0]->status().is_mesh);
+    });
+}
+
+void the_survivors_of_a_primary_come_up_as_a_pair(void**) {
+    with_each_seed(hosts(3), [](mesh_story& it) {
+        start(it, 3);
+        assert_done(it.promote(2, true));
+        it.calm_down();
+        write_a_little(it, 2);
+        if (it.random.percent(70)) {
+            it.cut_off(static_cast<unsigned>(it.random.below(2)), true);
+        }
+        write_a_little(it, 2);
+        it.nodes[2]->crash(true);
+        it.run_for(it.random.below(milliseconds(10) << it.random.below(10)));
+        for (const unsigned id : {0U, 1U}) {
+            forget(it, id, 2);
+            assert_done(it.disconnect(id, 1 - id));
+            assert_done(it.detach(id));
+            it.nodes[id]->kill();
+            it.nodes[id]->settings().resource.quorum = node_count::off;
+        }
+        it.between(0, 1).faults.cut = false;
+        it.settings.is_mixed = false;
+        all_return(it, 2);
+    });
+}
+
+void a_secondary_is_synced_by_another_below_a_busy_primary_without_a_disk(void**) {
+    mesh_settings given = hosts(3, 1);
+    given.each.disk.resync_rate_kib = 1000;
+    with_each_seed(given, [](mesh_story& it) {
+        start(it, 4);
+        assert_done(it.promote(0, true));
+        it.calm_down();
+        it.demote(0);
+        assert_done(it.promote(3));
+        it.calm_down();
+        for (unsigned id = 0; id < 3; ++id) {
+            it.between(id, 3).faults.delay_max = milliseconds(1) << it.random.below(6);
+        }
+        const unsigned before = it.called(2, "after-resync-target");
+        assert_done(it.invalidate(2));
+        for (unsigned turn = 0; turn < 500 && it.called(2, "after-resync-target") == before;
+             ++turn) {
+            write_a_little(it, 3);
+        }
+        assert_int_equal(it.disk_of(2), state::disk::up_to_date);
+        it.all_equal();
+    });
+}
+
+void commands_overlap(void**) {
+    mesh_settings given = hosts(3, 1);
+    given.each.net.verify_alg = "crc32c";
+    with_each_seed(given, [](mesh_story& it) {
+        start(it, 4);
+        assert_done(it.promote(0, true));
+        it.calm_down();
+        it.demote(0);
+        const auto primary = static_cast<unsigned>(it.random.below(4));
+        if (it.random.percent(75)) {
+            it.promote(primary);
+        }
+        it.calm_down();
+        for (unsigned id = 0; id < 3; ++id) {
+            it.nodes[id]->grow_device(0, 2048);
+        }
+        write_a_little(it, primary);
+        std::array<unsigned, 4> open{};
+        const auto life = it.nodes[0]->incarnation();
+        for (auto left = it.random.between(2, 20); left > 0; --left) {
+            type_any_command(it, open);
+            it.run_for(it.random.below(instant{100'000} << it.random.below(10)));
+        }
+        perhaps_lose_a_node(it);
+        it.calm_down();
+        start(it, 4);
+        it.run_for(seconds(40));
+        for (unsigned id = 0; id < 4; ++id) {
+            assert_true(open[id] == 0 || it.nodes[id]->incarnation() != life);
+            it.demote(id);
+        }
+        start(it, 4);
+        it.run_for(seconds(20));
+        it.all_equal();
+        for (const auto& each : it.nodes) {
+            assert_int_equal(each->device_size(0), it.nodes[0]->device_size(0));
+        }
+    });
+}
+
 } // namespace
 
 // [STORY FIRST-SEED COUNT]
@@ -210,6 +428,13 @@ int main(int count, char** words) {
         in_both_languages(a_disk_is_replaced),
         in_both_languages(the_first_sync_is_skipped_and_writes_follow_at_once),
         cmocka_unit_test(a_volume_is_added_below_the_primary),
+        cmocka_unit_test(a_pair_with_a_past_becomes_a_mesh),
+        cmocka_unit_test(a_pair_with_a_past_becomes_a_mixed_mesh),
+        cmocka_unit_test(a_mesh_with_a_past_takes_up_the_language_of_drbd_9),
+        in_both_languages(a_mesh_with_a_past_comes_up_as_a_pair),
+        in_both_languages(the_survivors_of_a_primary_come_up_as_a_pair),
+        cmocka_unit_test(a_secondary_is_synced_by_another_below_a_busy_primary_without_a_disk),
+        in_both_languages(commands_overlap),
     };
     const int failed =
         cmocka_run_group_tests_name("simulation_mesh_reconfiguration", tests, nullptr, nullptr);

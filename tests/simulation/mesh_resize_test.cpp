@@ -134,6 +134,58 @@ void a_resize_to_the_present_size_disturbs_no_disk(void**) {
     assert_int_equal(it.nodes[0]->status().volumes[0].disk_options.size_sectors, it.before);
 }
 
+void metadata_that_cannot_be_written_are_named(void**) {
+    grown it(0);
+    it.nodes[0]->data_disk(0).faults.dead = true;
+    assert_false(it.resize(0).ok);
+    it.calm_down();
+    assert_int_equal(it.nodes[1]->device_size(0), it.before);
+    assert_true(it.write(0) == fate::done);
+}
+
+void whatever_is_typed_at_whichever_moment_it_says_what_has_become_of_it(void**) {
+    for (const unsigned primary : {1U, client}) {
+        for (unsigned deed = 0; deed < 4; ++deed) {
+            for (unsigned moment = 1; moment < 2000; moment *= 2) {
+                grown it(primary);
+                std::optional<bool> has_succeeded;
+                it.begin_resize(0, {}, [&](const auto& end) { has_succeeded = end.ok; });
+                it.run_for(instant{50'000} * moment);
+                if (deed == 0) {
+                    it.demote(primary);
+                } else if (deed == 1) {
+                    it.invalidate(2);
+                } else if (deed == 2) {
+                    it.invalidate(0);
+                } else {
+                    it.between(primary, 2).break_connection();
+                }
+                it.calm_down();
+                it.all_equal();
+                assert_true(has_succeeded.has_value());
+                it.disks_have(has_succeeded.value_or(false) ? it.before + 512
+                                                            : it.nodes[client]->device_size(0));
+            }
+        }
+    }
+}
+
+void the_node_that_waits_for_it_is_a_source_meanwhile(void**) {
+    grown it(1);
+    it.nodes[2]->helper_answers["before-resync-target"].delay = replica::seconds(7);
+    bool has_succeeded = false;
+    it.begin_resize(0, {}, [&](const auto& end) { has_succeeded = end.ok; });
+    it.calm_down();
+    it.demote(1);
+    it.between(2, client).faults.cut = true;
+    assert_done(it.promote(client));
+    it.calm_down();
+    it.between(2, client).faults.cut = false;
+    it.run_for(replica::seconds(20));
+    assert_true(has_succeeded);
+    it.all_equal();
+}
+
 } // namespace
 
 int main() {
@@ -145,6 +197,9 @@ int main() {
         cmocka_unit_test(what_stands_against_it_is_named),
         cmocka_unit_test(a_resize_that_does_not_get_through_says_why),
         cmocka_unit_test(a_resize_to_the_present_size_disturbs_no_disk),
+        cmocka_unit_test(metadata_that_cannot_be_written_are_named),
+        cmocka_unit_test(whatever_is_typed_at_whichever_moment_it_says_what_has_become_of_it),
+        cmocka_unit_test(the_node_that_waits_for_it_is_a_source_meanwhile),
     };
     return cmocka_run_group_tests_name("simulation_mesh_resize", tests, nullptr, nullptr);
 }

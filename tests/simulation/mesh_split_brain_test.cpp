@@ -105,6 +105,48 @@ void in_a_mixed_mesh_the_lower_node_id_tells_of_one_that_is_solved(void**) {
     }
 }
 
+void a_promotion_takes_discard_my_data_back(void**) {
+    mesh_story it(hosts(3, 0, options::node_count::off));
+    split(it);
+    assert_true(it.write(1) == fate::done);
+    it.demote(0);
+    for (const unsigned other : {1U, 2U}) {
+        assert_done(it.disconnect(0, other));
+        assert_done(it.connect(0, other, true));
+    }
+    assert_done(it.promote(0));
+    assert_true(it.write(0, 1) == fate::done);
+    it.demote(0);
+    it.cut_off(0, false);
+    it.calm_down();
+    assert_int_equal(it.parted(0, 1), replica::parting::split_brain);
+    assert_int_equal(it.received_kib(0), 0);
+}
+
+void discard_my_data_that_was_not_needed_is_forgotten(void**) {
+    mesh_story it(hosts(3, 0, options::node_count::off));
+    it.demote(0);
+    for (const unsigned other : {0U, 1U}) {
+        assert_done(it.disconnect(2, other));
+        assert_done(it.connect(2, other, true));
+    }
+    it.adjust_all();
+    it.all_equal();
+    it.cut_off(0, true);
+    it.run_for(replica::seconds(15));
+    for (const unsigned id : {0U, 1U}) {
+        assert_done(it.promote(id));
+        assert_true(it.write(id, id) == fate::done);
+        it.demote(id);
+    }
+    it.kill(1);
+    const auto before = it.received_kib(2);
+    it.cut_off(0, false);
+    it.calm_down();
+    assert_int_equal(it.parted(2, 0), replica::parting::split_brain);
+    assert_int_equal(it.received_kib(2), before);
+}
+
 } // namespace
 
 int main() {
@@ -114,6 +156,8 @@ int main() {
         in_both_languages(changes_on_both_sides_stay_with_two_primaries_and_with_none),
         in_both_languages(discard_my_data_is_for_one_split_brain_only),
         cmocka_unit_test(in_a_mixed_mesh_the_lower_node_id_tells_of_one_that_is_solved),
+        in_both_languages(a_promotion_takes_discard_my_data_back),
+        in_both_languages(discard_my_data_that_was_not_needed_is_forgotten),
     };
     return cmocka_run_group_tests_name("simulation_mesh_split_brain", tests, nullptr, nullptr);
 }

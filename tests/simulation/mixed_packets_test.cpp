@@ -233,6 +233,111 @@ void a_commit_names_the_primary_and_all_that_can_be_reached(void**) {
     assert_int_equal(last().second, 7);
 }
 
+void it_is_not_promoted_beside_a_primary(void**) {
+    for (const unsigned primary : {0U, 1U}) {
+        beside_drbd it(primary);
+        auto asked = beside_drbd::request(same.with(state::role::primary));
+        asked.target = ~0U;
+        it.tap.say(command::twopc_prepare, asked, wire::whole_resource);
+        it.run_for(replica::seconds(10));
+        assert_true(it.has_voted(command::twopc_no));
+    }
+}
+
+void it_is_not_promoted_on_older_data(void**) {
+    beside_drbd it(0);
+    const auto older = it.generation(0);
+    it.kill(1);
+    assert_true(it.write(0) == fate::done);
+    it.demote(0);
+    it.calm_down();
+    it.tap.say(command::uuids110,
+               wire::uuids110{.current = older, .flags = wire::uuid_flag::stable});
+    auto asked = beside_drbd::request(same.with(state::role::primary));
+    asked.target = ~0U;
+    it.tap.say(command::twopc_prepare, asked, wire::whole_resource);
+    assert_true(it.has_voted(command::twopc_retry));
+}
+
+void its_newer_generation_outdates_our_disk_at_once(void**) {
+    beside_drbd it(0);
+    it.demote(0);
+    it.calm_down();
+    wire::uuids110 said{.current = 0x1234, .flags = wire::uuid_flag::stable};
+    said.history[0] = it.generation(0);
+    said.history_count = 1;
+    it.tap.say(command::uuids110, said);
+    assert_int_equal(it.disk_of(0), state::disk::outdated);
+}
+
+void a_disconnect_that_it_aborts_leaves_the_connection(void**) {
+    beside_drbd it(1);
+    const auto asked = beside_drbd::request(same.with(connection::disconnecting));
+    it.tap.say(command::twopc_prepare, asked, wire::whole_resource);
+    assert_true(it.has_voted(command::twopc_yes));
+    it.tap.say(command::twopc_abort, asked, wire::whole_resource);
+    it.calm_down();
+    assert_false(it.has_connected_anew());
+}
+
+void it_outdates_a_secondary_by_its_disconnect(void**) {
+    beside_drbd it(0);
+    it.demote(0);
+    it.kill(1);
+    assert_true(it.votes(command::twopc_yes,
+                         same.with(connection::disconnecting).with_peer(state::disk::outdated)));
+    assert_int_equal(it.disk_of(0), state::disk::outdated);
+}
+
+void it_is_outdated_by_the_disconnect_of_a_primary(void**) {
+    beside_drbd it(0);
+    assert_done(it.disconnect(0, 2));
+    assert_int_equal(
+        it.tap.said<wire::twopc_request>(command::twopc_prepare).back().second,
+        beside_drbd::request(same.with(connection::disconnecting).with_peer(state::disk::outdated))
+            .second);
+}
+
+void its_ranges_beyond_the_device_change_nothing(void**) {
+    beside_drbd it(2);
+    const auto end = it.nodes[0]->device_size(0);
+    it.tap.say(command::peers_in_sync, wire::peers_in_sync{end + 8, 4, 4096}, 0, channel::meta);
+    assert_false(it.has_connected_anew());
+    assert_true(it.tap.said<wire::peers_in_sync>(command::peers_in_sync).empty());
+    it.tap.say(command::out_of_sync, wire::block_range{end + 8, 4096});
+    assert_true(it.has_connected_anew());
+    it.all_equal();
+}
+
+void the_size_in_its_configuration_is_not_contradicted(void**) {
+    beside_drbd it(0);
+    const auto size = it.nodes[0]->device_size(0);
+    it.tap.rewrite = [size](wiretap::packet& each) {
+        if (each.from == 2 && each.head.code == command::sizes) {
+            auto said = each.as<wire::sizes>();
+            said.user = size;
+            each.become(said);
+        }
+    };
+    it.between(0, 2).break_connection();
+    it.all_equal();
+    assert_int_equal(it.tap.said<wire::sizes>(command::sizes).back().user, size);
+}
+
+void as_its_target_we_show_no_generation_and_no_state_that_it_lacks(void**) {
+    beside_drbd it(2);
+    it.demote(2);
+    it.kill(1);
+    assert_done(it.invalidate(0));
+    it.all_equal();
+    for (const auto& each : it.tap.said<wire::state_word>(command::state)) {
+        assert_true(state::unpack_numbered(each.bits).connection != connection::wf_sync_uuid);
+    }
+    for (const auto& each : it.tap.said<wire::uuids110>(command::uuids110)) {
+        assert_int_equal(each.flags & wire::uuid_flag::inconsistent, 0);
+    }
+}
+
 } // namespace
 
 int main() {
@@ -250,6 +355,15 @@ int main() {
         cmocka_unit_test(it_hears_where_the_stream_stands_and_of_each_write_once),
         cmocka_unit_test(it_hears_which_blocks_a_third_node_has_got),
         cmocka_unit_test(a_commit_names_the_primary_and_all_that_can_be_reached),
+        cmocka_unit_test(it_is_not_promoted_beside_a_primary),
+        cmocka_unit_test(it_is_not_promoted_on_older_data),
+        cmocka_unit_test(its_newer_generation_outdates_our_disk_at_once),
+        cmocka_unit_test(a_disconnect_that_it_aborts_leaves_the_connection),
+        cmocka_unit_test(it_outdates_a_secondary_by_its_disconnect),
+        cmocka_unit_test(it_is_outdated_by_the_disconnect_of_a_primary),
+        cmocka_unit_test(its_ranges_beyond_the_device_change_nothing),
+        cmocka_unit_test(the_size_in_its_configuration_is_not_contradicted),
+        cmocka_unit_test(as_its_target_we_show_no_generation_and_no_state_that_it_lacks),
     };
     return cmocka_run_group_tests_name("simulation_mixed_packets", tests, nullptr, nullptr);
 }

@@ -169,6 +169,8 @@ public:
     // The time limit of handlers.
     instant helper_limit = 300'000'000'000;
     bool device_in_use = false;
+    unsigned disks_released = 0;
+    state::role told_role = state::role::secondary;
     // Minors that sync: of other resources of this machine, and our own.
     std::set<std::uint32_t> busy_elsewhere;
     std::set<std::uint32_t> shown_busy;
@@ -220,7 +222,7 @@ public:
     instant lease_time() const override { return events_.now(); }
     std::uint64_t random_number() override { return random_.next(); }
     void submit(replica::disk_request& request) override;
-    void release_disk(volume_number) override {}
+    void release_disk(volume_number) override { ++disks_released; }
     std::optional<replica::disk_properties> measure_disk(volume_number volume) override;
     replica::link_ports& link_to(replica::peer_id id) override { return cables_[id]; }
     void io_done(replica::io_request& request, int error) override;
@@ -228,7 +230,7 @@ public:
     void size_changed(volume_number volume, std::uint64_t sectors) override {
         sizes_[volume] = sectors;
     }
-    void role_changed(state::role) override {}
+    void role_changed(state::role now) override { told_role = now; }
     void demote_by_force() override;
     bool minor_is_busy(std::uint32_t minor) override { return busy_elsewhere.contains(minor); }
     void show_minor_busy(std::uint32_t minor, bool busy) override;

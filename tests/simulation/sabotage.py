@@ -236,7 +236,10 @@ RULES = [
      "return has_disk(said) && said.size_sectors != wanted_;", "return false;"),
     ("beside DRBD 9 a demotion waits for unfence-peer",
      "kernel/replica/mesh/election.cpp", None, "simulation_mesh_fencing",
-     "if (all.mesh->fence.is_unfencing) {", "if (false) {"),
+     "all.mesh->fence.is_unfencing", "false"),
+    ("a demotion waits for the new size of the Primary's disk",
+     "kernel/replica/mesh/election.cpp", None, "simulation_mesh_resize",
+     "each.resizing &&", "false &&"),
 ]
 
 

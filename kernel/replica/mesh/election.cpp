@@ -198,20 +198,28 @@ void end_candidacy(machinery& all, verdict found) {
     }
 }
 
-// There a candidate fences before it asks anybody, and our unfence-peer would undo that.
-static void demote_beside_drbd_9(machinery& all, const on_outcome& done) {
-    const auto step_down = [&all, done] {
-        if (all.mesh->fence.is_unfencing) {
-            return false;
-        }
-        --all.demotions;
+// Beside DRBD 9 a candidate fences before it asks anybody, and our unfence-peer would undo that.
+// A disk whose size changes is set apart from the others at the end of that, as the Primary's.
+static bool is_needed_in_office(machinery& all) {
+    return all.is_mixed() ? all.mesh->fence.is_unfencing : any_volume(all, [](const volume& each) {
+        return each.resizing && each.move != nullptr;
+    });
+}
+
+static bool step_down(machinery& all, const on_outcome& done) {
+    if (is_needed_in_office(all)) {
+        return false;
+    }
+    --all.demotions;
+    if (all.is_mixed()) {
         set_role(all, state::role::secondary);
         mixed::finish_demotion(all, done);
-        return true;
-    };
-    if (!step_down()) {
-        all.mesh->commands.emplace_back(step_down);
+    } else {
+        back_nobody(all);
+        set_role(all, state::role::secondary);
+        finish_when_stored(all, done);
     }
+    return true;
 }
 
 void demote(machinery& all, bool force, on_outcome done) {
@@ -228,22 +236,15 @@ void demote(machinery& all, bool force, on_outcome done) {
     look_again(all);
     all.wait_idle([&all, done = std::move(done)](bool is_idle) {
         look_again(all);
-        if (is_idle && all.is_mixed()) {
-            demote_beside_drbd_9(all, done);
-            return;
-        }
-        --all.demotions;
         if (!is_idle) {
+            --all.demotions;
             outcome busy = outcome_of(verdict::device_in_use);
             busy.remedy = "requests are still under way: drbdadm secondary --force fails those "
                           "that are frozen";
             done(std::move(busy));
-            return;
+        } else if (!step_down(all, done)) {
+            all.mesh->commands.emplace_back([&all, done] { return step_down(all, done); });
         }
-
-        back_nobody(all);
-        set_role(all, state::role::secondary);
-        finish_when_stored(all, done);
     });
 }
 

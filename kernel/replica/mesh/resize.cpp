@@ -200,6 +200,8 @@ private:
         } else if (const peer* const leader = all.mesh->leader) {
             const node_mask primary = mask_of(leader->node_ids->peer);
             is_first_ = (others_ & primary) == 0;
+            set_guard(target, is_first_); // a third disk may get the new size from this one
+
             ask(target, primary, phase::ordering);
         } else {
             // Another node may do the same just now.
