@@ -95,8 +95,13 @@ void forget(mesh_story& it, unsigned id, unsigned other) {
     assert_done(it.await([&](const auto& done) { it.engine(id).forget_peer(other, done); }));
 }
 
+struct typed_commands {
+    std::array<unsigned, 4> open{}; // by node
+    bool gave_up_data = false;
+};
+
 // It is not waited for, and may be refused.
-void type_any_command(mesh_story& it, std::span<unsigned> open) {
+void type_any_command(mesh_story& it, typed_commands& typed) {
     const auto kind = it.random.below(12);
     // Two disks keep their data.
     const auto id =
@@ -104,15 +109,20 @@ void type_any_command(mesh_story& it, std::span<unsigned> open) {
     const auto other = static_cast<unsigned>((id + 1 + it.random.below(it.size() - 1)) % it.size());
 
     it.say(fmt::format("command {} at node {}, about node {}", kind, id, other));
-    ++open[id];
-    const replica::on_outcome done = [open, id](const auto&) { --open[id]; };
+    ++typed.open.at(id);
+    const replica::on_outcome done = [&typed, id](const auto&) { --typed.open.at(id); };
+    const auto giving_up = [&](auto command) {
+        const auto before = it.disk_of(id);
+        (it.engine(id).*command)(0, done);
+        typed.gave_up_data |= it.disk_of(id) < before;
+    };
     switch (kind) {
     case 0:
         return it.engine(id).primary(false, done);
     case 1:
         return it.engine(id).secondary_with_errors(done);
     case 2:
-        return it.engine(id).invalidate(0, done);
+        return giving_up(&replica::resource::invalidate);
     case 3:
         return it.engine(id).detach(0, false, done);
     case 4:
@@ -120,7 +130,7 @@ void type_any_command(mesh_story& it, std::span<unsigned> open) {
     case 5:
         return it.peer(id, other).verify(0, 0, 256, done);
     case 6:
-        return it.engine(id).outdate(0, done);
+        return giving_up(&replica::resource::outdate);
     case 7:
         return it.nodes[id]->attach(0, done);
     case 8:
@@ -388,10 +398,10 @@ void commands_overlap(void**) {
             it.nodes[id]->grow_device(0, 2048);
         }
         write_a_little(it, primary);
-        std::array<unsigned, 4> open{};
+        typed_commands typed;
         const auto life = it.nodes[0]->incarnation();
         for (auto left = it.random.between(2, 20); left > 0; --left) {
-            type_any_command(it, open);
+            type_any_command(it, typed);
             it.run_for(it.random.below(instant{100'000} << it.random.below(10)));
         }
         perhaps_lose_a_node(it);
@@ -399,11 +409,15 @@ void commands_overlap(void**) {
         start(it, 4);
         it.run_for(seconds(40));
         for (unsigned id = 0; id < 4; ++id) {
-            assert_true(open[id] == 0 || it.nodes[id]->incarnation() != life);
+            assert_true(typed.open.at(id) == 0 || it.nodes[id]->incarnation() != life);
             it.demote(id);
         }
         start(it, 4);
         it.run_for(seconds(20));
+        if (typed.gave_up_data &&
+            std::max({it.disk_of(0), it.disk_of(1), it.disk_of(2)}) < state::disk::consistent) {
+            return; // they were the last good ones: primary --force has to choose
+        }
         it.all_equal();
         for (const auto& each : it.nodes) {
             assert_int_equal(each->device_size(0), it.nodes[0]->device_size(0));
