@@ -356,6 +356,54 @@ void a_frozen_primary_goes_on_when_a_lost_host_is_forgotten(void**) {
     assert_true(it.write(0, 1) == fate::done);
 }
 
+void a_new_host_takes_the_bitmap_of_a_forgotten_one(void**) {
+    mesh_settings given = hosts(4);
+    given.each.v09_bitmaps = 2;
+    mesh_story it(given, {});
+    for (unsigned id = 0; id < 3; ++id) {
+        it.adjust(id, 3);
+    }
+    it.calm_down();
+    assert_done(it.promote(0, true));
+    it.all_equal();
+    it.demote(0);
+    it.kill(2);
+    assert_done(forget(it, 0, 2));
+    assert_done(it.nodes[0]->add_peer(3, it.between(0, 3)));
+    assert_done(it.connect(0, 3));
+    it.calm_down();
+    const auto all_kib = it.nodes[0]->device_size(0) / 2;
+    assert_int_equal(it.marked_kib(0, 3), all_kib);
+    it.kill(0);
+    it.nodes[0]->start();
+    for (const unsigned other : {1U, 3U}) {
+        assert_done(it.nodes[0]->add_peer(other, it.between(0, other)));
+    }
+    assert_done(it.await([&](const auto& done) { it.nodes[0]->attach(0, done); }));
+    assert_int_equal(it.marked_kib(0, 3), all_kib);
+    assert_int_equal(it.marked_kib(0, 1), 0);
+}
+
+void what_a_verify_has_found_in_a_pair_is_copied_when_it_comes_up_as_a_mesh(void**) {
+    mesh_settings given = hosts(3, 0, node_count::off);
+    given.each.net.verify_alg = "crc32c";
+    mesh_story it(given, {});
+    begin_as_pair(it);
+    it.demote(0);
+    it.nodes[1]->data_disk(0).write_now(8192, std::vector(4096, std::byte{1}));
+    assert_done(it.await([&](const auto& done) { it.peer(0, 1).verify(0, 0, 256, done); }));
+    it.calm_down();
+    assert_int_equal(it.marked_kib(0, 1), 4);
+    assert_done(it.disconnect(0, 1));
+    it.calm_down();
+    it.kill(0);
+    it.kill(1);
+    it.adjust(0);
+    it.adjust(1);
+    it.calm_down();
+    assert_int_equal(it.received_kib(0) + it.received_kib(1), 4);
+}
+
 } // namespace
 
 int main() {
@@ -386,6 +434,8 @@ int main() {
         in_both_languages(a_host_that_gives_up_its_disk_for_good_loses_its_vote),
         in_both_languages(a_host_is_forgotten_on_disk_when_the_command_has_ended),
         in_both_languages(a_frozen_primary_goes_on_when_a_lost_host_is_forgotten),
+        in_both_languages(a_new_host_takes_the_bitmap_of_a_forgotten_one),
+        cmocka_unit_test(what_a_verify_has_found_in_a_pair_is_copied_when_it_comes_up_as_a_mesh),
     };
     return cmocka_run_group_tests_name("simulation_mesh_hosts", tests, nullptr, nullptr);
 }

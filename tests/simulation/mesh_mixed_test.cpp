@@ -250,6 +250,39 @@ void a_survivor_is_consistent_until_it_has_heard_the_other(void**) {
     it.all_equal();
 }
 
+void a_disk_remembers_its_crash_until_it_is_synced(void**) {
+    for (const unsigned crashed : {0U, 1U}) {
+        mesh_story it(mixed());
+        it.demote(0);
+        assert_done(it.promote(crashed));
+        assert_true(it.write(crashed) == fate::done);
+        it.kill(crashed);
+        it.cut_off(crashed, true);
+        it.adjust(crashed);
+        it.calm_down();
+        assert_done(it.detach(crashed));
+        it.adjust(crashed);
+        it.cut_off(crashed, false);
+        it.all_equal();
+        assert_true(it.received_kib(crashed) > 0);
+    }
+}
+
+void protocol_a_keeps_a_mesh_from_taking_up_the_language(void**) {
+    mesh_settings given = hosts(3);
+    given.distant_protocol = options::protocol::a;
+    mesh_story it(given);
+    it.demote(0);
+    it.kill(1);
+    const auto told = it.watch_log(0, "protocol A or B");
+    it.settings.is_mixed = true;
+    it.adjust(1);
+    it.calm_down();
+    assert_true(*told > 0);
+    assert_done(it.promote(0));
+    assert_true(it.write(0) == fate::done);
+}
+
 } // namespace
 
 int main() {
@@ -272,6 +305,8 @@ int main() {
         cmocka_unit_test(a_primary_without_a_disk_gives_its_generation_to_the_others),
         cmocka_unit_test(hosts_that_have_left_count_again_after_a_demotion),
         cmocka_unit_test(a_survivor_is_consistent_until_it_has_heard_the_other),
+        cmocka_unit_test(a_disk_remembers_its_crash_until_it_is_synced),
+        cmocka_unit_test(protocol_a_keeps_a_mesh_from_taking_up_the_language),
     };
     return cmocka_run_group_tests_name("simulation_mesh_mixed", tests, nullptr, nullptr);
 }

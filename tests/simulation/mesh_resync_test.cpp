@@ -265,6 +265,25 @@ void a_difference_between_secondaries_stays_marked_when_they_connect_again(void*
     assert_int_equal(it.marked_kib(1, 2), 4);
 }
 
+void a_target_is_good_only_when_it_has_the_writes_that_its_source_has_had(void**) {
+    mesh_settings given = hosts(3, 1);
+    given.each.disk.resync_rate_kib = 500;
+    mesh_story it(given);
+    it.demote(0);
+    assert_done(it.promote(3));
+    it.calm_down();
+    assert_done(it.invalidate(2));
+    it.run_for(replica::milliseconds(300));
+    it.between(2, 3).faults.data_cut_from[1] = true;
+    it.submit(3, 0, mesh_world::operation::write, 0, 8);
+    it.submit(3, 0, mesh_world::operation::write, 800, 8);
+    it.run_for(replica::seconds(3));
+    assert_int_equal(it.marked_kib(2, 0), 0);
+    assert_int_equal(it.disk_of(2), state::disk::inconsistent);
+    it.between(2, 3).faults = {};
+    it.all_equal();
+}
+
 } // namespace
 
 int main() {
@@ -288,6 +307,7 @@ int main() {
         in_both_languages(invalidate_during_a_resync_begins_it_anew),
         in_both_languages(a_difference_that_was_mended_keeps_no_later_marks),
         cmocka_unit_test(a_difference_between_secondaries_stays_marked_when_they_connect_again),
+        cmocka_unit_test(a_target_is_good_only_when_it_has_the_writes_that_its_source_has_had),
     };
     return cmocka_run_group_tests_name("simulation_mesh_resync", tests, nullptr, nullptr);
 }

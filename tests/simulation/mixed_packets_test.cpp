@@ -338,6 +338,27 @@ void as_its_target_we_show_no_generation_and_no_state_that_it_lacks(void**) {
     }
 }
 
+void writes_that_have_other_holders_get_peer_acks_of_their_own(void**) {
+    beside_drbd it(0);
+    wiretap third(it, 0, 1);
+    third.rewrite = [](wiretap::packet& each) {
+        if (each.head.code == command::write_ack && each.as<wire::block_ack>().sector == 0) {
+            const auto said = each.as<wire::block_ack>();
+            each.head.code = command::neg_ack;
+            each.become(said);
+        }
+    };
+    it.nodes[2]->data_disk(0).faults.hung = true;
+    it.submit(0, 0, mesh_world::operation::write, 0, 8);
+    it.submit(0, 0, mesh_world::operation::write, 8, 8);
+    it.submit(0, 0, mesh_world::operation::flush, 0, 0);
+    it.run_for(milliseconds(100));
+    it.nodes[2]->data_disk(0).faults.hung = false;
+    it.nodes[2]->data_disk(0).unhang();
+    it.all_equal();
+    assert_true(it.tap.said<wire::peer_ack>(command::peer_ack).at(0) == (wire::peer_ack{5, 8}));
+}
+
 } // namespace
 
 int main() {
@@ -364,6 +385,7 @@ int main() {
         cmocka_unit_test(its_ranges_beyond_the_device_change_nothing),
         cmocka_unit_test(the_size_in_its_configuration_is_not_contradicted),
         cmocka_unit_test(as_its_target_we_show_no_generation_and_no_state_that_it_lacks),
+        cmocka_unit_test(writes_that_have_other_holders_get_peer_acks_of_their_own),
     };
     return cmocka_run_group_tests_name("simulation_mixed_packets", tests, nullptr, nullptr);
 }

@@ -13,6 +13,7 @@ import random
 import re
 import subprocess
 import sys
+import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -23,7 +24,9 @@ from sabotage import commands, compile_command, link_command, with_output
 ROOT = Path(__file__).resolve().parents[2]
 SOURCES = sorted(each for room in ("mesh", "mixed") for each in ROOT.glob(f"kernel/replica/{room}/*.cpp"))
 KINDS = ["", "--varied", "--dense", "--mixed", "--mixed --varied --dense", "--wide", "--mixed --wide"]
+SEEDED_STORIES = "simulation_mesh_reconfiguration"
 MOST_AT_ONCE = 40
+SECONDS_TAKEN: dict[tuple[str, ...], float] = {}  # by each run without a mutant
 
 SWITCH = """
 #include <bitset>
@@ -103,7 +106,9 @@ def build_programs(build: Path, work: Path, programs: list[str]) -> list[str]:
 
 
 def reached_by(run: list[str]) -> set[int]:
+    began = time.monotonic()
     ended = subprocess.run(run, env={**os.environ, "MUTANTS": ""}, capture_output=True, text=True, check=False)
+    SECONDS_TAKEN[tuple(run)] = time.monotonic() - began
     if ended.returncode != 0:
         sys.exit(f"fails without a mutant: {' '.join(run)}")
     return {number for number, bit in enumerate(reversed(ended.stdout.splitlines()[-1])) if bit == "1"}
@@ -111,7 +116,7 @@ def reached_by(run: list[str]) -> set[int]:
 
 def passes(run: list[str], mutants: list[int]) -> bool:
     # A mutant may loop for ever.
-    limited = ["prlimit", f"--cpu={1 if '--seed' in run else 4}", f"--as={1 << 30}", "--core=0"]
+    limited = ["prlimit", f"--cpu={1 + int(2 * SECONDS_TAKEN[tuple(run)])}", f"--as={1 << 30}", "--core=0"]
     return subprocess.run([*limited, *run], env={**os.environ, "MUTANTS": " ".join(map(str, mutants))},
                           stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, check=False).returncode == 0
 
@@ -128,9 +133,10 @@ def runs(stories: list[str], histories: int) -> Iterator[list[str]]:
     for seed in range(1, histories + 1):
         for kind in KINDS:
             yield ["simulate", "--mesh", *kind.split(), "--seed", str(seed)]
+        yield [SEEDED_STORIES, "*", str(seed), "1"]
         # Stories take longer, so they come when few are left; and repeatedly, as one mutant may hide another.
         if seed in (min(10, histories), histories // 2, histories):
-            yield from ([each] for each in stories)
+            yield from ([each] for each in stories if each != SEEDED_STORIES)
             kept = (ROOT / "tests/simulation/once_failed.txt").read_text(encoding="utf-8")
             yield from (["simulate", *words.split()] for words in re.findall(r": (.*--mesh.*)", kept))
 
