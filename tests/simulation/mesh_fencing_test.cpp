@@ -250,6 +250,31 @@ void unreachable_is_no_consent_after_a_detach(void**) {
     assert_false(it.promote(0).ok);
 }
 
+void a_node_is_not_unfenced_while_its_own_handler_could_still_fence_another(void**) {
+    mesh_settings given;
+    given.fencing = options::fencing::resource_only;
+    mesh_story it(given);
+    it.demote(0);
+    it.nodes[0]->helper_answers["fence-peer"] = {4, replica::seconds(40)};
+    it.nodes[1]->helper_answers["fence-peer"] = {4};
+    it.between(0, 1).faults.cut = true;
+    it.run_for(replica::seconds(15));
+    it.engine(0).primary(false, [](const auto&) {});
+    it.calm_down();
+    assert_int_equal(it.called(0, "fence-peer"), 1);
+    it.cut_off(0, true);
+    it.run_for(replica::seconds(12));
+    assert_done(it.promote(1));
+    it.calm_down();
+    const unsigned before = it.called(1, "unfence-peer");
+    it.cut_off(0, false);
+    it.run_for(replica::seconds(10));
+    assert_int_equal(it.called(1, "unfence-peer"), before);
+    it.run_for(replica::seconds(10));
+    it.all_equal();
+    assert_int_equal(it.called(1, "unfence-peer"), before + 1);
+}
+
 } // namespace
 
 int main() {
@@ -274,6 +299,7 @@ int main() {
         in_both_languages(a_peer_is_fenced_each_time_that_it_is_lost),
         in_both_languages(nobody_is_promoted_while_the_handler_of_another_node_runs),
         in_both_languages(unreachable_is_no_consent_after_a_detach),
+        in_both_languages(a_node_is_not_unfenced_while_its_own_handler_could_still_fence_another),
     };
     return cmocka_run_group_tests_name("simulation_mesh_fencing", tests, nullptr, nullptr);
 }

@@ -283,6 +283,21 @@ void protocol_a_keeps_a_mesh_from_taking_up_the_language(void**) {
     assert_true(it.write(0) == fate::done);
 }
 
+void a_promotion_that_waits_does_not_keep_a_disk_from_its_language(void**) {
+    mesh_story it(mixed());
+    for (const unsigned id : {0U, 1U, 2U}) {
+        it.kill(id);
+    }
+    it.nodes[0]->start();
+    for (const unsigned other : {1U, 2U}) {
+        assert_done(it.nodes[0]->add_peer(other, it.between(0, other)));
+    }
+    it.nodes[0]->attach(0, [](const auto&) {});
+    assert_done(it.promote(0, true));
+    it.adjust_all();
+    it.all_equal();
+}
+
 } // namespace
 
 int main() {
@@ -307,6 +322,7 @@ int main() {
         cmocka_unit_test(a_survivor_is_consistent_until_it_has_heard_the_other),
         cmocka_unit_test(a_disk_remembers_its_crash_until_it_is_synced),
         cmocka_unit_test(protocol_a_keeps_a_mesh_from_taking_up_the_language),
+        cmocka_unit_test(a_promotion_that_waits_does_not_keep_a_disk_from_its_language),
     };
     return cmocka_run_group_tests_name("simulation_mesh_mixed", tests, nullptr, nullptr);
 }

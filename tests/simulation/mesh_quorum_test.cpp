@@ -174,6 +174,22 @@ void who_has_left_stays_outdated_whatever_an_old_report_says(void**) {
     assert_true(it.nodes[1]->state().disk == state::disk::outdated);
 }
 
+void a_disk_that_fails_to_store_that_it_is_outdated_is_missed(void**) {
+    for (const unsigned asker : {0U, 2U}) {
+        mesh_story it;
+        it.nodes[2]->data_disk(0).faults.dead = true;
+        // Its vote overtakes the news of its disk.
+        it.between(0, 2).faults.data_cut_from[1] = true;
+        it.peer(asker, 2 - asker).disconnect(false, [](const auto&) {});
+        it.run_for(replica::milliseconds(50));
+        it.between(0, 2).faults = {};
+        it.calm_down();
+        assert_int_equal(it.link(asker, 2 - asker), state::connection::standalone);
+        assert_done(it.disconnect(0, 1));
+        assert_true(it.write(0) == fate::waits);
+    }
+}
+
 } // namespace
 
 int main() {
@@ -188,6 +204,7 @@ int main() {
         in_both_languages(a_peer_with_drbd_8_4_is_refused_and_the_others_go_on),
         in_both_languages(the_last_node_is_forced_and_goes_on_without_quorum),
         in_both_languages(who_has_left_stays_outdated_whatever_an_old_report_says),
+        in_both_languages(a_disk_that_fails_to_store_that_it_is_outdated_is_missed),
     };
     return cmocka_run_group_tests_name("simulation_mesh_quorum", tests, nullptr, nullptr);
 }

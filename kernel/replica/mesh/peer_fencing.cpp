@@ -235,6 +235,10 @@ void overrule_fencing(machinery& all) {
     }
 }
 
+bool has_stale_handler(const machinery& all) {
+    return all.mesh->fence.handler_runs && all.mesh->leader != nullptr;
+}
+
 bool awaits_fencing(const volume& target) {
     return std::ranges::any_of(target.at, [](const peer_volume* each) {
         return could_be_promoted(each) &&

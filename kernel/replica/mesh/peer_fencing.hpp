@@ -28,5 +28,8 @@ void overrule_fencing(machinery& all);
 bool awaits_fencing(const volume& target);
 // And it is not about to join: what the status calls suspended.
 bool is_frozen_by_fencing(const machinery& all);
+// From before this node followed another. No resync to it ends meanwhile: it would be unfenced, and
+// the handler be believed.
+bool has_stale_handler(const machinery& all);
 
 } // namespace lockstep::replica::mesh

@@ -7,6 +7,7 @@
 #include "kernel/replica/mesh/links.hpp"
 #include "kernel/replica/mesh/mesh.hpp"
 #include "kernel/replica/mesh/open_writes.hpp"
+#include "kernel/replica/mesh/peer_fencing.hpp"
 #include "kernel/replica/mesh/sizes.hpp"
 #include "kernel/replica/mesh/split_brain.hpp"
 #include "kernel/replica/mesh/standing.hpp"
@@ -126,7 +127,8 @@ void prepare_target(peer_volume& there) {
 void finish_target(peer_volume& there) {
     volume& target = there.own;
     const report& said = *there.mesh.heard;
-    if (!is_ready_in(there, connection::sync_source) || said.roster != target.mesh.roster.id) {
+    if (!is_ready_in(there, connection::sync_source) || said.roster != target.mesh.roster.id ||
+        has_stale_handler(*target.owner)) {
         return;
     }
     if (!follows(target)) {

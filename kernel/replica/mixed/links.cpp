@@ -49,10 +49,15 @@ void note_left_outdated(peer_volume& there) {
     }
 }
 
+bool has_lost_disk(const peer_volume& there) {
+    return !there.mesh.is_client && there.mesh.heard && !has_disk(*there.mesh.heard);
+}
+
 void propose_parting(peer& other) {
     machinery& all = other.all;
     auto wanted = state::state_change{}.with(connection::disconnecting);
-    const bool outdates_peer = is_primary(all) && mesh::parting_outdates(other);
+    const bool outdates_peer =
+        is_primary(all) && mesh::parting_outdates(other) && !other.any_volume(has_lost_disk);
     const bool outdates_self = all.mesh->leader == &other && mesh::leaves_outdated(all);
     if (outdates_peer) {
         wanted = wanted.with_peer(disk::outdated);
@@ -129,7 +134,16 @@ void watch(peer_volume& there) {
 void consider_parting(peer& other, transaction& open) {
     mesh::peer_parts(other);
     const state::volume_state named = state::apply({}, change_in(open.request));
-    open.judge = [&all = other.all](const transaction&) {
+    const bool is_relied_on =
+        named.peer_disk == disk::outdated && other.handshake.peer_is_lockstep();
+    open.judge = [&all = other.all, is_relied_on](const transaction&) -> std::optional<vote> {
+        // A disk that is gone may come back as UpToDate, and our YES could overtake the news of its
+        // loss.
+        if (is_relied_on && any_volume(all, [](const volume& each) {
+                return !each.mesh.is_client && !each.has_disk();
+            })) {
+            return vote::retry;
+        }
         return is_stored(all) ? std::optional(vote::yes) : std::nullopt;
     };
     open.ended = [&other, named](vote result) {

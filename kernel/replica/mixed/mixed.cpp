@@ -90,7 +90,7 @@ outcome begin(machinery& all) {
     if (all.mesh->mixed) {
         return {};
     }
-    if (all.mesh->backed != 0 || is_primary(all)) {
+    if (all.mesh->leader != nullptr || is_primary(all)) {
         return refused(mesh::code_invalid,
                        "a mesh can't take up its language while there is a Primary",
                        "demote that for a moment");
@@ -106,6 +106,7 @@ outcome begin(machinery& all) {
         }
     }
     all.log(log_level::notice, "this mesh speaks the language of DRBD 9");
+    all.mesh->claim = all.mesh->backed = 0; // a candidate asks again, in that language
     all.mesh->mixed.emplace();
     look_again(all);
     return {};

@@ -44,7 +44,8 @@ verdict judge_volume(const volume& target, bool force) {
     }
 
     if (!is_good(target)) {
-        return verdict::no_up_to_date_disk;
+        return target.attaching != nullptr ? verdict::in_transient_state
+                                           : verdict::no_up_to_date_disk;
     }
     const bool awaits_comparison =
         any_neighbour(target, [](const peer_volume& there, const report&) {

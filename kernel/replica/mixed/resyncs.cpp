@@ -8,6 +8,7 @@
 #include "kernel/replica/mesh/links.hpp"
 #include "kernel/replica/mesh/mesh.hpp"
 #include "kernel/replica/mesh/open_writes.hpp"
+#include "kernel/replica/mesh/peer_fencing.hpp"
 #include "kernel/replica/mesh/records.hpp"
 #include "kernel/replica/mesh/resyncs.hpp"
 #include "kernel/replica/mesh/split_brain.hpp"
@@ -90,7 +91,7 @@ void drive_target(peer_volume& there) {
         }
     } else if (there.own.mesh.lineage[0] != there.mesh.heard->lineage[0]) {
         adopt_generation(there);
-    } else if (there.run.finishing &&
+    } else if (there.run.finishing && !mesh::has_stale_handler(there.peer.all) &&
                tell(there)) { // the source has to hear that we were its target
         finish_target(there);
     }
