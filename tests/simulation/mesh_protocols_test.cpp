@@ -80,6 +80,31 @@ void no_read_goes_to_the_distant_node(void**) {
     assert_true(writes_and_flushes_at_once(it));
 }
 
+void a_distant_disk_that_fails_a_completed_write_still_trails(void**) {
+    for (std::uint64_t seed = 1; seed <= 40; ++seed) {
+        mesh_settings given = with_distant_node();
+        given.disks = 2;
+        given.each.external_metadata = true;
+        mesh_story it(given, {}, seed);
+        it.adjust_all();
+        assert_done(it.promote(0, true));
+        it.all_equal();
+        assert_true(it.write(0) == fate::done);
+        disk& distant = it.nodes[1]->data_disk(0);
+        distant.faults.hung = true;
+        assert_true(writes_and_flushes_at_once(it));
+        assert_done(it.await([&](const auto& done) { it.engine(0).detach(0, true, done); }));
+        it.run_for(replica::milliseconds(50));
+        distant.faults = {.write_error_permille = 1000};
+        distant.unhang();
+        it.calm_down();
+        distant.faults = {};
+        it.demote(0);
+        it.adjust_all();
+        it.all_equal();
+    }
+}
+
 } // namespace
 
 int main() {
@@ -89,6 +114,7 @@ int main() {
         cmocka_unit_test(
             a_primary_that_loses_its_disk_does_not_go_on_with_less_than_it_has_acknowledged),
         cmocka_unit_test(no_read_goes_to_the_distant_node),
+        cmocka_unit_test(a_distant_disk_that_fails_a_completed_write_still_trails),
     };
     return cmocka_run_group_tests_name("simulation_mesh_protocols", tests, nullptr, nullptr);
 }

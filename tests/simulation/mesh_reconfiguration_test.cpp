@@ -425,6 +425,31 @@ void commands_overlap(void**) {
     });
 }
 
+void slow_resyncs_between_secondaries_come_to_an_end(void**) {
+    mesh_settings given = hosts(5);
+    given.each.disk.resync_rate_kib = 250;
+    with_each_seed(given, [](mesh_story& it) {
+        start(it, 5);
+        assert_done(it.skip_first_sync(0));
+        it.calm_down();
+        const auto primary = static_cast<unsigned>(it.random.below(5));
+        assert_done(it.promote(primary));
+        it.calm_down();
+        write_a_little(it, primary);
+        for (unsigned id = 0; id < 5; ++id) {
+            it.nodes[id]->crash(true);
+            it.note_lost_cache(id);
+        }
+        start(it, 5);
+        it.run_for(seconds(40));
+        assert_done(it.promote(0));
+        it.all_equal();
+        for (unsigned id = 0; id < 5; ++id) {
+            assert_in_range(it.received_kib(id), 0, 8 * it.nodes[0]->device_size(0) / 2);
+        }
+    });
+}
+
 } // namespace
 
 // [STORY FIRST-SEED COUNT]
@@ -449,6 +474,7 @@ int main(int count, char** words) {
         in_both_languages(the_survivors_of_a_primary_come_up_as_a_pair),
         cmocka_unit_test(a_secondary_is_synced_by_another_below_a_busy_primary_without_a_disk),
         in_both_languages(commands_overlap),
+        in_both_languages(slow_resyncs_between_secondaries_come_to_an_end),
     };
     const int failed =
         cmocka_run_group_tests_name("simulation_mesh_reconfiguration", tests, nullptr, nullptr);

@@ -127,6 +127,11 @@ void mesh_world::adjust(unsigned id, unsigned hosts) {
         }
     }
     unflushed_is_doubtful_ |= (lost_caches_ >> id & 1U) != 0;
+    // A Primary without a disk that has served nothing yet may still take this disk.
+    if (unflushed_is_doubtful_ && promoted_last_ >= settings.disks &&
+        completed_at_promotion_ == completed) {
+        std::ranges::for_each(models, &model::forget_unflushed);
+    }
     for (volume_number volume = 0; volume < settings.each.volumes && id < settings.disks;
          ++volume) {
         if (settings.is_mixed && own.state(volume).disk == state::disk::diskless) {
@@ -151,6 +156,7 @@ void mesh_world::note_promotion(unsigned id) {
         return;
     }
     promoted_last_ = id;
+    completed_at_promotion_ = completed;
     for (model& each : models) {
         if (unflushed_is_doubtful_) {
             each.forget_unflushed();

@@ -59,7 +59,8 @@ struct volume_facts {
     bool is_client = false; // has no disk by design
     bool is_witness = false;
     bool has_quorum = true;
-    bool was_in_step = false;         // with a Primary, since the disk was attached
+    bool was_in_step = false; // with a Primary, since the disk was attached
+    std::optional<state::lineage> stored_as_trailing;
     bool voters_were_removed = false; // since the last generation: the next one is not counted
     mesh::office office;
     mixed::volume_facts mixed;

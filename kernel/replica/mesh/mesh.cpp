@@ -176,6 +176,7 @@ bool settle(machinery& all, bool is_first_round) {
 }
 
 static void note_disk_lost(volume& target) {
+    take_back_records(target);
     drop_member(target, own_bit(target));
     leave_roster(target);
     end_runs(target);

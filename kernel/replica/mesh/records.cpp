@@ -201,12 +201,30 @@ static std::uint64_t position_while_written(const volume& target) {
                                                                       : state::position_in_motion;
 }
 
+void take_back_records(volume& target) {
+    const auto line = std::exchange(target.mesh.stored_as_trailing, std::nullopt);
+    if (!line || target.disk == nullptr || !target.disk->superblock_dirty()) {
+        return;
+    }
+    target.disk->super.uuids = {(*line)[0], 0, {(*line)[1], (*line)[2]}};
+    std::copy(line->begin() + 1, line->end(), records_of(target).past.begin());
+    records_of(target).position = state::position_trailing;
+    target.disk->mark_superblock();
+}
+
 void update_records(volume& target) {
     if (!target.has_disk()) {
         return;
     }
     local_disk& device = *target.disk;
     const volume_facts& own = target.mesh;
+    if (!device.superblock_dirty()) {
+        const format::superblock_v09& stored = records_of(target);
+        target.mesh.stored_as_trailing =
+            stored.position == state::position_trailing
+                ? std::optional(state::stored_lineage(device.super.uuids.current, stored.past))
+                : std::nullopt;
+    }
     const bool is_in_motion = follows(target) || is_written_to(target);
     target.crashed_primary = own.position < state::position_origin;
 

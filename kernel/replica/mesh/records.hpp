@@ -25,5 +25,8 @@ void take_over_from_pair(volume& target);
 bool is_written_to(const volume& target);
 // Marks the superblock if it does not say what is so.
 void update_records(volume& target);
+// A disk that trails is lost. Its last superblock must claim no more than the one before: the
+// writes that were to justify that may have failed, long after the Primary has completed them.
+void take_back_records(volume& target);
 
 } // namespace lockstep::replica::mesh

@@ -227,7 +227,8 @@ std::string_view local_obstacle(const peer_volume& there, sync_role own) {
         return "the Primary has to sync one of them first";
     }
     if (own == sync_role::source) {
-        return is_good(target) ? "" : "this node has to be synced first";
+        const bool is_in_line = !is_primary(all) && all.now() < facts_of(all).awaits_resync_until;
+        return is_good(target) && !is_in_line ? "" : "this node has to be synced first";
     }
 
     if (is_primary(all)) {

@@ -108,6 +108,9 @@ struct volume_facts {
 struct resource_facts {
     std::optional<mixed::transaction> transaction;
     instant proposes_from = 0;
+    // This node had to be a target while it was a source. Until then it becomes the source of no
+    // other resync, or its turn might never come.
+    instant awaits_resync_until = 0;
     // The Primary has lost a link, or its role: an empty transaction tells all nodes how they
     // stand.
     bool owes_round = false;

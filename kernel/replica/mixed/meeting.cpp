@@ -189,6 +189,9 @@ void learn_from_plan(peer_volume& there) {
         !is_syncing(target)) {
         mesh::has_size(target, size);
     }
+    if (known.plan.sync == sync_role::target && is_syncing(target) && !is_target(target)) {
+        facts_of(all).awaits_resync_until = all.now() + 2 * seconds(there.peer.net.connect_int_s);
+    }
     const std::uint64_t own = target.mesh.lineage[0];
     if (known.plan.sync != sync_role::target || said.lineage[0] == own ||
         said.lineage[0] == state::stand_in_for(own)) {
