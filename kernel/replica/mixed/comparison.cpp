@@ -173,6 +173,15 @@ std::optional<plan> before_generations(const peer_volume& there, const report& s
                                                   : with_one_disk(there, said);
 }
 
+// No failover waits for that.
+bool awaits_resync_from_third(const peer_volume& there) {
+    const machinery& all = there.peer.all;
+    return !is_primary(all) && !all.mesh->candidacy && !there.connected() &&
+           std::ranges::any_of(all.peers, [&](const peer* each) {
+               return each != &there.peer && all.now() < each->retries.awaits_resync_until;
+           });
+}
+
 plan unless_held_here(const peer_volume& there, const plan& made) {
     const std::string_view why = local_obstacle(there, made.sync);
     return made.held != obstacle::none || why.empty() ? made : waits(why, made.sync);
@@ -227,8 +236,10 @@ std::string_view local_obstacle(const peer_volume& there, sync_role own) {
         return "the Primary has to sync one of them first";
     }
     if (own == sync_role::source) {
-        const bool is_in_line = !is_primary(all) && all.now() < facts_of(all).awaits_resync_until;
-        return is_good(target) && !is_in_line ? "" : "this node has to be synced first";
+
+        return is_good(target) && !awaits_resync_from_third(there)
+                   ? ""
+                   : "this node has to be synced first";
     }
 
     if (is_primary(all)) {

@@ -99,6 +99,9 @@ struct retry_facts {
     instant pause = 0;          // grows with each attempt in vain
     std::string_view why;       // as last logged
     instant expected_until = 0; // we have closed the connection, to make it anew
+    // This node had to be its target while it was a source. Until then it becomes the source of no
+    // other resync, or its turn might never come.
+    instant awaits_resync_until = 0;
 };
 
 struct volume_facts {
@@ -108,9 +111,6 @@ struct volume_facts {
 struct resource_facts {
     std::optional<mixed::transaction> transaction;
     instant proposes_from = 0;
-    // This node had to be a target while it was a source. Until then it becomes the source of no
-    // other resync, or its turn might never come.
-    instant awaits_resync_until = 0;
     // The Primary has lost a link, or its role: an empty transaction tells all nodes how they
     // stand.
     bool owes_round = false;

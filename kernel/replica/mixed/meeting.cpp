@@ -26,6 +26,7 @@ namespace {
 using obstacle = plan::obstacle;
 
 constexpr instant time_to_propose = seconds(35); // another transaction may have to time out
+constexpr instant time_to_try_again = seconds(3);
 constexpr instant time_for_last_words = milliseconds(200);
 
 bool is_initiator(const peer& other) {
@@ -190,7 +191,8 @@ void learn_from_plan(peer_volume& there) {
         mesh::has_size(target, size);
     }
     if (known.plan.sync == sync_role::target && is_syncing(target) && !is_target(target)) {
-        facts_of(all).awaits_resync_until = all.now() + 2 * seconds(there.peer.net.connect_int_s);
+        retry_facts& retries = there.peer.retries;
+        retries.awaits_resync_until = all.now() + retries.pause + time_to_try_again;
     }
     const std::uint64_t own = target.mesh.lineage[0];
     if (known.plan.sync != sync_role::target || said.lineage[0] == own ||

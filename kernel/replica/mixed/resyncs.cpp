@@ -172,7 +172,6 @@ void enter_run(peer_volume& there, sync_role own) {
         mesh::set_replication(there, connection::wf_bitmap_s);
     } else {
         facts_of(*target.owner).lost_primary.reset();
-        facts_of(*target.owner).awaits_resync_until = 0;
         outdate(target);
         mesh::set_replication(there, connection::wf_bitmap_t);
         there.peer.link.pause_data(there.number);
