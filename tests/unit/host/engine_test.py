@@ -23,10 +23,17 @@ def until(condition, what, seconds=20):
         time.sleep(0.02)
 
 
+def loops_of(pid):
+    listed = subprocess.run(["losetup", "--list", "--noheadings", "--raw", "--output", "NAME,BACK-FILE"],
+                            check=True, text=True, capture_output=True, timeout=60).stdout
+    return [line.split()[0] for line in listed.splitlines() if f":{pid}:" in line]
+
+
 class Engines(unittest.TestCase):
     def setUp(self):
         self.directory = tempfile.mkdtemp(prefix="engine-test-", dir="/var/tmp")
         self.loops = []
+        self.engine_without_keeper = None
         self.environment = dict(
             os.environ,
             LOCKSTEP_RUNTIME_DIRECTORY=self.directory + "/run",
@@ -43,6 +50,11 @@ class Engines(unittest.TestCase):
         until(lambda: not self.processes(), "the end of all processes")
         for loop in self.loops:
             subprocess.run(["losetup", "--detach", loop], check=True, timeout=60)
+        if self.engine_without_keeper:
+            # The engine of another test may take it away first.
+            for loop in loops_of(self.engine_without_keeper):
+                subprocess.run(["losetup", "--detach", loop], check=False, timeout=60)
+            until(lambda: not loops_of(self.engine_without_keeper), "the end of its loop device")
         shutil.rmtree(self.directory)
 
     def resources(self):
@@ -397,9 +409,7 @@ class Engines(unittest.TestCase):
         os.kill(next(pid for pid, name in self.processes() if name == "lockstep-keeper"),
                 signal.SIGKILL)
         # Without its keeper it stays until the next engine of this machine finds it.
-        listed = subprocess.run(["losetup", "--list", "--noheadings", "--raw", "--output", "NAME,BACK-FILE"],
-                                check=True, text=True, capture_output=True, timeout=60).stdout
-        self.loops += [line.split()[0] for line in listed.splitlines() if f":{self.pid('r0')}:" in line]
+        self.engine_without_keeper = self.pid("r0")
         said = self.setup("secondary", "0", code=11)
         self.assertIn("in use: the keeper process is gone", said)
         self.assertIn("secondary --force takes it", said)
