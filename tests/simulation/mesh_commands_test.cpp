@@ -334,7 +334,7 @@ void connect_is_refused_during_an_attach(void**) {
     it.all_equal();
 }
 
-void a_skipped_sync_leaves_no_marks_for_a_peer_that_is_lost_at_once(void**) {
+void a_skipped_sync_clears_the_marks_at_once(void**) {
     mesh_story it(hosts(3), {});
     it.adjust_all();
     assert_done(it.skip_first_sync(0));
@@ -415,7 +415,7 @@ int main() {
         in_both_languages(hosts_that_leave_at_once_are_not_missed),
         in_both_languages(the_log_tells_of_roles_lost_connections_and_who_gets_the_writes),
         in_both_languages(connect_is_refused_during_an_attach),
-        in_both_languages(a_skipped_sync_leaves_no_marks_for_a_peer_that_is_lost_at_once),
+        in_both_languages(a_skipped_sync_clears_the_marks_at_once),
         in_both_languages(a_pause_lasts_through_a_new_connection_and_a_lost_peer_has_none),
         in_both_languages(the_host_hears_of_roles_and_gets_a_detached_disk_back),
         in_both_languages(peers_with_other_digests_for_a_verify_do_not_connect),

@@ -153,38 +153,28 @@ void all_return(mesh_story& it, unsigned count = 0) {
     assert_int_equal(it.errors, 0);
 }
 
+// Up to `turns` hosts are adjusted before a node may die.
+void add_last_host(mesh_story& it, unsigned turns) {
+    start(it, it.size() - 1);
+    assert_done(it.promote(0, true));
+    it.calm_down();
+    const auto first = static_cast<unsigned>(it.random.below(it.size()));
+    for (unsigned turn = 0; turn <= it.random.below(turns); ++turn) {
+        write_a_little(it);
+        it.adjust((first + turn) % it.size());
+    }
+    write_a_little(it);
+    perhaps_lose_a_node(it);
+    write_a_little(it);
+    all_return(it);
+}
+
 void a_pair_becomes_a_mesh(void**) {
-    with_each_seed(hosts(3, 0, node_count::off), [](mesh_story& it) {
-        start(it, 2);
-        assert_done(it.promote(0, true));
-        it.calm_down();
-        const auto first = static_cast<unsigned>(it.random.below(3));
-        for (unsigned turn = 0; turn <= it.random.below(3); ++turn) {
-            write_a_little(it);
-            it.adjust((first + turn) % 3);
-        }
-        write_a_little(it);
-        perhaps_lose_a_node(it);
-        write_a_little(it);
-        all_return(it);
-    });
+    with_each_seed(hosts(3, 0, node_count::off), [](mesh_story& it) { add_last_host(it, 3); });
 }
 
 void a_fourth_host_is_added(void**) {
-    with_each_seed(hosts(4), [](mesh_story& it) {
-        start(it, 3);
-        assert_done(it.promote(0, true));
-        it.calm_down();
-        const auto first = static_cast<unsigned>(it.random.below(4));
-        for (unsigned turn = 0; turn <= it.random.below(8); ++turn) {
-            write_a_little(it);
-            it.adjust((first + turn) % 4);
-        }
-        write_a_little(it);
-        perhaps_lose_a_node(it);
-        write_a_little(it);
-        all_return(it);
-    });
+    with_each_seed(hosts(4), [](mesh_story& it) { add_last_host(it, 8); });
 }
 
 void a_host_is_forgotten_by_some_and_added_again(void**) {
@@ -442,6 +432,7 @@ void slow_resyncs_between_secondaries_come_to_an_end(void**) {
         }
         start(it, 5);
         it.run_for(seconds(40));
+        assert_true(it.is_in_sync());
         assert_done(it.promote(0));
         it.all_equal();
         for (unsigned id = 0; id < 5; ++id) {
@@ -480,6 +471,10 @@ int main(int count, char** words) {
         cmocka_run_group_tests_name("simulation_mesh_reconfiguration", tests, nullptr, nullptr);
     if (failed != 0 && count == 4) {
         fmt::print("# at seed {}\n", running_seed);
+    }
+    if (failed == 0 && running_seed == 0) {
+        fmt::print("# no story has that name\n");
+        return 2;
     }
     return failed;
 }

@@ -134,7 +134,7 @@ void a_resize_to_the_present_size_disturbs_no_disk(void**) {
     assert_int_equal(it.nodes[0]->status().volumes[0].disk_options.size_sectors, it.before);
 }
 
-void metadata_that_cannot_be_written_are_named(void**) {
+void a_resize_on_a_dead_disk_changes_no_other(void**) {
     grown it(0);
     it.nodes[0]->data_disk(0).faults.dead = true;
     assert_false(it.resize(0).ok);
@@ -197,7 +197,7 @@ int main() {
         cmocka_unit_test(what_stands_against_it_is_named),
         cmocka_unit_test(a_resize_that_does_not_get_through_says_why),
         cmocka_unit_test(a_resize_to_the_present_size_disturbs_no_disk),
-        cmocka_unit_test(metadata_that_cannot_be_written_are_named),
+        cmocka_unit_test(a_resize_on_a_dead_disk_changes_no_other),
         cmocka_unit_test(whatever_is_typed_at_whichever_moment_it_says_what_has_become_of_it),
         cmocka_unit_test(the_node_that_waits_for_it_is_a_source_meanwhile),
     };

@@ -33,7 +33,7 @@ def a_controller_that_hangs_once_is_asked_again(b):
     b.answers("beta")
     equal(b.fence(), 4)
     b.cluster()
-    b.during(b.asked.index("crmadmin --status=beta") + 1, "sleep 60")
+    b.during(b.asked.index("crmadmin --status=beta") + 1, "mkfifo never; cat never")  # until it is killed
     equal((b.fence(), b.permitted()), (4, {b.host}))
 
 
