@@ -79,9 +79,7 @@ function(lockstep_test name)
   if(NOT TEST_LABELS)
     set(TEST_LABELS unit)
   endif()
-  if(TEST_AS_SHIPPED)
-    list(APPEND TEST_LABELS shipped)
-  elseif("unit" IN_LIST TEST_LABELS)
+  if("unit" IN_LIST TEST_LABELS)
     set_property(GLOBAL APPEND PROPERTY LOCKSTEP_UNIT_TESTS ${name})
   endif()
   set_tests_properties(${name} PROPERTIES LABELS "${TEST_LABELS}"
@@ -99,12 +97,10 @@ function(lockstep_program_test name)
     set(TEST_TIMEOUT 120)
   endif()
   add_test(NAME ${name} COMMAND ${Python3_EXECUTABLE} -B ${TEST_COMMAND})
-  set(group shipped)
+  set_tests_properties(${name} PROPERTIES LABELS unit TIMEOUT ${TEST_TIMEOUT} RUN_SERIAL ${TEST_SERIAL})
   if(TEST_SERIAL)
-    set(group alone)
+    lockstep_label(alone ${name})
   endif()
-  set_tests_properties(${name} PROPERTIES LABELS "unit;${group}" TIMEOUT ${TEST_TIMEOUT}
-                       RUN_SERIAL ${TEST_SERIAL})
 endfunction()
 
 # lockstep_define_path(target MACRO path): the way from where ctest runs a test to that path of the tree. It is
@@ -115,15 +111,12 @@ function(lockstep_define_path target macro path)
   target_compile_definitions(${target} PRIVATE ${macro}="${top}")
 endfunction()
 
-# lockstep_same_each_time(TESTS name... [READS path...]): clocks and sockets tell these tests nothing,
-# so `check` remembers that one has passed until something changes that it can see: what its command
-# names, and these paths (see tests/run_tests.py).
-function(lockstep_same_each_time)
-  cmake_parse_arguments(SAME "" "" "TESTS;READS" ${ARGN})
-  foreach(name IN LISTS SAME_TESTS)
+# lockstep_label(label name...): adds a label to those of the tests that this build has. `./check` leaves
+# tests with the label `slow` to `./check full`.
+function(lockstep_label label)
+  foreach(name IN LISTS ARGN)
     if(TEST ${name})
-      set_property(TEST ${name} APPEND PROPERTY LABELS same)
-      set_property(TEST ${name} APPEND PROPERTY REQUIRED_FILES ${SAME_READS})
+      set_property(TEST ${name} APPEND PROPERTY LABELS ${label})
     endif()
   endforeach()
 endfunction()
@@ -164,5 +157,5 @@ function(lockstep_fuzz name)
   set_property(GLOBAL APPEND PROPERTY LOCKSTEP_FUZZERS ${name})
   # The clock only says how far it gets with this seed. `./check long` draws new ones.
   add_test(NAME ${name} COMMAND ${name} -seed=1 -max_total_time=4 -rss_limit_mb=1024 -verbosity=0)
-  set_tests_properties(${name} PROPERTIES LABELS "fuzz;same" TIMEOUT 120)
+  set_tests_properties(${name} PROPERTIES LABELS fuzz TIMEOUT 120)
 endfunction()

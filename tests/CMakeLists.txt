@@ -19,24 +19,21 @@ foreach(list IN LISTS unit_rooms)
   get_filename_component(directory ${list} DIRECTORY)
   add_subdirectory(${directory})
 endforeach()
-foreach(directory model simulation peers cluster machine interop bench)
+foreach(directory model simulation peers cluster released machine interop bench)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${directory}/CMakeLists.txt)
     add_subdirectory(${directory})
   endif()
 endforeach()
 
-# What `check` builds apart, so that nothing is built twice: unit_tests with sanitizers, and all but
-# these as it ships.
+# What `./check full` builds with sanitizers.
 get_property(unit_tests GLOBAL PROPERTY LOCKSTEP_UNIT_TESTS)
 add_custom_target(unit_tests DEPENDS ${unit_tests})
-lockstep_programs_below(${CMAKE_SOURCE_DIR} programs)
-list(REMOVE_ITEM programs ${unit_tests})
-add_custom_target(shipped DEPENDS ${programs} manual)
 
 # What `tests/other_debian.sh` builds: all that unit tests are and run.
+lockstep_programs_below(${CMAKE_SOURCE_DIR} programs)
 lockstep_programs_below(${CMAKE_CURRENT_SOURCE_DIR}/simulation simulations)
 list(REMOVE_ITEM programs ${simulations})
-add_custom_target(tested_alone DEPENDS ${programs} ${unit_tests} manual)
+add_custom_target(tested_alone DEPENDS ${programs} manual)
 
 # All fuzz targets, and nothing else: `cmake --build build/fuzz --target fuzzers`.
 get_property(fuzzers GLOBAL PROPERTY LOCKSTEP_FUZZERS)

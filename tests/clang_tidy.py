@@ -1,6 +1,9 @@
 """clang-tidy over the whole tree, in minutes: findings as FILE:LINE:COLUMN, and exit 1 if there is any.
 
-    clang_tidy.py BUILD [PART...]     BUILD has a compile_commands.json; PART: how the paths begin
+    clang_tidy.py [--since COMMIT] BUILD...     each BUILD has a compile_commands.json
+
+It covers what ships, and the tests that were added after the release e9994da6. With --since it covers only
+those of them that changed since that commit; a changed header is read through one source that includes it.
 
 Most of the time of clang-tidy goes into headers. Many sources are therefore read as one text where
 they can be (those whose names collide go into a text of their own), and lines are translated back. A
@@ -8,6 +11,7 @@ text without findings is remembered by the hash of all that went into it: its so
 flags, checks and the program's version. Findings are never remembered.
 """
 
+import argparse
 import collections
 import concurrent.futures
 import hashlib
@@ -19,10 +23,13 @@ import subprocess
 import sys
 import time
 
+from changes import changed_since, git, has_commit
+
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 CONFIGURATION = f"{ROOT}/.clang-tidy"
 CACHE = os.path.join(os.environ.get("XDG_CACHE_HOME", os.path.expanduser("~/.cache")),
                      "lockstep-clang-tidy")
+TESTS_COVERED_AFTER = "e9994da6"
 FILES_MAX = 32
 SMALL_ROOM_FILES = 12
 # The path-sensitive checks, and that of products, are for what ships: tests multiply small constants.
@@ -55,17 +62,40 @@ def flags_of(entry):
     return tuple(kept)
 
 
-def batches(build, parts):
-    """Sources that can be read together, some at a time: those of a directory, and those of small rooms
-    with their neighbours. A new source changes only these, and what is remembered of all others holds."""
-    with open(f"{build}/compile_commands.json", encoding="utf-8") as file:
-        entries = json.load(file)
-    flags = {}
-    for entry in entries:
-        for source in sources_of(entry["file"]):
-            if not parts or relative(source).startswith(tuple(parts)):
+def flags_by_source(builds: list[str]) -> dict[str, tuple]:
+    flags: dict[str, tuple] = {}
+    for build in builds:
+        for entry in json.loads(content(f"{build}/compile_commands.json")):
+            for source in sources_of(entry["file"]):
                 # Compiled in several ways, it is read in the plainest.
                 flags[source] = min(flags.get(source, flags_of(entry)), flags_of(entry), key=len)
+    return flags
+
+
+def uncovered_tests() -> set[str]:
+    commit = TESTS_COVERED_AFTER
+    if not has_commit(commit):
+        print(f"SKIPPED clang-tidy on tests: this clone lacks the commit {commit}; run git fetch --unshallow")
+        commit = "HEAD"
+    return set(git("ls-tree", "-r", "--name-only", commit, "tests"))
+
+
+def sources_for(paths: set[str], sources: list[str]) -> set[str]:
+    """The sources among the paths, and for each header one that includes it."""
+    chosen = {each for each in sources if relative(each) in paths}
+    for header in sorted(each for each in paths if each.endswith(".hpp")):
+        name = os.path.basename(header) if header.startswith("tests/") else header
+        users = [each for each in sources if f'{name}"' in content(each)]
+        # A header that only headers include reaches the sources of its directory.
+        neighbours = [each for each in sources if os.path.dirname(relative(each)) == os.path.dirname(header)]
+        if not chosen.intersection(users):
+            chosen.update(users[:1] or neighbours)
+    return chosen
+
+
+def batches(flags):
+    """Sources that can be read together, some at a time: those of a directory, and those of small rooms
+    with their neighbours. A new source changes only these, and what is remembered of all others holds."""
     groups = collections.defaultdict(list)
     sizes = collections.Counter(os.path.dirname(relative(source)) for source in flags)
     for source in sorted(flags, key=relative):
@@ -224,13 +254,20 @@ def forget_old(days=30):
 
 
 def main():
-    build = os.path.abspath(sys.argv[1])
-    work = f"{build}/clang-tidy"
+    parser = argparse.ArgumentParser(usage=__doc__)
+    parser.add_argument("--since")
+    parser.add_argument("builds", nargs="+", type=os.path.abspath)
+    given = parser.parse_args()
+    work = f"{given.builds[0]}/clang-tidy"
     os.makedirs(work, exist_ok=True)
-    todo = batches(build, sys.argv[2:])
+    flags = flags_by_source(given.builds)
+    uncovered = uncovered_tests()
+    paths = changed_since(given.since) if given.since and has_commit(given.since) else git("ls-files")
+    todo = batches({each: flags[each] for each in sources_for(set(paths) - uncovered, sorted(flags))})
     found = set()
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
         for lines in pool.map(lambda each: look(work, each), todo):
+            lines = [line for line in lines if line.split(":", 1)[0] not in uncovered or "-diagnostic-error" in line]
             for line in sorted(set(lines) - found):  # a header's finding comes with each source
                 print(line, flush=True)
             found |= set(lines)

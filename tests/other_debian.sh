@@ -2,17 +2,16 @@
 # Builds what ships, and builds and runs the unit tests, in another Debian than this machine's: with its
 # compiler and its libraries. Unoptimised: `./check machines` has the build that takes three times as long.
 #   tests/other_debian.sh                     in Debian 13
-#   tests/other_debian.sh --build             only builds it there
+#   tests/other_debian.sh --resume            only the tests that have not passed there yet
 #   tests/other_debian.sh SUITE COMMAND...    this command there, at the top of the tree
-# As root. The system is made once, below ~/.cache/lockstep, and its build is build/SUITE. What has
-# passed there passes again at once, until a file of the tree has changed.
+# As root. The system is made once, below ~/.cache/lockstep, and its build is build/SUITE.
 set -euo pipefail
 cd "$(dirname "$(readlink -f "$0")")/.."
 . tests/support/prepare.sh
 
-only_build=
-if [ "${1:-}" = --build ]; then
-    only_build=yes
+resume=()
+if [ "${1:-}" = --resume ]; then
+    resume=(--resume)
     shift
 fi
 suite=${1:-trixie}
@@ -80,16 +79,8 @@ build() {
 }
 
 run_tests() {
-    run_there python3 tests/run_tests.py unit build/unoptimised 6 '^unit$' -LE '^alone$'
-}
-
-# Of what is in the tree, and of the system there.
-state() {
-    {
-        git ls-files -z --cached --others --exclude-standard |
-            xargs -0 sha256sum -- 2>/dev/null || true
-        sha256sum "$root/var/lib/dpkg/status"
-    } | sha256sum | cut -c 1-32
+    run_there python3 -B tests/run_tests.py unit build/unoptimised 6 '^unit$' --without '^(alone|needs_linters)$' \
+        "${resume[@]}"
 }
 
 # Another clone of the tree may begin at the same time.
@@ -103,13 +94,5 @@ if [ $# -gt 0 ]; then
     run_there "$@"
     exit
 fi
-passed=$cache/lockstep/passed-$suite
-if [ "$(cat "$passed" 2>/dev/null)" = "$(state)" ]; then
-    say "all of this tree has passed in Debian $suite already"
-    exit 0
-fi
-now=$(state)
 build
-[ -z "$only_build" ] || exit 0
 run_tests
-echo "$now" >"$passed"

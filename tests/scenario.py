@@ -15,7 +15,7 @@ from pathlib import Path
 
 from run_tests import slowness
 
-GROUPS = "^(cluster|device|interop|machine|more_machines|package)$"
+GROUPS = "^(cluster|device|interop|machine|more_machines|package|released|upgrade)$"
 FUNCTION = re.compile(r"^def (\w+)\(", re.M)
 TAKEN = re.compile(r"\b(\w+_scenarios)\.(?:SCENARIOS|GROUPS)\b")
 
@@ -34,7 +34,7 @@ def programs(build: Path, name: str) -> dict[str, list[str]]:
     listed = subprocess.run(["ctest", "--test-dir", build, "--show-only=json-v1", "-L", GROUPS], check=True,
                             stdout=subprocess.PIPE, text=True).stdout
     commands = {each["name"]: each["command"] for each in json.loads(listed)["tests"] if "command" in each}
-    scripts = {test: Path(next(word for word in words if word.endswith(".py"))) for test, words in commands.items()}
+    scripts = {test: Path(script) for test, words in commands.items() for script in words if script.endswith(".py")}
     return {test: commands[test] for test, script in scripts.items()
             if any(name in each for each in functions(script))}
 

@@ -7,11 +7,12 @@ endforeach()
 
 # The nodes run what is installed in the build's stage: `prepare_stage` of tests/support/prepare.sh.
 # Each test has its own nodes and networks, and waits most of the time: they run beside each other.
-foreach(story IN ITEMS pair three pacemaker)
+foreach(story IN ITEMS cluster pair three pacemaker)
   add_test(NAME demo_${story}
            COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/demo.py ${CMAKE_BINARY_DIR}/stage ${story} --tap)
   set_tests_properties(demo_${story} PROPERTIES LABELS cluster TIMEOUT 300 RESOURCE_LOCK demo)
 endforeach()
+lockstep_label(failover demo_cluster demo_three demo_pacemaker)
 add_test(NAME pair
          COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/pair_scenarios.py ${CMAKE_BINARY_DIR}/stage)
 set_tests_properties(pair PROPERTIES LABELS cluster TIMEOUT 400)

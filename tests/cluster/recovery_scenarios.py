@@ -47,7 +47,7 @@ def both_disks_are_equal(pair: Pair) -> None:
 
 def kills_at_random_instants_are_pauses(pair: Pair) -> None:
     """Also during the resync after the one before, and before the next engine is ready."""
-    seed = random.randrange(1 << 32)
+    seed = int(os.environ.get("LOCKSTEP_SEED") or random.randrange(1 << 32))
     print(f"# instants by seed {seed}", flush=True)
     dice = random.Random(seed)
     for _ in range(0, int(os.environ.get("LOCKSTEP_KILLS", IN_A_ROW)), IN_A_ROW):

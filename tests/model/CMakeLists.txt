@@ -2,4 +2,3 @@
 # tests/unit/arbiter.
 add_test(NAME model_arbitration COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/arbitration.py)
 set_tests_properties(model_arbitration PROPERTIES LABELS model TIMEOUT 900 PROCESSORS 2)
-lockstep_same_each_time(TESTS model_arbitration READS ${CMAKE_CURRENT_SOURCE_DIR})

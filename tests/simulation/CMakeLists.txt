@@ -63,13 +63,12 @@ foreach(part RANGE 1)
     set_tests_properties(simulation_random_${part} PROPERTIES LABELS simulation TIMEOUT 300)
 endforeach()
 
-# And some that nobody has drawn yet: what repeats one that fails is printed. So few that a fault which
-# one in ten thousand shows is no daily alarm: long_run.py looks for those.
+# Fresh seeds, for `./check long`. A failure prints the command that repeats it.
 add_test(NAME simulation_fresh COMMAND simulate --seed random --count 40)
 add_test(NAME simulation_fresh_commands COMMAND simulate --commands --seed random --count 20)
 add_test(NAME simulation_fresh_clusters COMMAND simulate --cluster --seed random --count 200)
 set_tests_properties(simulation_fresh simulation_fresh_commands simulation_fresh_clusters
-                     PROPERTIES LABELS simulation TIMEOUT 300)
+                     PROPERTIES LABELS fresh TIMEOUT 300)
 
 # Devices ten times as large as what the activity log covers.
 add_test(NAME simulation_wide COMMAND simulate --wide --seed 1 --count 100)
@@ -143,10 +142,12 @@ add_test(NAME simulation_sabotage
          COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/sabotage.py ${CMAKE_BINARY_DIR})
 set_tests_properties(simulation_sabotage PROPERTIES LABELS simulation TIMEOUT 600 COST 100)
 
-# All but those that draw fresh seeds, and the sabotage, which remembers rule by rule.
-get_property(histories DIRECTORY PROPERTY TESTS)
-list(FILTER histories EXCLUDE REGEX "^simulation_(fresh|sabotage|once_failed|.*_recordings|versions)")
-lockstep_same_each_time(TESTS ${histories})
-lockstep_same_each_time(TESTS simulation_drbd_9_recordings simulation_mixed_recordings simulation_numbered_recordings
-                        READS ${CMAKE_BINARY_DIR}/fixtures/wire9)
-lockstep_same_each_time(TESTS simulation_once_failed READS ${CMAKE_CURRENT_SOURCE_DIR})
+lockstep_label(slow simulation_sabotage)
+
+# `./check quick` runs the scenario tests, which are programs of their own, and leaves out the runs by seed.
+get_property(all_tests DIRECTORY PROPERTY TESTS)
+foreach(name IN LISTS all_tests)
+  if(NOT TARGET ${name})
+    lockstep_label(seeds ${name})
+  endif()
+endforeach()

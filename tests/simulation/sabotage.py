@@ -8,23 +8,15 @@ Prints TAP. The build directory has to hold a finished `simulate`, and the stori
 Only the one file is compiled, in
 a hurry (no optimisation, no debugging); all rules are tried at once, as many as there are
 processors. Each rule names the seed at which its absence shows, so that it is found at once; where
-the code has moved on since, the seeds from there on are tried, and the one that shows it is said.
-
-What was found is remembered as tests/run_tests.py does, by the whole program, the source file, and this file."""
+the code has moved on since, the seeds from there on are tried, and the one that shows it is said."""
 
 import concurrent.futures
-import hashlib
 import os
 import re
 import shlex
 import shutil
 import subprocess
 import sys
-from pathlib import Path
-
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(Path(__file__).resolve().parent.parent))
-from run_tests import MEMORY, content, machine
 
 SEEDS = 1500
 
@@ -297,11 +289,6 @@ def undone(root, build, rule):
     """The line of TAP, and what was found."""
     name, path, seed, where, old, new = rule
     program = f"tests/simulation/{where if seed is None else 'simulate'}"
-    seen = [name, machine(), *map(content, (Path(__file__), Path(root, path), Path(build, program)))]
-    remembered = MEMORY / hashlib.sha256("\0".join(seen).encode()).hexdigest()
-    if remembered.exists():
-        remembered.touch()
-        return name, "", remembered.read_text(encoding="utf-8") + " (remembered)"
     lines = commands(build, program)
     # Of the same name each time: ccache knows what was compiled there before.
     work = os.path.join(build, "tests/simulation/sabotage", re.sub(r"\W+", "-", name))
@@ -310,9 +297,6 @@ def undone(root, build, rule):
         problem, found = try_out(root, build, lines, (path, seed, where, old, new), work)
     finally:
         shutil.rmtree(work)
-    if not problem:
-        MEMORY.mkdir(parents=True, exist_ok=True)
-        remembered.write_text(found, encoding="utf-8")
     return name, problem, found
 
 

@@ -4,7 +4,7 @@
 #
 # lockstep_use_fixtures(target): gives the target the compile definition
 # LOCKSTEP_UNPACKED_FIXTURES, the way from where ctest runs its tests to <build>/fixtures. A clone of the
-# tree elsewhere compiles the same: the caches of the compiler and of `check` know it.
+# tree elsewhere compiles the same: the compiler's cache knows it.
 
 function(lockstep_unpack_fixtures room)
   set(to ${CMAKE_BINARY_DIR}/fixtures/${room})

@@ -11,6 +11,5 @@ if(Python3_FOUND)
              COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/${name}.py
                      $<TARGET_FILE:drbdmeta> ${original_drbdmeta} 1)
     set_tests_properties(peers_drbdmeta_${name} PROPERTIES LABELS peers TIMEOUT 900)
-    lockstep_same_each_time(TESTS peers_drbdmeta_${name} READS ${CMAKE_CURRENT_SOURCE_DIR})
   endforeach()
 endif()

@@ -6,10 +6,4 @@ if(NOT LOCKSTEP_SANITIZE)
                    $<TARGET_FILE:lockstep-ocf-drbd> $<TARGET_FILE:lockstep-setup>
                    ${samples})
   set_tests_properties(peers_pacemaker_files PROPERTIES LABELS peers TIMEOUT 600)
-  if(EXISTS ${samples})
-    set(tests ${CMAKE_SOURCE_DIR}/tests)
-    lockstep_same_each_time(TESTS peers_pacemaker_files
-                            READS ${samples} ${CMAKE_SOURCE_DIR}/conf ${tests}/peers ${tests}/support
-                                  ${tests}/unit/doctor ${tests}/unit/drbdlinks)
-  endif()
 endif()

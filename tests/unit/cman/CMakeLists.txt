@@ -1,4 +1,3 @@
 lockstep_program_test(from_cman TIMEOUT 900
   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/conversion_test.py $<TARGET_FILE:lockstep-setup>
           $<TARGET_FILE:lockstep-ocf-drbd> $<TARGET_FILE:drbdlinks>)
-lockstep_same_each_time(TESTS from_cman READS ${CMAKE_SOURCE_DIR}/tests/unit/doctor)

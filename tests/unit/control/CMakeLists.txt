@@ -8,4 +8,3 @@ lockstep_test(control_runtime_directory_test SOURCES runtime_directory_test.cpp
 lockstep_test(control_server_test SOURCES server_test.cpp DEPENDS kernel/control)
 lockstep_test(control_event_stream_test SOURCES event_stream_test.cpp DEPENDS kernel/control)
 lockstep_test(control_socket_test SOURCES socket_test.cpp DEPENDS kernel/control kernel/host)
-lockstep_same_each_time(TESTS control_server_test)

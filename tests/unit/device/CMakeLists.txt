@@ -7,4 +7,3 @@ endforeach()
 
 lockstep_test(device_allocation AS_SHIPPED
   SOURCES allocation_test.cpp ../../support/allocation_count.cpp DEPENDS kernel/device)
-lockstep_same_each_time(TESTS device_fuse_session device_nbd_negotiation device_nbd_session)

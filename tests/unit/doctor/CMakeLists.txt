@@ -6,4 +6,3 @@ foreach(subject doctor examples)
             $<TARGET_FILE:lockstep-setup> $<TARGET_FILE:lockstep-ocf-drbd>
             $<TARGET_FILE:drbdlinks>)
 endforeach()
-lockstep_same_each_time(TESTS doctor examples READS ${CMAKE_CURRENT_SOURCE_DIR})

@@ -36,8 +36,3 @@ file(RELATIVE_PATH unpacked ${CMAKE_CURRENT_BINARY_DIR} ${CMAKE_BINARY_DIR}/fixt
 set_source_files_properties(../format/image.cpp PROPERTIES COMPILE_DEFINITIONS
                             "LOCKSTEP_FIXTURES=\"${fixtures}\";\
 LOCKSTEP_UNPACKED_FIXTURES=\"${unpacked}\"")
-lockstep_same_each_time(TESTS drbdmeta_fixtures
-                        READS ${CMAKE_BINARY_DIR}/agent/drbdmeta/drbdmeta ${CMAKE_SOURCE_DIR}/tests/fixtures
-                              ${CMAKE_BINARY_DIR}/fixtures)
-lockstep_same_each_time(TESTS drbdmeta_crash drbdmeta_convert
-                        READS ${CMAKE_CURRENT_SOURCE_DIR} ${CMAKE_SOURCE_DIR}/tests/fixtures)

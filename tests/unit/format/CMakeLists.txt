@@ -21,6 +21,3 @@ file(RELATIVE_PATH unpacked ${CMAKE_CURRENT_BINARY_DIR} ${CMAKE_BINARY_DIR}/fixt
 set_source_files_properties(image.cpp PROPERTIES COMPILE_DEFINITIONS
                             "LOCKSTEP_FIXTURES=\"${fixtures}\";\
 LOCKSTEP_UNPACKED_FIXTURES=\"${unpacked}\"")
-lockstep_same_each_time(TESTS format_images format_images_v09
-                        READS ${CMAKE_SOURCE_DIR}/tests/fixtures ${CMAKE_BINARY_DIR}/fixtures)
-lockstep_same_each_time(TESTS format_al_replay)

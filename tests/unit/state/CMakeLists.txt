@@ -29,7 +29,3 @@ lockstep_define_path(state_transition_table_test LOCKSTEP_TRANSITION_TABLE kerne
 lockstep_test(state_kernel_log_test SOURCES kernel_log_test.cpp kernel_log.cpp
               DEPENDS kernel/state kernel/options)
 lockstep_use_fixtures(state_kernel_log_test)
-
-# The long ones.
-lockstep_same_each_time(TESTS state_handshake_walk_test state_history_test
-                              state_numbered_handshake_test state_transition_walk_test)

@@ -13,5 +13,3 @@ lockstep_test(wire_packet_test SOURCES packet_test.cpp DEPENDS kernel/wire LIBRA
 lockstep_test(wire_rejection_test SOURCES rejection_test.cpp DEPENDS kernel/wire LIBRARIES fmt::fmt)
 lockstep_test(wire_allocation_test AS_SHIPPED
   SOURCES allocation_test.cpp ../../support/allocation_count.cpp DEPENDS kernel/wire)
-lockstep_same_each_time(TESTS wire_run_length_test)
-lockstep_same_each_time(TESTS wire_capture_test READS ${CMAKE_BINARY_DIR}/fixtures/wire)
