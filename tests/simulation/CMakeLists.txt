@@ -55,6 +55,18 @@ add_test(NAME simulation_once_failed
          COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/long_run.py --once-failed
                  --simulate $<TARGET_FILE:simulate>)
 set_tests_properties(simulation_once_failed PROPERTIES LABELS simulation TIMEOUT 300)
+
+# lockstep_seeds(name count option...): the seeds from 1 to count. `./check` runs the first fifth, and
+# `./check full` the rest.
+function(lockstep_seeds name count)
+  math(EXPR some "${count} / 5")
+  math(EXPR next "${some} + 1")
+  math(EXPR rest "${count} - ${some}")
+  add_test(NAME ${name} COMMAND simulate ${ARGN} --seed 1 --count ${some})
+  add_test(NAME ${name}_rest COMMAND simulate ${ARGN} --seed ${next} --count ${rest})
+  set_tests_properties(${name}_rest PROPERTIES LABELS "simulation;slow" TIMEOUT 600)
+endfunction()
+
 # Thousands of seeds, always the same ones.
 foreach(part RANGE 1)
     math(EXPR first "${part} * 1000 + 1")
@@ -71,7 +83,7 @@ set_tests_properties(simulation_fresh simulation_fresh_commands simulation_fresh
                      PROPERTIES LABELS fresh TIMEOUT 300)
 
 # Devices ten times as large as what the activity log covers.
-add_test(NAME simulation_wide COMMAND simulate --wide --seed 1 --count 100)
+lockstep_seeds(simulation_wide 100 --wide)
 set_tests_properties(simulation_wide PROPERTIES LABELS simulation TIMEOUT 300)
 
 # A Primary that is replaced while it lives reads nothing that is older than what its successor has
@@ -80,7 +92,7 @@ add_test(NAME simulation_takeover COMMAND simulate --seed 1 --count 500 --story 
 set_tests_properties(simulation_takeover PROPERTIES LABELS simulation TIMEOUT 300)
 
 # The same with the daemons of three to five nodes.
-add_test(NAME simulation_cluster COMMAND simulate --cluster --seed 1 --count 3000)
+lockstep_seeds(simulation_cluster 3000 --cluster)
 set_tests_properties(simulation_cluster PROPERTIES LABELS simulation TIMEOUT 300)
 
 # Engines of Primaries are killed, and the next ones go on with their requests.
@@ -121,18 +133,18 @@ set_tests_properties(simulation_foreign simulation_lie PROPERTIES LABELS simulat
 
 # In the language of DRBD 9.
 add_test(NAME simulation_numbered COMMAND simulate --numbered --seed 1 --count 500)
-add_test(NAME simulation_numbered_swarm COMMAND simulate --numbered --swarm --seed 1 --count 1500)
+lockstep_seeds(simulation_numbered_swarm 1500 --numbered --swarm)
 add_test(NAME simulation_numbered_growing COMMAND simulate --numbered --growing --seed 1 --count 100)
 set_tests_properties(simulation_numbered simulation_numbered_swarm simulation_numbered_growing
                      PROPERTIES LABELS simulation TIMEOUT 300)
 
 # Three to five replicas.
-add_test(NAME simulation_mesh_histories COMMAND simulate --mesh --seed 1 --count 2000)
-add_test(NAME simulation_mesh_cluster COMMAND simulate --mesh --cluster --seed 1 --count 500)
-add_test(NAME simulation_mesh_varied COMMAND simulate --mesh --varied --seed 1 --count 1000)
-add_test(NAME simulation_mesh_dense COMMAND simulate --mesh --dense --seed 1 --count 500)
-add_test(NAME simulation_mixed_histories COMMAND simulate --mesh --mixed --seed 1 --count 1500)
-add_test(NAME simulation_mixed_varied COMMAND simulate --mesh --mixed --varied --dense --seed 1 --count 400)
+lockstep_seeds(simulation_mesh_histories 2000 --mesh)
+lockstep_seeds(simulation_mesh_cluster 500 --mesh --cluster)
+lockstep_seeds(simulation_mesh_varied 1000 --mesh --varied)
+lockstep_seeds(simulation_mesh_dense 500 --mesh --dense)
+lockstep_seeds(simulation_mixed_histories 1500 --mesh --mixed)
+lockstep_seeds(simulation_mixed_varied 400 --mesh --mixed --varied --dense)
 set_tests_properties(simulation_mesh_histories simulation_mesh_cluster simulation_mesh_varied simulation_mesh_dense
                      simulation_mixed_histories simulation_mixed_varied
                      PROPERTIES LABELS simulation TIMEOUT 600)
@@ -142,7 +154,7 @@ add_test(NAME simulation_sabotage
          COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/sabotage.py ${CMAKE_BINARY_DIR})
 set_tests_properties(simulation_sabotage PROPERTIES LABELS simulation TIMEOUT 600 COST 100)
 
-lockstep_label(slow simulation_sabotage)
+lockstep_label(slow simulation_sabotage simulation_random_1 simulation_resize simulation_resize_faults)
 
 # `./check quick` runs the scenario tests, which are programs of their own, and leaves out the runs by seed.
 get_property(all_tests DIRECTORY PROPERTY TESTS)

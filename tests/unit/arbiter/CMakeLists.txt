@@ -30,3 +30,4 @@ lockstep_test(arbiter_world_test LONG SOURCES world_test.cpp world.cpp world_eng
 lockstep_test(arbiter_world_histories SOURCES world_test.cpp world.cpp world_engines.cpp LIBRARIES arbiter_group
               LABELS simulation)
 set_property(TEST arbiter_world_histories APPEND PROPERTY ENVIRONMENT LOCKSTEP_SEEDS=1-6000)
+lockstep_label(slow arbiter_histories arbiter_world_histories)

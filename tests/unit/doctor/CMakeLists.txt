@@ -6,3 +6,4 @@ foreach(subject doctor examples)
             $<TARGET_FILE:lockstep-setup> $<TARGET_FILE:lockstep-ocf-drbd>
             $<TARGET_FILE:drbdlinks>)
 endforeach()
+lockstep_label(slow examples)

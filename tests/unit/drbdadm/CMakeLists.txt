@@ -5,3 +5,4 @@ foreach(program program commands options broken_files)
   lockstep_program_test(drbdadm_${program}_test
     COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${program}_test.py $<TARGET_FILE:drbdadm>)
 endforeach()
+lockstep_label(slow drbdadm_options_test)

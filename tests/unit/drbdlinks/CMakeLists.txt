@@ -15,3 +15,4 @@ lockstep_program_test(drbdlinks_crash
 lockstep_program_test(drbdlinks_relocations TIMEOUT 400
   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/relocations.py
           $<TARGET_FILE:drbdlinks> $<TARGET_FILE:drbdlinks_stop_at_change>)
+lockstep_label(slow drbdlinks_relocations)

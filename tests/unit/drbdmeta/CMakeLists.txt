@@ -36,3 +36,4 @@ file(RELATIVE_PATH unpacked ${CMAKE_CURRENT_BINARY_DIR} ${CMAKE_BINARY_DIR}/fixt
 set_source_files_properties(../format/image.cpp PROPERTIES COMPILE_DEFINITIONS
                             "LOCKSTEP_FIXTURES=\"${fixtures}\";\
 LOCKSTEP_UNPACKED_FIXTURES=\"${unpacked}\"")
+lockstep_label(slow drbdmeta_convert)

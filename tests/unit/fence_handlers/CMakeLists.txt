@@ -3,3 +3,4 @@ lockstep_program_test(fence_handlers
                       COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/handlers_test.py
                               $<TARGET_FILE:lockstep-fence-handler>
                       TIMEOUT 300)
+lockstep_label(slow fence_handlers)

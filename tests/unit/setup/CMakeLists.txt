@@ -5,3 +5,4 @@ foreach(subject bounds counters events faults refusals show)
             $<TARGET_FILE:lockstep-engine> $<TARGET_FILE:drbdsetup>
             $<TARGET_FILE:drbdmeta> $<TARGET_FILE:drbdadm>)
 endforeach()
+lockstep_label(slow setup_bounds)
