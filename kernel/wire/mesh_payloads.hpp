@@ -1,5 +1,5 @@
 // Payloads that only the nodes of a mesh exchange (kernel/replica/mesh/mesh.hpp); DRBD has none of
-// them. The fields follow each other as they are declared, big-endian, a bool as one byte.
+// them. Their layout is released, and specified in doc/mesh-formats.md.
 #pragma once
 
 #include <array>

@@ -15,6 +15,9 @@ inline constexpr std::uint32_t version_max = 101;
 inline constexpr std::uint32_t numbered_version_min = 118;
 inline constexpr std::uint32_t numbered_version_max = 122;
 
+// The latest version of the mesh protocol (doc/mesh-formats.md). All earlier ones are spoken too.
+inline constexpr std::uint32_t mesh_version_max = 1;
+
 // Before CONNECTION_FEATURES have crossed, packets have the form of the oldest version.
 inline constexpr std::uint32_t version_unagreed = 80;
 
@@ -61,6 +64,8 @@ struct protocol {
     bool is_mesh = false;
     // DRBD 9.0 and 9.1 hold all writes in 128 MiB while a request of theirs in these is unanswered.
     bool peer_locks_areas = false;
+    // With is_mesh: the lower of the versions that the two nodes offered.
+    std::uint32_t mesh_version = 1;
 
     bool operator==(const protocol&) const = default;
 

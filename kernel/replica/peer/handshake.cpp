@@ -172,9 +172,12 @@ void handshake::features_received(const wire::connection_features& features,
     peer_.link.last_data_bytes = std::min(agreed.data_bytes(), max_io_bytes);
     peer_.link.input(channel::data).set_rules(agreed);
     peer_.link.input(channel::meta).set_rules(agreed);
+    const std::string lockstep =
+        agreed.is_mesh ? fmt::format(" (Lockstep, mesh version {})", agreed.mesh_version)
+                       : " (Lockstep)";
     peer_.log(log_level::info,
               fmt::format("Handshake successful: Agreed network protocol version {}{}",
-                          agreed.version, peer_is_lockstep_ ? " (Lockstep)" : ""));
+                          agreed.version, peer_is_lockstep_ ? lockstep : ""));
     peer_.log(log_level::info,
               fmt::format("Feature flags enabled on protocol level: {:#x}", agreed.features));
     if (peer_.net.cram_hmac_alg.empty()) {

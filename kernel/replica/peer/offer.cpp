@@ -19,6 +19,7 @@ constexpr std::size_t lease_offset = 32;
 constexpr std::size_t rules_offset = 40;
 // The mark once more, where no node id can take its place.
 constexpr std::size_t second_mark_offset = 48;
+constexpr std::size_t mesh_version_offset = 56;
 constexpr std::size_t features_bytes = 72;
 
 } // namespace
@@ -46,6 +47,7 @@ void offer::send(const lockstep_words& words) {
     store_big(features.data() + lease_offset, words.lease_ms);
     store_big(features.data() + rules_offset, words.rules);
     store_big(features.data() + second_mark_offset, lockstep_mark);
+    store_big(features.data() + mesh_version_offset, wire::mesh_version_max);
     // Only for its header: nothing else is sent before the versions are agreed.
     if (form_ == form::long_header) {
         peer_.link.rules.version = wire::version_max;
@@ -105,6 +107,10 @@ std::optional<offer::agreement> offer::received(wire::connection_features theirs
     agreed->peer_locks_areas = agreed->has_node_ids() && !made.lockstep &&
                                (theirs.features & wire::feature::resync_dagtag) == 0;
     agreed->is_mesh = (rules & rule_is_mesh) != 0 && !agreed->has_node_ids();
+    if (agreed->is_mesh) {
+        const auto offered = load_big<std::uint32_t>(payload.data() + mesh_version_offset);
+        agreed->mesh_version = std::clamp(offered, 1U, wire::mesh_version_max);
+    }
     if ((agreed->has_node_ids() || (agreed->is_mesh && peer_.node_ids)) && !node_ids_fit(theirs)) {
         return std::nullopt;
     }
