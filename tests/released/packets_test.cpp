@@ -1,0 +1,94 @@
+// The mesh's packets as the release e9994da6 sent them (doc/mesh-formats.md).
+#include <fstream>
+
+#include <fmt/format.h>
+
+#include "released/sample_packets.hpp"
+
+// Last: it makes a macro of the name fail.
+#include "simulation/mesh_story.hpp"
+
+namespace {
+
+using namespace lockstep;
+using namespace lockstep::simulation;
+using packet = std::vector<std::byte>;
+
+constexpr std::size_t mesh_version_at = 8 + 56;
+
+// The first is CONNECTION_FEATURES, from node 1 to node 0.
+std::vector<packet> released_packets() {
+    std::vector<packet> packets;
+    std::ifstream file(RELEASED_PACKETS);
+    for (std::string name, hex; file >> name >> hex;) {
+        packet& bytes = packets.emplace_back();
+        for (std::size_t at = 0; at < hex.size(); at += 2) {
+            bytes.push_back(static_cast<std::byte>(std::stoi(hex.substr(at, 2), nullptr, 16)));
+        }
+    }
+    assert_false(packets.empty());
+    return packets;
+}
+
+void released_packets_are_read_and_written_alike(void**) {
+    const auto packets = released_packets();
+    std::size_t next = 1;
+    released::each_sample([&]<class X>(wire::command code, std::uint16_t volume, const X& value) {
+        const const_byte_span golden = packets.at(next++);
+        packet ours(wire::bitmap_packet_bytes_max);
+        assert_int_equal(wire::encode_packet(ours, released::mesh_rules, volume, code, value),
+                         golden.size());
+        assert_memory_equal(ours.data(), golden.data(), golden.size());
+        assert_true(wire::decode<X>(code, golden.subspan(16), released::mesh_rules) == value);
+    });
+    assert_int_equal(next, packets.size());
+}
+
+// Two nodes connect, and each receives `features` as the other's. Returns what node 1 really sent.
+packet connect_with(const packet& features, unsigned expected_version) {
+    mesh_story it(hosts(2), mesh_story::unstarted{});
+    packet sent;
+    it.between(0, 1).tamper = [&](unsigned from, channel, packet& bytes) {
+        if (bytes.size() == features.size() &&
+            std::equal(bytes.begin(), bytes.begin() + 8, features.begin())) {
+            const packet own = std::exchange(bytes, features);
+            std::copy_n(own.begin() + 20, 8, bytes.begin() + 20); // the node ids
+            sent = from == 1 ? own : sent;
+        }
+    };
+    const auto agreed = it.watch_log(0, fmt::format("mesh version {})", expected_version));
+    it.adjust_all();
+    assert_done(it.promote(0, true));
+    assert_true(it.write(0) == fate::done);
+    it.all_equal();
+    assert_int_equal(*agreed, 1);
+    return sent;
+}
+
+void a_peer_that_sends_no_mesh_version_has_version_1(void**) {
+    const packet golden = released_packets().front();
+    const packet ours = connect_with(golden, 1);
+    assert_int_equal(ours.size(), golden.size());
+    assert_memory_equal(ours.data(), golden.data(), 8 + 24);
+    const auto capabilities = load_big<std::uint64_t>(&golden.at(8 + 40));
+    assert_int_equal(load_big<std::uint64_t>(&ours.at(8 + 40)) & 0xffU, capabilities);
+    assert_memory_equal(&ours.at(8 + 48), "LOCKSTEP", 8);
+    assert_int_equal(load_big<std::uint32_t>(&ours.at(mesh_version_at)), wire::mesh_version_max);
+}
+
+void a_later_peer_gets_our_mesh_version(void**) {
+    packet later = released_packets().front();
+    store_big(&later.at(mesh_version_at), wire::mesh_version_max + 1);
+    connect_with(later, wire::mesh_version_max);
+}
+
+} // namespace
+
+int main() {
+    const CMUnitTest tests[] = {
+        cmocka_unit_test(released_packets_are_read_and_written_alike),
+        cmocka_unit_test(a_peer_that_sends_no_mesh_version_has_version_1),
+        cmocka_unit_test(a_later_peer_gets_our_mesh_version),
+    };
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
+}

@@ -1,0 +1,73 @@
+// The values from which the release e9994da6 encoded packets.txt. Any two fields of a packet differ
+// in at least one sample, so exchanging two fields changes the bytes.
+#pragma once
+
+#include <numeric>
+
+#include "kernel/wire/mesh_payloads.hpp"
+
+namespace lockstep::released {
+
+inline constexpr wire::protocol mesh_rules{.version = 101, .features = 15, .is_mesh = true};
+
+template <std::size_t Count>
+std::array<std::uint64_t, Count> counting_from(std::uint64_t first) {
+    std::array<std::uint64_t, Count> values{};
+    std::iota(values.begin(), values.end(), first);
+    return values;
+}
+
+// Calls use(command, volume, payload) in the order of the file.
+template <class Use>
+void each_sample(Use use) {
+    using wire::command;
+    for (unsigned bit = 1; bit <= 4; bit *= 2) {
+        const auto flag = [bit](unsigned number) { return (number & bit) != 0; };
+        use(command::node_report, wire::whole_resource,
+            wire::node_report{.claim = flag(1) ? 0x1101U : 0U,
+                              .backed = 0x1101,
+                              .is_primary = flag(1),
+                              .discards = flag(2),
+                              .parts = flag(3),
+                              .leaves_outdated = flag(4)});
+        use(command::replica_report, 1,
+            wire::replica_report{.lineage = counting_from<33>(0x2100),
+                                 .bases = counting_from<32>(0x2200),
+                                 .position = 0x4000000000002301,
+                                 .roster = 0x2401,
+                                 .size_sectors = 0x2500,
+                                 .capacity_sectors = 0x2600,
+                                 .marked = 0x27,
+                                 .source = 0x20,
+                                 .block_bytes = 4096,
+                                 .disk = 8,
+                                 .is_witness = flag(1),
+                                 .is_gone = flag(2),
+                                 .to_you = {.roster_seen = 0x2801,
+                                            .run = 0x2901,
+                                            .end_position = 0x2a00,
+                                            .replication = 16,
+                                            .is_ready = flag(3),
+                                            .pauses = flag(4),
+                                            .is_equal = flag(5),
+                                            .is_left_out = flag(6),
+                                            .skips_sync = flag(7)}});
+    }
+    use(command::roster, 2,
+        wire::roster{.id = 0x3101,
+                     .lineage = counting_from<33>(0x3200),
+                     .position = 0x3300,
+                     .recipients = 7,
+                     .in_step = 3,
+                     .witnesses = 8});
+    use(command::in_step_notice, 3, wire::in_step_notice{.roster = 0x4101});
+    use(command::resize_request, 4,
+        wire::resize_request{
+            .id = 0x5101, .size_sectors = 0x5200, .is_order = true, .assume_clean = false});
+    use(command::resize_reply, 5,
+        wire::resize_reply{.id = 0x6101, .capacity_sectors = 0x6200, .has_succeeded = true});
+    use(command::dagtag, wire::whole_resource, wire::dagtag{0x7100});
+    use(command::peer_ack, wire::whole_resource, wire::peer_ack{.nodes = 5, .position = 0x8100});
+}
+
+} // namespace lockstep::released
