@@ -5,6 +5,8 @@
 
 #include <fmt/format.h>
 
+#include "kernel/wire/io_payloads.hpp"
+
 namespace lockstep::wire {
 
 namespace {
