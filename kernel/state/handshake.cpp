@@ -193,15 +193,25 @@ bool disks_decide(const handshake_input& input) {
            (peer_bad && input.self.disk > disk::inconsistent);
 }
 
+// create-md and set-gi have declared this disk UpToDate, and its first attach has marked every
+// block. Those bits record no writes.
+bool was_never_synced(const replica_record& which, const handshake_input& input) {
+    return input.device_bits && which.bits >= *input.device_bits && which.uuids.bitmap == 0 &&
+           which.uuids.history[0] == 0 && !which.peer_is_out;
+}
+
 // Equal generations between two Lockstep nodes, and bits set: who is the source? Both nodes answer
-// alike. The first difference counts: Primary, better disk, more bits (it knows of more blocks that
-// the other may lack), and at last who accepted the meta connection.
+// alike. The first difference counts: Primary, a disk that has been synced, better disk, more bits
+// (it knows of more blocks that the other may lack), and at last who accepted the meta connection.
 survivor source_of_kept_bits(const handshake_input& input) {
     const replica_record& self = input.self;
     const replica_record& peer = input.peer;
     const disk own_disk = disk_as_seen(input); // no more may count here
     if (self.role != peer.role && (self.role == role::primary || peer.role == role::primary)) {
         return self.role == role::primary ? survivor::self : survivor::peer;
+    }
+    if (was_never_synced(self, input) != was_never_synced(peer, input)) {
+        return was_never_synced(peer, input) ? survivor::self : survivor::peer;
     }
     if (own_disk != peer.disk) {
         return own_disk > peer.disk ? survivor::self : survivor::peer;

@@ -65,6 +65,8 @@ struct handshake_input {
     bool resolve_conflicts = false;       // we accepted the meta connection; true on one side only
     bool peer_is_lockstep = false;        // both say so, or neither
     bool survivor_counts = false;         // likewise: both know that part of rule 40
+    // The size of a bitmap. Set only if both nodes know the rule for disks that were never synced.
+    std::optional<std::uint64_t> device_bits;
     // fencing resource-and-stonith: who loses the other goes on when it was told that it may.
     bool freezes_alone = false;
     // Protocol A or B: what a Primary has flushed may be on its own disk alone.

@@ -144,6 +144,7 @@ private:
     std::uint64_t peer_incarnation_ = 0; // of its engine; 0: not known
     std::uint64_t peer_lease_ms_ = 0;
     std::uint64_t peer_rules_ = 0;                           // as CONNECTION_FEATURES has them
+    static constexpr std::uint64_t rule_never_synced = 256;  // handshake_input::device_bits
     static constexpr std::uint64_t rule_stayed_disk = 8;     // wire::uuid_flag::stayed
     static constexpr std::uint64_t rule_unbroken_sync = 4;   // replica_record::sync_is_unbroken
     static constexpr std::uint64_t rule_survivor_counts = 1; // handshake_input::survivor_counts

@@ -69,6 +69,9 @@ state::handshake_input handshake::input_of(const peer_volume& target,
     input.resolve_conflicts = peer_.link.resolve_conflicts;
     input.peer_is_lockstep = peer_is_lockstep_;
     input.survivor_counts = (peer_rules_ & rule_survivor_counts) != 0;
+    if ((peer_rules_ & rule_never_synced) != 0) {
+        input.device_bits = own.bits.bits();
+    }
     input.freezes_alone = target.own.options.fencing == options::fencing::resource_and_stonith;
     input.is_asynchronous = peer_.net.protocol != options::protocol::c;
     input.after_sb_0pri = peer_.net.after_sb_0pri;
