@@ -26,6 +26,12 @@ static bool attaches_other_data(const peer_volume& target, const wire::uuids& uu
            !is_last(uuids.bitmap) && !is_last(uuids.history1) && !is_last(uuids.history2);
 }
 
+// The target of an aborted resync has a UUID of its own, but no data that a Primary could serve.
+static bool is_unusable_for_primary(const peer_volume& target, const wire::uuids& uuids) {
+    return target.own.state.role == role::primary && target.state.peer_disk == disk::inconsistent &&
+           (uuids.flags & wire::uuid_flag::inconsistent) != 0;
+}
+
 void handshake::uuids_received(peer_volume& target, const wire::uuids& uuids) {
     target.uuids = uuids;
     target.uuids_are_old = false;
@@ -65,7 +71,7 @@ void handshake::uuids_received(peer_volume& target, const wire::uuids& uuids) {
     }
     peer_was_heard(target);
     const std::uint64_t presented =
-        attaches_other_data(target, uuids)
+        attaches_other_data(target, uuids) || is_unusable_for_primary(target, uuids)
             ? target.own.effective_generation
             : state::presented_after_uuids(target.whole_state(), target.own.effective_generation,
                                            uuids.current);
