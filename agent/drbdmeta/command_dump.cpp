@@ -11,6 +11,7 @@
 
 #include "agent/drbdmeta/al_listing.hpp"
 #include "agent/drbdmeta/commands.hpp"
+#include "agent/drbdmeta/dump_lexer.hpp"
 #include "agent/drbdmeta/dump_writer.hpp"
 #include "kernel/format/peer_bitmaps.hpp"
 
@@ -116,6 +117,16 @@ std::string fields(const format::superblock& block, std::uint64_t bitmap_bytes) 
                        block.al_stripe_size_blocks, bitmap_bytes);
 }
 
+// A dump by drbd-utils lacks these. All but the block size decide the direction of a resync.
+std::string own_fields(const format::superblock_v09& block, bool is_v09) {
+    const auto line = [](std::string_view name, std::uint64_t value) {
+        return value != 0 ? fmt::format("{}{} 0x{:016X};\n", own_field_prefix, name, value) : "";
+    };
+    return (is_v09 ? line("position", block.position)
+                   : line("v08-flags", block.flags & ~format::md_flag::al_clean)) +
+           line("unbroken-sync", block.unbroken_sync) + line("device-block", block.device_block);
+}
+
 // Prints one of the bitmaps that share the area; returns how many bits are set in it.
 result<std::uint64_t> dump_bitmap(metadata& source, std::uint64_t offset, std::uint32_t index) {
     const std::uint64_t bytes = source.bitmap_bytes();
@@ -192,7 +203,7 @@ outcome dump_md(const session& with) {
     text += fmt::format("# md_offset {}\n# al_offset {}\n# bm_offset {}\n\n", at.superblock,
                         at.activity_log, at.bitmap);
     with.out.print(text + (v09 ? nodes(opened->block) : generations(opened->block)) +
-                   fields(opened->block, opened->bitmap_bytes()));
+                   fields(opened->block, opened->bitmap_bytes()) + own_fields(opened->block, v09));
     if (auto dumped = dump_bitmaps(*opened, at.bitmap); !dumped) {
         return tl::unexpected(dumped.error());
     }

@@ -170,6 +170,9 @@ void take_over(format::superblock_v09& block, const dump_head& head) {
     block.members = head.members;
     block.peers = head.peers;
     block.past = head.past;
+    block.position = head.position;
+    block.unbroken_sync = head.unbroken_sync;
+    block.device_block = head.device_block;
 }
 
 result<> write_restored(metadata& target, std::FILE* file) {

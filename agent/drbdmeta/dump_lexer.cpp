@@ -60,7 +60,12 @@ void dump_lexer::skip_blank() {
     for (;;) {
         const int c = peek();
         if (c == '#') {
-            while (peek() != '\n' && peek() != end_of_file) {
+            std::string_view prefix = own_field_prefix;
+            while (!prefix.empty() && peek() == prefix.front()) {
+                take();
+                prefix.remove_prefix(1);
+            }
+            while (!prefix.empty() && peek() != '\n' && peek() != end_of_file) {
                 take();
             }
         } else if (c == ' ' || c == '\t' || c == '\r' || c == '\n') {

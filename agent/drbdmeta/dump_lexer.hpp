@@ -7,14 +7,18 @@
 //   "text"                string of 1 to 20 characters
 //   word                  keyword: letters, digits, '-' and '_'
 //   # to end of line      comment
+//   #lockstep-field       a comment for drbd-utils; here the rest of the line is read as tokens
 #pragma once
 
 #include <array>
 #include <cstdint>
 #include <cstdio>
 #include <string>
+#include <string_view>
 
 namespace lockstep::drbdmeta {
+
+inline constexpr std::string_view own_field_prefix = "#lockstep-field ";
 
 enum class token : std::uint8_t {
     end,

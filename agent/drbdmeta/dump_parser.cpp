@@ -29,6 +29,7 @@ public:
             read_uuids(head);
         }
         read_fields(head);
+        read_own_fields(head);
         if (!failure_) {
             hand_over(receiver_.head(head));
         }
@@ -266,6 +267,24 @@ private:
                                good.error().what));
         }
         advance();
+    }
+
+    void read_own_fields(dump_head& head) {
+        for (; !failure_ && last_ == token::word; advance()) {
+            if (lexer_.text() == "position") {
+                head.position = expect_hex64();
+            } else if (lexer_.text() == "unbroken-sync") {
+                head.unbroken_sync = expect_hex64();
+            } else if (lexer_.text() == "device-block") {
+                head.device_block = expect_hex64();
+            } else if (lexer_.text() == "v08-flags") {
+                // The ordinary field is dumped as zero, so another value there was set by hand.
+                const auto dumped = static_cast<std::uint32_t>(expect_hex64());
+                head.flags = head.flags != 0 ? head.flags : dumped;
+            } else {
+                return;
+            }
+        }
     }
 
     void read_bitmap(std::uint32_t index) {

@@ -211,8 +211,9 @@ class Pair:
 
 def same(answers, err=False):
     ours, theirs = answers
-    return ours.code == theirs.code and ours.out == theirs.out and (not err or
-                                                                    ours.err == theirs.err)
+    # The original drops the flags from a dump of v08. Ours keeps them in a comment.
+    out = re.sub(r"^#lockstep-field v08-flags .*\n", "", ours.out, flags=re.M)
+    return ours.code == theirs.code and out == theirs.out and (not err or ours.err == theirs.err)
 
 
 def show(answers):

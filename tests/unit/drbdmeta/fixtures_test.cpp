@@ -64,6 +64,8 @@ std::string plain(std::string text) {
     static const std::regex header("# \\d{4}-\\d\\d-\\d\\d [^\n]*\n# [^\n]*> [^\n]*\n");
     static const std::regex remark("Found meta data is \"unclean\"[^\n]*\n");
     text = std::regex_replace(std::regex_replace(text, header, ""), remark, "");
+    static const std::regex added_by_us("#lockstep-field v08-flags [^\n]*\n");
+    text = std::regex_replace(text, added_by_us, "");
     while (!text.empty() && text.back() == '\n') {
         text.pop_back();
     }
