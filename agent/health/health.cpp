@@ -116,6 +116,14 @@ health apart(const snapshot& of) {
     return {urgency::soon, fmt::format("{}: this copy gets nothing that is written there.", who)};
 }
 
+health differing_from(const snapshot& of, std::string_view peers) {
+    return {urgency::soon,
+            fmt::format(
+                "Blocks are out of sync between this node and {}, although the disks are UpToDate. "
+                "Run drbdadm invalidate {} on the node that has the wrong data, and verify again.",
+                peers, of.resource)};
+}
+
 health connected(const snapshot& of) {
     const bool nobody_has_data = any_volume(of, [](const volume_snapshot& each) {
         return is_behind(each) && each.state.peer_disk <= disk::outdated;
@@ -144,6 +152,9 @@ health connected(const snapshot& of) {
                 fmt::format("The peer is being brought up to date{}: until then only this node "
                             "has everything.",
                             progress_of(of))};
+    }
+    if (any_volume(of, [](const volume_snapshot& each) { return each.out_of_sync_kib != 0; })) {
+        return differing_from(of, "the peer");
     }
     if (is_primary(of)) {
         return {urgency::none,
@@ -202,6 +213,19 @@ std::optional<health> stopped_mesh(const snapshot& of) {
     return std::nullopt;
 }
 
+// Two Secondaries also mark writes of a third node that are still in flight, so their bits for each
+// other prove no difference while that node is Primary.
+std::string differing_peers(const snapshot& of) {
+    const auto is_primary_peer = [](const snapshot&, const volume_snapshot& each) {
+        return each.state.peer_role == state::role::primary;
+    };
+    const bool receives_writes = !peers_where(of, is_primary_peer).empty();
+    return peers_where(of, [&](const snapshot& view, const volume_snapshot& each) {
+        return each.out_of_sync_kib != 0 && each.state.peer_disk == disk::up_to_date &&
+               (!receives_writes || is_primary_peer(view, each));
+    });
+}
+
 health of_mesh(const snapshot& of) {
     if (const auto stopped = stopped_mesh(of)) {
         return *stopped;
@@ -230,6 +254,9 @@ health of_mesh(const snapshot& of) {
             urgency::soon,
             fmt::format("Without a disk that has everything: {}. drbdadm status there says more.",
                         behind)};
+    }
+    if (const std::string peers = differing_peers(of); !peers.empty()) {
+        return differing_from(of, peers);
     }
     return {urgency::none, "Safe: all nodes are connected, and each disk has everything."};
 }

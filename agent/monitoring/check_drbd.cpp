@@ -73,6 +73,17 @@ int level_of(const wishes& by, const control::snapshot& resource, urgency how) {
                                             : static_cast<int>(how);
 }
 
+// Towards the peer that differs most.
+std::uint64_t out_of_sync_kib(const control::snapshot& resource, unsigned minor) {
+    std::uint64_t most = 0;
+    for (const control::snapshot* view : resource.views()) {
+        for (const control::volume_snapshot& each : view->volumes) {
+            most = each.minor == minor ? std::max(most, each.out_of_sync_kib) : most;
+        }
+    }
+    return most;
+}
+
 int check(const wishes& by) {
     const control::runtime_directory where;
     if (where.forbidden()) {
@@ -101,7 +112,8 @@ int check(const wishes& by) {
                                            state::name(each.state->role), judged.sentence));
         }
         for (const control::volume_snapshot& volume : each.state->volumes) {
-            numbers.push_back(fmt::format("drbd{}_oos={}KB", volume.minor, volume.out_of_sync_kib));
+            numbers.push_back(fmt::format("drbd{}_oos={}KB", volume.minor,
+                                          out_of_sync_kib(*each.state, volume.minor)));
         }
     }
     if (count == 0 && problems.empty()) {

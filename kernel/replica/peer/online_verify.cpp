@@ -340,6 +340,13 @@ void online_verify::end(peer_volume& target) {
                              "a write. Verify again when less is written",
                              target.run.skipped_bits));
     }
+    // The difference may have been repaired from a third disk.
+    const bool are_equal = found == 0 && target.run.skipped_bits == 0 &&
+                           target.run.left_bits == 0 && target.run.total_bits == blocks_of(target);
+    target.mesh.has_differences &= !are_equal;
+    if (found > 0 && target.own.has_disk()) {
+        target.own.disk->store_bitmap([](bool) {});
+    }
     target.run = {};
     all_.states.change(target, state::state_change{}.with(connection::connected),
                        state::change_kind::hard);

@@ -41,7 +41,9 @@ void a_pair_has_the_names_of_drbd_reactor(void**) {
     has_line(
         text,
         "drbd_device_state{name=\"r0\",volume=\"0\",minor=\"0\",drbd_device_state=\"UpToDate\"} 1");
-    has_line(text, "lockstep_resource_urgency{name=\"r0\"} 0");
+    has_line(text, "lockstep_resource_urgency{name=\"r0\"} 1");
+    now.volumes[0].out_of_sync_kib = 0;
+    has_line(shown(now), "lockstep_resource_urgency{name=\"r0\"} 0");
 }
 
 void each_metric_is_explained_once_before_its_samples(void**) {
