@@ -191,7 +191,7 @@ constexpr std::array table{
     for_engine("disconnected", false),
     for_engine("quorum-lost", false),
 
-    for_experts(per_volume("suspend-io", setup_short)),
+    for_experts(per_volume("suspend-io", setup_long)),
     for_experts(per_volume("resume-io", setup_short)),
     for_experts(per_volume("set-gi", meta), true),
     for_experts(per_volume("new-current-uuid", setup_short, passed_options::new_current_uuid),

@@ -30,7 +30,7 @@ lockstep_room(kernel/replica
           mixed/comparison.cpp mixed/hearing.cpp mixed/links.cpp mixed/meeting.cpp mixed/mixed.cpp
           mixed/primary.cpp mixed/proposals.cpp mixed/resyncs.cpp mixed/secondary.cpp mixed/telling.cpp
           mixed/transactions.cpp mesh/resize.cpp peer/early_requests.cpp peer/generation_probe.cpp
-          mixed/busy_source.cpp
+          mixed/busy_source.cpp suspension.cpp
   DEPENDS kernel/base kernel/options kernel/format kernel/wire kernel/state
   LIBRARIES fmt::fmt
   PRIVATE OpenSSL::Crypto)

@@ -224,8 +224,7 @@ void resource::invalidate(volume_number number, on_outcome done) {
 
 void resource::suspend_io(on_outcome done) {
     machinery& all = *machinery_;
-    done(outcome_of(all.states.change_all(state::state_change{}.with_suspended_user(true),
-                                          state::change_kind::soft)));
+    all.suspension.suspend(std::move(done));
     all.settle();
 }
 

@@ -30,6 +30,7 @@
 #include "kernel/replica/resync_order.hpp"
 #include "kernel/replica/size_changes.hpp"
 #include "kernel/replica/state_changes.hpp"
+#include "kernel/replica/suspension.hpp"
 #include "kernel/replica/timers.hpp"
 #include "kernel/replica/volume.hpp"
 #include "kernel/replica/volume_removal.hpp"
@@ -76,6 +77,7 @@ public:
     resync_order order;
     command_queue commands;
     volume_removal removal;
+    replica::suspension suspension;
 
     std::optional<std::uint32_t> node_id;
     std::vector<std::unique_ptr<replica::peer>> later_peers;
