@@ -24,7 +24,7 @@ def every_example_works(programs: Programs, stage: str) -> list[str]:
     examples = pages.all_examples(programs.tree, stage)
     found = [] if len(examples) > 100 else [f"only {len(examples)} examples were found"]
     for each in examples:
-        if SAID.match(each.text):
+        if each.kind == "text" or SAID.match(each.text):
             continue
         reader = reader_of(each.text)
         why = reader(programs, each.text) if reader else commands.wrong(programs, each.text)

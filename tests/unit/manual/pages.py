@@ -17,7 +17,7 @@ class Example:
     line: int
     text: str
     source: str = ""  # the file of the tree that it is a part of
-    kind: str = ""    # what stands behind the fence: sh, or nothing
+    kind: str = ""    # what stands behind the fence: sh, text for a diagram, or nothing
     heading: str = ""
 
     @property
