@@ -144,3 +144,7 @@ if(NOT LOCKSTEP_SANITIZE)
                    $<TARGET_FILE:drbdmeta> $<TARGET_FILE:drbdadm> $<TARGET_FILE:engines_probe>)
   set_tests_properties(daemon_engines PROPERTIES LABELS cluster TIMEOUT 120)
 endif()
+
+add_test(NAME replacement
+         COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/replacement_scenarios.py ${CMAKE_BINARY_DIR}/stage)
+set_tests_properties(replacement PROPERTIES LABELS cluster TIMEOUT 400)
