@@ -190,6 +190,17 @@ void a_disk_that_fails_to_store_that_it_is_outdated_is_missed(void**) {
     }
 }
 
+void a_forced_disconnect_does_not_outdate_the_majority(void**) {
+    mesh_story it;
+    assert_true(it.write(0) == fate::done);
+    it.cut_off(0, true);
+    for (const unsigned id : {1U, 2U}) {
+        assert_done(it.await([&](const auto& done) { it.peer(id, 0).disconnect(true, done); }));
+    }
+    assert_done(it.promote(1));
+    assert_true(it.write(1) == fate::done);
+}
+
 } // namespace
 
 int main() {
@@ -205,6 +216,7 @@ int main() {
         in_both_languages(the_last_node_is_forced_and_goes_on_without_quorum),
         in_both_languages(who_has_left_stays_outdated_whatever_an_old_report_says),
         in_both_languages(a_disk_that_fails_to_store_that_it_is_outdated_is_missed),
+        in_both_languages(a_forced_disconnect_does_not_outdate_the_majority),
     };
     return cmocka_run_group_tests_name("simulation_mesh_quorum", tests, nullptr, nullptr);
 }

@@ -155,7 +155,10 @@ void part(peer& from, std::string_view reason, parting how) {
 
 void stand_alone(peer& to, std::string_view reason, parting how) {
     if (to.common.connection >= connection::wf_connection) {
+        // The Primary is not told, so this is a lost link and outdates no disk.
+        const instant parts_at = to.mesh.parts_at;
         part(to, reason, how);
+        to.mesh.parts_at = parts_at;
         close(to, connection::disconnecting);
     }
 }
