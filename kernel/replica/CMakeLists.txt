@@ -31,6 +31,7 @@ lockstep_room(kernel/replica
           mixed/primary.cpp mixed/proposals.cpp mixed/resyncs.cpp mixed/secondary.cpp mixed/telling.cpp
           mixed/transactions.cpp mesh/resize.cpp peer/early_requests.cpp peer/generation_probe.cpp
           mixed/busy_source.cpp suspension.cpp
+          mesh/quorum_lease.cpp
   DEPENDS kernel/base kernel/options kernel/format kernel/wire kernel/state
   LIBRARIES fmt::fmt
   PRIVATE OpenSSL::Crypto)

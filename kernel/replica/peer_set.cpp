@@ -29,8 +29,8 @@ static peer& unused_peer(machinery& all) {
     if (peer* const found = peer_with_id(all, std::nullopt)) {
         return *found;
     }
-    all.later_peers.push_back(
-        std::make_unique<peer>(all, static_cast<peer_id>(all.peers.size()), 0));
+    all.later_peers.push_back(std::make_unique<peer>(all, static_cast<peer_id>(all.peers.size()),
+                                                     all.peer.lease.offered_ms()));
     all.peers.push_back(all.later_peers.back().get());
     for (std::size_t index = 0; app_request* each = all.application_pool.at(index); ++index) {
         each->at.grow_to(all.peers.size());

@@ -123,7 +123,8 @@ struct app_request : list_hook<in_waiting>, list_hook<in_stream>, list_hook<in_v
     bool extent_held = false;   // a reference in the activity log
     std::uint64_t ticket = 0;   // of the activity log
     std::uint64_t block_id = 0; // what the peer echoes; 0 while unused
-    // In a mesh: where a write ends in the stream; how many were completed before a flush.
+    // In a mesh: where a write ends in the stream; how many were completed before a flush; when a
+    // read began.
     std::uint64_t position = 0;
     bool is_void = false; // all disks that it went to are lost: it begins again
     interval_set::node interval;

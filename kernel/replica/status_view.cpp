@@ -49,7 +49,7 @@ std::string waiting_for(const machinery& all, const volume& target) {
         target.mesh.office.service == mesh::service::waits) {
         return "waiting for the other nodes to store with whom this one writes";
     }
-    if (all.peer.lease.holds(target)) {
+    if (all.mesh ? !all.mesh->held_reads.empty() : all.peer.lease.holds(target)) {
         return "reads wait for the peer to answer (read lease)";
     }
     if (target.failing_handler) {

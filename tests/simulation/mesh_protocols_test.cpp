@@ -75,6 +75,8 @@ void no_read_goes_to_the_distant_node(void**) {
     given.each.disk.read_balancing = options::read_balancing::prefer_remote;
     mesh_story it(given);
     it.kill(1);
+    it.submit(0, 0, mesh_world::operation::read, 0, 8); // renews the read lease
+    it.run_for(replica::milliseconds(50));
     it.between(0, 2).faults.cut = true;
     it.submit(0, 0, mesh_world::operation::read, 0, 8);
     assert_true(writes_and_flushes_at_once(it));

@@ -222,7 +222,7 @@ void mesh_world::ended(unsigned id, const client_request& request, model::moment
         }
     } else if (error == 0 && io.op == operation::flush) {
         known.flushed(issued, id);
-    } else if (error == 0 && promoted_last_ == id) {
+    } else if (error == 0) {
         if (const auto wrong = known.check(io.offset / sector_bytes, io.buffer.bytes(), issued);
             !wrong.empty()) {
             fail(fmt::format("node {} reads of volume {}: {}", id, io.volume, wrong));

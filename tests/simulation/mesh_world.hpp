@@ -101,7 +101,7 @@ private:
 
     std::map<std::pair<unsigned, unsigned>, std::unique_ptr<network>> networks_;
     std::string failure_;
-    std::optional<unsigned> promoted_last_; // one that was cut off before may read what is old
+    std::optional<unsigned> promoted_last_;
     std::uint64_t completed_at_promotion_ = 0;
     unsigned primaries_ = 0;
     unsigned lost_caches_ = 0;

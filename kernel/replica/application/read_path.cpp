@@ -5,6 +5,7 @@
 
 #include "kernel/replica/machinery.hpp"
 #include "kernel/replica/mesh/leader.hpp"
+#include "kernel/replica/mesh/quorum_lease.hpp"
 #include "kernel/replica/mesh/stream.hpp"
 
 namespace lockstep::replica {
@@ -83,6 +84,9 @@ bool read_path::prefer_peer(volume& target, const app_request& read) {
 
 void read_path::start(app_request& read) {
     volume& target = *read.target;
+    if (all_.mesh) {
+        mesh::read_begins(read);
+    }
     if (good_here(target, read) && !prefer_peer(target, read)) {
         from_disk(read);
     } else if (good_peer(target) != nullptr) {
@@ -99,7 +103,9 @@ void read_path::from_disk(app_request& read) {
     read.started = true;
     read.local = local_part::pending;
     read.target->counters.read_sectors += read.sectors();
-    all_.peer.lease.read_begins();
+    if (!all_.mesh) {
+        all_.peer.lease.read_begins();
+    }
     all_.writes.submit_local(read);
 }
 
@@ -116,7 +122,7 @@ void read_path::from_peer(app_request& read) {
 
 void read_path::local_done(app_request& read) {
     if (read.local == local_part::done) {
-        all_.peer.lease.read_ended(read);
+        all_.mesh ? mesh::read_ended(read) : all_.peer.lease.read_ended(read);
         return;
     }
     // Whatever the policy did with the disk: the peer may have the data.
@@ -183,7 +189,7 @@ void read_path::reply_received(peer_volume& there, const wire::data_header& head
     --there.counters.net_pending;
     --there.counters.pending_reads;
     read->at[there.peer.id].net = net_part::acknowledged;
-    finish(*read, 0);
+    all_.mesh ? mesh::read_ended(*read) : finish(*read, 0);
 }
 
 void read_path::refused(peer_volume& there, const wire::block_ack& ack) {

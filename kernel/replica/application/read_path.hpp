@@ -30,13 +30,13 @@ public:
     // The peer does not have this volume any more.
     void peer_lost(peer_volume& there);
     void finish(app_request& read, int error);
+    static void begin_again(app_request& read);
 
 private:
     bool good_here(const volume& target, const app_request& read) const;
     bool prefer_peer(volume& target, const app_request& read);
     // Null: no peer has the data.
     peer_volume* good_peer(const volume& target) const;
-    void begin_again(app_request& read);
     bool leave_memory_to_disk(app_request& read);
     void from_disk(app_request& read);
     void from_peer(app_request& read);

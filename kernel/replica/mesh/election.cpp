@@ -3,6 +3,7 @@
 #include "kernel/replica/mesh/follower.hpp"
 #include "kernel/replica/mesh/mesh.hpp"
 #include "kernel/replica/mesh/peer_fencing.hpp"
+#include "kernel/replica/mesh/quorum_lease.hpp"
 #include "kernel/replica/mesh/standing.hpp"
 #include "kernel/replica/mesh/terms.hpp"
 #include "kernel/replica/mixed/mixed.hpp"
@@ -24,13 +25,16 @@ void choose_leader(machinery& all) {
     resource_facts& own = *all.mesh;
     if (own.leader != nullptr &&
         (!own.leader->mesh.heard || own.leader->mesh.heard->claim != own.backed)) {
+        if (!own.leader->mesh.heard) {
+            keep_granted_lease(*own.leader);
+        }
         back_nobody(all);
     }
     for (peer* each : all.peers) {
         // A fencing handler that still runs here could undo what that of the next Primary does.
         const auto& said = each->mesh.heard;
         if (own.backed == 0 && !is_primary(all) && said && said->claim != 0 &&
-            (said->is_primary || !own.fence.handler_runs)) {
+            (said->is_primary || !own.fence.handler_runs) && may_vote_for(all, said->claim)) {
             own.leader = each;
             own.backed = each->mesh.heard->claim;
             look_again(all);
@@ -152,7 +156,7 @@ static void set_role(machinery& all, state::role role) {
 
 void drive_candidacy(machinery& all) {
     resource_facts& own = *all.mesh;
-    if (!own.candidacy) {
+    if (!own.candidacy || (own.backed == 0 && !may_vote_for(all, 0))) {
         return;
     }
     if (own.backed == 0) {

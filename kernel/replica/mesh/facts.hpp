@@ -38,6 +38,7 @@ struct office {
     std::array<std::uint64_t, 8> unserved{}; // the last generations that were made since
     std::uint64_t completed_writes = 0;
     std::uint64_t flushed_writes = 0; // of these
+    instant lease_end = 0;            // reads that began earlier may complete
     bool lacks_data = false;
     bool gives_up = false;         // resume-io, while it does
     bool may_tell_in_step = false; // a member may have marks that it does not need
@@ -145,6 +146,9 @@ struct resource_facts {
     std::uint64_t claim = 0;
     std::uint64_t backed = 0;
     peer* leader = nullptr; // whose claim that is, unless it is ours
+    // The read lease that this node last granted; see quorum_lease.hpp.
+    std::uint64_t granted_claim = 0;
+    instant granted_until = 0;
     std::optional<mesh::candidacy> candidacy;
     bool is_superseded = false;
     fence_facts fence;
@@ -155,6 +159,7 @@ struct resource_facts {
     // Of a Primary: its writes that have had no PEER_ACK.
     intrusive_list<app_request, in_stream> stream;
     std::uint64_t stream_position = 0;
+    intrusive_list<app_request, in_waiting> held_reads; // wait for the lease
 
     // Of a Secondary.
     object_pool<open_write> open_pool;

@@ -96,6 +96,7 @@ static void close(peer& to, connection why) {
         choose_leader(all);
     }
     to.keepalive.stop();
+    to.lease.link_lost();
     to.receiver.stop();
     to.handshake.stop();
     to.transfers.link_lost();

@@ -7,6 +7,7 @@
 #include "kernel/replica/mesh/leader.hpp"
 #include "kernel/replica/mesh/links.hpp"
 #include "kernel/replica/mesh/peer_fencing.hpp"
+#include "kernel/replica/mesh/quorum_lease.hpp"
 #include "kernel/replica/mesh/records.hpp"
 #include "kernel/replica/mesh/reports.hpp"
 #include "kernel/replica/mesh/resyncs.hpp"
@@ -22,7 +23,7 @@
 namespace lockstep::replica::mesh {
 
 resource_facts::resource_facts(machinery& all)
-    : alarm(all.clock, [this] { is_due = true; }),
+    : alarm(all.clock, [this] { is_due = true; }), granted_until(all.peer.lease.granted_until()),
       open_pool(2 * all.memory.application_requests_max, all.memory.filling) {}
 
 static outcome only_in_pairs(std::string_view option, std::string remedy) {
@@ -172,6 +173,7 @@ bool settle(machinery& all, bool is_first_round) {
         all.is_mixed() ? mixed::look(all) : look(all);
     }
     acknowledge_stream(all);
+    retry_held_reads(all);
     return looks || all.mesh->is_due;
 }
 

@@ -11,6 +11,7 @@
 #include "kernel/replica/mesh/links.hpp"
 #include "kernel/replica/mesh/mesh.hpp"
 #include "kernel/replica/mesh/peer_fencing.hpp"
+#include "kernel/replica/mesh/quorum_lease.hpp"
 #include "kernel/replica/mesh/records.hpp"
 #include "kernel/replica/mesh/standing.hpp"
 #include "kernel/replica/mesh/voters.hpp"
@@ -106,6 +107,7 @@ void propose_promotion(machinery& all) {
     made.ended = [&all](vote result) {
         if (result == vote::yes) {
             facts_of(all).lost_primary.reset();
+            mesh::wait_out_absent_nodes(all);
         }
         if (result != vote::retry && all.mesh->candidacy) {
             mesh::end_candidacy(all,
@@ -236,7 +238,7 @@ bool is_confirmed(const volume& target) {
     const bool awaits_round = ours.roster.witnesses != 0 && facts_of(*target.owner).owes_round;
     return ours.roster.in_step != 0 && ours.dropped == 0 && target.mesh.told_is_current &&
            target.mesh.mixed.unanswered == 0 && !awaits_round &&
-           !any_neighbour(target, lacks_generation);
+           !any_neighbour(target, lacks_generation) && mesh::may_vote_for(*target.owner, 0);
 }
 
 void lead(volume& target) {

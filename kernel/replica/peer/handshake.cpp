@@ -234,6 +234,7 @@ void handshake::response_received(const wire::auth_response& response) {
 // Who is one of a pair until now becomes a node of the mesh, and the two meet again.
 void handshake::meet_in_mesh() {
     phase_ = phase::idle;
+    peer_.lease.peer_met(peer_is_lockstep_, peer_lease_ms_);
     if (!all_.mesh) {
         all_.defer([this] {
             if (const outcome begun = mesh::begin(all_); !begun.ok) {

@@ -36,6 +36,19 @@ void read_lease::ask() {
         !peer_.all_volumes_met() || all_.fencing.superseded()) {
         return;
     }
+    renew_now();
+}
+
+void read_lease::renew() {
+    if (all_.now() >= ask_from_) {
+        renew_now();
+    }
+}
+
+void read_lease::renew_now() {
+    if (asked_.ping != 0 || !peer_.link.up) {
+        return;
+    }
     asked_.sent = all_.world.lease_time();
     asked_.event = all_.now();
     asked_.ping = peer_.keepalive.ask();
@@ -99,11 +112,15 @@ void read_lease::peer_asked() {
     peer_asked_ = all_.world.lease_time();
 }
 
+instant read_lease::granted_until() const {
+    return peer_asked_ + milliseconds(peer_length_ms_.value_or(length_ms_));
+}
+
 instant read_lease::left_to_peer() const {
     if (peer_.is_connected() || all_.fencing.policy() != options::fencing::resource_and_stonith) {
         return 0;
     }
-    const instant end = peer_asked_ + milliseconds(peer_length_ms_.value_or(length_ms_));
+    const instant end = granted_until();
     const instant now = all_.world.lease_time();
     return end > now ? end - now : 0;
 }

@@ -56,6 +56,15 @@ public:
     void settle();
     bool holds(const volume& target) const;
 
+    // --- for a mesh, which combines the leases of several peers (mesh/quorum_lease.hpp) ---
+
+    // Sends a PING unless one is under way, and only in the second half of the lease.
+    void renew();
+    void renew_now();
+    // By ports::lease_time(): the end of our lease, and of the one that we granted.
+    instant held_until() const { return until_; }
+    instant granted_until() const;
+
     // --- the peer's ---
     // A connection is made. The length is what the peer said, 0 if it is not Lockstep.
     void peer_met(bool is_lockstep, std::uint64_t length_ms);
