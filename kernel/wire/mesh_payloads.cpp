@@ -43,6 +43,18 @@ auto fields_of(resize_reply& of) {
     return std::tie(of.id, of.capacity_sectors, of.has_succeeded);
 }
 
+// The fields that version 2 appends.
+template <class X>
+auto added_fields_of(X& of) {
+    if constexpr (requires { of.voters; }) {
+        return std::tie(of.voters.current, of.voters.next);
+    } else if constexpr (requires { of.primary_path; }) {
+        return std::tie(of.primary_path);
+    } else {
+        return std::tie();
+    }
+}
+
 template <class Field>
 void put_field(byte_writer& to, const Field& field) {
     if constexpr (std::is_same_v<Field, bool>) {
@@ -74,8 +86,12 @@ bool take_field(byte_reader& from, Field& field) {
 }
 
 template <class X>
-void put_fields(byte_writer& to, X value) {
-    std::apply([&to](const auto&... each) { (put_field(to, each), ...); }, fields_of(value));
+void put_fields(byte_writer& to, X value, const protocol& rules) {
+    const auto put = [&to](const auto&... each) { (put_field(to, each), ...); };
+    std::apply(put, fields_of(value));
+    if (rules.mesh_version >= 2) {
+        std::apply(put, added_fields_of(value));
+    }
 }
 
 bool makes_sense(const node_report& said) {
@@ -114,7 +130,9 @@ result<X> take_fields(command code, const_byte_span payload, const protocol& rul
     X value;
     byte_reader from(payload);
     const auto take = [&from](auto&... each) { return (take_field(from, each) && ...); };
-    if (!std::apply(take, fields_of(value)) || !makes_sense(value)) {
+    if (!std::apply(take, fields_of(value)) ||
+        (rules.mesh_version >= 2 && !std::apply(take, added_fields_of(value))) ||
+        !makes_sense(value)) {
         return fail(fmt::format("{}: a field has a value that it can't have", name(code)));
     }
     return value;
@@ -126,8 +144,8 @@ std::size_t encoded_bytes(const node_report&, const protocol& rules) {
     return fixed_bytes(command::node_report, rules);
 }
 
-void encode(byte_writer& to, const node_report& value, const protocol&) {
-    put_fields(to, value);
+void encode(byte_writer& to, const node_report& value, const protocol& rules) {
+    put_fields(to, value, rules);
 }
 
 template <>
@@ -139,8 +157,8 @@ std::size_t encoded_bytes(const replica_report&, const protocol& rules) {
     return fixed_bytes(command::replica_report, rules);
 }
 
-void encode(byte_writer& to, const replica_report& value, const protocol&) {
-    put_fields(to, value);
+void encode(byte_writer& to, const replica_report& value, const protocol& rules) {
+    put_fields(to, value, rules);
 }
 
 template <>
@@ -152,8 +170,8 @@ std::size_t encoded_bytes(const roster&, const protocol& rules) {
     return fixed_bytes(command::roster, rules);
 }
 
-void encode(byte_writer& to, const roster& value, const protocol&) {
-    put_fields(to, value);
+void encode(byte_writer& to, const roster& value, const protocol& rules) {
+    put_fields(to, value, rules);
 }
 
 template <>
@@ -165,8 +183,8 @@ std::size_t encoded_bytes(const in_step_notice&, const protocol& rules) {
     return fixed_bytes(command::in_step_notice, rules);
 }
 
-void encode(byte_writer& to, const in_step_notice& value, const protocol&) {
-    put_fields(to, value);
+void encode(byte_writer& to, const in_step_notice& value, const protocol& rules) {
+    put_fields(to, value, rules);
 }
 
 template <>
@@ -178,8 +196,8 @@ std::size_t encoded_bytes(const resize_request&, const protocol& rules) {
     return fixed_bytes(command::resize_request, rules);
 }
 
-void encode(byte_writer& to, const resize_request& value, const protocol&) {
-    put_fields(to, value);
+void encode(byte_writer& to, const resize_request& value, const protocol& rules) {
+    put_fields(to, value, rules);
 }
 
 template <>
@@ -191,8 +209,8 @@ std::size_t encoded_bytes(const resize_reply&, const protocol& rules) {
     return fixed_bytes(command::resize_reply, rules);
 }
 
-void encode(byte_writer& to, const resize_reply& value, const protocol&) {
-    put_fields(to, value);
+void encode(byte_writer& to, const resize_reply& value, const protocol& rules) {
+    put_fields(to, value, rules);
 }
 
 template <>

@@ -9,6 +9,15 @@
 
 namespace lockstep::wire {
 
+// The nodes whose votes count in a generation, as masks. During a change the two sets differ, and a
+// Primary needs a quorum in both. Zero stands for all configured nodes. Version 2 added this.
+struct voter_sets {
+    std::uint32_t current = 0;
+    std::uint32_t next = 0;
+
+    bool operator==(const voter_sets&) const = default;
+};
+
 struct node_report {
     std::uint64_t claim = 0;  // random, of a Primary or a candidate; else 0
     std::uint64_t backed = 0; // the one claim that the sender stands behind
@@ -16,6 +25,8 @@ struct node_report {
     bool discards = false;        // --discard-my-data
     bool parts = false;           // the receiver is to close the connection
     bool leaves_outdated = false; // with that: its disks say so
+    // From version 2: the nodes on a path from the sender to a Primary, with both ends; or 0.
+    node_mask primary_path = 0;
 
     bool operator==(const node_report&) const = default;
 };
@@ -49,6 +60,7 @@ struct replica_report {
     bool is_witness = false; // has no disk by design, and knows the newest generation
     bool is_gone = false;    // the volume was removed
     pair_report to_you{};
+    voter_sets voters{};
 
     bool operator==(const replica_report&) const = default;
 };
@@ -61,6 +73,7 @@ struct roster {
     node_mask recipients = 0; // get each write
     node_mask in_step = 0;    // of these, have all data
     node_mask witnesses = 0;
+    voter_sets voters{};
 
     node_mask members() const { return recipients | witnesses; }
     bool operator==(const roster&) const = default;

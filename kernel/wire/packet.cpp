@@ -25,6 +25,7 @@ enum class tail : std::uint8_t {
     verify,       // algorithm name with NUL in version 88
     queue_limits, // 24 bytes with feature::write_same
     controller,   // 16 bytes from version 95 on
+    mesh_2,       // 8 bytes from mesh version 2 on
     identifiers,  // u64 each, up to 32 of records and 32 of history
     unused,       // never sent by 8.4, refused
 };
@@ -119,9 +120,9 @@ constexpr std::array rows{
     row{c::ov_result_id, "OV_RESULT_ID", place::meta, 32, tail::none, 122},
     row{c::rs_deallocated_id, "RS_DEALLOCATED_ID", place::data, 24, tail::none, 122},
     row{c::enable_replication, "ENABLE_REPLICATION", place::data, 4, tail::none, 100},
-    row{c::node_report, "NODE_REPORT", place::data, 20, tail::none, no_version},
-    row{c::replica_report, "REPLICA_REPORT", place::data, 605, tail::none, no_version},
-    row{c::roster, "ROSTER", place::data, 304, tail::none, no_version},
+    row{c::node_report, "NODE_REPORT", place::data, 20, tail::mesh_2, no_version},
+    row{c::replica_report, "REPLICA_REPORT", place::data, 605, tail::mesh_2, no_version},
+    row{c::roster, "ROSTER", place::data, 304, tail::mesh_2, no_version},
     row{c::in_step_notice, "IN_STEP_NOTICE", place::meta, 8, tail::none, no_version},
     row{c::resize_request, "RESIZE_REQUEST", place::data, 18, tail::none, no_version},
     row{c::resize_reply, "RESIZE_REPLY", place::data, 17, tail::none, no_version},
@@ -207,6 +208,10 @@ length_range tail_lengths(const row& r, const protocol& rules) {
         const std::uint32_t extra = rules.has_queue_limits() ? 24 : 0;
         return {extra, extra};
     }
+    case tail::mesh_2: {
+        const std::uint32_t extra = rules.mesh_version >= 2 ? 8 : 0;
+        return {extra, extra};
+    }
     case tail::controller: {
         const std::uint32_t extra = rules.has_resync_controller() ? 16 : 0;
         return {extra, extra};
@@ -216,7 +221,7 @@ length_range tail_lengths(const row& r, const protocol& rules) {
 }
 
 bool whole_payload_is_fixed(tail rest) {
-    return rest == tail::queue_limits || rest == tail::controller;
+    return rest == tail::queue_limits || rest == tail::controller || rest == tail::mesh_2;
 }
 
 // Reports take the place of all by which a pair agrees on states.

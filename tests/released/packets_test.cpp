@@ -48,10 +48,12 @@ void released_packets_are_read_and_written_alike(void**) {
 packet connect_with(const packet& features, unsigned expected_version) {
     mesh_story it(hosts(2), mesh_story::unstarted{});
     packet sent;
+    it.between(0, 1).faults.cuts_anywhere = false;
     it.between(0, 1).tamper = [&](unsigned from, channel, packet& bytes) {
-        if (bytes.size() == features.size() &&
+        if (bytes.size() >= features.size() &&
             std::equal(bytes.begin(), bytes.begin() + 8, features.begin())) {
-            const packet own = std::exchange(bytes, features);
+            packet own = features;
+            std::ranges::swap_ranges(own, bytes);                 // further packets may follow
             std::copy_n(own.begin() + 20, 8, bytes.begin() + 20); // the node ids
             sent = from == 1 ? own : sent;
         }

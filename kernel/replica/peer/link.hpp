@@ -88,7 +88,7 @@ public:
 
 private:
     // The longest packet that is sent as one value: REPLICA_REPORT.
-    static constexpr std::size_t packet_bytes_max = 624;
+    static constexpr std::size_t packet_bytes_max = 632;
 
     void send_encoded(channel which, const_byte_span bytes);
     buffer_ref copy_of(const_byte_span bytes);

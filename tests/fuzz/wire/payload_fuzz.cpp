@@ -39,6 +39,7 @@ void check_of_mesh(wire::command code, const_byte_span payload) {
     wire::protocol rules;
     rules.version = 101;
     rules.is_mesh = true;
+    rules.mesh_version = 1 + payload.size() / 8 % wire::mesh_version_max;
     check<X>(code, payload, rules);
     std::vector<std::byte> fitted(wire::encoded_bytes(X{}, rules));
     byte_writer to(fitted);
