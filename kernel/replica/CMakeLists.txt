@@ -32,6 +32,7 @@ lockstep_room(kernel/replica
           mixed/transactions.cpp mesh/resize.cpp peer/early_requests.cpp peer/generation_probe.cpp
           mixed/busy_source.cpp suspension.cpp
           mesh/quorum_lease.cpp
+          mesh/primary_path.cpp
   DEPENDS kernel/base kernel/options kernel/format kernel/wire kernel/state
   LIBRARIES fmt::fmt
   PRIVATE OpenSSL::Crypto)

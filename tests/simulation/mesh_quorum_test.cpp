@@ -201,6 +201,29 @@ void a_forced_disconnect_does_not_outdate_the_majority(void**) {
     assert_true(it.write(1) == fate::done);
 }
 
+void a_chain_of_hosts_has_one_primary(void**) {
+    for (const unsigned length : {4U, 6U}) {
+        mesh_story it(with(length, node_count::off));
+        it.demote(0);
+        for (unsigned id = 0; id < length; ++id) {
+            for (unsigned other = id + 2; other < length; ++other) {
+                assert_done(it.disconnect(id, other));
+            }
+        }
+        assert_done(it.promote(0));
+        assert_true(it.write(0) == fate::done);
+        for (unsigned id = 2; id < length; ++id) {
+            assert_int_not_equal(it.disk_of(id), state::disk::up_to_date);
+            assert_true(says(it.promote(id), "Multiple primaries"));
+        }
+        it.demote(0);
+        it.calm_down();
+        assert_done(it.promote(length - 1));
+        it.submit(length - 1, 0, mesh_world::operation::read, 0, 8);
+        assert_true(it.write(length - 1, 1) == fate::done);
+    }
+}
+
 } // namespace
 
 int main() {
@@ -217,6 +240,7 @@ int main() {
         in_both_languages(who_has_left_stays_outdated_whatever_an_old_report_says),
         in_both_languages(a_disk_that_fails_to_store_that_it_is_outdated_is_missed),
         in_both_languages(a_forced_disconnect_does_not_outdate_the_majority),
+        cmocka_unit_test(a_chain_of_hosts_has_one_primary),
     };
     return cmocka_run_group_tests_name("simulation_mesh_quorum", tests, nullptr, nullptr);
 }

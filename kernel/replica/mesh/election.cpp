@@ -3,6 +3,7 @@
 #include "kernel/replica/mesh/follower.hpp"
 #include "kernel/replica/mesh/mesh.hpp"
 #include "kernel/replica/mesh/peer_fencing.hpp"
+#include "kernel/replica/mesh/primary_path.hpp"
 #include "kernel/replica/mesh/quorum_lease.hpp"
 #include "kernel/replica/mesh/standing.hpp"
 #include "kernel/replica/mesh/terms.hpp"
@@ -98,6 +99,9 @@ void promote(machinery& all, bool force, on_outcome done) {
 }
 
 static verdict judge_backing(const machinery& all) {
+    if (has_distant_primary(all)) {
+        return verdict::two_primaries;
+    }
     verdict found = all.mesh->claim != 0 ? verdict::success : verdict::two_primaries;
     for (const peer* each : all.peers) {
         if (each->is_connected() && !backs_same(*each)) {

@@ -4,6 +4,7 @@
 #include "kernel/replica/mesh/leader.hpp"
 #include "kernel/replica/mesh/links.hpp"
 #include "kernel/replica/mesh/mesh.hpp"
+#include "kernel/replica/mesh/primary_path.hpp"
 #include "kernel/replica/mesh/records.hpp"
 #include "kernel/replica/mesh/resyncs.hpp"
 #include "kernel/replica/mesh/standing.hpp"
@@ -95,6 +96,7 @@ void send_reports(peer& to) {
     const machinery& all = to.all;
     wire::node_report said{all.mesh->claim, all.mesh->backed, is_primary(all),
                            to.handshake.discard_my_data()};
+    said.primary_path = path_to_primary(all);
     const auto tell = [&to, &said] {
         if (std::exchange(to.mesh.told, said) != said) {
             to.link.send(channel::data, wire::whole_resource, command::node_report, said);

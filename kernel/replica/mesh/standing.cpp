@@ -7,6 +7,7 @@
 #include "kernel/replica/mesh/links.hpp"
 #include "kernel/replica/mesh/mesh.hpp"
 #include "kernel/replica/mesh/open_writes.hpp"
+#include "kernel/replica/mesh/primary_path.hpp"
 #include "kernel/replica/mesh/records.hpp"
 #include "kernel/replica/mesh/resyncs.hpp"
 #include "kernel/replica/mesh/split_brain.hpp"
@@ -78,7 +79,7 @@ disk worth_of(const volume& target) {
     const bool is_out = is_left_out(target);
     bool is_behind = false;
     bool is_vouched_for = target.state.disk != disk::outdated || sees_all_disks_at_rest(target);
-    bool may_lack_some = is_out;
+    bool may_lack_some = is_out || has_distant_primary(*target.owner);
     each_neighbour(target, [&](const peer_volume& there, const report& said) {
         // Our own roster may be on its way.
         if (said.roster != 0 && backs_same(there.peer) && !is_out) {
