@@ -57,8 +57,10 @@ void minimum_redundancy_counts_only_disks_that_are_up_to_date(void**) {
     }
 }
 
-void a_tie_breaker_keeps_a_quorum_and_gives_none_back(void**) {
-    mesh_story it(with(2, node_count::majority, 1));
+void beside_drbd_9_a_tie_breaker_cannot_restore_quorum(void**) {
+    mesh_settings given = with(2, node_count::majority, 1);
+    given.is_mixed = true;
+    mesh_story it(given);
     it.kill(1);
     assert_true(it.write(0) == fate::done);
     it.kill(2);
@@ -224,13 +226,41 @@ void a_chain_of_hosts_has_one_primary(void**) {
     }
 }
 
+void the_only_current_disk_needs_no_tie_breaker(void**) {
+    mesh_story it(with(2, node_count::majority, 1));
+    it.kill(1);
+    it.kill(2);
+    assert_true(it.write(0) == fate::done);
+    it.kill(0);
+    it.adjust(0);
+    assert_done(it.promote(0));
+    assert_true(it.write(0) == fate::done);
+    it.cut_off(0, true);
+    it.adjust_all();
+    assert_false(it.promote(1).ok);
+    it.cut_off(0, false);
+    it.all_equal();
+    it.cut_off(0, true);
+    assert_true(it.write(0) == fate::failed);
+}
+
+void a_tie_breaker_that_kept_running_restores_quorum(void**) {
+    mesh_story it(with(2, node_count::majority, 1));
+    it.cut_off(0, true);
+    it.kill(1);
+    assert_true(it.write(0) == fate::failed);
+    it.cut_off(0, false);
+    it.calm_down();
+    assert_true(it.write(0) == fate::done);
+}
+
 } // namespace
 
 int main() {
     const CMUnitTest tests[] = {
         in_both_languages(quorum_is_a_majority_all_a_number_or_off),
         in_both_languages(minimum_redundancy_counts_only_disks_that_are_up_to_date),
-        in_both_languages(a_tie_breaker_keeps_a_quorum_and_gives_none_back),
+        cmocka_unit_test(beside_drbd_9_a_tie_breaker_cannot_restore_quorum),
         in_both_languages(a_tie_breaker_remembers_which_disk_is_behind),
         in_both_languages(an_outdated_primary_stands_alone_until_it_is_demoted),
         in_both_languages(force_secondary_demotes_an_outdated_primary),
@@ -241,6 +271,8 @@ int main() {
         in_both_languages(a_disk_that_fails_to_store_that_it_is_outdated_is_missed),
         in_both_languages(a_forced_disconnect_does_not_outdate_the_majority),
         cmocka_unit_test(a_chain_of_hosts_has_one_primary),
+        cmocka_unit_test(the_only_current_disk_needs_no_tie_breaker),
+        cmocka_unit_test(a_tie_breaker_that_kept_running_restores_quorum),
     };
     return cmocka_run_group_tests_name("simulation_mesh_quorum", tests, nullptr, nullptr);
 }

@@ -286,8 +286,7 @@ service service_of(const volume& target) {
 } // namespace
 
 bool members_have_quorum(const volume& target) {
-    return state::has_quorum(votes_of(target), target.owner->resource_options.quorum,
-                             target.mesh.has_quorum);
+    return is_quorum(target, votes_of(target));
 }
 
 bool is_confirmed(const volume& target) {
@@ -348,6 +347,7 @@ void decide_service(machinery& all) {
             ours.served = ours.roster.lineage[0];
             ours.unserved = {};
             clear_marks_in_step(*each);
+            note_sole_copy(*each);
         }
         common.suspended_no_data |=
             ((ours.lacks_data && ours.served != 0) || all.mesh->is_superseded) &&

@@ -29,6 +29,22 @@ state::votes count_votes(const volume& target, node_mask here, node_mask up_to_d
             count(clients & ~here)};
 }
 
+// A Lockstep tie-breaker votes only while it knows the newest generation. Beside DRBD 9 it may not
+// know that, so there it only keeps a quorum that exists.
+bool is_quorum(const volume& target, const state::votes& counted) {
+    return state::has_quorum(counted, target.owner->resource_options.quorum,
+                             target.mesh.has_quorum || !target.owner->is_mixed());
+}
+
+void note_sole_copy(volume& target) {
+    machinery& all = *target.owner;
+    if (all.resource_options.quorum == options::node_count::majority && !all.is_mixed() &&
+        target.mesh.office.roster.recipients == own_bit(target)) {
+        const node_mask others = nodes_with_bitmaps(target);
+        all.mesh->is_due |= std::exchange(target.mesh.left_outdated, others) != others;
+    }
+}
+
 static state::votes count_neighbours(const volume& target) {
     const bool has_vote = (target.has_disk() || target.mesh.is_witness) &&
                           !is_newer_than_office(target, target.mesh.told);
@@ -88,7 +104,7 @@ void judge_quorum(volume& target) {
         own.is_witness = true;
         look_again(all);
     }
-    const bool has_votes = state::has_quorum(counted, wanted.quorum, own.has_quorum);
+    const bool has_votes = is_quorum(target, counted);
     if (is_primary(all)) {
         yield_to_newer_data(target, has_votes && state::is_exclusive(counted, wanted.quorum) &&
                                         !own.office.lacks_data);

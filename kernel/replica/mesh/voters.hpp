@@ -7,6 +7,10 @@
 namespace lockstep::replica::mesh {
 
 state::votes count_votes(const volume& target, node_mask here, node_mask up_to_date);
+bool is_quorum(const volume& target, const state::votes& counted);
+// Called while a Primary serves. If a quorum has stored a generation that only its own disk holds,
+// no other disk can be promoted, so it needs no votes until one of them resyncs.
+void note_sole_copy(volume& target);
 // By who is connected, as the status shows it.
 void judge_quorum(volume& target);
 
