@@ -117,12 +117,12 @@ std::string fields(const format::superblock& block, std::uint64_t bitmap_bytes) 
                        block.al_stripe_size_blocks, bitmap_bytes);
 }
 
-// A dump by drbd-utils lacks these. All but the block size decide the direction of a resync.
+// A dump by drbd-utils lacks these. They decide resyncs, quorum and the block size.
 std::string own_fields(const format::superblock_v09& block, bool is_v09) {
     const auto line = [](std::string_view name, std::uint64_t value) {
         return value != 0 ? fmt::format("{}{} 0x{:016X};\n", own_field_prefix, name, value) : "";
     };
-    return (is_v09 ? line("position", block.position)
+    return (is_v09 ? line("position", block.position) + line("voters", block.voters)
                    : line("v08-flags", block.flags & ~format::md_flag::al_clean)) +
            line("unbroken-sync", block.unbroken_sync) + line("device-block", block.device_block);
 }

@@ -171,6 +171,7 @@ void take_over(format::superblock_v09& block, const dump_head& head) {
     block.peers = head.peers;
     block.past = head.past;
     block.position = head.position;
+    block.voters = head.voters;
     block.unbroken_sync = head.unbroken_sync;
     block.device_block = head.device_block;
 }

@@ -273,6 +273,8 @@ private:
         for (; !failure_ && last_ == token::word; advance()) {
             if (lexer_.text() == "position") {
                 head.position = expect_hex64();
+            } else if (lexer_.text() == "voters") {
+                head.voters = expect_hex64();
             } else if (lexer_.text() == "unbroken-sync") {
                 head.unbroken_sync = expect_hex64();
             } else if (lexer_.text() == "device-block") {

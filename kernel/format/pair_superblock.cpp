@@ -145,6 +145,7 @@ static void put_node(superblock_v09& stored, const superblock& value) {
 void put_pair(superblock_v09& stored, const superblock& value, bool with_fencing) {
     put_node(stored, value);
     stored.position = 0;
+    stored.voters = 0;
     put_past(stored, value.uuids.history);
     const std::uint32_t peer = record_of_peer(stored);
     const bool has_number = stored.peers.at(peer).bitmap_index >= 0;

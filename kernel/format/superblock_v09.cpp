@@ -13,7 +13,8 @@ void encode(const superblock_v09& value, byte_span block) {
     out.put(value.la_size_sectors);
     out.put(value.uuids.current);
     out.put(value.members);
-    out.put_zeros(16);
+    out.put_zeros(8);
+    out.put(value.voters);
     out.put(value.position);
     out.put(value.device_uuid);
     out.put(value.flags);
@@ -53,7 +54,8 @@ superblock_v09 decode_superblock_v09(const_byte_span block) {
     value.la_size_sectors = in.take<std::uint64_t>();
     value.uuids.current = in.take<std::uint64_t>();
     value.members = in.take<std::uint64_t>();
-    in.take_bytes(16);
+    in.take_bytes(8);
+    value.voters = in.take<std::uint64_t>();
     value.position = in.take<std::uint64_t>();
     value.device_uuid = in.take<std::uint64_t>();
     value.flags = in.take<std::uint32_t>();

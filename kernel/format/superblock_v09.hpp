@@ -4,7 +4,8 @@
 //    0  la_size_sectors u64    60  magic            u32     92  node_id             s32
 //    8  current         u64    64  md_size_sectors  u32     96  al_stripes          u32
 //   16  members         u64    68  al_offset        s32    100  al_stripe_size      u32
-//   24  2 x zero        u64    72  al_nr_extents    u32    104  2 x zero            u32
+//   24  zero            u64    72  al_nr_extents    u32    104  2 x zero            u32
+//   32  voters          u64
 //   40  position        u64
 //   48  device_uuid     u64    76  bm_offset        s32    112  32 records of 32 bytes
 //   56  flags           u32    80  bytes_per_bit    u32   1136  history        32 x u64
@@ -16,7 +17,7 @@
 //
 // All this is more than one sector of 512 bytes: a write that tears is noticed by nobody.
 // Source: drbd 9.3.3 (struct meta_data_on_disk_9), drbd-utils 9.22 drbdmeta. There
-// position and the last two fields are padding: written as zero, and never read.
+// voters, position and the last two fields are padding: written as zero, and never read.
 #pragma once
 
 #include "kernel/format/superblock.hpp"
@@ -54,6 +55,7 @@ struct peer_record {
 struct superblock_v09 : superblock {
     std::uint64_t members = 0;  // mask of the nodes that were in the cluster last
     std::uint64_t position = 0; // ours, in a mesh: see kernel/state/lineage.hpp
+    std::uint64_t voters = 0;   // ours, in a mesh: see doc/mesh-formats.md
     std::uint32_t bitmaps = 1;  // 1..31: peers that may have a disk
     std::int32_t node_id = -1;  // of this node; -1 until the first attach
     std::array<peer_record, peers_max + 1> peers = {}; // by node id; this node has one, too

@@ -33,6 +33,7 @@ lockstep_room(kernel/replica
           mixed/busy_source.cpp suspension.cpp
           mesh/quorum_lease.cpp
           mesh/primary_path.cpp
+          mesh/membership.cpp
   DEPENDS kernel/base kernel/options kernel/format kernel/wire kernel/state
   LIBRARIES fmt::fmt
   PRIVATE OpenSSL::Crypto)

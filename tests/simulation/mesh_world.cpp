@@ -113,7 +113,7 @@ void mesh_world::adjust(unsigned id, unsigned hosts) {
         own.start();
     }
     for (unsigned other = 0; other < hosts; ++other) {
-        if (other == id || engine(id).find_peer(other)) {
+        if (other == id || unconfigured.contains(other) || engine(id).find_peer(other)) {
             continue;
         }
         if (const outcome added = own.add_peer(other, between(id, other)); !added.ok) {
@@ -142,7 +142,7 @@ void mesh_world::adjust(unsigned id, unsigned hosts) {
         }
     }
     for (unsigned other = 0; other < hosts; ++other) {
-        if (other != id) {
+        if (other != id && !unconfigured.contains(other)) {
             connect(id, other);
         }
     }

@@ -46,6 +46,7 @@ public:
     std::uint64_t errors = 0;
     std::uint64_t changes = 0;                   // of any state
     std::function<void(unsigned id)> on_written; // a write is acknowledged
+    std::set<unsigned> unconfigured;             // nodes that adjust() leaves out
 
     unsigned size() const { return settings.disks + settings.clients; }
     network& between(unsigned one, unsigned other) {

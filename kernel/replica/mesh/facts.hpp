@@ -34,7 +34,8 @@ struct office {
     node_mask spared = 0;  // have left as Outdated, and so were not fenced
     instant asked_at = 0;  // when it was last sent to somebody
     unsigned generations_owed = 0;
-    std::uint64_t served = 0;                // the last generation under which requests ran
+    std::uint64_t committed = 0; // its last generation that no other Primary can replace
+    std::uint64_t served = 0;    // the last generation under which requests ran
     std::array<std::uint64_t, 8> unserved{}; // the last generations that were made since
     std::uint64_t completed_writes = 0;
     std::uint64_t flushed_writes = 0; // of these
@@ -49,6 +50,7 @@ struct volume_facts {
     // Of the disk; a client has the newest lineage that it has heard of.
     state::lineage lineage = state::blank_lineage;
     std::array<std::uint64_t, wire::nodes_max> bases{};
+    wire::voter_sets voters;
     std::uint64_t position = 0;
     wire::roster roster; // of which this node is a member
     std::uint64_t own_roster_seen = 0;

@@ -42,6 +42,7 @@ void take_roster(volume& target, const wire::roster& offered) {
     }
     target.mesh.roster = offered;
     target.mesh.lineage = offered.lineage;
+    target.mesh.voters = offered.voters;
     target.mesh.position = offered.position;
     doubt_recipients(target);
 

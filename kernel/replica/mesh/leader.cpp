@@ -4,6 +4,7 @@
 
 #include "kernel/replica/mesh/follower.hpp"
 #include "kernel/replica/mesh/links.hpp"
+#include "kernel/replica/mesh/membership.hpp"
 #include "kernel/replica/mesh/mesh.hpp"
 #include "kernel/replica/mesh/peer_fencing.hpp"
 #include "kernel/replica/mesh/reports.hpp"
@@ -143,6 +144,7 @@ void find_data(volume& target, wire::roster& next) {
 
         next.lineage = best->lineage;
         next.position = best->position;
+        next.voters = best->voters;
         invite(target, next);
     }
 }
@@ -178,6 +180,7 @@ void make_generation(volume& target, wire::roster& next) {
             next.lineage = state::continued(next.lineage, abandoned);
         }
     }
+    next.voters = next_voters(target);
     next.lineage = state::continued(next.lineage, made);
     *std::shift_left(ours.unserved.begin(), ours.unserved.end(), 1) = next.lineage[0];
     next.position = std::max(next.position, state::position_origin);
@@ -201,9 +204,14 @@ wire::roster next_roster(volume& target) {
     }
     if (!members_have_quorum(target)) {
         ours.generations_owed = generations_of_new_office;
-    } else if (next == ours.roster && ours.generations_owed > 0 && is_confirmed(target) &&
-               may_make_generation(target)) {
-        make_generation(target, next);
+    } else if (next == ours.roster && is_confirmed(target)) {
+        if (ours.generations_owed == 0) {
+            ours.committed = next.lineage[0];
+            ours.generations_owed = next_voters(target) != next.voters ? 1 : 0;
+        }
+        if (ours.generations_owed > 0 && may_make_generation(target)) {
+            make_generation(target, next);
+        }
     }
     return next;
 }
@@ -274,10 +282,9 @@ service service_of(const volume& target) {
     if (ours.lacks_data || all.mesh->is_superseded) {
         return ours.gives_up ? service::fails : by(wanted.on_no_data_accessible);
     }
-    const bool is_redundant =
-        wanted.quorum == options::node_count::off ||
-        state::has_redundancy(votes_of(target), wanted.quorum_minimum_redundancy);
-    const bool is_ready = is_confirmed(target) && ours.generations_owed == 0 && is_redundant &&
+    const bool has_copies = wanted.quorum == options::node_count::off ||
+                            is_redundant(target, ours.roster.members(), ours.roster.in_step);
+    const bool is_ready = is_confirmed(target) && ours.generations_owed == 0 && has_copies &&
                           members_have_quorum(target) && !awaits_fencing(target);
     return is_ready && !(gives_up && all.common.suspended()) ? service::runs
                                                              : by(options::on_no_data::suspend_io);

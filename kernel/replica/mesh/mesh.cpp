@@ -6,6 +6,7 @@
 #include "kernel/replica/mesh/follower.hpp"
 #include "kernel/replica/mesh/leader.hpp"
 #include "kernel/replica/mesh/links.hpp"
+#include "kernel/replica/mesh/membership.hpp"
 #include "kernel/replica/mesh/peer_fencing.hpp"
 #include "kernel/replica/mesh/quorum_lease.hpp"
 #include "kernel/replica/mesh/records.hpp"
@@ -141,6 +142,7 @@ static void look(machinery& all) {
         follow_size(*each);
         drive_resyncs(*each);
         drive_verifies(*each);
+        admit_without_primary(*each);
         update_records(*each);
         update_own_report(*each);
         lead(*each);
@@ -184,6 +186,7 @@ static void note_disk_lost(volume& target) {
     end_runs(target);
     target.mesh.lineage = state::blank_lineage;
     target.mesh.bases = {};
+    target.mesh.voters = {};
     target.mesh.left_outdated = 0;
     target.mesh.was_in_step = false;
 }

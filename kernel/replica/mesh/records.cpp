@@ -49,6 +49,9 @@ result<> assign_bitmap(peer_volume& there) {
         }
         record.bitmap_index = index;
         record.flags = peer_flag::node_exists | peer_flag::full_sync;
+        // A new host has no data from which an Outdated disk could catch up.
+        volume_facts& own = there.own.mesh;
+        own.left_outdated |= own.left_outdated != 0 && own.voters.current != 0 ? bit_of(there) : 0;
         there.own.disk->mark_superblock();
     }
     return there.own.disk->keep_bitmap(there.peer.id,
@@ -108,6 +111,8 @@ void load_records(volume& target) {
     volume_facts& own = target.mesh;
     own.lineage = state::stored_lineage(target.disk->super.uuids.current, stored.past);
     own.left_outdated = 0;
+    own.voters = {static_cast<std::uint32_t>(stored.voters >> 32U),
+                  static_cast<std::uint32_t>(stored.voters)};
     own.is_client = own.is_witness = false;
     own.capacity_sectors = target.disk->layout.data_sectors_max;
     for (std::uint32_t id = 0; id < wire::nodes_max; ++id) {
@@ -251,7 +256,9 @@ void update_records(volume& target) {
     format::superblock_v09 stored = records_of(target);
     std::copy(own.lineage.begin() + 1, own.lineage.end(), stored.past.begin());
     stored.position = is_in_motion ? position_while_written(target) : own.position;
+    stored.voters = std::uint64_t{own.voters.current} << 32U | own.voters.next;
     if (const auto& beside = target.owner->mesh->mixed) {
+        stored.voters = 0;
         stored.position = beside->is_dispensable ? state::position_unset : state::position_mixed;
     }
     if (records_of(target).position == state::position_trailing &&

@@ -23,6 +23,7 @@ static report own_report(const volume& target) {
     said.is_witness = own.is_witness;
     if (target.has_disk() || own.is_client) {
         said.lineage = own.lineage;
+        said.voters = own.voters;
     }
     if (!target.has_disk()) {
         return said;

@@ -120,6 +120,7 @@ void note_newest(volume& target) {
             });
         if ((found == kinship::newer && has_disk(said)) || is_orphaned) {
             target.mesh.lineage = said.lineage;
+            target.mesh.voters = said.voters;
         }
     });
 }
@@ -164,6 +165,7 @@ void declare_good(volume& target) {
     target.mesh.lineage =
         state::continued(target.mesh.lineage, target.owner->world.random_number());
     target.mesh.position = state::position_origin;
+    target.mesh.voters = {};
     set_disk(target, disk::up_to_date);
     look_again(*target.owner);
 }
@@ -171,6 +173,7 @@ void declare_good(volume& target) {
 void adopt_lineage(volume& target, const report& from) {
     target.mesh.lineage = from.lineage;
     target.mesh.bases = from.bases;
+    target.mesh.voters = from.voters;
     look_again(*target.owner);
 }
 

@@ -5,19 +5,19 @@
 #include "kernel/replica/mesh/election.hpp"
 #include "kernel/replica/mesh/leader.hpp"
 #include "kernel/replica/mesh/links.hpp"
+#include "kernel/replica/mesh/membership.hpp"
 #include "kernel/replica/mesh/records.hpp"
 #include "kernel/replica/mesh/terms.hpp"
 
 namespace lockstep::replica::mesh {
 
-state::votes count_votes(const volume& target, node_mask here, node_mask up_to_date) {
-    node_mask clients = target.mesh.is_client ? own_bit(target) : 0;
-    node_mask voters = own_bit(target) | (target.has_disk() ? nodes_with_bitmaps(target) : 0);
-    for (const peer_volume* each : target.at) {
-        clients |= each->peer.is_configured && each->mesh.is_client ? bit_of(*each) : 0;
-        voters |= target.has_disk() ? 0 : bit_of(*each);
-    }
-    voters &= ~clients;
+// An empty set, or one whose disks were all removed, stands for all configured nodes.
+static state::votes count_among(const volume& target, node_mask set, node_mask here,
+                                node_mask up_to_date) {
+    const configured_nodes configured = configured_for(target);
+    set = (set & configured.disks) != 0 ? set : configured.all();
+    const node_mask clients = configured.tie_breakers & set;
+    node_mask voters = configured.disks & set;
     const node_mask outdated = voters & target.mesh.left_outdated;
     voters &= ~outdated;
     const auto count = [](node_mask nodes) { return static_cast<unsigned>(std::popcount(nodes)); };
@@ -27,6 +27,30 @@ state::votes count_votes(const volume& target, node_mask here, node_mask up_to_d
             count(voters & ~here),
             count(clients & here),
             count(clients & ~here)};
+}
+
+state::votes count_votes(const volume& target, node_mask here, node_mask up_to_date) {
+    const wire::voter_sets sets = voters_in_force(target);
+    const state::votes current = count_among(target, sets.current, here, up_to_date);
+    return sets.next != sets.current && is_quorum(target, current)
+               ? count_among(target, sets.next, here, up_to_date)
+               : current;
+}
+
+static bool is_majority_of_disks(const volume& target, node_mask here) {
+    const wire::voter_sets sets = voters_in_force(target);
+    return std::ranges::all_of(std::array{sets.current, sets.next}, [&](node_mask set) {
+        const state::votes counted = count_among(target, set, here, 0);
+        return counted.here() > counted.unknown;
+    });
+}
+
+// A disk in sync adds redundancy before it has a vote.
+bool is_redundant(const volume& target, node_mask here, node_mask up_to_date) {
+    const node_mask voters = voters_in_force(target).next;
+    return state::has_redundancy(
+        count_among(target, voters != 0 ? voters | up_to_date : 0, here, up_to_date),
+        target.owner->resource_options.quorum_minimum_redundancy);
 }
 
 // A Lockstep tie-breaker votes only while it knows the newest generation. Beside DRBD 9 it may not
@@ -45,7 +69,8 @@ void note_sole_copy(volume& target) {
     }
 }
 
-static state::votes count_neighbours(const volume& target) {
+// The nodes that could vote for this one, and those of them that are UpToDate.
+static std::pair<node_mask, node_mask> reachable_nodes(const volume& target) {
     const bool has_vote = (target.has_disk() || target.mesh.is_witness) &&
                           !is_newer_than_office(target, target.mesh.told);
     node_mask here = has_vote ? own_bit(target) : 0;
@@ -58,7 +83,7 @@ static state::votes count_neighbours(const volume& target) {
             up_to_date |= disk_of(said) == disk::up_to_date ? bit_of(there) : 0;
         }
     });
-    return count_votes(target, here, up_to_date);
+    return {here, up_to_date};
 }
 
 bool may_have_caught_up(const volume& target) {
@@ -66,11 +91,15 @@ bool may_have_caught_up(const volume& target) {
     if (roster.in_step != 0) {
         node_mask following = follows(target) ? own_bit(target) : 0;
         each_neighbour(target, [&following](const peer_volume& there, const report& said) {
-            following |= said.roster != 0 || there.peer.all.is_mixed() ? bit_of(there) : 0;
+            // An invited sync target has not answered yet, and cannot be a source.
+            following |=
+                said.roster != 0 || disk_of(said) == disk::inconsistent || there.peer.all.is_mixed()
+                    ? bit_of(there)
+                    : 0;
         });
-        return count_votes(target, roster.members() & following, 0).unknown > 0;
+        return count_among(target, 0, roster.members() & following, 0).unknown > 0;
     }
-    return count_votes(target, own_bit(target), 0).unknown > 0 ||
+    return count_among(target, 0, own_bit(target), 0).unknown > 0 ||
            std::ranges::any_of(target.at, [](const peer_volume* each) {
                return each->peer.is_connected() && !each->mesh.is_client;
            });
@@ -98,9 +127,10 @@ void judge_quorum(volume& target) {
         own.left_outdated = 0;
         look_again(all);
     }
-    const state::votes counted = count_neighbours(target);
+    const auto [here, up_to_date] = reachable_nodes(target);
+    const state::votes counted = count_votes(target, here, up_to_date);
     // What it knew before its restart is on one of any majority of the disks.
-    if (own.is_client && !own.is_witness && counted.here() > counted.unknown) {
+    if (own.is_client && !own.is_witness && is_majority_of_disks(target, here)) {
         own.is_witness = true;
         look_again(all);
     }
@@ -111,8 +141,7 @@ void judge_quorum(volume& target) {
     }
     const bool has_quorum =
         wanted.quorum == options::node_count::off ||
-        (has_votes && state::has_redundancy(counted, wanted.quorum_minimum_redundancy) &&
-         !all.mesh->is_superseded);
+        (has_votes && is_redundant(target, here, up_to_date) && !all.mesh->is_superseded);
     if (std::exchange(own.has_quorum, has_quorum) == has_quorum) {
         return;
     }

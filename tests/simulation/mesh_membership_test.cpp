@@ -1,0 +1,121 @@
+// Planned changes of the hosts give the application no error, and no stale disk a majority.
+#include "mesh_story.hpp"
+
+namespace {
+
+using namespace lockstep;
+using namespace lockstep::simulation;
+
+// Three hosts run with node 0 as Primary. The others are not configured yet.
+struct three_hosts : mesh_story {
+    static mesh_settings failing_fast(unsigned disks, unsigned clients) {
+        mesh_settings given = hosts(disks, clients);
+        given.each.resource.on_no_quorum = options::on_no_data::io_error;
+        return given;
+    }
+
+    three_hosts(unsigned disks, unsigned clients, std::set<unsigned> later)
+        : mesh_story(failing_fast(disks, clients), unstarted{}) {
+        unconfigured = std::move(later);
+        for (unsigned id = 0; id < size(); ++id) {
+            if (!unconfigured.contains(id)) {
+                adjust(id);
+            }
+        }
+        calm_down();
+        assert_done(promote(0, true));
+        all_equal();
+        unconfigured.clear();
+    }
+
+    void adjust_under_load(std::initializer_list<unsigned> order) {
+        for (const unsigned id : order) {
+            adjust(id);
+            for (unsigned turn = 0; turn < 1000; ++turn) {
+                submit(0, 0, operation::write, 0, 8, true);
+                run_for(replica::milliseconds(3));
+            }
+            assert_true(write(0) == fate::done);
+            assert_int_equal(errors, 0);
+        }
+    }
+};
+
+void a_client_is_added_while_a_disk_is_down(void**) {
+    three_hosts it(2, 2, {3});
+    it.kill(1);
+    it.adjust_under_load({0, 3, 2});
+}
+
+void a_client_that_is_added_after_the_primary_died_is_promoted(void**) {
+    three_hosts it(2, 2, {3});
+    it.kill(0);
+    for (const unsigned id : {3U, 1U, 2U}) {
+        it.adjust(id);
+    }
+    it.calm_down();
+    assert_done(it.promote(3));
+    assert_true(it.write(3) == fate::done);
+}
+
+void a_dead_host_is_replaced_and_the_new_one_votes(void**) {
+    three_hosts it(4, 0, {3});
+    it.kill(2);
+    it.adjust_under_load({0, 1, 3});
+    for (const unsigned id : {0U, 1U, 3U}) {
+        assert_done(it.disconnect(id, 2));
+        it.peer(id, 2).remove();
+        assert_done(it.await([&](const auto& done) { it.engine(id).forget_peer(2, done); }));
+    }
+    it.all_equal();
+    it.kill(0);
+    assert_done(it.promote(3));
+    assert_true(it.write(3) == fate::done);
+}
+
+void a_disk_is_added_to_the_last_one(void**) {
+    three_hosts it(3, 1, {2});
+    it.kill(1);
+    it.kill(3);
+    it.adjust_under_load({0, 2});
+    it.all_equal();
+}
+
+void new_hosts_make_no_majority_with_a_stale_disk(void**) {
+    three_hosts it(5, 0, {3, 4});
+    it.kill(2);
+    assert_true(it.write(0) == fate::done);
+    it.kill(0);
+    it.kill(1);
+    for (const unsigned id : {2U, 3U, 4U}) {
+        it.adjust(id);
+    }
+    it.calm_down();
+    assert_true(says(it.promote(2), "No quorum"));
+    assert_true(says(it.promote(3), "No quorum"));
+}
+
+void hosts_get_their_votes_without_a_primary(void**) {
+    three_hosts it(5, 0, {3, 4});
+    it.demote(0);
+    it.adjust_all();
+    it.all_equal();
+    it.kill(0);
+    it.kill(1);
+    assert_done(it.promote(3));
+    assert_true(it.write(3) == fate::done);
+}
+
+} // namespace
+
+int main() {
+    const CMUnitTest tests[] = {
+        cmocka_unit_test(a_client_is_added_while_a_disk_is_down),
+        cmocka_unit_test(a_client_that_is_added_after_the_primary_died_is_promoted),
+        cmocka_unit_test(a_dead_host_is_replaced_and_the_new_one_votes),
+        cmocka_unit_test(a_disk_is_added_to_the_last_one),
+        cmocka_unit_test(new_hosts_make_no_majority_with_a_stale_disk),
+        cmocka_unit_test(hosts_get_their_votes_without_a_primary),
+    };
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
+}
