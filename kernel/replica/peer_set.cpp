@@ -127,7 +127,8 @@ outcome peer_handle::change_volume_options(volume_number number, const options::
         return no_such_volume();
     }
     const bool changes_kind = all.mesh && is_client != there->mesh.is_client;
-    if (changes_kind && there->connected() && there->state.peer_disk != state::disk::diskless) {
+    if (changes_kind && is_client && there->connected() &&
+        there->state.peer_disk != state::disk::diskless) {
         return refused(mesh::code_invalid, "the peer has a disk", "detach that first");
     }
     there->mesh.is_client = is_client;

@@ -106,6 +106,38 @@ void hosts_get_their_votes_without_a_primary(void**) {
     assert_true(it.write(3) == fate::done);
 }
 
+void a_resize_that_would_stop_the_primary_is_refused(void**) {
+    mesh_settings given = three_hosts::failing_fast(2, 1);
+    given.each.resource.quorum_minimum_redundancy = options::node_count{2};
+    mesh_story it(given);
+    for (const unsigned id : {0U, 1U}) {
+        it.nodes[id]->grow_device(0, 2048);
+    }
+    const auto resize = [&](const auto& done) {
+        it.engine(1).resize(0, it.nodes[1]->properties_now(0), {}, done);
+    };
+    assert_true(says(it.await(resize), "quorum-minimum-redundancy"));
+    assert_true(it.write(0) == fate::done);
+    it.demote(0);
+    it.calm_down();
+    assert_done(it.await(resize));
+}
+
+void a_diskless_primary_gets_a_disk_before_its_peers_are_adjusted(void**) {
+    mesh_story it(three_hosts::failing_fast(2, 1));
+    it.demote(0);
+    assert_done(it.promote(2));
+    assert_done(it.await([&](const auto& done) { it.nodes[2]->attach(0, done); }));
+    for (const unsigned id : {1U, 0U}) {
+        it.calm_down();
+        assert_true(it.write(2) == fate::done);
+        assert_done(it.peer(id, 2).change_volume_options(0, it.settings.each.disk, false));
+    }
+    it.settings.disks = 3;
+    it.settings.clients = 0;
+    it.all_equal();
+}
+
 } // namespace
 
 int main() {
@@ -116,6 +148,8 @@ int main() {
         cmocka_unit_test(a_disk_is_added_to_the_last_one),
         cmocka_unit_test(new_hosts_make_no_majority_with_a_stale_disk),
         cmocka_unit_test(hosts_get_their_votes_without_a_primary),
+        cmocka_unit_test(a_resize_that_would_stop_the_primary_is_refused),
+        cmocka_unit_test(a_diskless_primary_gets_a_disk_before_its_peers_are_adjusted),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -10,6 +10,7 @@
 #include "kernel/replica/mesh/sizes.hpp"
 #include "kernel/replica/mesh/standing.hpp"
 #include "kernel/replica/mesh/terms.hpp"
+#include "kernel/replica/mesh/voters.hpp"
 #include "kernel/replica/mixed/mixed.hpp"
 
 namespace lockstep::replica::mesh {
@@ -56,6 +57,12 @@ outcome may_resize(const volume& target) {
                        "wait for that");
     }
     return {};
+}
+
+bool would_stop_primary(const volume& target) {
+    const machinery& all = *target.owner;
+    return all.mesh->backed != 0 && all.resource_options.quorum != options::node_count::off &&
+           !is_redundant(target, connected_disks(target) | own_bit(target), own_bit(target));
 }
 
 outcome interrupted(std::string_view why) {
@@ -188,6 +195,12 @@ private:
             return refused(code_too_small,
                            fmt::format("the smallest disk has room for {} KiB", room / 2),
                            "enlarge the disks of all nodes first");
+        }
+        if (wanted_ != target.size_sectors && would_stop_primary(target)) {
+            return refused(code_busy,
+                           "a resize leaves one disk UpToDate until the others have resynced, so "
+                           "quorum-minimum-redundancy would stop the Primary's I/O",
+                           "set that option to off for the resize, or demote the Primary first");
         }
         target.options.size_sectors = arguments_.size_sectors;
         if (wanted_ == target.size_sectors) {

@@ -40,7 +40,8 @@ void refuse_if_unfit(peer_volume& there, const report& said) {
             "both nodes are Primary. Demote one: drbdadm secondary; then on both: drbdadm connect.",
             parting::refused);
     }
-    if (has_disk(said) && there.mesh.is_client) {
+    // A Primary may be adjusted before its peers. Its new disk then waits for their bitmaps.
+    if (has_disk(said) && there.mesh.is_client && !other.mesh.heard->is_primary) {
         part(other, client_has_disk, parting::refused);
     }
     if (!target.has_disk() || !has_disk(said) || other.mesh.stands_alone) {
