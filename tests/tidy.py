@@ -76,6 +76,7 @@ PARSERS_WITHIN = {
     "kernel/wire/handshake_payloads.hpp": "kernel/wire/payloads.hpp",
     "kernel/wire/header.hpp": "kernel/wire/stream.hpp",
     "kernel/wire/io_payloads.hpp": "kernel/wire/payloads.hpp",
+    "kernel/wire/integrity_payloads.hpp": "kernel/wire/payloads.hpp",
     "kernel/wire/mesh_payloads.hpp": "kernel/wire/payloads.hpp",
     "kernel/wire/numbered_payloads.hpp": "kernel/wire/payloads.hpp",
     "kernel/wire/payload.hpp": "kernel/wire/payloads.hpp",

@@ -122,9 +122,18 @@ std::string own_fields(const format::superblock_v09& block, bool is_v09) {
     const auto line = [](std::string_view name, std::uint64_t value) {
         return value != 0 ? fmt::format("{}{} 0x{:016X};\n", own_field_prefix, name, value) : "";
     };
+    std::string checkpoints;
+    for (std::uint64_t index = 0; index < block.checkpoints.size(); ++index) {
+        const format::checkpoint& each = block.checkpoints.at(index);
+        if (each != format::checkpoint{}) {
+            checkpoints += line("checkpoint-index", index) + line("checkpoint-own", each.own) +
+                           line("checkpoint-seen", each.seen);
+        }
+    }
     return (is_v09 ? line("position", block.position) + line("voters", block.voters)
                    : line("v08-flags", block.flags & ~format::md_flag::al_clean)) +
-           line("unbroken-sync", block.unbroken_sync) + line("device-block", block.device_block);
+           line("unbroken-sync", block.unbroken_sync) + line("device-block", block.device_block) +
+           checkpoints;
 }
 
 // Prints one of the bitmaps that share the area; returns how many bits are set in it.

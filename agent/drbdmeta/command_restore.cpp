@@ -172,6 +172,7 @@ void take_over(format::superblock_v09& block, const dump_head& head) {
     block.past = head.past;
     block.position = head.position;
     block.voters = head.voters;
+    block.checkpoints = head.checkpoints;
     block.unbroken_sync = head.unbroken_sync;
     block.device_block = head.device_block;
 }

@@ -270,11 +270,24 @@ private:
     }
 
     void read_own_fields(dump_head& head) {
+        format::checkpoint* checkpoint = head.checkpoints.data();
         for (; !failure_ && last_ == token::word; advance()) {
             if (lexer_.text() == "position") {
                 head.position = expect_hex64();
             } else if (lexer_.text() == "voters") {
                 head.voters = expect_hex64();
+            } else if (lexer_.text() == "checkpoint-index" && version_ == md_version::v09) {
+                const std::uint64_t index = expect_hex64();
+                if (index >= head.checkpoints.size()) {
+                    refuse(fmt::format("Invalid checkpoint-index in line {}: it must be below {}\n",
+                                       lexer_.line(), head.checkpoints.size()));
+                    return;
+                }
+                checkpoint = &head.checkpoints.at(index);
+            } else if (lexer_.text() == "checkpoint-own") {
+                checkpoint->own = expect_hex64();
+            } else if (lexer_.text() == "checkpoint-seen") {
+                checkpoint->seen = expect_hex64();
             } else if (lexer_.text() == "unbroken-sync") {
                 head.unbroken_sync = expect_hex64();
             } else if (lexer_.text() == "device-block") {

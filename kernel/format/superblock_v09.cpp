@@ -44,6 +44,7 @@ void encode(const superblock_v09& value, byte_span block) {
     out.put_zeros(unbroken_sync_at - superblock_v09_used_bytes);
     out.put(value.unbroken_sync);
     out.put(value.device_block);
+    encode_checkpoints(value.checkpoints, true, block);
     LOCKSTEP_CHECK(decode_superblock_v09(block) == value);
 }
 
@@ -85,6 +86,10 @@ superblock_v09 decode_superblock_v09(const_byte_span block) {
     if (block.size() >= block_bytes) {
         value.unbroken_sync = load_big<std::uint64_t>(block.data() + unbroken_sync_at);
         value.device_block = load_big<std::uint64_t>(block.data() + device_block_at);
+        byte_reader table(block.subspan(v09_checkpoints_at));
+        for (checkpoint& each : value.checkpoints) {
+            each = {table.take<std::uint64_t>(), table.take<std::uint64_t>()};
+        }
     }
     return value;
 }

@@ -34,6 +34,7 @@ lockstep_room(kernel/replica
           mesh/quorum_lease.cpp
           mesh/primary_path.cpp
           mesh/membership.cpp
+          checkpoints.cpp
   DEPENDS kernel/base kernel/options kernel/format kernel/wire kernel/state
   LIBRARIES fmt::fmt
   PRIVATE OpenSSL::Crypto)

@@ -228,6 +228,11 @@ void resource::suspend_io(on_outcome done) {
     all.settle();
 }
 
+void resource::checkpoint(std::function<void()> done) {
+    machinery_->checkpoints.advance_now(std::move(done));
+    machinery_->settle();
+}
+
 void resource::resume_io(on_outcome done) {
     machinery& all = *machinery_;
     // In the middle of a handshake the peer compares the generations that it has just been told:
@@ -261,6 +266,7 @@ void resource::new_current_uuid(volume_number number, bool clear_bitmap, on_outc
                                                        target.state.role, skip));
         target.effective_generation = own.super.uuids.current;
         if (clear_bitmap) {
+            own.super.checkpoints = {}; // this disk is about to be cloned
             own.bits.clear_all();
             own.store_bitmap([](bool) {});
         }

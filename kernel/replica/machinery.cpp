@@ -22,7 +22,7 @@ machinery::machinery(std::string given_name, ports& out, memory_pools pools,
       peer_pool(pools.peer_requests_max, pools.filling), continuity(*this),
       peer(*this, only_peer, read_lease_ms), states(*this), generations(*this), helpers(*this),
       fencing(*this), disks(*this), writes(*this), reads(*this), moves(*this), sizes(*this),
-      order(*this), commands(*this), removal(*this), suspension(*this),
+      order(*this), commands(*this), removal(*this), suspension(*this), checkpoints(*this),
       idle_deadline_(clock, [this] { answer_idle(false); }) {}
 
 bool machinery::idle() const {

@@ -17,6 +17,7 @@
 
 #include "kernel/replica/application/read_path.hpp"
 #include "kernel/replica/application/write_path.hpp"
+#include "kernel/replica/checkpoints.hpp"
 #include "kernel/replica/command_queue.hpp"
 #include "kernel/replica/continuity.hpp"
 #include "kernel/replica/disk/disks.hpp"
@@ -78,6 +79,7 @@ public:
     command_queue commands;
     volume_removal removal;
     replica::suspension suspension;
+    replica::checkpoints checkpoints;
 
     std::optional<std::uint32_t> node_id;
     std::vector<std::unique_ptr<replica::peer>> later_peers;

@@ -102,6 +102,8 @@ public:
     void invalidate(volume_number volume, on_outcome done);
     void suspend_io(on_outcome done);
     void resume_io(on_outcome done);
+    // After this, the connected peers recognize any earlier snapshot; see checkpoints.hpp.
+    void checkpoint(std::function<void()> done);
     void new_current_uuid(volume_number volume, bool clear_bitmap, on_outcome done);
     // The disk may have grown: its devices as the host sees them now.
     void resize(volume_number volume, const disk_properties& properties,

@@ -367,6 +367,7 @@ void state_changes::send_uuids(peer_volume& target, std::uint64_t extra_flags) {
         target.own.disk == nullptr || target.own.state.disk < disk::negotiating) {
         return;
     }
+    all_.checkpoints.introduce(target);
     const auto generation = target.own.disk->generation();
     wire::uuids out;
     out.current = generation.current;

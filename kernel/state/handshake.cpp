@@ -318,6 +318,29 @@ void choose_direction(handshake_decision& decision, const handshake_input& input
     }
 }
 
+// No bitmap covers what a restored or exchanged disk lacks, so the resync is a full one. A disk
+// that was rolled back lacks acknowledged writes, so only the administrator makes it the source.
+void distrust_bitmaps(handshake_decision& decision, const handshake_input& input) {
+    const bool own_is_old = input.self.history == disk_history::rolled_back;
+    const bool one_is_old = own_is_old != (input.peer.history == disk_history::rolled_back);
+    const bool both_have_data =
+        input.self.disk > disk::inconsistent && input.peer.disk > disk::inconsistent;
+    const sync_role natural = own_is_old ? sync_role::target : sync_role::source;
+    if (both_have_data && one_is_old && decision.sync != natural && !decision.solved_by_hand) {
+        const replica_record& old = own_is_old ? input.self : input.peer;
+        const bool may_have_written =
+            old.uuids.bitmap != 0 ||
+            identity(input.self.uuids.current) != identity(input.peer.uuids.current);
+        const comparison compared = decision.compared;
+        decision = may_have_written ? decide_split_brain(input, true) : handshake_decision{};
+        decision.compared = compared;
+        decision.sync = may_have_written ? decision.sync : natural;
+    } else if (both_have_data && decision.sync == sync_role::none) {
+        sync_towards(decision, source_of_kept_bits(input));
+    }
+    decision.full = true;
+}
+
 } // namespace
 
 disk real_peer_disk(disk shown, bool inconsistent_flag) {
@@ -399,6 +422,10 @@ handshake_decision decide(const handshake_input& input) {
         return decision;
     }
     choose_direction(decision, input);
+    if (!decision.refused() && (input.self.history != disk_history::continuous ||
+                                input.peer.history != disk_history::continuous)) {
+        distrust_bitmaps(decision, input);
+    }
     if (!decision.refused()) {
         check_direction(decision, input);
     }

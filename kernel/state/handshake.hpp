@@ -15,6 +15,7 @@
 #pragma once
 
 #include "kernel/options/options.hpp"
+#include "kernel/state/checkpoint.hpp"
 #include "kernel/state/generation.hpp"
 #include "kernel/state/types.hpp"
 
@@ -48,6 +49,7 @@ struct replica_record {
     // (for the peer: real_peer_disk).
     state::disk disk = disk::inconsistent;
     state::role role = role::secondary;
+    disk_history history = disk_history::continuous;
 
     bool operator==(const replica_record&) const = default;
 };

@@ -115,6 +115,10 @@ std::uint64_t as_trailing(std::uint64_t position) {
     return position < position_origin ? position : first_trailing + position % first_trailing;
 }
 
+std::uint64_t lowest_position(std::uint64_t random) {
+    return position_mixed + 1 + (random >> 32U);
+}
+
 bool is_trailing(std::uint64_t position) {
     return position < first_crashed;
 }

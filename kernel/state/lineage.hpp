@@ -59,6 +59,8 @@ inline constexpr std::uint64_t position_origin = std::uint64_t{1} << 62U;
 // off it falls behind all of those, even if they have crashed; among its like the order stays.
 std::uint64_t as_trailing(std::uint64_t position);
 bool is_trailing(std::uint64_t position);
+// For a restored disk: equal to no other position, and almost surely below all random ranks.
+std::uint64_t lowest_position(std::uint64_t random);
 
 // What a disk with position_unset says instead.
 struct pair_traces {

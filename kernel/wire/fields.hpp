@@ -2,6 +2,7 @@
 #pragma once
 
 #include <string_view>
+#include <type_traits>
 
 #include "kernel/wire/payload.hpp"
 
@@ -19,5 +20,36 @@ result<algorithm_name> take_name(command code, std::string_view field, const_byt
 
 // The same for a field that is as long as its string: the NUL is its last byte.
 result<algorithm_name> take_last_name(command code, std::string_view field, const_byte_span bytes);
+
+// Lockstep's own packets consist of flags, integers and arrays of u64.
+template <class Field>
+void put_field(byte_writer& to, const Field& field) {
+    if constexpr (std::is_same_v<Field, bool>) {
+        to.put(static_cast<std::uint8_t>(field));
+    } else if constexpr (std::is_integral_v<Field>) {
+        to.put(field);
+    } else {
+        for (const std::uint64_t each : field) {
+            to.put(each);
+        }
+    }
+}
+
+// False: a bool that is neither.
+template <class Field>
+bool take_field(byte_reader& from, Field& field) {
+    if constexpr (std::is_same_v<Field, bool>) {
+        const auto byte = from.take<std::uint8_t>();
+        field = byte != 0;
+        return byte <= 1;
+    } else if constexpr (std::is_integral_v<Field>) {
+        field = from.take<Field>();
+    } else {
+        for (std::uint64_t& each : field) {
+            each = from.take<std::uint64_t>();
+        }
+    }
+    return true;
+}
 
 } // namespace lockstep::wire

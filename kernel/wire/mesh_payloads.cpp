@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "kernel/wire/fields.hpp"
 #include "kernel/wire/io_payloads.hpp"
 
 namespace lockstep::wire {
@@ -53,36 +54,6 @@ auto added_fields_of(X& of) {
     } else {
         return std::tie();
     }
-}
-
-template <class Field>
-void put_field(byte_writer& to, const Field& field) {
-    if constexpr (std::is_same_v<Field, bool>) {
-        to.put(static_cast<std::uint8_t>(field));
-    } else if constexpr (std::is_integral_v<Field>) {
-        to.put(field);
-    } else {
-        for (const std::uint64_t each : field) {
-            to.put(each);
-        }
-    }
-}
-
-// False: a bool that is neither.
-template <class Field>
-bool take_field(byte_reader& from, Field& field) {
-    if constexpr (std::is_same_v<Field, bool>) {
-        const auto byte = from.take<std::uint8_t>();
-        field = byte != 0;
-        return byte <= 1;
-    } else if constexpr (std::is_integral_v<Field>) {
-        field = from.take<Field>();
-    } else {
-        for (std::uint64_t& each : field) {
-            each = from.take<std::uint64_t>();
-        }
-    }
-    return true;
 }
 
 template <class X>

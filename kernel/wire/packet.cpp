@@ -41,6 +41,7 @@ struct row {
 };
 
 constexpr std::uint8_t no_version = 255;
+constexpr std::uint8_t with_integrity = 254;
 
 using c = command;
 
@@ -126,6 +127,7 @@ constexpr std::array rows{
     row{c::in_step_notice, "IN_STEP_NOTICE", place::meta, 8, tail::none, no_version},
     row{c::resize_request, "RESIZE_REQUEST", place::data, 18, tail::none, no_version},
     row{c::resize_reply, "RESIZE_REPLY", place::data, 17, tail::none, no_version},
+    row{c::checkpoint, "CHECKPOINT", place::data, 17, tail::none, with_integrity},
     row{c::initial_meta, "INITIAL_META", place::fresh, 0},
     row{c::initial_data, "INITIAL_DATA", place::fresh, 0},
     row{c::connection_features, "CONNECTION_FEATURES", place::data, 72},
@@ -294,6 +296,9 @@ result<> check_command(command code, socket_kind socket, const protocol& rules) 
     if (!fits(r->where, socket)) {
         return fail(
             fmt::format("{}: command does not belong on the {} socket", r->name, name(socket)));
+    }
+    if (r->since == with_integrity && rules.checks_integrity) {
+        return {};
     }
     if (rules.is_mesh) {
         return is_in_mesh(*r) ? result<>{}

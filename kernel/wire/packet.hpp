@@ -96,6 +96,8 @@ enum class command : std::uint16_t {
     in_step_notice = 0x4c04,
     resize_request = 0x4c05,
     resize_reply = 0x4c06,
+    // Ours, with protocol::checks_integrity.
+    checkpoint = 0x4c10,
     initial_meta = 0xfff1,
     initial_data = 0xfff2,
     connection_features = 0xfffe,

@@ -66,6 +66,8 @@ struct protocol {
     bool peer_locks_areas = false;
     // With is_mesh: the lower of the versions that the two nodes offered.
     std::uint32_t mesh_version = 1;
+    // Both are Lockstep nodes that know integrity_payloads.hpp, in a pair or a mesh.
+    bool checks_integrity = false;
 
     bool operator==(const protocol&) const = default;
 

@@ -177,6 +177,21 @@ void disk::replace() {
     faults.dead = false;
 }
 
+disk::image disk::snapshot() const {
+    image taken;
+    for (const std::uint64_t index : made_) {
+        read_now(index * chunk_bytes, taken[index]);
+    }
+    return taken;
+}
+
+void disk::restore(const image& from) {
+    replace();
+    for (const auto& [index, content] : from) {
+        write_now(index * chunk_bytes, content);
+    }
+}
+
 void disk::finish(std::uint64_t id) {
     const auto found = std::ranges::lower_bound(under_way_, id, {}, &pending::id);
     if (found == under_way_.end() || found->id != id || found->ended || faults.hung) {

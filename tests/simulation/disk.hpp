@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <cstdlib>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -95,6 +96,11 @@ public:
     // For tools and checkers: at once, durable, without faults.
     void read_now(std::uint64_t offset, byte_span into) const;
     void write_now(std::uint64_t offset, const_byte_span from);
+    // What a reader sees now, by block of 4 KiB; blocks that were never written are left out.
+    using image = std::map<std::uint64_t, std::array<std::byte, 4096>>;
+    image snapshot() const;
+    // Nothing may be under way.
+    void restore(const image& from);
     // The cache has written back by itself.
     void write_back() { harden(++stamp_); }
     // Called with something that broke the rules of a disk's use.

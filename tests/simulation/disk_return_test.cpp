@@ -360,6 +360,7 @@ void a_disk_that_was_lost_last_is_taken_back_the_second_time_as_well(void**) {
     it.wait([&] { return it.disk_of(it.a) == disk::diskless; }, "neither has a disk");
     it.break_writes(it.a, false);
     it.expect(it.attach(it.a), "A's was the last one");
+    it.wait([&] { return it.nodes[it.b]->state().peer_disk == disk::up_to_date; }, "B sees it");
     it.expect(it.attach(it.b), "B's can follow");
     it.converge();
 }

@@ -63,7 +63,9 @@ private:
                 assert_false(again);
                 again = true;
                 stream.restart(wire::socket_kind::data);
-                stream.set_rules({wire::version_max, wire::feature::all});
+                wire::protocol newest{wire::version_max, wire::feature::all};
+                newest.checks_integrity = true;
+                stream.set_rules(newest);
                 bytes = before;
                 continue;
             }

@@ -75,7 +75,7 @@ RULES = [
      "    return target.incarnation != 0 && ", "    return false && "),
     ("a generation is stored after the writes of the peer that it stands for",
      "kernel/replica/disk/local_disk.cpp", 1374, ["--story", "detach"],
-     "    if (peer_waits_ > 0) {\n", "    if (false) {\n"),
+     "peer_waits_ > 0 || storing", "storing"),
     ("a polite detach waits for the peer's disk",
      "kernel/replica/disk/disks.cpp", 2735, ["--wide", "--story", "detach"],
      "    if (!counted || !all_.peer.link.up || !sends_data(target.at_peer.state)) {\n",

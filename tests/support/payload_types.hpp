@@ -1,6 +1,7 @@
 // Which structure a packet's payload has, for code that treats all packets alike.
 #pragma once
 
+#include "kernel/wire/integrity_payloads.hpp"
 #include "kernel/wire/mesh_payloads.hpp"
 #include "kernel/wire/payloads.hpp"
 
@@ -126,6 +127,8 @@ auto with_payload_type(wire::command code, Visitor&& visit) {
         return visit(payload_type<wire::resize_request>{});
     case resize_reply:
         return visit(payload_type<wire::resize_reply>{});
+    case checkpoint:
+        return visit(payload_type<wire::checkpoint>{});
     case trim:
     case zeroes:
         return visit(payload_type<wire::discard>{});

@@ -120,7 +120,22 @@ resource_target::commands::volume_of(const request& what) const {
     return found == status.volumes.end() ? std::nullopt : std::optional(*found);
 }
 
+// Snapshots are taken under suspend-io, and restored after a disk has left.
 void resource_target::commands::execute(const request& what, on_reply done) {
+    const bool leaves = what.what == command::down || what.what == command::disconnect ||
+                        what.what == command::detach;
+    if (leaves && !what.force) {
+        resource_.checkpoint([this, what, done = std::move(done)] { dispatch(what, done); });
+    } else if (what.what == command::suspend_io || what.what == command::resume_io) {
+        dispatch(what, [this, done = std::move(done)](const reply& end) {
+            resource_.checkpoint([done, end] { done(end); });
+        });
+    } else {
+        dispatch(what, std::move(done));
+    }
+}
+
+void resource_target::commands::dispatch(const request& what, on_reply done) {
     if (const auto where = section_of(what.what)) {
         done = [notes = without_effect(*where, what.settings), done = std::move(done)](reply end) {
             if (end.ok) {

@@ -34,6 +34,7 @@ private:
     // A volume by the minor of the request; nothing if there is none.
     std::optional<replica::volume_status> volume_of(const request& what) const;
 
+    void dispatch(const request& what, on_reply done);
     void run_on_volume(const request& what, replica::volume_number volume, on_reply done);
     void new_minor(const request& what, const on_reply& done);
     void del_minor(const replica::volume_status& volume, const on_reply& done);

@@ -117,6 +117,9 @@ void disk_management::attach(volume& target, const disk_properties& properties,
     target.io_error_seen = false;
     target.detach_forced = false;
     target.flushed_last = false;
+    for (peer_volume* each : target.at) {
+        each->checkpoints.is_repaired = false;
+    }
     target.attaching = std::make_unique<attach_job>();
     attach_job& job = *target.attaching;
     job.done = std::move(done);

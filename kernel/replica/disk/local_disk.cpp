@@ -96,6 +96,16 @@ void local_disk::submit(disk_request& request) {
     all_.submit_disk(*this, request);
 }
 
+void local_disk::ended(disk_request& request) {
+    outstanding_.remove(request);
+    if (!was_written && request.device == backing::data &&
+        request.op != disk_request::operation::read &&
+        request.op != disk_request::operation::flush) {
+        was_written = true;
+        all_.checkpoints.schedule();
+    }
+}
+
 volume_number local_disk::number() const {
     return owner_.number;
 }
@@ -298,7 +308,7 @@ void local_disk::store_after_peer_writes() {
 }
 
 void local_disk::write_superblock_now() {
-    if (peer_waits_ > 0) {
+    if (peer_waits_ > 0 || storing_checkpoints()) {
         super_due_ = true;
         return;
     }
@@ -383,6 +393,42 @@ void local_disk::superblock_written(int error) {
     if (super_dirty_ && !super_writing_ && !abandoned_ && !super_held_) {
         write_superblock();
     }
+}
+
+void local_disk::store_checkpoints(const format::checkpoint_table& next) {
+    LOCKSTEP_CHECK(!superblock_dirty() && !storing_checkpoints());
+    next_checkpoints_ = next;
+    const std::uint32_t block = properties.logical_block_bytes;
+    const std::uint32_t byte =
+        format::encode_checkpoints(next, on_disk_.is_v09(), {super_buffer_, format::block_bytes}) /
+        block * block;
+    checkpoint_request_ = {};
+    checkpoint_request_.op = disk_request::operation::write;
+    checkpoint_request_.device = backing::metadata;
+    checkpoint_request_.fua = owner_.options.md_flushes;
+    checkpoint_request_.offset = layout.superblock_offset + byte;
+    checkpoint_request_.size = block;
+    checkpoint_request_.memory = super_buffer_ + byte;
+    checkpoint_request_.owner = this;
+    checkpoint_request_.finished = [](disk_request& done, int error) {
+        static_cast<local_disk*>(done.owner)->checkpoints_written(error);
+    };
+    submit(checkpoint_request_);
+}
+
+// No request depends on this write, so an error does not detach the disk.
+void local_disk::checkpoints_written(int error) {
+    if (abandoned_) {
+        return;
+    }
+    for (std::size_t index = 0; error == 0 && index < next_checkpoints_.size(); ++index) {
+        super.checkpoints.at(index).own = next_checkpoints_.at(index).own;
+    }
+    was_written |= error != 0;
+    if (std::exchange(super_due_, false)) {
+        write_superblock_now();
+    }
+    error == 0 ? all_.checkpoints.stored(owner_) : all_.checkpoints.schedule();
 }
 
 // --- bitmap ---

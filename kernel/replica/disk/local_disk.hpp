@@ -93,6 +93,18 @@ public:
         return (both & format::md_flag::primary_ind) != 0;
     }
 
+    // --- checkpoints (../checkpoints.hpp) ---
+
+    // The peer must have a bitmap.
+    std::uint32_t checkpoint_index(peer_id id) const {
+        return kept_[static_cast<std::size_t>(id)].index;
+    }
+    bool storing_checkpoints() const { return checkpoint_request_.under_way(); }
+    // Writes one logical block without a flush; the superblock must be clean. `super` gets the
+    // new counters only when they are durable.
+    void store_checkpoints(const format::checkpoint_table& next);
+    bool was_written = false; // the data, since checkpoints last looked
+
     // --- bitmap ---
     // What a page takes on disk, where it lies between those of other nodes (peer_bitmaps.hpp).
     std::size_t stored_page_bytes() const { return bitmap::page_size * on_disk_.bitmaps(); }
@@ -129,7 +141,7 @@ public:
     // Everything that goes to this disk passes here, so that it is known what is outstanding.
     void submit(disk_request& request);
     // The host reports the end of a request of this disk.
-    void ended(disk_request& request) { outstanding_.remove(request); }
+    void ended(disk_request& request);
     std::size_t outstanding() const { return outstanding_.size(); }
     volume_number number() const;
     // disk-timeout was set, or is another one now.
@@ -177,6 +189,7 @@ private:
     void superblock_flushed(int error);
     void write_superblock_before(std::uint32_t end);
     void superblock_written(int error);
+    void checkpoints_written(int error);
     bool cleared_since_flush(std::uint64_t page) const;
     void data_flushed(std::uint64_t clears);
     std::uint64_t bits_from(std::uint64_t page) const;
@@ -233,6 +246,8 @@ private:
     std::uint32_t stored_flags_ = 0;
     std::uint32_t writing_flags_ = 0;
     disk_request super_request_;
+    disk_request checkpoint_request_;
+    format::checkpoint_table next_checkpoints_;
     std::vector<on_stored> super_waiting_; // for a write that has yet to begin
     std::vector<on_stored> super_served_;  // by the write under way
 

@@ -84,6 +84,9 @@ static void send_report(peer_volume& there) {
     }
     there.mesh.skips_sync = false;
     there.peer.all.mesh->is_due |= there.peer.handshake.discard_my_data(); // that may end by this
+    if (!there.mesh.told || has_disk(said) != has_disk(*there.mesh.told)) {
+        there.peer.all.checkpoints.introduce(there);
+    }
     if (!std::exchange(there.mesh.told, said)) {
         there.peer.handshake.send_sync_settings(there);
     }

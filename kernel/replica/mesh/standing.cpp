@@ -64,6 +64,34 @@ void refuse_if_unfit(peer_volume& there, const report& said) {
     }
 }
 
+// No bitmap covers what a restored disk lacks. Unless it has gone on to a later generation, it also
+// ranks below all other disks of its generation.
+void distrust_if_restored(peer_volume& there, const report& said) {
+    volume& target = there.own;
+    machinery& all = *target.owner;
+    const state::disk_history history = checkpoints::own_history(there);
+    if (history == state::disk_history::continuous || there.checkpoints.is_repaired ||
+        !has_disk(said)) {
+        return;
+    }
+    all.checkpoints.log_histories(there);
+    if ((target.mesh.roster.in_step & bit_of(there)) != 0) {
+        drop_member(target, own_bit(target));
+        leave_roster(target);
+    }
+    if (!follows(target) && kinship_of(target.mesh, said) != kinship::newer) {
+        target.mesh.position = state::lowest_position(all.world.random_number());
+    }
+    end_runs(target);
+    target.disk->mark_for_all(0, target.size_sectors);
+    if (target.move == nullptr) {
+        target.disk->store_bitmap([](bool) {});
+    }
+    target.mesh.told_is_current = false;
+    all.checkpoints.note_full_resync(there);
+    look_again(all);
+}
+
 // Then no Primary can be writing elsewhere, and the newest data are among those that we hear of.
 bool sees_all_disks_at_rest(const volume& target) {
     node_mask missing = nodes_with_bitmaps(target);
@@ -137,6 +165,7 @@ bool is_equal(const peer_volume& there) {
 
 void judge_standing(volume& target) {
     each_neighbour(target, refuse_if_unfit);
+    each_neighbour(target, distrust_if_restored);
     if (target.mesh.is_client && !follows(target)) {
         note_newest(target);
     }

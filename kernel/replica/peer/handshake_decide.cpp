@@ -307,6 +307,7 @@ bool handshake::decide(peer_volume& target, const state::peer_state_facts& facts
     all_.log(log_level::info, target,
              fmt::format("peer {} bits:{} flags:{}", state::text(input.peer.uuids).view(),
                          input.peer.bits, target.uuids->flags));
+    all_.checkpoints.log_histories(target);
     if (decision.demote_first && !demote_victim()) {
         input.demotion_refused = true;
         decision = decision_on(target, input);

@@ -107,6 +107,8 @@ std::optional<offer::agreement> offer::received(wire::connection_features theirs
     agreed->peer_locks_areas = agreed->has_node_ids() && !made.lockstep &&
                                (theirs.features & wire::feature::resync_dagtag) == 0;
     agreed->is_mesh = (rules & rule_is_mesh) != 0 && !agreed->has_node_ids();
+    agreed->checks_integrity =
+        (rules & rule_checks_integrity) != 0 && agreed->version == wire::version_max;
     if (agreed->is_mesh) {
         const auto offered = load_big<std::uint32_t>(payload.data() + mesh_version_offset);
         agreed->mesh_version = std::clamp(offered, 1U, wire::mesh_version_max);

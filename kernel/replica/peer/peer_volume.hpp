@@ -21,6 +21,7 @@
 #include "kernel/state/numbered_handshake.hpp"
 #include "kernel/state/types.hpp"
 #include "kernel/wire/bitmap_transfer.hpp"
+#include "kernel/wire/integrity_payloads.hpp"
 #include "kernel/wire/payloads.hpp"
 
 namespace lockstep::replica {
@@ -87,6 +88,16 @@ struct numbered_facts {
     }
 };
 
+// Of this connection; see checkpoints.hpp.
+struct checkpoint_facts {
+    std::optional<wire::checkpoint> heard;
+    wire::checkpoint told;
+    bool is_due = false;                        // our counter is to advance
+    bool is_unstored = false;                   // our copy of the peer's counter
+    bool is_repaired = false;                   // our history was broken, and all blocks are marked
+    std::optional<std::uint64_t> awaited_above; // a command waits for the peer's counter
+};
+
 struct peer_volume {
     peer_volume(volume& here, replica::peer& with, timers& clock, volume_number which)
         : own(here), peer(with), number(which), resync_timer(clock, [this] { tick(); }) {}
@@ -102,6 +113,7 @@ struct peer_volume {
     std::optional<wire::uuids> uuids;
     std::optional<wire::sizes> sizes;
     numbered_facts numbered;
+    checkpoint_facts checkpoints;
     mesh::peer_volume_facts mesh;
     // What its disk is to become when Negotiating ends without a resync (or the link breaks).
     state::disk negotiated_peer_disk = state::disk::unknown;

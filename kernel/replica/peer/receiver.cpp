@@ -413,6 +413,10 @@ bool receiver::volume_packet(const wire::header& head, peer_volume& target,
             peer_.reports.current_uuid_received(target, uuid);
         });
         return true;
+    case command::checkpoint:
+        with<wire::checkpoint>(head, payload,
+                               [&](const auto& said) { all_.checkpoints.received(target, said); });
+        return true;
     case command::sync_uuid:
         with<wire::sync_uuid>(head, payload, [&](const auto& uuid) {
             peer_.resync.sync_uuid_received(target, uuid.value);

@@ -287,6 +287,9 @@ void resync_runner::start_target(peer_volume& target, std::uint64_t sync_uuid) {
 }
 
 void resync_runner::started(peer_volume& target) {
+    if (!all_.mesh) {
+        all_.checkpoints.note_full_resync(target);
+    }
     target.run = {};
     target.run.total_bits = target.bits().weight();
     target.run.device_bits = target.bits().bits();
