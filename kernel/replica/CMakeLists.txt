@@ -1,4 +1,6 @@
 find_package(OpenSSL REQUIRED COMPONENTS Crypto)
+# Only its header is used.
+pkg_check_modules(XXHASH REQUIRED libxxhash>=0.8)
 
 lockstep_room(kernel/replica
   SOURCES buffer_pool.cpp change_notes.cpp command_queue.cpp commands.cpp continuity.cpp digests.cpp
@@ -35,6 +37,7 @@ lockstep_room(kernel/replica
           mesh/primary_path.cpp
           mesh/membership.cpp
           checkpoints.cpp
+          scrub/disk_access.cpp scrub/job.cpp scrub/participants.cpp scrub/scrub.cpp
   DEPENDS kernel/base kernel/options kernel/format kernel/wire kernel/state
   LIBRARIES fmt::fmt
   PRIVATE OpenSSL::Crypto)

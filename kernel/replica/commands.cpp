@@ -16,6 +16,7 @@
 #include "kernel/replica/option_checks.hpp"
 #include "kernel/replica/promotion.hpp"
 #include "kernel/replica/recovery.hpp"
+#include "kernel/replica/scrub/scrub.hpp"
 
 namespace lockstep::replica {
 
@@ -194,27 +195,40 @@ void resource::outdate(volume_number number, on_outcome done) {
     });
 }
 
-void resource::invalidate(volume_number number, on_outcome done) {
+void resource::scrub(volume_number number, std::uint64_t start_sector, std::uint64_t stop_sector,
+                     const scrub::on_scrubbed& done) {
+    with_volume(
+        *machinery_, number, [&done](const outcome& end) { done(end, {}); },
+        [&](volume& target) {
+            scrub::start(target, {start_sector, stop_sector}, done);
+        });
+}
+
+void resource::invalidate(volume_number number, on_outcome done, bool reset_bitmap) {
     machinery& all = *machinery_;
-    with_known_disk(all, number, done, [&all, done](volume& target) {
+    with_known_disk(all, number, done, [&all, done, reset_bitmap](volume& target) {
         if (target.disk == nullptr) {
             done(no_disk());
             return;
         }
         if (all.mesh) {
-            mesh::invalidate(target, done);
+            mesh::invalidate(target, reset_bitmap, done);
             return;
         }
         if (!target.at_peer.connected()) {
             // Without a peer it is a mark for later: everything is out of sync.
             const auto result = all.states.change(
                 target, state::state_change{}.with(disk::inconsistent), state::change_kind::soft);
-            if (result >= verdict::success && target.disk != nullptr) {
+            if (result >= verdict::success && target.disk != nullptr && reset_bitmap) {
                 target.disk->bits.set_all();
                 target.disk->bits.mark_all_dirty();
                 target.disk->store_bitmap([](bool) {});
             }
             done(outcome_of(result));
+            return;
+        }
+        if (!reset_bitmap) {
+            done(scrub::overwrite_own_marked_blocks(target.at_peer));
             return;
         }
         all.commands.change_volume(target, state::state_change{}.with(connection::starting_sync_t),

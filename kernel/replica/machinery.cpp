@@ -1,5 +1,6 @@
 #include "kernel/replica/machinery.hpp"
 #include "kernel/replica/mesh/mesh.hpp"
+#include "kernel/replica/scrub/job.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -24,6 +25,8 @@ machinery::machinery(std::string given_name, ports& out, memory_pools pools,
       fencing(*this), disks(*this), writes(*this), reads(*this), moves(*this), sizes(*this),
       order(*this), commands(*this), removal(*this), suspension(*this), checkpoints(*this),
       idle_deadline_(clock, [this] { answer_idle(false); }) {}
+
+machinery::~machinery() = default;
 
 bool machinery::idle() const {
     return std::ranges::all_of(
@@ -125,6 +128,9 @@ void machinery::settle() {
             answer_idle(true);
         }
         peer.handshake.settle();
+        if (scrub_job && !scrub_job->proceed()) {
+            scrub_job.reset();
+        }
         removal.settle();
         suspension.settle();
         writes.serve_waiting();

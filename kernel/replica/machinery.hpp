@@ -38,10 +38,15 @@
 
 namespace lockstep::replica {
 
+namespace scrub {
+class job;
+}
+
 class machinery {
 public:
     machinery(std::string name, ports& out, memory_pools memory,
               const options::resource_options& given, std::uint32_t read_lease_ms);
+    ~machinery();
     machinery(const machinery&) = delete;
     machinery& operator=(const machinery&) = delete;
 
@@ -88,6 +93,7 @@ public:
     // Null in a pair. In a mesh states, generations, fencing and commands have nothing to decide.
     std::unique_ptr<mesh::resource_facts> mesh;
     bool is_mixed() const { return mesh && mesh->mixed; }
+    std::unique_ptr<scrub::job> scrub_job;
     // Gives the volume a peer volume for each of them that has none.
     void introduce_peers(volume& target);
     // Asks all peers to flush now.

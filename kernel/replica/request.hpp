@@ -150,6 +150,8 @@ struct peer_request : list_hook<in_waiting>, list_hook<in_volume> {
         checksum_read,  // we are target: read to make a CSUM_RS_REQUEST
         verify_read,    // VerifyS: read before OV_REQUEST's answer is compared
         verify_reply,   // VerifyT: read to answer OV_REQUEST
+        scrub,          // for the peer's scrub; `flags` is the wire::scrub_op of a read
+        own_scrub,      // the same for this node's scrub
     };
 
     // The bits that were set for a write of a Primary without a disk.

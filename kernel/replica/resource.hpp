@@ -18,6 +18,7 @@
 #include "kernel/replica/outcome.hpp"
 #include "kernel/replica/peer_handle.hpp"
 #include "kernel/replica/ports.hpp"
+#include "kernel/replica/scrub/totals.hpp"
 #include "kernel/replica/status.hpp"
 
 namespace lockstep::replica {
@@ -99,7 +100,11 @@ public:
     // The same, and what waits to hear of the peer does not hold it up: it gets I/O errors.
     void secondary_with_errors(on_outcome done);
     void outdate(volume_number volume, on_outcome done);
-    void invalidate(volume_number volume, on_outcome done);
+    // Without reset_bitmap only the blocks that are marked already are overwritten.
+    void invalidate(volume_number volume, on_outcome done, bool reset_bitmap = true);
+    // Compares the range on all disks, and repairs what a majority agrees on.
+    void scrub(volume_number volume, std::uint64_t start_sector, std::uint64_t stop_sector,
+               const scrub::on_scrubbed& done);
     void suspend_io(on_outcome done);
     void resume_io(on_outcome done);
     // After this, the connected peers recognize any earlier snapshot; see checkpoints.hpp.

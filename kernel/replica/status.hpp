@@ -38,6 +38,7 @@ struct peer_volume_status {
     std::uint64_t application_in_flight_sectors = 0; // sent, not acknowledged
     std::uint64_t resync_in_flight_sectors = 0;      // asked for, for a resync or a verify
     std::uint64_t out_of_sync_kib = 0;
+    bool has_differences = false; // a verify or a scrub has marked some of that
     bool congested = false;
     std::uint64_t bitmap_uuid = 0;
     progress_status progress;

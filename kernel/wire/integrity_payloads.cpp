@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "kernel/wire/fields.hpp"
+#include "kernel/wire/io_payloads.hpp"
 
 namespace lockstep::wire {
 
@@ -23,6 +24,16 @@ result<> take_each(command code, const_byte_span payload, const protocol& rules,
     return {};
 }
 
+result<> check_scrub(const scrub_request& said) {
+    if (said.op > scrub_op::overwrite_sender || said.sector >= sectors_max ||
+        said.sector % 8 != 0 || said.bytes == 0 || said.bytes % 512 != 0 ||
+        said.bytes > scrub_bytes_max) {
+        return fail(fmt::format("SCRUB_REQUEST: operation {} on {} bytes at sector {} is not valid",
+                                said.op, said.bytes, said.sector));
+    }
+    return {};
+}
+
 } // namespace
 
 std::size_t encoded_bytes(const checkpoint&, const protocol& rules) {
@@ -39,6 +50,39 @@ result<checkpoint> decode(command code, const_byte_span payload, const protocol&
     return take_each(code, payload, rules, value.own, value.seen, value.wants_next).map([&value] {
         return value;
     });
+}
+
+std::size_t encoded_bytes(const scrub_request&, const protocol& rules) {
+    return fixed_bytes(command::scrub_request, rules);
+}
+
+void encode(byte_writer& to, const scrub_request& value, const protocol&) {
+    put_each(to, value.id, value.sector, value.bytes, value.op, value.node_id, value.differing);
+}
+
+template <>
+result<scrub_request> decode(command code, const_byte_span payload, const protocol& rules) {
+    scrub_request value;
+    return take_each(code, payload, rules, value.id, value.sector, value.bytes, value.op,
+                     value.node_id, value.differing)
+        .and_then([&value] { return check_scrub(value); })
+        .map([&value] { return value; });
+}
+
+std::size_t encoded_bytes(const scrub_reply&, const protocol& rules) {
+    return fixed_bytes(command::scrub_reply, rules);
+}
+
+void encode(byte_writer& to, const scrub_reply& value, const protocol&) {
+    put_each(to, value.id, value.has_succeeded, value.has_marks, value.hashes);
+}
+
+template <>
+result<scrub_reply> decode(command code, const_byte_span payload, const protocol& rules) {
+    scrub_reply value;
+    return take_each(code, payload, rules, value.id, value.has_succeeded, value.has_marks,
+                     value.hashes)
+        .map([&value] { return value; });
 }
 
 } // namespace lockstep::wire

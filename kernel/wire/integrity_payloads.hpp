@@ -14,9 +14,52 @@ struct checkpoint {
     bool operator==(const checkpoint&) const = default;
 };
 
+inline constexpr std::uint32_t scrub_block_bytes = 4096;
+inline constexpr std::uint32_t scrub_blocks_max = 64;
+inline constexpr std::uint32_t scrub_bytes_max = scrub_blocks_max * scrub_block_bytes;
+
+namespace scrub_op {
+inline constexpr std::uint8_t hash = 0;
+inline constexpr std::uint8_t hash_after_writes = 1; // after those that the sender sent earlier
+inline constexpr std::uint8_t fetch = 2;             // answered by SCRUB_DATA
+inline constexpr std::uint8_t record = 3;            // not answered
+inline constexpr std::uint8_t overwrite_sender = 4;  // its marked blocks; not answered
+} // namespace scrub_op
+
+struct scrub_request {
+    std::uint64_t id = 0;
+    std::uint64_t sector = 0;
+    std::uint32_t bytes = scrub_block_bytes;
+    std::uint8_t op = scrub_op::hash;
+    // For `record`: a bit for each block that differs from that node's. The other blocks are equal.
+    std::uint8_t node_id = 0;
+    std::uint64_t differing = 0;
+
+    bool operator==(const scrub_request&) const = default;
+};
+
+struct scrub_reply {
+    std::uint64_t id = 0;
+    bool has_succeeded = false;
+    bool has_marks = false; // the range holds a known difference
+    std::array<std::uint64_t, scrub_blocks_max> hashes{};
+
+    bool operator==(const scrub_reply&) const = default;
+};
+
 std::size_t encoded_bytes(const checkpoint& value, const protocol& rules);
 void encode(byte_writer& to, const checkpoint& value, const protocol& rules);
 template <>
 result<checkpoint> decode(command code, const_byte_span payload, const protocol& rules);
+
+std::size_t encoded_bytes(const scrub_request& value, const protocol& rules);
+void encode(byte_writer& to, const scrub_request& value, const protocol& rules);
+template <>
+result<scrub_request> decode(command code, const_byte_span payload, const protocol& rules);
+
+std::size_t encoded_bytes(const scrub_reply& value, const protocol& rules);
+void encode(byte_writer& to, const scrub_reply& value, const protocol& rules);
+template <>
+result<scrub_reply> decode(command code, const_byte_span payload, const protocol& rules);
 
 } // namespace lockstep::wire

@@ -128,6 +128,9 @@ constexpr std::array rows{
     row{c::resize_request, "RESIZE_REQUEST", place::data, 18, tail::none, no_version},
     row{c::resize_reply, "RESIZE_REPLY", place::data, 17, tail::none, no_version},
     row{c::checkpoint, "CHECKPOINT", place::data, 17, tail::none, with_integrity},
+    row{c::scrub_request, "SCRUB_REQUEST", place::data, 30, tail::none, with_integrity},
+    row{c::scrub_reply, "SCRUB_REPLY", place::data, 522, tail::none, with_integrity},
+    row{c::scrub_data, "SCRUB_DATA", place::data, 24, tail::data, with_integrity},
     row{c::initial_meta, "INITIAL_META", place::fresh, 0},
     row{c::initial_data, "INITIAL_DATA", place::fresh, 0},
     row{c::connection_features, "CONNECTION_FEATURES", place::data, 72},
@@ -268,7 +271,8 @@ bool belongs_on(command code, socket_kind socket) {
 }
 
 bool carries_data(command code) {
-    return code == command::data || code == command::data_reply || code == command::rs_data_reply;
+    return code == command::data || code == command::data_reply || code == command::rs_data_reply ||
+           code == command::scrub_data;
 }
 
 std::uint32_t fixed_bytes(command code, const protocol& rules) {

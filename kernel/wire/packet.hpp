@@ -98,6 +98,9 @@ enum class command : std::uint16_t {
     resize_reply = 0x4c06,
     // Ours, with protocol::checks_integrity.
     checkpoint = 0x4c10,
+    scrub_request = 0x4c11,
+    scrub_reply = 0x4c12,
+    scrub_data = 0x4c13,
     initial_meta = 0xfff1,
     initial_data = 0xfff2,
     connection_features = 0xfffe,
@@ -116,7 +119,7 @@ bool is_known(command code);
 bool belongs_on(command code, socket_kind socket);
 
 // True for packets whose payload is application or resync data, which a receiver reads into
-// aligned buffers apart from the fixed part: DATA, DATA_REPLY, RS_DATA_REPLY.
+// aligned buffers apart from the fixed part: DATA, DATA_REPLY, RS_DATA_REPLY, SCRUB_DATA.
 bool carries_data(command code);
 
 // The least and the greatest length that the header may announce, digests included.

@@ -129,6 +129,12 @@ auto with_payload_type(wire::command code, Visitor&& visit) {
         return visit(payload_type<wire::resize_reply>{});
     case checkpoint:
         return visit(payload_type<wire::checkpoint>{});
+    case scrub_request:
+        return visit(payload_type<wire::scrub_request>{});
+    case scrub_reply:
+        return visit(payload_type<wire::scrub_reply>{});
+    case scrub_data:
+        return visit(payload_type<wire::data_header>{});
     case trim:
     case zeroes:
         return visit(payload_type<wire::discard>{});

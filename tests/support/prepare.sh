@@ -39,7 +39,7 @@ progress() {
 
 # For the preset `demo`.
 core_packages="build-essential cmake ninja-build pkg-config ccache
-  libfmt-dev libexpected-dev libcli11-dev nlohmann-json3-dev liburing-dev libqb-dev
+  libfmt-dev libexpected-dev libxxhash-dev libcli11-dev nlohmann-json3-dev liburing-dev libqb-dev
   libssl-dev libblkid-dev libcpg-dev libquorum-dev libcmap-dev libsystemd-dev libxml2-dev"
 build_packages="$core_packages libmicrohttpd-dev libncurses-dev libcmocka-dev librapidcheck-dev xz-utils
   pacemaker-dev"

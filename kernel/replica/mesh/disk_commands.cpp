@@ -47,7 +47,7 @@ void outdate(volume& target, const on_outcome& done) {
     }
 }
 
-void invalidate(volume& target, const on_outcome& done) {
+void invalidate(volume& target, bool reset_bitmap, const on_outcome& done) {
     const bool is_needed =
         (is_primary(*target.owner) ||
          any_neighbour(target,
@@ -68,7 +68,9 @@ void invalidate(volume& target, const on_outcome& done) {
         leave_roster(target);
         end_runs(target);
         set_disk(target, disk::inconsistent);
-        target.disk->mark_for_all(0, target.size_sectors);
+        if (reset_bitmap) {
+            target.disk->mark_for_all(0, target.size_sectors);
+        }
         target.disk->store_bitmap(
             [&all = *target.owner, done](bool) { finish_when_stored(all, done); });
     }

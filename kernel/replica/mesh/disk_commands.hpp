@@ -8,7 +8,7 @@ namespace lockstep::replica::mesh {
 // Not the last one that a Primary has, nor one that its own quorum needs.
 outcome may_detach(const volume& target);
 void outdate(volume& target, const on_outcome& done);
-void invalidate(volume& target, const on_outcome& done);
+void invalidate(volume& target, bool reset_bitmap, const on_outcome& done);
 void new_current_uuid(volume& target, bool clear_bitmap, const on_outcome& done);
 void resume_io(machinery& all);
 

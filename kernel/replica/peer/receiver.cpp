@@ -8,6 +8,7 @@
 #include "kernel/replica/mesh/resize.hpp"
 #include "kernel/replica/mixed/busy_source.hpp"
 #include "kernel/replica/mixed/hearing.hpp"
+#include "kernel/replica/scrub/scrub.hpp"
 
 namespace lockstep::replica {
 
@@ -118,6 +119,9 @@ void receiver::dispatch_data(wire::packet_stream& stream) {
     switch (head.code) {
     case command::data:
         peer_.writes.write_received(*target, *fixed, size, std::move(data));
+        break;
+    case command::scrub_data:
+        scrub::data_received(*target, *fixed, std::move(data));
         break;
     case command::data_reply:
         if (all_.is_mixed() && fixed->block_id == mixed::block_id_of_read) {
@@ -416,6 +420,14 @@ bool receiver::volume_packet(const wire::header& head, peer_volume& target,
     case command::checkpoint:
         with<wire::checkpoint>(head, payload,
                                [&](const auto& said) { all_.checkpoints.received(target, said); });
+        return true;
+    case command::scrub_request:
+        with<wire::scrub_request>(head, payload,
+                                  [&](const auto& said) { scrub::request_received(target, said); });
+        return true;
+    case command::scrub_reply:
+        with<wire::scrub_reply>(head, payload,
+                                [&](const auto& said) { scrub::reply_received(target, said); });
         return true;
     case command::sync_uuid:
         with<wire::sync_uuid>(head, payload, [&](const auto& uuid) {

@@ -6,6 +6,7 @@
 #include "kernel/replica/digests.hpp"
 #include "kernel/replica/machinery.hpp"
 #include "kernel/replica/peer/resync.hpp"
+#include "kernel/replica/scrub/disk_access.hpp"
 
 namespace lockstep::replica {
 
@@ -106,6 +107,11 @@ bool resync_runner::cancel_if_locked_out(peer_request& request) {
 }
 
 void resync_runner::retry(peer_request& request) {
+    if (request.what == peer_request::kind::scrub ||
+        request.what == peer_request::kind::own_scrub) {
+        scrub::retry(request);
+        return;
+    }
     if (cancel_if_locked_out(request)) {
         return;
     }
