@@ -119,8 +119,10 @@ int setup_or_meta(const session& run, const command& what, const subject& on) {
         plain_request(*on.owner, run.backend.setup(what.name, *on.row), patience::brief);
     request.standard_error = output::capture;
     const run_outcome outcome = run.runner.run(request);
-    // The device is up and refused: drbdmeta could only say that it is in use.
-    if (outcome.timed_out || outcome.code == exit_state_refused ||
+    // The device is up and refused: drbdmeta could only say that it is in use. It also has no
+    // --reset-bitmap.
+    const bool has_option = what.name == "invalidate" && !run.request.passed.empty();
+    if (has_option || outcome.timed_out || outcome.code == exit_state_refused ||
         outcome.code == exit_no_up_to_date) {
         fmt::print(stderr, "{}", outcome.captured_error);
         return outcome.code;

@@ -117,7 +117,7 @@ constexpr std::array table{
     per_resource("down", setup_long),
     per_volume("primary", setup_long, passed_options::primary),
     per_volume("secondary", setup_long, passed_options::secondary),
-    per_volume("invalidate", setup_or_meta),
+    per_volume("invalidate", setup_or_meta, passed_options::invalidate),
     networked(per_volume("invalidate-remote", setup_long), false),
     networked(per_resource("syncer", syncer), true),
     per_volume("outdate", outdate),
@@ -261,6 +261,8 @@ bool passes_option(const command& which, std::string_view option) {
                                   "al-stripe-size-kB"});
     case passed_options::verify:
         return is_one_of(option, {"start", "stop"});
+    case passed_options::invalidate:
+        return option == "reset-bitmap";
     case passed_options::new_current_uuid:
         return option == "clear-bitmap";
     case passed_options::create_md:

@@ -76,6 +76,7 @@ enum class passed_options : unsigned char {
     secondary,
     resize,
     verify,
+    invalidate,
     new_current_uuid,
     create_md, // anything: they are drbdmeta's
     adjust,    // drbdadm's own --skip-disk and --skip-net

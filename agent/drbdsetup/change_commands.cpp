@@ -118,6 +118,7 @@ result<control::request> request_of(const invocation& asked) {
     made.discard_my_data = asked.has("discard-my-data");
     made.tentative = asked.has("tentative");
     made.clear_bitmap = asked.has("clear-bitmap");
+    made.keep_bitmap = asked.value("reset-bitmap", "yes") == "no";
     made.assume_clean = asked.has("assume-clean");
     made.assume_peer_has_space = asked.has("assume-peer-has-space");
     made.size_sectors = sectors(asked, "size", 0);

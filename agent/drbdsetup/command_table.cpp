@@ -85,6 +85,7 @@ constexpr std::array resize_options{
     number("size", 0, max_sectors, 0, 's', "bytes"), boolean("assume-peer-has-space"),
     boolean("assume-clean"), number("al-stripes", 1, 1024, 1, '1', {}, fixed_layout),
     number("al-stripe-size-kB", 4, 16777216, 32, 'k', {}, fixed_layout)};
+constexpr std::array invalidate_options{boolean("reset-bitmap", {}, true)};
 constexpr std::array uuid_options{boolean("clear-bitmap")};
 constexpr std::array verify_options{number("start", 0, max_sectors, 0, 's', "bytes"),
                                     number("stop", 0, max_sectors, 0, 's', "bytes")};
@@ -206,6 +207,7 @@ constexpr std::array<command_row, 38> table = {{
         .options(uuid_options)
         .asks(command::new_current_uuid),
     row_maker("invalidate", on_minor, "Makes the local data a target of a full sync.")
+        .options(invalidate_options)
         .asks(command::invalidate),
     row_maker("invalidate-remote", on_minor, "Makes the peer's data a target of a full sync.")
         .asks(command::invalidate_remote),

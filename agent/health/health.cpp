@@ -120,7 +120,7 @@ health differing_from(const snapshot& of, std::string_view peers) {
     return {urgency::soon,
             fmt::format(
                 "Blocks are out of sync between this node and {}, although the disks are UpToDate. "
-                "Run drbdadm invalidate {} on the node that has the wrong data, and verify again.",
+                "Run lockstep scrub {} on the Primary; it repairs them or says how to.",
                 peers, of.resource)};
 }
 
@@ -214,7 +214,7 @@ std::optional<health> stopped_mesh(const snapshot& of) {
 }
 
 // Two Secondaries also mark writes of a third node that are still in flight, so their bits for each
-// other prove no difference while that node is Primary.
+// other alone prove no difference while that node is Primary.
 std::string differing_peers(const snapshot& of) {
     const auto is_primary_peer = [](const snapshot&, const volume_snapshot& each) {
         return each.state.peer_role == state::role::primary;
@@ -222,7 +222,7 @@ std::string differing_peers(const snapshot& of) {
     const bool receives_writes = !peers_where(of, is_primary_peer).empty();
     return peers_where(of, [&](const snapshot& view, const volume_snapshot& each) {
         return each.out_of_sync_kib != 0 && each.state.peer_disk == disk::up_to_date &&
-               (!receives_writes || is_primary_peer(view, each));
+               (each.has_differences || !receives_writes || is_primary_peer(view, each));
     });
 }
 

@@ -80,7 +80,9 @@ int run(const request& what, const options& how) {
 int run_setup(const CLI::App& command) {
     std::error_code code;
     const auto here = std::filesystem::read_symlink("/proc/self/exe", code);
-    const std::string program = here.parent_path().parent_path() / "lib/lockstep/lockstep-setup";
+    const std::string program =
+        here.parent_path().parent_path() / "lib/lockstep" /
+        (command.get_name() == "scrub" ? "lockstep-scrub" : "lockstep-setup");
     std::vector<std::string> words = command.remaining();
     words.insert(words.begin(), {program, command.get_name()});
     std::vector<char*> given;
@@ -147,9 +149,11 @@ int main(int argc, char** argv) {
     with_node(create, "--in-sync")->description("the node whose disk has the data");
     with_resource(command(verb::remove, "ends the record of a resource"))->required();
     const CLI::App* setup = nullptr;
-    for (const auto& [name, about] : {std::pair("setup", "makes a pair or a trio, by questions"),
-                                      std::pair("doctor", "what is wrong with the set-up"),
-                                      std::pair("from-cman", "converts a cluster.conf")}) {
+    for (const auto& [name, about] :
+         {std::pair("setup", "makes a pair or a trio, by questions"),
+          std::pair("doctor", "what is wrong with the set-up"),
+          std::pair("scrub", "compares all replicas, and repairs by majority"),
+          std::pair("from-cman", "converts a cluster.conf")}) {
         CLI::App* const made = program.add_subcommand(name, about);
         made->set_help_flag();
         made->prefix_command();

@@ -151,10 +151,12 @@ void a_primary_that_is_sync_target_acknowledges_nothing_without_its_source(void*
 
 // Whenever it comes, it finds metadata that have been read, and what it says stays.
 void a_command_for_a_disk_that_is_being_attached_waits_for_it(void**) {
-    using command = void (replica::resource::*)(replica::volume_number, replica::on_outcome);
+    using command =
+        std::function<void(replica::resource&, replica::volume_number, replica::on_outcome)>;
     const std::pair<command, disk> commands[] = {
         {&replica::resource::outdate, disk::outdated},
-        {&replica::resource::invalidate, disk::inconsistent},
+        {[](auto& node, auto volume, auto done) { node.invalidate(volume, std::move(done)); },
+         disk::inconsistent},
     };
     for (const auto& [asked, becomes] : commands) {
         for (instant at = 0; at < 20 * millisecond; at += millisecond / 2) {

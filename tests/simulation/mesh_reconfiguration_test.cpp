@@ -111,9 +111,9 @@ void type_any_command(mesh_story& it, typed_commands& typed) {
     it.say(fmt::format("command {} at node {}, about node {}", kind, id, other));
     ++typed.open.at(id);
     const replica::on_outcome done = [&typed, id](const auto&) { --typed.open.at(id); };
-    const auto giving_up = [&](auto command) {
+    const auto giving_up = [&](auto command, auto... options) {
         const auto before = it.disk_of(id);
-        (it.engine(id).*command)(0, done);
+        (it.engine(id).*command)(0, done, options...);
         typed.gave_up_data |= it.disk_of(id) < before;
     };
     switch (kind) {
@@ -122,7 +122,7 @@ void type_any_command(mesh_story& it, typed_commands& typed) {
     case 1:
         return it.engine(id).secondary_with_errors(done);
     case 2:
-        return giving_up(&replica::resource::invalidate);
+        return giving_up(&replica::resource::invalidate, true);
     case 3:
         return it.engine(id).detach(0, false, done);
     case 4:

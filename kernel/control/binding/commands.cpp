@@ -189,6 +189,14 @@ void resource_target::commands::dispatch(const request& what, on_reply done) {
         return disk_options(what, *volume, done);
     case command::resize:
         return resize(what, volume->volume, done);
+    case command::scrub:
+        return resource_.scrub(
+            volume->volume, what.start_sector, what.stop_sector,
+            [done](const replica::outcome& end, const replica::scrub::totals& found) {
+                reply told = to_reply(end);
+                told.scrubbed = {found.disks, found.differing, found.repaired};
+                done(std::move(told));
+            });
     case command::detach:
         return detach(what, volume->volume, std::move(done));
     default:
@@ -209,7 +217,7 @@ void resource_target::commands::run_on_volume(const request& what, replica::volu
         return what.force ? resource_.secondary_with_errors(std::move(end))
                           : resource_.secondary(std::move(end));
     case command::invalidate:
-        return resource_.invalidate(volume, std::move(end));
+        return resource_.invalidate(volume, std::move(end), !what.keep_bitmap);
     case command::invalidate_remote:
         return resource_.peer(peer_of(what)).invalidate_remote(volume, std::move(end));
     case command::pause_sync:

@@ -37,6 +37,7 @@ void copy_counters(const replica::volume_status& from, replica::peer_id id, volu
     into.was_degraded = from.was_degraded;
     into.write_ordering = from.write_ordering;
     into.out_of_sync_kib = there.out_of_sync_kib;
+    into.has_differences = there.has_differences;
     into.al_suspended = from.al_suspended;
     into.congested = there.congested;
 }

@@ -35,6 +35,19 @@ void take_info(json_fields& fields, reply& into) {
     });
 }
 
+void take_scrubbed(json_fields& fields, scrub_totals& into) {
+    into.disks = fields.small<std::uint32_t>("scrubbed-disks", 0);
+    into.differing = fields.number("differing-blocks", 0);
+    fields.array("repaired-blocks", max_node_id + 1, [&](const json& pair) {
+        if (pair.is_array() && pair.size() == 2 && pair[0].is_number_unsigned() &&
+            pair[1].is_number_unsigned()) {
+            into.repaired[pair[0].get<std::uint32_t>()] = pair[1].get<std::uint64_t>();
+        } else {
+            fields.wrong("repaired-blocks", "an array of pairs of node id and count");
+        }
+    });
+}
+
 result<reply> reply_from_json(const json& object) {
     json_fields fields(object, "reply");
     reply taken;
@@ -45,6 +58,7 @@ result<reply> reply_from_json(const json& object) {
     taken.text = fields.text("text", "", 1U << 16);
     taken.remedy = fields.text("remedy", "", 1U << 16);
     take_info(fields, taken);
+    take_scrubbed(fields, taken.scrubbed);
     if (const json* state = fields.member("state")) {
         result<snapshot> seen = snapshot_from_json(*state);
         if (seen) {
@@ -100,6 +114,11 @@ std::string encode(const reply& value) {
     }
     if (!value.info.empty()) {
         object["info"] = value.info;
+    }
+    if (value.scrubbed != scrub_totals{}) {
+        object["scrubbed-disks"] = value.scrubbed.disks;
+        object["differing-blocks"] = value.scrubbed.differing;
+        object["repaired-blocks"] = value.scrubbed.repaired;
     }
     if (value.state) {
         object["state"] = to_json(*value.state);

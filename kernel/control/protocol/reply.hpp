@@ -29,6 +29,15 @@ struct hello {
     bool operator==(const hello&) const = default;
 };
 
+// In blocks of 4 KiB.
+struct scrub_totals {
+    std::uint32_t disks = 0;
+    std::uint64_t differing = 0;
+    std::map<std::uint32_t, std::uint64_t> repaired; // by node id
+
+    bool operator==(const scrub_totals&) const = default;
+};
+
 // The end of a request. code: 0 for success; 101..176 for refused configuration ("Failure: (CODE)
 // TEXT"); with is_state_change a state::verdict ("State change failed: (CODE) TEXT").
 struct reply {
@@ -40,6 +49,7 @@ struct reply {
     std::string remedy;
     std::vector<std::string> info; // lines of "additional info from kernel:"
     std::optional<snapshot> state; // command::status only
+    scrub_totals scrubbed = {};
 
     bool operator==(const reply&) const = default;
 };

@@ -31,6 +31,7 @@ enum field : std::uint32_t {
     peer_outdated_field = 1U << 12,
     node_field = 1U << 13,
     peer_field = 1U << 14,
+    keep_bitmap_field = 1U << 15,
 };
 
 struct command_row {
@@ -39,7 +40,7 @@ struct command_row {
     std::uint32_t fields;
 };
 
-constexpr std::array<command_row, 36> rows = {{
+constexpr std::array<command_row, 37> rows = {{
     {command::status, "status", none},
     {command::events, "events", none},
     {command::new_minor, "new-minor", minor_field | volume_field | detach_field},
@@ -57,7 +58,7 @@ constexpr std::array<command_row, 36> rows = {{
     {command::resource_options, "resource-options", settings_field | defaults_field},
     {command::primary, "primary", minor_field | force_field | peer_outdated_field},
     {command::secondary, "secondary", minor_field | force_field},
-    {command::invalidate, "invalidate", minor_field},
+    {command::invalidate, "invalidate", minor_field | keep_bitmap_field},
     {command::invalidate_remote, "invalidate-remote", peer_field | minor_field},
     {command::pause_sync, "pause-sync", peer_field | minor_field},
     {command::resume_sync, "resume-sync", peer_field | minor_field},
@@ -69,6 +70,7 @@ constexpr std::array<command_row, 36> rows = {{
     {command::check_peer, "check-peer", none},
     {command::outdate_peer, "outdate-peer", none},
     {command::restart_engine, "restart-engine", none},
+    {command::scrub, "scrub", minor_field | verify_fields},
     {command::set_node_id, "set-node-id", node_field | settings_field},
     {command::new_peer, "new-peer", peer_field | settings_field},
     {command::del_peer, "del-peer", peer_field | force_field},
@@ -158,6 +160,7 @@ void take_fields(json_fields& fields, std::uint32_t which, request& into) {
         into.discard_my_data = fields.boolean("discard-my-data", false);
         into.tentative = fields.boolean("tentative", false);
     }
+    into.keep_bitmap = (which & keep_bitmap_field) != 0 && fields.boolean("keep-bitmap", false);
     if ((which & clear_bitmap_field) != 0) {
         into.clear_bitmap = fields.boolean("clear-bitmap", false);
     }
@@ -203,6 +206,7 @@ void put_fields(json& into, std::uint32_t which, const request& value) {
     put_flag(into, "peer-outdated", (which & peer_outdated_field) != 0 && value.peer_outdated);
     put_flag(into, "discard-my-data", (which & connect_flags) != 0 && value.discard_my_data);
     put_flag(into, "tentative", (which & connect_flags) != 0 && value.tentative);
+    put_flag(into, "keep-bitmap", (which & keep_bitmap_field) != 0 && value.keep_bitmap);
     put_flag(into, "clear-bitmap", (which & clear_bitmap_field) != 0 && value.clear_bitmap);
     if ((which & resize_fields) != 0) {
         put_flag(into, "assume-clean", value.assume_clean);

@@ -46,6 +46,7 @@ enum class command : std::uint8_t {
     check_peer,     // not in drbd-utils
     outdate_peer,   // the same
     restart_engine, // the same; answered only if it is refused
+    scrub,          // not in drbd-utils; answered when the range has been compared
     // Of DRBD 9, where nodes have numbers: all but the first need that one before them.
     set_node_id,
     new_peer,
@@ -102,10 +103,11 @@ struct request {
     bool discard_my_data = false;                  // connect
     bool tentative = false;                        // connect
     bool clear_bitmap = false;                     // new_current_uuid
+    bool keep_bitmap = false;                      // invalidate
     bool assume_clean = false;                     // resize
     bool assume_peer_has_space = false;            // resize
     std::uint64_t size_sectors = 0;                // resize; 0: as large as the disks allow
-    std::uint64_t start_sector = where_it_stopped; // verify
+    std::uint64_t start_sector = where_it_stopped; // verify, scrub
     std::uint64_t stop_sector = whole_device;      // verify; the first sector not to be verified
 
     std::optional<std::uint32_t> node_id;      // set_node_id, attach

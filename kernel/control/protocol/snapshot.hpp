@@ -71,6 +71,7 @@ struct volume_snapshot {
     std::uint32_t epochs = 0;
     char write_ordering = 'f'; // b, f, d or n
     std::uint64_t out_of_sync_kib = 0;
+    bool has_differences = false; // a verify or a scrub has marked some of that
     bool al_suspended = false;
     bool congested = false; // the send buffer is full
     progress_snapshot progress;

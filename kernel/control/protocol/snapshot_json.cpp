@@ -53,6 +53,7 @@ constexpr auto volume_table = std::make_tuple(
     named{"rs-in-flight", &volume_snapshot::resync_in_flight_sectors},
     named{"epochs", &volume_snapshot::epochs},
     named{"out-of-sync", &volume_snapshot::out_of_sync_kib},
+    named{"has-differences", &volume_snapshot::has_differences},
     named{"al-suspended", &volume_snapshot::al_suspended},
     named{"congested", &volume_snapshot::congested},
     named{"disk-silent-ms", &volume_snapshot::disk_silent_ms},
