@@ -135,6 +135,12 @@ bool is_connecting(const session& run, const config::resource& owner, const mesh
     return run.runner.run(request).captured_output.starts_with("Connect");
 }
 
+bool is_diskless(const mesh_peer& peer, const config::volume* own) {
+    const config::volume* const there =
+        own != nullptr ? peer.theirs->host->find_volume(own->number) : nullptr;
+    return there != nullptr && there->diskless();
+}
+
 bool is_for_each_peer(const command& what) {
     constexpr std::array names{"connect",  "disconnect", "net-options", "cstate",
                                "verify",   "pause-sync", "resume-sync", "invalidate-remote",
@@ -210,6 +216,9 @@ std::optional<int> perform_in_mesh(session& run, const command& what, const subj
     }
     int worst = 0;
     for (const mesh_peer& each : peers) {
+        if (what.name == "verify" && !run.request.peer && is_diskless(each, on.row)) {
+            continue;
+        }
         if (what.action != action::connect || run.request.peer ||
             !is_connecting(run, owner, each)) {
             worst = std::max(worst, perform_for_peer(run, what, on, each));
