@@ -56,6 +56,9 @@ void volume_section(writer& out, const volume& row, bool has_lower) {
         out.pair("disk", config_word(row.disk.value_or("")));
         metadata(out, row);
     }
+    if (row.tiebreaker) {
+        out.pair("tiebreaker", *row.tiebreaker ? "yes" : "no");
+    }
     if (!row.implicit) {
         out.close();
     }

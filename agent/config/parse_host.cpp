@@ -114,6 +114,10 @@ bool parser::parse_host_statement(resource& owner, host_section& host) {
     default:
         break;
     }
+    if (token_.kind == token_kind::word && token_.text == "tiebreaker") {
+        once("tiebreaker");
+        return parse_volume_statement(host.names, implicit_volume(host.volumes));
+    }
     if (token_.kind == token_kind::word && token_.text == "node-id") {
         once("node-id");
         host.node_id = expect_number();

@@ -231,6 +231,7 @@ void parser::inherit_volumes(const resource& owner, host_section& host) {
                       fmt::format("device-minor:{}:{}", name, *to->minor));
             }
         }
+        to->tiebreaker = to->tiebreaker ? to->tiebreaker : from.tiebreaker;
         if (!to->meta_disk && from.meta_disk) {
             to->meta_disk = from.meta_disk;
             to->meta_index = from.meta_index;

@@ -80,10 +80,10 @@ volume parser::parse_volume(const std::vector<std::string>& on_hosts, bool stack
     row.number = parse_volume_number();
     expect('{');
     while (!state_.stopped && !next().is('}')) {
-        const bool known = stacked
-                               ? word() == key::device
-                               : word() == key::device || word() == key::disk ||
-                                     word() == key::meta_disk || word() == key::flexible_meta_disk;
+        const bool known =
+            stacked ? word() == key::device
+                    : word() == key::device || word() == key::disk || word() == key::meta_disk ||
+                          word() == key::flexible_meta_disk || token_.text == "tiebreaker";
         if (!known) {
             expected(stacked ? "device | }" : "device | disk | meta-disk | flexible-meta-disk | }");
             break;
@@ -115,8 +115,18 @@ bool parser::parse_volume_statement(const std::vector<std::string>& on_hosts, vo
         expect(';');
         return true;
     default:
+        break;
+    }
+    if (token_.text != "tiebreaker") {
         return unknown("device | disk | meta-disk");
     }
+    if (next().text != "yes" && token_.text != "no") {
+        expected("yes | no");
+        return false;
+    }
+    into.tiebreaker = token_.text == "yes";
+    expect(';');
+    return true;
 }
 
 // disk PATH; or disk { options }

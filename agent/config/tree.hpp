@@ -55,6 +55,7 @@ struct volume {
     std::optional<std::string> disk; // a path; "none" for an intentionally diskless node
     std::optional<std::string> meta_disk;
     std::optional<std::string> meta_index; // "internal", "flexible" or a number
+    std::optional<bool> tiebreaker;        // of a diskless host; unset means yes
     option_list disk_options;
     position at;
 

@@ -196,7 +196,8 @@ constexpr std::array disk_words{
     word_of_9{"discard-granularity", "the granularity follows the backing device"},
     word_of_9{"max-bio-size", other_driver},
     word_of_9{"resync-without-replication", other_driver},
-    word_of_9{"tiebreaker", "each host without a disk is one", {}, "yes"},
+    word_of_9{"peer-tiebreaker", "set tiebreaker in the volume of the diskless host", {}, "yes"},
+    word_of_9{"tiebreaker", "set it in the volume of the diskless host", {}, "yes"},
 };
 
 // lockstepd calls them by drbdadm.

@@ -63,10 +63,15 @@ option_list volume_options(const config::connection& of, unsigned volume) {
 
 option_list peer_device_options(const config::volume& row, const mesh_peer& peer) {
     option_list all = joined(row.disk_options, volume_options(*peer.by, row.number));
-    std::erase_if(all, [](const config::option& each) { return each.name == "bitmap"; });
+    std::erase_if(all, [](const config::option& each) {
+        return each.name == "bitmap" || each.name == "peer-tiebreaker";
+    });
     if (const config::volume* const there = peer.theirs->host->find_volume(row.number);
         there != nullptr && there->diskless()) {
         all.push_back({"bitmap", "no", there->at});
+        if (!there->tiebreaker.value_or(true)) {
+            all.push_back({"peer-tiebreaker", "no", there->at});
+        }
     }
     return options_for(options::object::peer_device, all);
 }

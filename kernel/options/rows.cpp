@@ -312,7 +312,10 @@ constexpr std::array connection_rows_of_9{
     text_row(N, "_name", 255, "What the peer is called."),
 };
 
-constexpr option_row bitmap_row = boolean_row(D, "bitmap", "yes", "The peer is to have a disk.");
+constexpr std::array peer_device_rows_of_9{
+    boolean_row(D, "bitmap", "yes", "The peer is to have a disk."),
+    boolean_row(D, "peer-tiebreaker", "yes", "A diskless peer can break a tie of the quorum."),
+};
 
 object object_of(const option_row& row) {
     if (row.section == R) {
@@ -321,18 +324,15 @@ object object_of(const option_row& row) {
     if (row.section == N || row.name == "fencing") {
         return object::connection;
     }
-    const bool is_about_resync =
-        row.name.starts_with("c-") || row.name == "resync-rate" || row.name == "bitmap";
+    const bool is_about_resync = row.name.starts_with("c-") || row.name == "resync-rate" ||
+                                 row.name == "bitmap" || row.name == "peer-tiebreaker";
     return is_about_resync ? object::peer_device : object::disk;
 }
 
 std::array<std::vector<option_row>, 4> rows_by_object() {
-    const std::array<std::span<const option_row>, 6> all = {{resource_rows,
-                                                             resource_rows_of_9,
-                                                             net_rows,
-                                                             disk_rows,
-                                                             connection_rows_of_9,
-                                                             {&bitmap_row, 1}}};
+    const std::array<std::span<const option_row>, 6> all = {
+        {resource_rows, resource_rows_of_9, net_rows, disk_rows, connection_rows_of_9,
+         peer_device_rows_of_9}};
     std::array<std::vector<option_row>, 4> sorted;
     for (const auto& some : all) {
         for (option_row row : some) {

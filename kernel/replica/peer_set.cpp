@@ -120,7 +120,7 @@ void resource::forget_peer(std::uint32_t node_id, on_outcome done) {
 }
 
 outcome peer_handle::change_volume_options(volume_number number, const options::disk_options& rates,
-                                           bool is_client) {
+                                           bool is_client, bool breaks_ties) {
     machinery& all = peer_.all;
     peer_volume* const there = peer_.find(number);
     if (there == nullptr) {
@@ -140,6 +140,7 @@ outcome peer_handle::change_volume_options(volume_number number, const options::
             return refused(assigned.error().code, assigned.error().what, assigned.error().remedy);
         }
     }
+    there->mesh.has_no_vote = is_client && !breaks_ties;
     there->own_sync_options = rates;
     peer_.resync.options_changed(*there);
     if (all.mesh) {

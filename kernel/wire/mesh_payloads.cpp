@@ -47,7 +47,9 @@ auto fields_of(resize_reply& of) {
 // The fields that version 2 appends.
 template <class X>
 auto added_fields_of(X& of) {
-    if constexpr (requires { of.voters; }) {
+    if constexpr (requires { of.to_you; }) {
+        return std::tie(of.voters.current, of.voters.next, of.to_you.has_no_vote);
+    } else if constexpr (requires { of.voters; }) {
         return std::tie(of.voters.current, of.voters.next);
     } else if constexpr (requires { of.primary_path; }) {
         return std::tie(of.primary_path);

@@ -42,6 +42,7 @@ struct pair_report {
     bool is_equal = false;    // to what the receiver has reported
     bool is_left_out = false; // of a Primary: the receiver needs a resync
     bool skips_sync = false;  // new-current-uuid --clear-bitmap
+    bool has_no_vote = false; // from version 2: the receiver is no tie-breaker
 
     bool operator==(const pair_report&) const = default;
 };

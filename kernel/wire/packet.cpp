@@ -25,7 +25,7 @@ enum class tail : std::uint8_t {
     verify,       // algorithm name with NUL in version 88
     queue_limits, // 24 bytes with feature::write_same
     controller,   // 16 bytes from version 95 on
-    mesh_2,       // 8 bytes from mesh version 2 on
+    mesh_2,       // what mesh version 2 appends
     identifiers,  // u64 each, up to 32 of records and 32 of history
     unused,       // never sent by 8.4, refused
 };
@@ -214,7 +214,8 @@ length_range tail_lengths(const row& r, const protocol& rules) {
         return {extra, extra};
     }
     case tail::mesh_2: {
-        const std::uint32_t extra = rules.mesh_version >= 2 ? 8 : 0;
+        const std::uint32_t added = r.code == c::replica_report ? 9 : 8;
+        const std::uint32_t extra = rules.mesh_version >= 2 ? added : 0;
         return {extra, extra};
     }
     case tail::controller: {

@@ -138,6 +138,19 @@ void a_diskless_primary_gets_a_disk_before_its_peers_are_adjusted(void**) {
     it.all_equal();
 }
 
+void a_client_with_tiebreaker_no_is_neither_missed_nor_counted(void**) {
+    for (const unsigned survivor : {2U, 3U}) {
+        mesh_story it(three_hosts::failing_fast(2, 2));
+        for (const unsigned id : {0U, 1U, 2U}) {
+            assert_done(
+                it.peer(id, 3).change_volume_options(0, it.settings.each.disk, true, false));
+        }
+        it.kill(5 - survivor);
+        it.kill(0);
+        assert_int_equal(it.promote(survivor).ok, survivor == 2);
+    }
+}
+
 } // namespace
 
 int main() {
@@ -150,6 +163,7 @@ int main() {
         cmocka_unit_test(hosts_get_their_votes_without_a_primary),
         cmocka_unit_test(a_resize_that_would_stop_the_primary_is_refused),
         cmocka_unit_test(a_diskless_primary_gets_a_disk_before_its_peers_are_adjusted),
+        cmocka_unit_test(a_client_with_tiebreaker_no_is_neither_missed_nor_counted),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -515,7 +515,7 @@ void resource_target::commands::change_peers(const request& what, const on_reply
     done(rates
              ? to_reply(resource_.peer(peer_of(what))
                             .change_volume_options(static_cast<replica::volume_number>(what.volume),
-                                                   *rates, what.by_intention))
+                                                   *rates, what.by_intention, what.breaks_ties))
              : to_reply(rates.error()));
 }
 

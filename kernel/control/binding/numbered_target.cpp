@@ -98,6 +98,7 @@ request volume_options_step(numbered_peer peer, std::uint32_t volume) {
     request change = step(command::peer_device_options, peer.node_id);
     change.volume = volume;
     change.by_intention = std::ranges::count(given, option_setting{"bitmap", "no"}) != 0;
+    change.breaks_ties = std::ranges::count(given, option_setting{"peer-tiebreaker", "no"}) == 0;
     add_settings(change, options::section::disk, object::connection, peer.settings);
     add_settings(change, options::section::disk, object::peer_device, given);
     return change;

@@ -104,6 +104,7 @@ struct request {
     bool tentative = false;                        // connect
     bool clear_bitmap = false;                     // new_current_uuid
     bool keep_bitmap = false;                      // invalidate
+    bool breaks_ties = true;                       // peer_device_options, within the engine
     bool assume_clean = false;                     // resize
     bool assume_peer_has_space = false;            // resize
     std::uint64_t size_sectors = 0;                // resize; 0: as large as the disks allow

@@ -29,11 +29,15 @@ wire::voter_sets sets_of(node_mask current, node_mask next) {
 configured_nodes configured_for(const volume& target) {
     node_mask clients = target.mesh.is_client ? own_bit(target) : 0;
     node_mask disks = own_bit(target) | (target.has_disk() ? nodes_with_bitmaps(target) : 0);
+    node_mask voteless = 0;
     for (const peer_volume* each : target.at) {
         clients |= each->peer.is_configured && each->mesh.is_client ? bit_of(*each) : 0;
         disks |= target.has_disk() ? 0 : bit_of(*each);
+        voteless |= each->mesh.has_no_vote ? bit_of(*each) : 0;
+        // As in DRBD 9, only the peers of a node are given that option.
+        voteless |= each->mesh.heard && each->mesh.heard->to_you.has_no_vote ? own_bit(target) : 0;
     }
-    return {disks & ~clients, clients};
+    return {disks & ~clients, clients & ~voteless};
 }
 
 wire::voter_sets voters_in_force(const volume& target) {

@@ -78,7 +78,8 @@ static void send_report(peer_volume& there) {
                    .pauses = there.state.sync_paused_user || there.state.sync_paused_after,
                    .is_equal = is_equal(there),
                    .is_left_out = is_left_out(there),
-                   .skips_sync = there.mesh.skips_sync};
+                   .skips_sync = there.mesh.skips_sync,
+                   .has_no_vote = there.mesh.has_no_vote};
     if (said == there.mesh.told || !can_send(there.peer.all)) {
         return;
     }
@@ -189,6 +190,7 @@ void forget_reports(peer_volume& there, connection next) {
     peer_volume_facts kept;
     kept.has_differences = there.mesh.has_differences;
     kept.is_client = there.mesh.is_client;
+    kept.has_no_vote = there.mesh.has_no_vote;
     kept.must_be_fenced = there.mesh.must_be_fenced;
     there.mesh = kept;
     state::peer_part now = there.state;

@@ -355,7 +355,7 @@ void a_tiebreaker_is_a_word_of_the_peer_device(void**) {
     const reading found =
         read(pair_of("connection { host alpha; host beta; disk { tiebreaker no; } }"));
     assert_good(found);
-    assert_says(found, "x.conf:2: tiebreaker has no effect here: each host without a disk is one");
+    assert_says(found, "x.conf:2: tiebreaker has no effect here: set it in the volume");
     assert_error(read(pair_of("net { tiebreaker no; }")), "'an option keyword' expected");
 }
 

@@ -38,7 +38,7 @@ OF_9 = {
             "tls-certificate": "5", "tls-keyring": "6", "tls-privkey": "7"},
     "disk": {"bitmap": "no", "block-size": "4096", "discard-granularity": "65536",
              "max-bio-size": "4096", "resync-without-replication": "no",
-             "tiebreaker": "no"},
+             "peer-tiebreaker": "no", "tiebreaker": "no"},
 }
 
 # Of DRBD 9, too, with the values that are true here anyway.
