@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <random>
 
 namespace lockstep::device {
 
@@ -56,6 +57,11 @@ result<> make_directories(const std::string& below, const std::string& name) {
 }
 
 } // namespace
+
+std::uint32_t random_device_number(std::uint32_t first, std::uint32_t last) {
+    std::random_device source;
+    return std::uniform_int_distribution(first, last)(source);
+}
 
 std::string node_path(const std::string& directory, std::uint32_t minor) {
     return directory + "/drbd" + std::to_string(minor);

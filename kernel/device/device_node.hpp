@@ -15,6 +15,10 @@ namespace lockstep::device {
 // it here, so that a device that is not Primary cannot be opened.
 constexpr unsigned drbd_major = 147;
 
+// A bind mount or a container keeps a device's number after a demotion. The kernel hands out the
+// lowest free number, which would soon lead to another resource; so ours are drawn at random.
+std::uint32_t random_device_number(std::uint32_t first, std::uint32_t last);
+
 std::string node_path(const std::string& directory, std::uint32_t minor);
 
 // Makes or replaces the node, for group disk, mode 0660. Refuses to replace what is no block

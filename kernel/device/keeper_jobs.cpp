@@ -63,6 +63,7 @@ void make_names(keeper_job& job) {
     const std::string& directory = job.argument(0);
     const std::uint32_t minor = number(job.argument(1));
     clear_leftovers(job);
+    remove_unused_loops();
     remove_abandoned_ublk(job);
     if (auto made = put_resting_node(directory, minor); !made) {
         return tell(job, made.error());

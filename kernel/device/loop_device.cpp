@@ -4,7 +4,6 @@
 #include <fcntl.h>
 #include <linux/loop.h>
 #include <linux/major.h>
-#include <sys/file.h>
 #include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
@@ -12,6 +11,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <bit>
 #include <cerrno>
 #include <chrono>
 #include <csignal>
@@ -21,6 +21,7 @@
 #include <thread>
 
 #include "kernel/device/device_holders.hpp"
+#include "kernel/device/device_node.hpp"
 
 namespace lockstep::device {
 
@@ -28,11 +29,8 @@ namespace {
 
 constexpr int loop_control_minor = 237; // Linux 6.1 include/linux/miscdevice.h
 constexpr int attempts_max = 1024;
-// The driver offers discards on each file that may have holes, whatever its server says. Sysfs can
-// take that back, but for good, also for whoever has the device next. So such devices have numbers
-// of their own, and are removed after use.
-constexpr int first_without_discards = 14'700;
-constexpr unsigned turn_seconds_max = 2;
+// Our devices are made for one use and removed afterwards, far above the numbers of other users.
+constexpr int first_own_loop = 14'700;
 
 std::string loop_path(int number) {
     return "/dev/loop" + std::to_string(number);
@@ -81,31 +79,44 @@ tl::unexpected<error> no_loop(int errno_value, const std::string& what, const st
                       "load the loop module, or use the NBD socket instead of the device node");
 }
 
-// With a node all its devices are to appear at once on another one. The driver names the same free
-// device to all who ask, and one of them gets it: they ask in turn. (systemd's loop devices do it
-// with this very lock.) Not for ever: it is no more than a courtesy.
-void wait_for_turn(int control) {
-    struct sigaction interrupt = {};
-    interrupt.sa_handler = [](int) {};
-    ::sigaction(SIGALRM, &interrupt, nullptr);
-    ::alarm(turn_seconds_max);
-    ::flock(control, LOCK_EX);
-    ::alarm(0);
-}
-
 owned_fd open_loop_control() {
     return open_node("/dev/loop-control", S_IFCHR, ::makedev(MISC_MAJOR, loop_control_minor),
                      O_RDWR);
 }
 
-// One that exists, and is probably free.
-int next_candidate(int control, bool can_discard, int attempt) {
-    if (!can_discard) {
-        const int number = first_without_discards + attempt;
-        return ::ioctl(control, LOOP_CTL_ADD, number) >= 0 || errno == EEXIST ? number : -1;
+// Each device takes minors for its partitions too.
+int last_loop_number() {
+    unsigned partitions = 0;
+    std::ifstream{"/sys/module/loop/parameters/max_part"} >> partitions;
+    return (1 << (20 - std::bit_width(partitions))) - 1;
+}
+
+int first_loop_number() {
+    return last_loop_number() > first_own_loop ? first_own_loop : last_loop_number() / 2;
+}
+
+std::vector<int> loops_where(bool has_file) {
+    std::vector<int> numbers;
+    const std::unique_ptr<DIR, int (*)(DIR*)> directory{::opendir("/sys/block"), ::closedir};
+    while (const dirent* entry = directory != nullptr ? ::readdir(directory.get()) : nullptr) {
+        const std::string name = entry->d_name;
+        if (name.starts_with("loop") &&
+            (::access(("/sys/block/" + name + "/loop").c_str(), F_OK) == 0) == has_file) {
+            numbers.push_back(static_cast<int>(std::strtol(name.c_str() + 4, nullptr, 10)));
+        }
     }
-    const int number = ::ioctl(control, LOOP_CTL_GET_FREE);
-    return number < first_without_discards ? number : ::ioctl(control, LOOP_CTL_ADD, -1);
+    return numbers;
+}
+
+// A new device has had no I/O. Its setup may wait for its engine, and a removal would wait too.
+bool was_used(int number) {
+    std::ifstream counters{"/sys/block/loop" + std::to_string(number) + "/stat"};
+    for (std::uint64_t each = 0; counters >> each;) {
+        if (each != 0) {
+            return true;
+        }
+    }
+    return false;
 }
 
 // Where sysfs is read-only they stay offered, and are refused when they come.
@@ -117,7 +128,7 @@ void offer_no_discards(int number) {
 
 // Udev has it open for a moment after its release.
 void retire_loop(int number) {
-    if (number < first_without_discards) {
+    if (number < first_loop_number()) {
         return;
     }
     const auto control = open_loop_control();
@@ -140,10 +151,13 @@ result<loop_device> attach_loop(const loop_request& wanted) {
     if (wanted.read_only) {
         config.info.lo_flags |= LO_FLAGS_READ_ONLY;
     }
-    wait_for_turn(control.get());
     for (int attempt = 0; attempt < attempts_max; ++attempt) {
-        const int number = next_candidate(control.get(), wanted.can_discard, attempt);
-        if (number < 0) {
+        const int number =
+            static_cast<int>(random_device_number(first_loop_number(), last_loop_number()));
+        if (::ioctl(control.get(), LOOP_CTL_ADD, number) < 0) {
+            if (errno == EEXIST) {
+                continue;
+            }
             return no_loop(errno, "no loop device can be had", "/dev/loop-control");
         }
         const auto fd = open_loop(number, wanted.read_only ? O_RDONLY : O_RDWR);
@@ -159,7 +173,6 @@ result<loop_device> attach_loop(const loop_request& wanted) {
             }
             return no_loop(errno, "cannot configure a loop device", loop_path(number));
         }
-        ::flock(control.get(), LOCK_UN);
         loop_info64 info = {};
         if (!get_status(fd.get(), info) || (info.lo_flags & LO_FLAGS_DIRECT_IO) == 0) {
             ::ioctl(fd.get(), LOOP_CLR_FD, 0);
@@ -176,20 +189,19 @@ result<loop_device> attach_loop(const loop_request& wanted) {
 }
 
 std::vector<int> loops_in_use() {
-    std::vector<int> numbers;
-    const std::unique_ptr<DIR, int (*)(DIR*)> directory{::opendir("/sys/block"), ::closedir};
-    while (directory != nullptr) {
-        const dirent* entry = ::readdir(directory.get());
-        if (entry == nullptr) {
-            break;
-        }
-        const std::string name = entry->d_name;
-        if (name.rfind("loop", 0) == 0 &&
-            ::access(("/sys/block/" + name + "/loop").c_str(), F_OK) == 0) {
-            numbers.push_back(static_cast<int>(std::strtol(name.c_str() + 4, nullptr, 10)));
+    return loops_where(true);
+}
+
+void remove_unused_loops() {
+    // A removal is slow on a busy machine, and new-minor waits for this.
+    const auto deadline = std::chrono::steady_clock::now() + std::chrono::milliseconds(100);
+    const auto control = open_loop_control();
+    const int first = first_loop_number();
+    for (const int number : loops_where(false)) {
+        if (number >= first && was_used(number) && std::chrono::steady_clock::now() < deadline) {
+            ::ioctl(control.get(), LOOP_CTL_REMOVE, number);
         }
     }
-    return numbers;
 }
 
 std::optional<loop_device> find_loop(const std::string& label) {

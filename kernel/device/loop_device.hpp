@@ -47,8 +47,10 @@ std::vector<int> loops_in_use();
 // Releases the device unless somebody has it open. force: whoever has it open keeps it, but it is
 // released with the last close; the answer is `done`.
 loop_release release_loop(int number, const std::string& label, bool force);
-// After its release: one that offered no discards is not left for others.
+// Removes a device of ours after its release.
 void retire_loop(int number);
+// Removes those that were still open at their release.
+void remove_unused_loops();
 // Its size now; 0: it is not there any more.
 std::uint64_t loop_bytes(int number);
 // Takes over the size that the backing file has now.

@@ -1,5 +1,7 @@
 #include "kernel/device/ublk_jobs.hpp"
 
+#include <sys/sysmacros.h>
+
 #include <array>
 #include <cerrno>
 #include <fstream>
@@ -45,8 +47,19 @@ ublk_id id_in(const keeper_job& job) {
     return static_cast<ublk_id>(job.number(2));
 }
 
-std::string mapping_in_sysfs(ublk_id id) {
-    return fmt::format("/sys/block/dm-{}", first_mapping_minor + id);
+std::string mapping_in_sysfs(const ublk_node& node, ublk_id id) {
+    return fmt::format("/sys/block/dm-{}",
+                       ::gnu_dev_minor(find_mapping(node.mapping(id)).value_or(0)));
+}
+
+result<std::uint64_t> create_at_free_minor(const std::string& name, const std::string& uuid) {
+    for (unsigned attempt = 0;; ++attempt) {
+        auto made =
+            create_mapping(name, uuid, random_device_number(first_mapping_minor, (1U << 20U) - 1));
+        if (made || made.error().code != EBUSY || attempt == 8) {
+            return made;
+        }
+    }
 }
 
 void answer_with(keeper_job& job, const result<>& how, std::string value = {}) {
@@ -83,11 +96,10 @@ void ublk_start(keeper_job& job) {
     const std::string uuid = fmt::format("lockstep:drbd{}:{}", node.minor, id);
     const auto started =
         start_ublk(id, static_cast<pid_t>(job.number(3)))
-            .and_then(
-                [&] { return create_mapping(node.mapping(id), uuid, first_mapping_minor + id); })
+            .and_then([&] { return create_at_free_minor(node.mapping(id), uuid); })
             .and_then([&](std::uint64_t device) { return put_node(node.path(), device); })
             .and_then([&] { return map_volume(node, id, job.number(4)); });
-    answer_with(job, started, mapping_in_sysfs(id));
+    answer_with(job, started, mapping_in_sysfs(node, id));
 }
 
 void ublk_recover(keeper_job& job) {
@@ -105,12 +117,12 @@ void ublk_resume(keeper_job& job) {
         end_ublk_recovery(id, static_cast<pid_t>(job.number(3)))
             .and_then([&] { return find_mapping(node.mapping(id)); })
             .and_then([&](std::uint64_t device) { return put_node(node.path(), device); });
-    answer_with(job, resumed, mapping_in_sysfs(id));
+    answer_with(job, resumed, mapping_in_sysfs(node, id));
 }
 
 void ublk_resize(keeper_job& job) {
     std::uint64_t sectors = 0;
-    std::ifstream(mapping_in_sysfs(id_in(job)) + "/size") >> sectors;
+    std::ifstream(mapping_in_sysfs(ublk_node(job), id_in(job)) + "/size") >> sectors;
     if (sectors * 512 != job.number(3)) {
         answer_with(job, map_volume(ublk_node(job), id_in(job), job.number(3)));
     }
@@ -138,7 +150,6 @@ result<> remove_by_force(const ublk_node& node, ublk_id id) {
     return deleted;
 }
 
-// The id, and with it the number of the mapping, stays ours until the node is at rest.
 void ublk_remove(keeper_job& job) {
     const ublk_node node(job);
     const bool force = job.number(2) != 0;
