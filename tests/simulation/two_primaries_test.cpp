@@ -292,7 +292,8 @@ void a_primary_that_is_a_sync_target_is_fenced_as_well(void**) {
 // It was gone for a moment, and what was on its way to it is marked: nobody works with it before it
 // has that.
 void a_disk_that_comes_back_to_one_of_two_primaries_is_resynced(void**) {
-    for (const unsigned version : {86U, 101U}) {
+    // Below version 91 the protocol cannot recover from a resync that only its source has started.
+    for (const unsigned version : {91U, 101U}) {
         auto settings = parted_primaries::settings_with({});
         settings.disk.fencing = options::fencing::resource_and_stonith;
         settings.resource.on_no_data_accessible = options::on_no_data::suspend_io;

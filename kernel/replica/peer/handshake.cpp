@@ -435,6 +435,12 @@ void handshake::send_generation(peer_volume& target) {
     all_.states.send_uuids(target);
     target.handshake_sent = true;
     all_.states.send_state(target);
+    // The peer's UUIDS may be here already. If we refused them and closed before ours had left, the
+    // peer would never learn of the split brain.
+    if (!peer_.is_numbered() &&
+        !peer_.any_volume([](const peer_volume& each) { return each.connected(); })) {
+        peer_.link.send_before_reading();
+    }
 }
 
 bool handshake::tells_of_unbroken_sync(const peer_volume& target) const {

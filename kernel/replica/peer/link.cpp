@@ -37,6 +37,7 @@ void link::start(bool resolves_conflicts) {
 
 void link::stop() {
     paused_by_.clear();
+    sends_first_ = false;
     up = false;
     stalled_ = {};
     send_blocked_since = {never, never};
@@ -177,6 +178,7 @@ void link::sent(channel which, std::size_t bytes) {
     output(which).sent(bytes, peer_.sent);
     send_blocked_since[index] = output(which).empty() ? never : all_.now();
     if (which == channel::data) {
+        sends_first_ = false;
         peer_.keepalive.data_sent();
         if (output(which).empty()) {
             peer_.transfers.queue_ran_dry();
@@ -220,7 +222,7 @@ void link::consume(channel which, const_byte_span& bytes) {
 }
 
 bool link::held(channel which) const {
-    return which == channel::data && (data_holds_ > 0 || !paused_by_.empty()) &&
+    return which == channel::data && (data_holds_ > 0 || sends_first_ || !paused_by_.empty()) &&
            input_[static_cast<std::size_t>(which)].between_packets();
 }
 

@@ -80,6 +80,8 @@ public:
     // The same for the sake of a volume, until that ends its pause, or the connection ends.
     void pause_data(volume_number by) { paused_by_.insert(by); }
     void end_pause(volume_number by);
+    // The data connection is read on only when the socket has taken something of what is queued.
+    void send_before_reading() { sends_first_ = !idle(channel::data); }
 
     wire::packet_stream& input(channel which) { return input_[static_cast<std::size_t>(which)]; }
     // Times of the last progress, for the keepalive.
@@ -113,6 +115,7 @@ private:
     std::array<wire::packet_stream, 2> input_;
     std::array<bool, 2> stalled_{};
     unsigned data_holds_ = 0;
+    bool sends_first_ = false;
     std::set<volume_number> paused_by_;
 };
 
