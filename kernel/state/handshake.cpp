@@ -291,6 +291,23 @@ void solve_split_brain(handshake_decision& decision, const handshake_input& inpu
     solve_by_hand(decision, input);
 }
 
+// A Primary starts a generation when it loses its peer, whether or not it writes afterwards. A
+// Secondary that has marked no block since then loses nothing as the sync target.
+void let_unchanged_side_yield(handshake_decision& decision, const handshake_input& input) {
+    const auto can_yield = [](const replica_record& side) {
+        return side.bits == 0 && side.role != role::primary;
+    };
+    if (can_yield(input.self) || can_yield(input.peer)) {
+        const comparison compared = decision.compared;
+        decision = {};
+        decision.compared = compared;
+        const survivor changed = can_yield(input.peer) ? survivor::self : survivor::peer;
+        sync_towards(decision, can_yield(input.self) == can_yield(input.peer)
+                                   ? source_of_kept_bits(input)
+                                   : changed);
+    }
+}
+
 void choose_direction(handshake_decision& decision, const handshake_input& input) {
     const int hidden = hidden_split_brain(input, decision.compared);
     const int result = hidden != 0 ? hidden : decision.compared.result;
@@ -310,6 +327,9 @@ void choose_direction(handshake_decision& decision, const handshake_input& input
         sync_towards(decision, source_of_kept_bits(input));
     } else if (std::abs(result) == compare_split_brain) {
         solve_split_brain(decision, input, result == compare_split_brain_full);
+        if (decision.refused() && result == compare_split_brain && input.unchanged_side_yields) {
+            let_unchanged_side_yield(decision, input);
+        }
     } else if (result == compare_same && kept_bits_are_synced(input)) {
         decision.both_lockstep = true;
         sync_towards(decision, source_of_kept_bits(input));

@@ -69,6 +69,7 @@ struct handshake_input {
     bool survivor_counts = false;         // likewise: both know that part of rule 40
     // The size of a bitmap. Set only if both nodes know the rule for disks that were never synced.
     std::optional<std::uint64_t> device_bits;
+    bool unchanged_side_yields = false; // both nodes know that rule for a split brain
     // fencing resource-and-stonith: who loses the other goes on when it was told that it may.
     bool freezes_alone = false;
     // Protocol A or B: what a Primary has flushed may be on its own disk alone.

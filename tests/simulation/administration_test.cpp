@@ -79,6 +79,23 @@ void a_primary_attaches_its_disk_again_after_it_failed_as_sync_source(void**) {
     it.converge();
 }
 
+void there_is_no_split_brain_if_only_one_side_wrote(void**) {
+    for (const unsigned disks : {2U, 3U}) {
+        for (const unsigned writer : {0U, 1U}) {
+            mesh_story it(hosts(disks, 0, options::node_count::off));
+            it.cut_off(0, true);
+            it.calm_down();
+            assert_done(it.promote(1));
+            assert_true(it.write(writer) == fate::done);
+            it.demote(1 - writer);
+            it.cut_off(0, false);
+            it.all_equal();
+            assert_int_equal(
+                it.called(0, "initial-split-brain") + it.called(1, "initial-split-brain"), 0);
+        }
+    }
+}
+
 } // namespace
 
 int main() {
@@ -87,6 +104,7 @@ int main() {
         cmocka_unit_test(suspend_io_names_a_local_disk_that_hangs),
         cmocka_unit_test(suspend_io_fails_if_io_is_resumed_first),
         cmocka_unit_test(a_primary_attaches_its_disk_again_after_it_failed_as_sync_source),
+        cmocka_unit_test(there_is_no_split_brain_if_only_one_side_wrote),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

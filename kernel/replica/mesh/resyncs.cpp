@@ -96,7 +96,8 @@ void give_up_data(peer_volume& there) {
         target.owner->log(log_level::notice, there, "Writing the whole bitmap, full sync required");
         target.disk->mark_for_all(0, target.size_sectors);
     }
-    if (target.has_disk(disk::outdated) && kinship_of(said, target.mesh) == kinship::diverged) {
+    if (target.has_disk(disk::outdated) && kinship_of(said, target.mesh) == kinship::diverged &&
+        !yields_without_changes(there)) {
         note_split_brain_solved(there, victim::self);
     }
     set_disk(target, disk::inconsistent);

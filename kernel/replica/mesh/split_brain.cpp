@@ -32,7 +32,26 @@ victim victim_of(const peer_volume& there) {
     if (other.handshake.discard_my_data() != other.mesh.heard->discards) {
         return other.mesh.heard->discards ? victim::peer : victim::self;
     }
-    return victim_by_policy(there, said, other.mesh.heard->is_primary || said.roster != 0);
+    const bool is_used_there = other.mesh.heard->is_primary || said.roster != 0;
+    const victim chosen = victim_by_policy(there, said, is_used_there);
+    if (chosen != victim::nobody || other.link.rules.mesh_version < 2) {
+        return chosen;
+    }
+    // Each promotion starts a generation. An unused disk that has marked no block loses nothing.
+    const bool own_can_yield =
+        !is_primary(other.all) && !follows(there.own) && there.bits().weight() == 0;
+    const bool peer_can_yield = !is_used_there && (said.marked & own_bit(there.own)) == 0;
+    if (own_can_yield) {
+        return peer_can_yield ? without_changes(there, said) : victim::self;
+    }
+    return peer_can_yield ? victim::peer : victim::nobody;
+}
+
+bool yields_without_changes(const peer_volume& there) {
+    const report& said = *there.mesh.heard;
+    return !there.peer.handshake.discard_my_data() &&
+           victim_by_policy(there, said, there.peer.mesh.heard->is_primary || said.roster != 0) ==
+               victim::nobody;
 }
 
 victim victim_by_policy(const peer_volume& there, const report& said, bool is_used_there) {

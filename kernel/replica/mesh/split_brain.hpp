@@ -13,6 +13,8 @@ bool knows_policies(const options::net_options& net);
 
 enum class victim : std::uint8_t { nobody, self, peer };
 victim victim_of(const peer_volume& there);
+// This disk is the victim only because nothing was written to it, which is no split brain.
+bool yields_without_changes(const peer_volume& there);
 victim victim_by_policy(const peer_volume& there, const report& said, bool is_used_there);
 
 void refuse_split_brain(peer_volume& there);

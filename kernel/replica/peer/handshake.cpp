@@ -100,9 +100,10 @@ void handshake::link_established(bool resolve_conflicts) {
     told_stayed_ = all_.continuity.unbroken();
     peer_.offer.send({all_.incarnation, peer_.lease.offered_ms(),
                       rule_survivor_counts | rule_unbroken_sync | rule_stayed_disk |
-                          rule_never_synced | rule_checks_integrity | rule_knows_mesh |
-                          rule_knows_mixed | (all_.is_mixed() ? rule_is_mixed : 0) |
-                          (all_.mesh ? rule_is_mesh : 0) | (told_stayed_ ? has_stayed : 0)});
+                          rule_never_synced | rule_unchanged_side | rule_checks_integrity |
+                          rule_knows_mesh | rule_knows_mixed |
+                          (all_.is_mixed() ? rule_is_mixed : 0) | (all_.mesh ? rule_is_mesh : 0) |
+                          (told_stayed_ ? has_stayed : 0)});
 }
 
 void handshake::unexpected(command code) {

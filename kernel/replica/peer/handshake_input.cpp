@@ -74,6 +74,7 @@ state::handshake_input handshake::input_of(const peer_volume& target,
     if ((peer_rules_ & rule_never_synced) != 0) {
         input.device_bits = own.bits.bits();
     }
+    input.unchanged_side_yields = (peer_rules_ & rule_unchanged_side) != 0;
     input.freezes_alone = target.own.options.fencing == options::fencing::resource_and_stonith;
     input.is_asynchronous = peer_.net.protocol != options::protocol::c;
     input.after_sb_0pri = peer_.net.after_sb_0pri;
