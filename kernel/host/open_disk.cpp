@@ -16,6 +16,7 @@
 #include <fstream>
 #include <string>
 
+#include "kernel/host/discard_guarantee.hpp"
 #include "kernel/host/keeper_operations.hpp"
 
 namespace lockstep::host {
@@ -57,7 +58,7 @@ void examine_discards(dev_t device, found_disk& facts) {
     }
     const std::uint64_t unit = std::max<std::uint64_t>(number_in(queue + "discard_granularity"),
                                                        facts.logical_block_bytes);
-    if (unit <= unit_max) {
+    if (unit <= unit_max && discards_to_zeroes(own)) {
         facts.can_discard = true;
         facts.discard_unit = unit;
         facts.discard_offset = number_in(own + "discard_alignment") % unit;

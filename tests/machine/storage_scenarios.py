@@ -82,24 +82,24 @@ def partitions_are_for_whoever_asks_for_them(pair: Pair) -> None:
 
 
 def discards_free_the_space_of_ssds(pair: Pair) -> None:
-    """NVMe; and such as SATA has, which discard but can't be told to write zeroes. One that can do neither
-    offers no discards."""
+    """NVMe guarantees zeroes. A disk that discards without that guarantee, or not at all, offers no discards."""
     pair.create("r4", 4, pair.disks[3:6], "rs-discard-granularity 65536;")
     alpha = pair.alpha
-    disks = [disk for machine in pair.both for disk in machine.disks[3:5]]
-    for minor in (4, 5):
-        alpha.run(f"mkfs.ext4 -q /dev/drbd{minor} && mount /dev/drbd{minor} /mnt && "
-                  "dd if=/dev/urandom of=/mnt/file bs=1M count=40 conv=fsync status=none")
-        full = [disk.allocated_mib() for disk in disks if disk.serial == f"disk{minor}"]
-        alpha.run("rm /mnt/file && sync && fstrim /mnt && umount /mnt")
-        free = [disk.allocated_mib() for disk in disks if disk.serial == f"disk{minor}"]
-        expect(min(full) >= 40 and max(free) <= 16, f"{disks[minor - 4].kind}: {full} MiB before fstrim, {free} after")
-    before = [machine.disks[5].allocated_mib() for machine in pair.both]
-    offered = alpha.run("lsblk -nDbo DISC-MAX /dev/drbd6").strip()
-    expect(offered == "0", f"discards of {offered} bytes are offered on a disk that has none")
-    alpha.run("! blkdiscard /dev/drbd6")
-    after = [machine.disks[5].allocated_mib() for machine in pair.both]
-    expect(max(after) <= max(before) + 1, f"zeroes were written: {before} MiB before blkdiscard, {after} after")
+
+    def allocated(minor: int) -> list:
+        return [machine.disks[minor - 1].allocated_mib() for machine in pair.both]
+    alpha.run("mkfs.ext4 -q /dev/drbd5 && mount /dev/drbd5 /mnt && "
+              "dd if=/dev/urandom of=/mnt/file bs=1M count=40 conv=fsync status=none")
+    full = allocated(5)
+    alpha.run("rm /mnt/file && sync && fstrim /mnt && umount /mnt")
+    expect(min(full) >= 40 and max(allocated(5)) <= 16, f"{full} MiB before fstrim, {allocated(4)} after")
+    for minor in (4, 6):
+        before = allocated(minor)
+        offered = alpha.run(f"lsblk -nDbo DISC-MAX /dev/drbd{minor}").strip()
+        expect(offered == "0", f"/dev/drbd{minor} offers discards of {offered} bytes")
+        alpha.run(f"! blkdiscard /dev/drbd{minor}")
+        after = allocated(minor)
+        expect(max(after) <= max(before) + 1, f"zeroes were written: {before} MiB before blkdiscard, {after} after")
     for machine in pair.both:
         machine.run("drbdadm down r4")
 

@@ -11,10 +11,12 @@
 
 #include <cerrno>
 #include <cstring>
+#include <fstream>
 #include <random>
 #include <string>
 #include <vector>
 
+#include "kernel/host/discard_guarantee.hpp"
 #include "kernel/host/keeper.hpp"
 #include "unit/cmocka.hpp"
 
@@ -264,6 +266,26 @@ void the_keepers_process_frees_whole_units(void**) {
     keeping.reset(); // before the loop
 }
 
+void a_discard_is_trusted_only_where_zeroes_are_guaranteed(void**) {
+    std::string root = "/tmp/sysfs-XXXXXX";
+    assert_non_null(::mkdtemp(root.data()));
+    const auto is_thin = [&root](const std::string& name, const std::vector<std::string>& below) {
+        const std::filesystem::path device = root + "/" + name;
+        std::filesystem::create_directories(device / "slaves");
+        for (const std::string& uuid : below) {
+            std::filesystem::create_directories(device / "slaves" / uuid / "dm");
+            std::ofstream(device / "slaves" / uuid / "dm/uuid") << uuid << '\n';
+        }
+        return discards_to_zeroes(device / "");
+    };
+    assert_false(is_thin("sda", {}));
+    assert_false(is_thin("dm-1", {"LVM-linear"}));
+    assert_false(is_thin("dm-2", {"LVM-a-tpool", "LVM-b-real"}));
+    assert_true(is_thin("dm-3", {"LVM-a-tpool"}));
+    assert_true(is_thin("zd16", {}));
+    std::filesystem::remove_all(root);
+}
+
 } // namespace
 
 int main() {
@@ -273,6 +295,7 @@ int main() {
         cmocka_unit_test(small_writes_side_by_side_keep_their_neighbours),
         cmocka_unit_test(what_the_disk_does_not_discard_is_zeroed),
         cmocka_unit_test(the_keepers_process_frees_whole_units),
+        cmocka_unit_test(a_discard_is_trusted_only_where_zeroes_are_guaranteed),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }
