@@ -1,14 +1,18 @@
 """What a third replica costs: three engines on the loopback against two."""
 
-from servers import BareMirror, Engine, synced, wait_until
+import concurrent.futures
+import statistics
+import time
+
+from servers import BareMirror, Engine, run, synced, wait_until
 
 NODES = range(3)
 
 
 class Replica(Engine):
-    def __init__(self, bench, node_id: int) -> None:
+    def __init__(self, bench, node_id: int, name: str = "replica") -> None:
         self.node_id = node_id
-        super().__init__(bench, f"replica-{node_id}", 0, 0)
+        super().__init__(bench, f"{name}-{node_id}", 0, 0)
 
     def bring_up(self) -> None:
         peers = [str(each) for each in NODES if each != self.node_id]
@@ -27,13 +31,36 @@ class Replica(Engine):
         return self.setup("status", "r0").count(f"disk:{state}") == len(NODES)
 
 
-def three(bench) -> None:
-    left, right = Engine(bench, "two-left", 7885, 7886), Engine(bench, "two-right", 7886, 7885)
-    synced(left, right, "C")
-    first, *others = [Replica(bench, each) for each in NODES]
+def synced_replicas(bench, name: str) -> list[Replica]:
+    first, *others = [Replica(bench, each, name) for each in NODES]
     wait_until(lambda: first.all_disks_are("Inconsistent"), "the three to connect")
     first.primary()
     wait_until(lambda: first.all_disks_are("UpToDate"), "the first sync", 120)
+    return [first, *others]
+
+
+def scrub(bench) -> None:
+    """The three images share a disk, so the control also reads them at the same time."""
+    replicas = synced_replicas(bench, "scrubbed")
+    first = replicas[0]
+    scrubs, reads = [], []
+    for _ in range(bench.runs):
+        began = time.monotonic()
+        run(f"{bench.stage}/usr/sbin/lockstep", "scrub", "r0", "--state-directory", first.directory,
+            env=first.environment)
+        scrubs.append(bench.size / 2**20 / (time.monotonic() - began))
+        with concurrent.futures.ThreadPoolExecutor(len(replicas)) as pool:
+            reads.append(statistics.mean(pool.map(lambda each: bench.fio(each.image, "read", "1M", 8)[1], replicas)))
+    bench.row("scrub of three replicas", statistics.median(scrubs), "MiB/s", "a sequential read of each disk",
+              statistics.median(reads), 0.7)
+    for each in replicas:
+        each.stop()
+
+
+def three(bench) -> None:
+    left, right = Engine(bench, "two-left", 7885, 7886), Engine(bench, "two-right", 7886, 7885)
+    synced(left, right, "C")
+    first, *others = synced_replicas(bench, "replica")
     targets = {"pair": left.uri(), "three": first.uri()}
     deep = bench.compare(targets, "randwrite", "4k", 32)
     bench.row("three replicas, randwrite 4k depth 32", deep["three"][0], "iops", "our own pair", deep["pair"][0], 0.6)
