@@ -147,4 +147,6 @@ endif()
 
 add_test(NAME replacement
          COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/replacement_scenarios.py ${CMAKE_BINARY_DIR}/stage)
-set_tests_properties(replacement PROPERTIES LABELS cluster TIMEOUT 400)
+add_test(NAME mesh_quorum
+         COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/quorum_scenarios.py ${CMAKE_BINARY_DIR}/stage)
+set_tests_properties(replacement mesh_quorum PROPERTIES LABELS cluster TIMEOUT 400)

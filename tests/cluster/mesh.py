@@ -73,6 +73,7 @@ class Mesh:
                 node.start()
             node.link(True)
             node.try_run("drbdsetup", "secondary", "r0", "--force")
+        for node in self.nodes:
             node.try_run("drbdsetup", "down", "r0")
         self.hosts, self.clients, self.account = self.nodes[:hosts], list(clients), None
         self.configure(**options)

@@ -6,6 +6,7 @@
 import shutil
 import subprocess
 import sys
+import tempfile
 
 from manual_scenarios import blocks
 from mesh import Mesh, peer_devices, status
@@ -25,6 +26,10 @@ def configure_pair(mesh, net=""):
     return mesh.nodes[:2]
 
 
+def content(node):
+    return node.shell("set -o pipefail; dd if=/dev/sdb1 bs=1M count=63 iflag=direct status=none | cksum")
+
+
 def pair_is_in_sync(mesh):
     for node in mesh.nodes[:2]:
         node.wait_for("Connected", "UpToDate/UpToDate")
@@ -36,6 +41,12 @@ def fresh_pair(mesh, net=""):
     mesh.alpha.shell("drbdadm wait-connect r0 && drbdadm primary --force r0")
     pair_is_in_sync(mesh)
     return mesh.nodes[:2]
+
+
+def fresh_mesh(mesh, **how):
+    """create-md would convert the metadata that a pair has left."""
+    configure_pair(mesh)
+    mesh.fresh(**how)
 
 
 def an_empty_disk_with_the_common_first_uuid_becomes_the_target(mesh):
@@ -63,9 +74,11 @@ def dump_and_restore(node, version):
     meta = f"drbdmeta --force 0 {version} /dev/sdb1 internal"
     dump = node.shell(f"{meta} apply-al >/dev/null 2>&1 && {meta} dump-md | tee /tmp/dump")
     node.shell(f"{meta} restore-md /tmp/dump")
-    ended(subprocess.run([ORIGINAL_DRBDMETA, "--force", "-", version, node.disks["sdb1"][0], "internal", "verify-dump"],
-                         input=dump, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False),
-          0, "parsed ok")
+    with tempfile.NamedTemporaryFile("w") as text, tempfile.NamedTemporaryFile() as disk:
+        print(dump, file=text, flush=True)
+        disk.truncate(64 << 20)
+        ended(subprocess.run([ORIGINAL_DRBDMETA, "--force", "-", version, disk.name, "internal", "restore-md", text.name],
+                             text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False), 0, "Successfully")
 
 
 def the_newer_disk_of_a_pair_stays_the_source_after_dump_and_restore(mesh):
@@ -83,7 +96,7 @@ def the_newer_disk_of_a_pair_stays_the_source_after_dump_and_restore(mesh):
 
 
 def a_lagging_disk_of_a_mesh_stays_the_target_after_dump_and_restore(mesh):
-    mesh.fresh(net="protocol A;")
+    fresh_mesh(mesh, net="protocol A;")
     mesh.gamma.link(False)
     mesh.alpha.shell("dd if=/dev/urandom of=/dev/drbd0 bs=4k count=1 oflag=direct conv=fsync")
     written = Pair.checksum(mesh.alpha)
@@ -102,8 +115,8 @@ def a_lagging_disk_of_a_mesh_stays_the_target_after_dump_and_restore(mesh):
     same(Pair.checksum(mesh.gamma), written)
 
 
-def corrupt(node):
-    node.shell("dd if=/dev/urandom of=/dev/sdb1 bs=4k count=3 seek=11000 oflag=direct")
+def corrupt(node, block=11000):
+    node.shell(f"dd if=/dev/urandom of=/dev/sdb1 bs=4k count=3 seek={block} oflag=direct")
 
 
 def monitor_says(node, code, *words):
@@ -120,12 +133,13 @@ def a_pair_reports_what_verify_found_until_it_is_repaired(mesh):
     for node in alpha, beta:
         monitor_says(node, 1, "out of sync", "drbd0_oos=12KB")
     pair_is_in_sync(mesh)
-    beta.run("drbdadm", "invalidate", "r0")
+    beta.run("drbdadm", "invalidate", "--reset-bitmap=no", "r0")
     monitor_says(alpha, 0)
+    same(content(beta), content(alpha))
 
 
 def a_mesh_reports_what_verify_found_across_restarts_until_it_is_repaired(mesh):
-    mesh.fresh(net=VERIFY)
+    fresh_mesh(mesh, net=VERIFY)
     mesh.alpha.run("drbdadm", "secondary", "r0")
     mesh.in_sync()
     corrupt(mesh.gamma)
@@ -165,6 +179,84 @@ def suspend_io_waits_for_a_write_in_flight(mesh):
             alpha.run("drbdadm", "resume-io", "r0")
 
 
+def restore_without_invalidate(alpha, restored):
+    alpha.run("drbdadm", "suspend-io", "r0")
+    restored.shell("dd if=/dev/sdb1 of=/tmp/snapshot bs=1M iflag=direct")
+    alpha.run("drbdadm", "resume-io", "r0")
+    Pair.write(alpha, 20)
+    written = content(alpha)
+    restored.shell("drbdadm down r0 && dd if=/tmp/snapshot of=/dev/sdb1 bs=1M oflag=direct && drbdadm up r0")
+    until(lambda: content(restored) == written, "the restored disk has the later writes")
+
+
+def a_restored_snapshot_gets_a_full_resync(mesh):
+    restore_without_invalidate(*fresh_pair(mesh))
+    pair_is_in_sync(mesh)
+    fresh_mesh(mesh)
+    restore_without_invalidate(mesh.alpha, mesh.gamma)
+    mesh.all_equal()
+
+
+def a_scrub_repairs_the_primary_and_a_secondary_under_a_writer(mesh):
+    fresh_mesh(mesh)
+    writer = mesh.writer(mesh.alpha)
+    corrupt(mesh.alpha)
+    corrupt(mesh.gamma, 12000)
+    ended(mesh.beta.try_run("lockstep", "scrub", "r0"), 1, "another node is Primary")
+    ended(mesh.beta.try_run("lockstep", "scrub", "all"), 0, "left to another node")
+    ended(mesh.alpha.try_run("lockstep", "scrub", "all"), 0, "12 KiB on this node", "12 KiB on gamma", "are equal")
+    writer.wait_for_more(20)
+    writer.end()
+    mesh.alpha.run("drbdadm", "secondary", "r0")
+    mesh.all_equal()
+    same(["are equal" in each.run("lockstep", "scrub", "all") for each in mesh.nodes], [True, False, False])
+    mesh.gamma.run("drbdadm", "down", "r0")
+    ended(mesh.alpha.try_run("lockstep", "scrub", "r0"), 1, "not all disks")
+
+
+def an_interrupted_scrub_under_a_diskless_primary_continues_and_reports(mesh):
+    fresh_mesh(mesh, clients=[mesh.gamma], net=VERIFY)
+    mesh.alpha.run("drbdadm", "verify", "r0")
+    mesh.in_sync()
+    mesh.alpha.run("drbdadm", "secondary", "r0")
+    mesh.gamma.run("drbdadm", "primary", "r0")
+    corrupt(mesh.beta, 7)
+    mesh.gamma.shell("lockstep scrub --rate 2M r0 & until [ -s /var/lib/drbd/scrub-r0 ]; do sleep 0.05; done; kill $!")
+    ended(mesh.gamma.try_run("lockstep", "scrub", "r0"), 2, "continuing at", "12 KiB differ")
+    monitor_says(mesh.alpha, 1, "between this node and beta")
+    mesh.beta.run("drbdadm", "invalidate", "--reset-bitmap=no", "r0")
+    monitor_says(mesh.alpha, 0)
+    mesh.all_equal()
+
+
+def a_bind_mount_of_a_demoted_device_shows_no_other_resource(mesh):
+    alpha, _ = fresh_pair(mesh)
+    alpha.shell("touch /tmp/bound; mount --bind /dev/drbd0 /tmp/bound")
+    try:
+        alpha.run("drbdadm", "down", "r0")
+        # The nodes share a kernel, so beta's device is another user of its loop numbers.
+        mesh.beta.run("drbdadm", "primary", "r0")
+        same(alpha.shell("head -c 4096 /tmp/bound 2>/dev/null | wc -c").strip(), "0")
+        expect(alpha.try_run("dd", "if=/dev/zero", "of=/tmp/bound", "count=1").returncode != 0, "a write succeeded")
+    finally:
+        alpha.run("umount", "/tmp/bound")
+
+
+def both_nodes_of_a_pair_notice_a_split_brain(mesh):
+    nodes = fresh_pair(mesh)
+    for node in nodes:
+        node.run("drbdadm", "disconnect", "r0")
+    for node in nodes:
+        node.run("drbdadm", "primary", "r0")
+        Pair.write(node)
+        node.run("drbdadm", "secondary", "r0")
+    for _ in range(10):
+        for node in nodes:
+            node.run("drbdadm", "connect", "r0")
+        for node in nodes:
+            node.wait_for("StandAlone", seconds=5)
+
+
 def follow_the_manual(mesh, nodes, in_sync):
     def types(heading, between):
         """`between` is the step that the page leaves to the reader's storage tools."""
@@ -193,6 +285,8 @@ def follow_the_manual(mesh, nodes, in_sync):
     same({first_mib(each) for each in nodes}, {new})
     types("Roll the whole resource back", lambda: mesh.alpha.shell(restore))
     same({first_mib(each) for each in nodes}, {old})
+    types("Verify and repair", lambda: corrupt(mesh.beta) or mesh.alpha.try_run("lockstep", "scrub", "r0"))
+    until(lambda: len({content(each) for each in nodes}) == 1, "the repair")
 
 
 def the_disk_procedures_of_the_manual_work_on_a_pair(mesh):
@@ -200,7 +294,7 @@ def the_disk_procedures_of_the_manual_work_on_a_pair(mesh):
 
 
 def the_disk_procedures_of_the_manual_work_on_a_mesh(mesh):
-    mesh.fresh()
+    fresh_mesh(mesh)
     follow_the_manual(mesh, mesh.nodes, mesh.in_sync)
 
 
@@ -213,6 +307,11 @@ def run_all():
             a_pair_reports_what_verify_found_until_it_is_repaired,
             a_mesh_reports_what_verify_found_across_restarts_until_it_is_repaired,
             suspend_io_waits_for_a_write_in_flight,
+            a_restored_snapshot_gets_a_full_resync,
+            a_scrub_repairs_the_primary_and_a_secondary_under_a_writer,
+            an_interrupted_scrub_under_a_diskless_primary_continues_and_reports,
+            a_bind_mount_of_a_demoted_device_shows_no_other_resource,
+            both_nodes_of_a_pair_notice_a_split_brain,
             the_disk_procedures_of_the_manual_work_on_a_pair,
             the_disk_procedures_of_the_manual_work_on_a_mesh,
         ], Mesh.started(cluster))

@@ -1,0 +1,113 @@
+"""Quorum keeps a healthy service running while hosts are added, replaced and restarted.
+
+    quorum_scenarios.py STAGE     prints TAP
+"""
+
+import sys
+
+from mesh import NAMES, Mesh
+from nodes import Cluster, main, run_scenarios
+from pair import Pair, ended, same
+
+
+def writes_throughout(mesh, node, *steps):
+    writer = mesh.writer(node)
+    try:
+        for step in steps:
+            step()
+            writer.wait_for_more(20)
+    finally:
+        writer.end()
+    mesh.has_all(node)
+
+
+def adjusts(*nodes):
+    return [lambda node=node: node.run("drbdadm", "adjust", "r0") for node in nodes]
+
+
+def the_last_disk_survives_restarts_of_the_tie_breaker_and_of_itself(mesh):
+    mesh.fresh(clients=[mesh.gamma])
+    writes_throughout(mesh, mesh.alpha, mesh.beta.power_off, mesh.in_sync,
+                      lambda: mesh.gamma.run("drbdadm", "down", "r0"), *adjusts(mesh.gamma))
+    mesh.alpha.power_off()
+    mesh.returns(mesh.alpha)
+    mesh.alpha.run("drbdadm", "primary", "r0")
+    writes_throughout(mesh, mesh.alpha, lambda: mesh.returns(mesh.beta), mesh.in_sync)
+
+
+def a_new_client_takes_over_from_a_dead_primary(mesh):
+    delta = mesh.nodes[3]
+    mesh.fresh(clients=[mesh.gamma, delta])
+    mesh.dies_writing(mesh.alpha)
+    mesh.hosts = mesh.nodes
+    mesh.adjust()
+    delta.run("drbdadm", "primary", "r0")
+    writes_throughout(mesh, delta)
+
+
+def a_dead_host_is_replaced_under_a_writer(mesh):
+    delta = mesh.nodes[3]
+    mesh.fresh()
+    mesh.gamma.power_off()
+    mesh.hosts = [mesh.alpha, mesh.beta, delta]
+    mesh.configure()
+    delta.run("drbdadm", "--max-peers=3", "--force", "create-md", "r0")
+    writes_throughout(mesh, mesh.alpha, *adjusts(*mesh.hosts), mesh.in_sync)
+
+
+def a_diskless_primary_is_adjusted_first_to_get_a_disk(mesh):
+    mesh.fresh(clients=[mesh.gamma])
+    mesh.alpha.run("drbdadm", "secondary", "r0")
+    mesh.gamma.run("drbdadm", "primary", "r0")
+    mesh.clients = []
+    mesh.configure()
+    mesh.gamma.run("drbdadm", "--max-peers=3", "--force", "create-md", "r0")
+    writes_throughout(mesh, mesh.gamma, *adjusts(mesh.gamma, mesh.beta, mesh.alpha), mesh.in_sync)
+
+
+def a_client_with_tiebreaker_no_is_not_missed(mesh):
+    delta = mesh.nodes[3]
+    mesh.fresh(hosts=4, clients=[mesh.gamma, delta])
+    for node in mesh.nodes:
+        node.write("/etc/drbd.conf", mesh.text().replace("node-id 3;", "node-id 3; tiebreaker no;"))
+        node.run("drbdadm", "adjust", "r0")
+        same(node.run("drbdadm", "-d", "adjust", "r0"), "")
+    writes_throughout(mesh, mesh.alpha, delta.power_off, mesh.in_sync, mesh.beta.power_off, mesh.in_sync)
+
+
+def a_replaced_primary_returns_no_old_data(mesh):
+    mesh.fresh()
+    mesh.alpha.run("drbdadm", "net-options", "--ping-int=20", "r0")
+    Pair.checksum(mesh.alpha)
+    mesh.alpha.link(False)
+    for node in mesh.beta, mesh.gamma:
+        node.run("drbdadm", "disconnect", "--force", "r0:alpha")
+    mesh.beta.run("drbdadm", "primary", "r0")
+    Pair.write(mesh.beta)
+    ended(mesh.alpha.try_run("dd", "if=/dev/drbd0", "of=/dev/null", "bs=4k", "count=1", "iflag=direct"),
+          1, "Input/output error")
+
+
+def a_chain_of_four_hosts_has_one_primary(mesh):
+    delta = mesh.nodes[3]
+    mesh.fresh(hosts=4, options="quorum off;")
+    for node, other in (mesh.alpha, "gamma"), (mesh.alpha, "delta"), (mesh.beta, "delta"):
+        node.run("drbdadm", "disconnect", f"r0:{other}")
+    ended(delta.try_run("drbdadm", "primary", "r0"), 11, "Multiple primaries")
+
+
+def run_all():
+    with Cluster("mesh-quorum", sys.argv[1]) as cluster:
+        return run_scenarios([
+            the_last_disk_survives_restarts_of_the_tie_breaker_and_of_itself,
+            a_new_client_takes_over_from_a_dead_primary,
+            a_dead_host_is_replaced_under_a_writer,
+            a_diskless_primary_is_adjusted_first_to_get_a_disk,
+            a_client_with_tiebreaker_no_is_not_missed,
+            a_replaced_primary_returns_no_old_data,
+            a_chain_of_four_hosts_has_one_primary,
+        ], Mesh.started(cluster, (*NAMES, "delta")))
+
+
+if __name__ == "__main__":
+    main(run_all)
