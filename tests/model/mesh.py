@@ -1,0 +1,66 @@
+#!/usr/bin/env python3
+"""Checks the model of the mesh with spin.
+
+usage: mesh.py             searches all runs, and finds a counterexample for each rule; prints TAP
+       mesh.py tell RULE   prints a run that goes wrong without that rule"""
+
+import os
+import re
+import shutil
+import sys
+import tempfile
+
+from arbitration import HERE, STALE, defines, ends_in, number, report, run
+
+THREE = {"NODES": 3, "DISKS": 7, "FOUNDERS": 7}
+TIE = {"NODES": 3, "DISKS": 3, "FOUNDERS": 7}
+TIE_AND_DISK = {"NODES": 4, "DISKS": 11, "FOUNDERS": 7}
+
+RULES = {"MAJORITY": THREE, "NEW_GENERATION": THREE, "TWO_GENERATIONS": THREE, "READ_LEASE": THREE,
+         "LEASE_WAIT": THREE, "RESTART_WAIT": THREE, "NO_VOTE_WITHOUT_DISK": THREE, "TIE_BREAKER_LEARNS": TIE,
+         "SOLE_AFTER_COMMIT": TIE, "SOLE_ENDS": TIE, "VOTER_SET": TIE_AND_DISK, "JOINT_QUORUM": TIE_AND_DISK}
+SEARCHES = [("three disks", THREE, 3), ("two disks and a tie-breaker", TIE, 4),
+            ("those and a new disk", TIE_AND_DISK, 2),
+            ("those and a new tie-breaker", {"NODES": 4, "DISKS": 3, "FOUNDERS": 7}, 2),
+            ("three disks and a new one", {"NODES": 4, "DISKS": 15, "FOUNDERS": 7}, 2)]
+
+
+def search(settings: dict, *options: str) -> tuple[int, str]:
+    """Returns the number of states, and the run that goes wrong or the reason why the search failed."""
+    with tempfile.TemporaryDirectory(prefix="model-") as where:
+        shutil.copy(os.path.join(HERE, "mesh.pml"), where)
+        for words in (["spin", *defines(settings), "-a", "mesh.pml"],
+                      ["cc", "-w", "-DSAFETY", "-DNOREDUCE", "-DMEMLIM=6000", *options, "-o", "pan", "pan.c"]):
+            if (done := run(words, where)).returncode != 0:
+                return 0, done.stdout
+        said = run(["./pan", "-w24"], where).stdout
+        states = number(said, r"(\d+) states, stored")
+        if os.path.exists(os.path.join(where, "mesh.pml.trail")):
+            story = run(["spin", *defines(settings), "-B", "-T", "-t", "mesh.pml"], where).stdout
+            return states, story
+        return states, "" if "errors: 0" in said and not re.search("not completed|too small", said) else said
+
+
+def counterexample(rule: str) -> str:
+    return search({**RULES[rule], "FAULTS": 3, "WITHOUT": rule})[1]
+
+
+def check() -> int:
+    print(f"1..{len(RULES) + len(SEARCHES)}")
+    failed = 0
+    for at, rule in enumerate(RULES, 1):
+        story = counterexample(rule)
+        found = ends_in(story, STALE)
+        failed += report(at, found, f"without {rule}: {STALE}", "" if found else story)
+    for at, (name, shape, faults) in enumerate(SEARCHES, len(RULES) + 1):
+        states, problem = search({**shape, "FAULTS": faults, "WITHOUT": 0}, "-O1")
+        failed += report(at, not problem, f"{name}, any {faults} faults", f"{states} states\n{problem}")
+    return 1 if failed else 0
+
+
+if __name__ == "__main__":
+    if len(sys.argv) == 1:
+        sys.exit(check())
+    if len(sys.argv) != 3 or sys.argv[1] != "tell" or sys.argv[2] not in RULES:
+        sys.exit(f"{__doc__}\n\nThe rules: {', '.join(RULES)}")
+    print(counterexample(sys.argv[2]))
