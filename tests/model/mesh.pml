@@ -19,6 +19,7 @@
 #define VOTER_SET 10
 #define JOINT_QUORUM 11
 #define NO_VOTE_WITHOUT_DISK 12
+#define TWO_AFTER_LOSS 13
 #define ON(rule) (WITHOUT != rule)
 
 #define NONE 7
@@ -154,7 +155,7 @@ inline next_generation(p) {
         printf("node %d drops node %d\n", p, n); \
         members[p] = members[p] & ~BIT(n); confirmed[p] = confirmed[p] & ~BIT(n); leases[p] = leases[p] & ~BIT(n); \
         owed[p] = (!QUORUM(p, members[p], offered[p]) -> 1 + ON(TWO_GENERATIONS) : \
-                   (owed[p] == 0 -> IN(n, DISKS) && ON(NEW_GENERATION) : owed[p])) } \
+                   (owed[p] < 2 && IN(n, DISKS) && ON(NEW_GENERATION) -> 1 + ON(TWO_AFTER_LOSS) : owed[p])) } \
     :: d_step { IN(n, FREE & informed & UNBOUND(p) & ~members[p]) && COPIES(p) & confirmed[p] & FOLLOWERS(p) && \
                 stored[n].number <= offered[p].number -> \
         printf("node %d joins node %d\n", n, p); \

@@ -254,6 +254,38 @@ void a_tie_breaker_that_kept_running_restores_quorum(void**) {
     assert_true(it.write(0) == fate::done);
 }
 
+// Node 0 never notices a loss of quorum: node 1 is back before the link to node 2 times out.
+void a_generation_of_an_unnoticed_rival_does_not_outrank_later_writes(void**) {
+    mesh_settings given = hosts(3);
+    given.each.net.ping_int_s = 100;
+    given.each.net.ko_count = 0;
+    mesh_story it(given);
+    const auto drop = [&it](unsigned id, unsigned other) {
+        assert_done(it.await([&](const auto& done) { it.peer(id, other).disconnect(true, done); }));
+    };
+    it.between(0, 2).faults.cut = true;
+    drop(2, 0);
+    drop(1, 0);
+    it.nodes[2]->on_log = [&it](unsigned, std::string_view line) {
+        it.between(1, 2).faults.cut |= line.find("new current UUID") != std::string_view::npos;
+    };
+    it.engine(2).primary(false, [](const auto&) {});
+    it.calm_down();
+    assert_true(it.generation(2) != it.generation(1));
+    it.nodes[2]->on_log = nullptr;
+    drop(1, 2);
+    it.kill(2);
+    it.connect(0, 1);
+    it.connect(1, 0);
+    it.calm_down();
+    drop(0, 2);
+    assert_true(it.write(0) == fate::done);
+    it.demote(0);
+    it.cut_off(2, false);
+    it.adjust_all();
+    it.all_equal();
+}
+
 } // namespace
 
 int main() {
@@ -273,6 +305,7 @@ int main() {
         cmocka_unit_test(a_chain_of_hosts_has_one_primary),
         cmocka_unit_test(the_only_current_disk_needs_no_tie_breaker),
         cmocka_unit_test(a_tie_breaker_that_kept_running_restores_quorum),
+        cmocka_unit_test(a_generation_of_an_unnoticed_rival_does_not_outrank_later_writes),
     };
     return cmocka_run_group_tests_name("simulation_mesh_quorum", tests, nullptr, nullptr);
 }

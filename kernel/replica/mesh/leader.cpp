@@ -193,7 +193,8 @@ wire::roster next_roster(volume& target) {
     wire::roster next = ours.roster;
     keep_members(target, next);
     if ((ours.roster.recipients & ~next.recipients) != 0) {
-        ours.generations_owed = std::max(ours.generations_owed, 1U);
+        // The lost disk may hold the first generation of a Primary that this node never noticed.
+        ours.generations_owed = generations_of_new_office;
     }
     if (next.in_step != 0) {
         invite(target, next);

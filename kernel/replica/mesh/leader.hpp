@@ -4,8 +4,8 @@
 //
 // A generation is made only when a quorum has stored the one before it. So whatever lies on disks
 // that can't be reached is at most one ahead of the newest that a quorum knows. A Primary that is
-// new, or has been without a quorum, therefore makes two before it serves: then its own is greater
-// than all of those, which have never been served, and they give way without a split brain.
+// new, or has lost a disk or its quorum, therefore makes two before it serves: then its own is
+// greater than all of those, which have never been served, and they give way without a split brain.
 #pragma once
 
 #include "kernel/replica/mesh/facts.hpp"
