@@ -20,6 +20,7 @@
 #define JOINT_QUORUM 11
 #define NO_VOTE_WITHOUT_DISK 12
 #define TWO_AFTER_LOSS 13
+#define TIE_BREAKER_LAST 14
 #define ON(rule) (WITHOUT != rule)
 
 #define NONE 7
@@ -147,7 +148,8 @@ inline next_generation(p) {
         printf("the nodes %d lose node %d\n", set, p); faults++; cut_off(set) }
 
 #define ON_NODE(n) \
-    :: d_step { IN(n, members[p] & FOLLOWERS(p) & ~confirmed[p]) && (IN(n, COPIES(p)) || confirmed[p] & COPIES(p)) -> \
+    :: d_step { IN(n, members[p] & FOLLOWERS(p) & ~confirmed[p]) && (IN(n, COPIES(p)) || confirmed[p] & COPIES(p)) && \
+                (IN(n, DISKS) || !ON(TIE_BREAKER_LAST) || (COPIES(p) & ~confirmed[p]) == 0) -> \
         printf("node %d confirms generation %d\n", n, offered[p].number); \
         confirmed[p] = confirmed[p] | BIT(n); \
         if :: IN(n, detached) :: else -> copy(stored[n], offered[p]) fi } \
@@ -160,7 +162,7 @@ inline next_generation(p) {
                 stored[n].number <= offered[p].number -> \
         printf("node %d joins node %d\n", n, p); \
         find_newest(COPIES(p) & confirmed[p] & FOLLOWERS(p)); resync(n, best); \
-        vote[n] = p; members[p] = members[p] | BIT(n); confirmed[p] = BIT(n) | BIT(best) } \
+        vote[n] = p; members[p] = members[p] | BIT(n); confirmed[p] = BIT(n) & DISKS | BIT(best) } \
     :: d_step { IN(p, FREE & DISKS) && IN(n, FREE & DISKS) && stored[n].number > stored[p].number -> \
         printf("node %d resyncs from node %d\n", p, n); resync(p, n) }
 

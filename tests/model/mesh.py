@@ -19,7 +19,7 @@ TIE_AND_DISK = {"NODES": 4, "DISKS": 11, "FOUNDERS": 7}
 RULES = {"MAJORITY": THREE, "NEW_GENERATION": THREE, "TWO_GENERATIONS": THREE, "READ_LEASE": THREE,
          "LEASE_WAIT": THREE, "RESTART_WAIT": THREE, "NO_VOTE_WITHOUT_DISK": THREE, "TIE_BREAKER_LEARNS": TIE,
          "SOLE_AFTER_COMMIT": TIE, "SOLE_ENDS": TIE, "VOTER_SET": TIE_AND_DISK, "JOINT_QUORUM": TIE_AND_DISK,
-         "TWO_AFTER_LOSS": THREE}
+         "TWO_AFTER_LOSS": THREE, "TIE_BREAKER_LAST": TIE_AND_DISK}
 SEARCHES = [("three disks", THREE, 3), ("two disks and a tie-breaker", TIE, 4),
             ("those and a new disk", TIE_AND_DISK, 2),
             ("those and a new tie-breaker", {"NODES": 4, "DISKS": 3, "FOUNDERS": 7}, 2),

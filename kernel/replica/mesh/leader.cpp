@@ -222,8 +222,10 @@ void send_roster(volume& target) {
     machinery& all = *target.owner;
     office& ours = target.mesh.office;
     const wire::roster& roster = ours.roster;
-    const node_mask waiting =
-        (confirmed_of(target) & roster.in_step) != 0 ? 0 : roster.members() & ~roster.in_step;
+    const node_mask confirmed = confirmed_of(target);
+    node_mask waiting = (confirmed & roster.in_step) != 0 ? 0 : roster.members() & ~roster.in_step;
+    // After a restart a tie-breaker must find what it has confirmed on any majority of the disks.
+    waiting |= (roster.recipients & ~confirmed) != 0 ? roster.witnesses : 0;
     if (roster.id != 0 && target.mesh.own_roster_seen != roster.id &&
         (waiting & own_bit(target)) == 0) {
         target.mesh.own_roster_seen = roster.id;
