@@ -139,6 +139,13 @@ void drop_link(peer& to, connection why, std::string_view reason) {
     if (!reason.empty() && to.mesh.mixed.stage != mixed::stage::closes) {
         to.log(log_level::notice, fmt::format("connection lost: {}", reason));
     }
+    // Beside DRBD 9 a peer closes the connection to restart a resync. I/O waits for its return.
+    if (to.all.is_mixed() && why == connection::broken_pipe &&
+        to.any_volume([](const peer_volume& each) {
+            return each.state.connection > connection::connected;
+        })) {
+        to.retries.expected_until = to.all.now() + seconds(3);
+    }
     close(to, why);
 }
 
