@@ -16,7 +16,8 @@ constexpr std::uint32_t flags_of_node = md_flag::consistent | md_flag::primary_i
                                         md_flag::al_clean | md_flag::al_disabled;
 
 // In v08, and in a record.
-constexpr std::array<std::pair<std::uint32_t, std::uint32_t>, 3> flags_of_peer = {{
+constexpr std::array<std::pair<std::uint32_t, std::uint32_t>, 4> flags_of_peer = {{
+    {md_flag::has_differences, peer_flag::has_differences},
     {md_flag::connected_ind, peer_flag::connected},
     {md_flag::peer_out_dated, peer_flag::outdated},
     {md_flag::full_sync, peer_flag::full_sync},

@@ -41,6 +41,8 @@ inline constexpr std::uint32_t crashed_primary = 1U << 6U;
 inline constexpr std::uint32_t al_clean = 1U << 7U; // the log was applied
 inline constexpr std::uint32_t al_disabled = 1U << 8U;
 inline constexpr std::uint32_t all = (1U << 9U) - 1U;
+// Ours: the bitmap holds differences that a verify or a scrub has found.
+inline constexpr std::uint32_t has_differences = 1U << 30U;
 } // namespace md_flag
 
 // Generation identifiers. Comparisons ignore bit 0 of each, which says "was Primary".

@@ -38,6 +38,7 @@ inline constexpr std::uint32_t fencing = 1U << 2U;
 inline constexpr std::uint32_t full_sync = 1U << 3U;   // treat every bit of its bitmap as set
 inline constexpr std::uint32_t device_seen = 1U << 4U; // it had a disk once
 inline constexpr std::uint32_t node_exists = 1U << 16U;
+inline constexpr std::uint32_t has_differences = md_flag::has_differences;
 } // namespace peer_flag
 
 struct peer_record {

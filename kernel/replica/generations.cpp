@@ -91,7 +91,10 @@ void generations::set_flags(volume& target, const state::volume_state& after) co
                                        target.crashed_primary, fences_disks(target));
     flags.was_up_to_date &= all_.leaving_outdated == 0;
     flags.peer_outdated &= !target.at_peer.may_catch_up();
-    target.disk->set_flags(state::pack(flags));
+    const bool may_differ = target.disk->bits.weight() != 0;
+    target.disk->set_flags(
+        state::pack(flags) |
+        (may_differ ? target.disk->super.flags & format::md_flag::has_differences : 0));
 }
 
 // What is written from now on may be on this disk only.

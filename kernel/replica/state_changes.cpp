@@ -390,6 +390,10 @@ void state_changes::send_uuids(peer_volume& target, std::uint64_t extra_flags) {
     if (target.last_sent_unbroken) {
         out.flags |= wire::uuid_flag::unbroken_sync;
     }
+    if (target.peer.link.rules.checks_integrity &&
+        target.own.disk->super.has(format::md_flag::has_differences)) {
+        out.flags |= wire::uuid_flag::has_differences;
+    }
     target.last_sent_stayed = target.peer.handshake.tells_of_staying(target);
     if (target.last_sent_stayed) {
         out.flags |= wire::uuid_flag::stayed;

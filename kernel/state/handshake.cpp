@@ -219,6 +219,16 @@ survivor source_of_kept_bits(const handshake_input& input) {
     return by_least_changes(input);
 }
 
+// A verify or a scrub marks its differences on both disks. Nothing tells which of two Secondaries
+// has the good blocks, so a resync could overwrite the only good copy.
+bool marks_name_no_source(const handshake_input& input) {
+    const auto is_candidate = [](const replica_record& side, disk state) {
+        return side.role != role::primary && state >= disk::consistent && side.has_differences;
+    };
+    return is_candidate(input.self, disk_as_seen(input)) &&
+           is_candidate(input.peer, input.peer.disk);
+}
+
 bool kept_bits_are_synced(const handshake_input& input) {
     // Of two Primaries whose disks are both in use neither can be the target. One whose disk was
     // away has to be demoted for it.
@@ -227,7 +237,7 @@ bool kept_bits_are_synced(const handshake_input& input) {
                              input.peer.disk == disk::up_to_date;
     return input.peer_is_lockstep && (input.self.bits != 0 || input.peer.bits != 0) &&
            input.self.disk > disk::inconsistent && input.peer.disk > disk::inconsistent &&
-           !both_in_use;
+           !both_in_use && !marks_name_no_source(input);
 }
 
 void sync_towards(handshake_decision& decision, survivor data) {

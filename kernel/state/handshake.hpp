@@ -45,6 +45,7 @@ struct replica_record {
     // Its bitmap identifier is that of a resync, whose target has had every write that was
     // completed since. Said, and heard, only where both know the rule.
     bool sync_is_unbroken = false;
+    bool has_differences = false; // a verify or a scrub has set some of its bits
     // The disk's own state; while it is Negotiating what it would be without a peer
     // (for the peer: real_peer_disk).
     state::disk disk = disk::inconsistent;

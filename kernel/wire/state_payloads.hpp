@@ -19,9 +19,10 @@ inline constexpr std::uint64_t crashed_primary = 2;
 inline constexpr std::uint64_t inconsistent = 4;      // the sender's disk, while negotiating
 inline constexpr std::uint64_t skip_initial_sync = 8; // take the new current, clear the bitmap
 // Only between Lockstep nodes.
-inline constexpr std::uint64_t idle = 0x10000;          // replica_record::is_idle
-inline constexpr std::uint64_t unbroken_sync = 0x20000; // replica_record::sync_is_unbroken
-inline constexpr std::uint64_t stayed = 0x40000;        // replica_record::has_stayed
+inline constexpr std::uint64_t idle = 0x10000;            // replica_record::is_idle
+inline constexpr std::uint64_t unbroken_sync = 0x20000;   // replica_record::sync_is_unbroken
+inline constexpr std::uint64_t stayed = 0x40000;          // replica_record::has_stayed
+inline constexpr std::uint64_t has_differences = 0x80000; // replica_record::has_differences
 } // namespace uuid_flag
 
 // UUIDS.

@@ -230,7 +230,7 @@ void writes_during_a_verify_raise_no_false_alarm(void**) {
 }
 
 // The in-kernel DRBD leaves such bits, as nobody has written since; two of ours do not.
-void bits_found_between_two_secondaries_are_resynced(void**) {
+void differences_between_two_secondaries_stay_marked_until_one_is_invalidated(void**) {
     auto settings = simulation::small_pair();
     settings.net.verify_alg = "sha1";
     story it(settings);
@@ -243,6 +243,11 @@ void bits_found_between_two_secondaries_are_resynced(void**) {
     it.expect(it.out_of_sync_kib(0) == 12, "found");
     it.disconnect(1);
     it.connect_both();
+    it.run_for(5 * second);
+    it.expect(it.out_of_sync_kib(0) == 12 && it.out_of_sync_kib(1) == 12, "still marked");
+    it.run([&](const replica::on_outcome& done) {
+        it.nodes[1]->machine().invalidate(0, done, false);
+    });
     it.expect_within([&] { return it.out_of_sync_kib(0) == 0 && it.is_in_sync(); }, "repaired");
     it.converge();
     it.data_areas_are_equal();
@@ -355,7 +360,7 @@ int main() {
         cmocka_unit_test(a_verify_ends_when_a_disk_becomes_inconsistent),
         cmocka_unit_test(a_disk_that_is_detached_during_a_verify_holds_up_no_write),
         cmocka_unit_test(writes_during_a_verify_raise_no_false_alarm),
-        cmocka_unit_test(bits_found_between_two_secondaries_are_resynced),
+        cmocka_unit_test(differences_between_two_secondaries_stay_marked_until_one_is_invalidated),
         cmocka_unit_test(a_wrong_secret_makes_no_connection_and_both_say_so),
         cmocka_unit_test(a_secret_on_one_node_only_is_said_on_both),
         cmocka_unit_test(a_pause_that_ends_with_a_verify_holds_up_no_resync),

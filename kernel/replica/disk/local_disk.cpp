@@ -60,6 +60,13 @@ void local_disk::set_flags(std::uint32_t flags) {
     }
 }
 
+void local_disk::note_differences() {
+    if (!all_.mesh && !super.has(format::md_flag::has_differences)) {
+        set_flags(super.flags | format::md_flag::has_differences);
+        store_superblock([](bool) {});
+    }
+}
+
 bool local_disk::sync_is_unbroken() const {
     return super.unbroken_sync != 0 && super.unbroken_sync == super.uuids.bitmap;
 }

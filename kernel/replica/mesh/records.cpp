@@ -12,9 +12,6 @@ namespace lockstep::replica::mesh {
 namespace md_flag = format::md_flag;
 namespace peer_flag = format::peer_flag;
 
-// A peer flag of our own (doc/mesh-formats.md): the bitmap holds differences that a verify found.
-constexpr std::uint32_t flag_verify_differs = 1U << 30U;
-
 static format::superblock_v09& records_of(const volume& target) {
     return target.disk->stored_form().records();
 }
@@ -135,7 +132,7 @@ void load_records(volume& target) {
             each->bits().set_all();
         }
         each->mesh.has_differences =
-            (record.flags & flag_verify_differs) != 0 && each->bits().weight() != 0;
+            (record.flags & peer_flag::has_differences) != 0 && each->bits().weight() != 0;
         if ((record.flags & peer_flag::device_seen) != 0) {
             traces.went_on |= record.bitmap_uuid != 0;
             traces.may_differ |= each->bits().weight() != 0;
@@ -200,8 +197,8 @@ static void update_peer_records(const volume& target, format::superblock_v09& st
         if (target.disk->keeps_bitmap(each->peer.id)) {
             // On disk a bitmap that is nobody's is full, and an attach stores what it sets.
             std::uint32_t& flags = stored.peers.at(each->peer.node_ids->peer).flags;
-            flags &= ~(peer_flag::full_sync | flag_verify_differs);
-            flags |= each->mesh.has_differences ? flag_verify_differs : 0;
+            flags &= ~(peer_flag::full_sync | peer_flag::has_differences);
+            flags |= each->mesh.has_differences ? peer_flag::has_differences : 0;
             flags |= each->mesh.heard && has_disk(*each->mesh.heard) ? peer_flag::device_seen : 0;
         }
     }

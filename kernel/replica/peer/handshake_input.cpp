@@ -63,6 +63,8 @@ state::handshake_input handshake::input_of(const peer_volume& target,
         (peer_rules_ & has_stayed) != 0 || (peer.flags & wire::uuid_flag::stayed) != 0;
     input.peer.is_idle = (peer.flags & wire::uuid_flag::idle) != 0;
     input.peer.sync_is_unbroken = (peer.flags & wire::uuid_flag::unbroken_sync) != 0;
+    input.self.has_differences = own.super.has(format::md_flag::has_differences);
+    input.peer.has_differences = (peer.flags & wire::uuid_flag::has_differences) != 0;
     input.self.history = checkpoints::own_history(target);
     input.peer.history = checkpoints::peer_history(target);
     input.disk_in_state = target.own.state.disk;

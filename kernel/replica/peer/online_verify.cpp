@@ -275,6 +275,7 @@ void online_verify::compared(peer_volume& target, std::uint64_t sector, std::uin
         target.mesh.has_differences = true;
         if (target.own.disk != nullptr) {
             target.bits().set(sector, size / 512);
+            target.own.disk->note_differences();
         }
         all_.log(log_level::error, target,
                  fmt::format("Out of sync: start={}, size={} (sectors)", sector, size / 512));

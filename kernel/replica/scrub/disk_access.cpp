@@ -87,6 +87,7 @@ void record(volume& target, const wire::scrub_request& said) {
          sector += 8, rest >>= 1U) {
         if ((rest & 1U) != 0) {
             there.bits().set(sector, 1);
+            target.disk->note_differences();
         }
     }
     there.mesh.has_differences =
