@@ -44,6 +44,7 @@ public:
     void overruled() { overruled_ = true; }
     // The next promotion of that node is by force: what it lacks then is given up.
     void now_forced(unsigned side, bool forced) { forced_[side] = forced; }
+    bool own_disks_good(unsigned side) const;
     bool was_overruled() const { return overruled_; }
     // It crashed as Primary: what it had marked meanwhile looks like writes of its own.
     bool fell_as_primary(unsigned side) const { return fell_as_primary_[side]; }
@@ -79,7 +80,6 @@ private:
     bool up_to_date_by_its_word(unsigned side) const;
     bool leans_on_peer(unsigned side) const;
     bool misses_writes(unsigned side) const;
-    bool own_disks_good(unsigned side) const;
     bool has_own_data(unsigned side) const; // of any volume
     bool stored_as_primary(unsigned side) const;
     void look_for_errors();
