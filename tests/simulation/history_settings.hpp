@@ -27,8 +27,6 @@ struct history_settings {
     // command after the other.
     bool recovering = false; // engines of Primaries are replaced under their clients
     bool commands = false;
-    // Daemons know which disk is in sync, and one that has failed comes back with what was flushed.
-    bool keeps_record = false;
 
     bool fencing() const { return node.disk.fencing != options::fencing::dont_care; }
     // Without an answer of the handler nothing is completed that the peer may lack.

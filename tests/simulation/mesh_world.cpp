@@ -302,7 +302,13 @@ void mesh_world::compare_good_disks() {
             const state::volume_state now = peer(one, other).state_of(volume);
             // A Primary without a quorum, and who follows it, keep what they have for its users.
             const auto is_frozen = [&](unsigned id) {
-                return is_primary(id) && !nodes[id]->status().volumes[volume].has_quorum;
+                const auto follows = [&](unsigned each) {
+                    return each == id ||
+                           (engine(each).find_peer(id) &&
+                            peer(each, id).state_of(volume).connection >= connection::connected);
+                };
+                return is_primary(id) && !nodes[id]->status().volumes[volume].has_quorum &&
+                       (follows(entry.first.first) || follows(entry.first.second));
             };
             if (now.disk != state::disk::up_to_date || now.peer_disk != now.disk ||
                 std::ranges::any_of(nodes, is_frozen, &node::side)) {

@@ -423,11 +423,7 @@ void observer::now_without_disk(unsigned side) {
     if (!at(other).alive() || !has_all(other) || !own_disks_good(other)) {
         overruled_ = true;
         for (auto& each : world_.models) {
-            if (settings_.keeps_record) {
-                each.forget_unflushed();
-            } else {
-                each.forget_all();
-            }
+            each.forget_unflushed();
             each.doubt_open(settings_.node.net.protocol == options::protocol::c);
         }
     }

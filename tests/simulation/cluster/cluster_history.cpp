@@ -43,7 +43,6 @@ cluster_history::drawn_settings cluster_history::draw(random_source& random,
         node.device_sectors = std::uint64_t{680} * format::al_extent_sectors;
         node.disk.al_extents = 67;
     }
-    drawn.pair.keeps_record = true;
     drawn.pair.devices_grow = given.growing;
     drawn.pair.recovering = given.recovering;
     drawn.edges = given.edges;
