@@ -3,7 +3,7 @@
 add_library(simulation_world STATIC disk.cpp history.cpp history_commands.cpp history_faults.cpp
             history_fencing.cpp history_peace.cpp history_settings.cpp history_takeover.cpp
             metadata_tools.cpp model.cpp network.cpp node.cpp node_recovery.cpp observer.cpp world.cpp
-            mesh_constraint.cpp mesh_history.cpp mesh_world.cpp wiretap.cpp)
+            maintenance_history.cpp mesh_constraint.cpp mesh_history.cpp mesh_world.cpp wiretap.cpp)
 target_include_directories(simulation_world PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(simulation_world PUBLIC kernel_replica)
 # It compares and copies sectors by the million.
@@ -149,6 +149,10 @@ lockstep_seeds(simulation_mixed_varied 400 --mesh --mixed --varied --dense)
 set_tests_properties(simulation_mesh_histories simulation_mesh_cluster simulation_mesh_varied simulation_mesh_dense
                      simulation_mixed_histories simulation_mixed_varied
                      PROPERTIES LABELS simulation TIMEOUT 600)
+
+lockstep_seeds(simulation_maintenance 500 --maintenance)
+lockstep_seeds(simulation_mesh_maintenance 500 --mesh --maintenance)
+set_tests_properties(simulation_maintenance simulation_mesh_maintenance PROPERTIES LABELS simulation TIMEOUT 600)
 
 # Each rule undone in a copy of the code, and found out. It takes the longest, and so begins first.
 add_test(NAME simulation_sabotage

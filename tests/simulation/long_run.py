@@ -2,7 +2,7 @@
 """Random histories by the hundred thousand, on all processors.
 
     tests/simulation/long_run.py [--cluster] [--wide] [--growing] [--commands] [--recovering] [--v09] [--edges]
-        [--dense] [--swarm] [--congested] [--foreign] [--numbered] [--mesh] [--varied] [--mixed]
+        [--dense] [--swarm] [--congested] [--foreign] [--numbered] [--mesh] [--varied] [--mixed] [--maintenance]
         [--count N] [--simulate PROGRAM]
 
 What is found is sorted by its kind: the sentence without its numbers, how often it came, the first
@@ -298,6 +298,7 @@ def main() -> int:
                         help="each node takes the other for the in-kernel DRBD")
     parser.add_argument("--numbered", action="store_true", help="for DRBD 9: protocol versions 118 to 122")
     parser.add_argument("--mesh", action="store_true", help="three to five replicas, with quorum")
+    parser.add_argument("--maintenance", action="store_true", help="disks are restored, replaced and scrubbed")
     parser.add_argument("--varied", action="store_true", help="a mesh with fencing, or with protocol A or B")
     parser.add_argument("--mixed", action="store_true", help="a mesh in the language of DRBD 9")
     parser.add_argument("--count", type=int, default=1_000_000, help="seeds (1000000)")
@@ -323,7 +324,7 @@ def main() -> int:
     if options.once_failed:
         return once_failed(runner, options.jobs)
     kinds = ("cluster", "wide", "growing", "commands", "recovering", "v09", "edges", "dense", "congested",
-             "foreign", "numbered", "swarm", "mesh", "varied", "mixed")
+             "foreign", "numbered", "swarm", "mesh", "varied", "mixed", "maintenance")
     kind = [f"--{name}" for name in kinds if getattr(options, name)]
     return run(options, kind, runner)
 

@@ -213,7 +213,9 @@ void mesh_world::ended(unsigned id, const client_request& request, model::moment
                         request.tag, static_cast<int>(io.op), error));
     }
     if (request.tag != 0) {
-        error == 0 ? known.acknowledge(request.tag, io.fua) : known.abandon(request.tag);
+        // A discard may leave the blocks as they were.
+        error == 0 && io.op != operation::discard ? known.acknowledge(request.tag, io.fua)
+                                                  : known.abandon(request.tag);
         if (error == 0) {
             check_others_cannot_go_on(id, io.volume);
         }

@@ -14,7 +14,8 @@ struct run_options {
     bool verbose = false;
     bool mesh = false;
     bool varied = false; // of a mesh
-    bool mixed = false;  // likewise
+    bool maintenance = false;
+    bool mixed = false; // likewise
     // Not left to chance: a device that the activity log covers a tenth of; devices that grow;
     // sequences of commands; engines that are replaced under their clients; how each round ends.
     bool wide = false;
@@ -51,5 +52,7 @@ run_result run_cluster(const run_options& options);
 // Of three to five replicas; only the seed, `steps` and `verbose` have a meaning there.
 run_result run_mesh(const run_options& options);
 run_result run_mesh_cluster(const run_options& options);
+// Only the seed, `mesh`, `steps` and `verbose` have a meaning there.
+run_result run_maintenance(const run_options& options);
 
 } // namespace lockstep::simulation
