@@ -286,6 +286,17 @@ void a_generation_of_an_unnoticed_rival_does_not_outrank_later_writes(void**) {
     it.all_equal();
 }
 
+void a_hung_disk_does_not_disconnect_a_healthy_peer(void**) {
+    for (const unsigned hung : {0U, 2U}) {
+        mesh_story it(with(3, node_count::majority));
+        assert_true(it.write(0) == fate::done);
+        const auto lost = it.watch_log(1, "node 0: connection lost");
+        it.nodes[hung]->data_disk(0).faults.hung = true;
+        assert_true(it.write(0) == (hung == 0 ? fate::waits : fate::done));
+        assert_int_equal(*lost, 0);
+    }
+}
+
 } // namespace
 
 int main() {
@@ -306,6 +317,7 @@ int main() {
         cmocka_unit_test(the_only_current_disk_needs_no_tie_breaker),
         cmocka_unit_test(a_tie_breaker_that_kept_running_restores_quorum),
         cmocka_unit_test(a_generation_of_an_unnoticed_rival_does_not_outrank_later_writes),
+        cmocka_unit_test(a_hung_disk_does_not_disconnect_a_healthy_peer),
     };
     return cmocka_run_group_tests_name("simulation_mesh_quorum", tests, nullptr, nullptr);
 }

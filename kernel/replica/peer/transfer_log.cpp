@@ -146,6 +146,7 @@ void transfer_log::send_barriers(const epoch* before) {
         // Sending may drop the link, and all epochs with it.
         unsent_ = epochs_.after(due);
         due.barrier_sent = true;
+        due.barrier_sent_at = all_.now();
         wire::barrier barrier;
         // The number is opaque to the peer; ours is little-endian everywhere.
         store_little(barrier.number.data(), due.number);
@@ -441,12 +442,17 @@ bool transfer_log::drained() const {
 
 instant transfer_log::oldest_sent() const {
     for (epoch* each = epochs_.front(); each != nullptr; each = epochs_.after(*each)) {
+        bool has_acknowledged = false;
         for (app_request* write = each->requests.front(); write != nullptr;
              write = each->requests.after(*write)) {
-            if (write->at[peer_.id].net == net_part::sent ||
-                write->at[peer_.id].net == net_part::acknowledged) {
+            if (write->at[peer_.id].net == net_part::sent) {
                 return write->at[peer_.id].sent_at;
             }
+            has_acknowledged |= write->at[peer_.id].net == net_part::acknowledged;
+        }
+        // An epoch stays open while its writes wait for another disk. This peer owes nothing then.
+        if (has_acknowledged && each->barrier_sent) {
+            return each->barrier_sent_at;
         }
     }
     return never;

@@ -64,6 +64,7 @@ struct epoch : list_hook<in_log> {
     std::uint64_t link_serial = 0; // of the connection that it is for
     bool closed = false;
     bool barrier_sent = false;
+    instant barrier_sent_at = 0;
     bool hurried = false;    // the peer was asked not to put off its flush
     bool conflicted = false; // a write lost against the other Primary: may never be acknowledged
     bool covers_earlier = false; // an empty write is in it: see transfer_log::send_empty_writes()
@@ -125,7 +126,7 @@ public:
 
     // Nothing that was sent waits for the peer's disk.
     bool drained() const;
-    // Oldest write without an acknowledgement, for ko-count; `never` if none.
+    // Since when the peer owes the answer to a write or a barrier, for ko-count; `never` if none.
     instant oldest_sent() const;
     std::uint32_t epochs_open() const { return static_cast<std::uint32_t>(epochs_.size()); }
 
