@@ -15,14 +15,15 @@ std::string disk_report::sentence() const {
     const std::string when =
         since.empty() ? "since before lockstepd was started" : "since " + since;
     if (disk == "Inconsistent") {
-        return fmt::format("volume {}: its disk has failed in part and is Inconsistent {} "
-                           "(on-io-error {}); mend it, then: drbdadm detach {}, drbdadm attach {}",
-                           volume, when, policy, at, at);
+        return fmt::format(
+            "volume {}: its disk has failed in part and is Inconsistent {} (on-io-error {}); "
+            "repair it, then: drbdadm detach {}, drbdadm attach {}",
+            volume, when, policy, at, at);
     }
-    return fmt::format("volume {}: its disk has failed or was detached, and is {} {} (on-io-error "
-                       "{}); mend it, then: drbdadm attach {} (a new disk: drbdadm create-md {} "
-                       "first)",
-                       volume, disk, when, policy, at, at);
+    return fmt::format(
+        "volume {}: its disk has failed or was detached, and is {} {} (on-io-error {}); repair it, "
+        "then: drbdadm attach {} (a new disk: drbdadm create-md {} first)",
+        volume, disk, when, policy, at, at);
 }
 
 std::vector<disk_report> reports_of(const std::vector<engines::disk_loss>& lost,

@@ -92,17 +92,18 @@ int run(const daemon::daemon_settings& settings) {
 int main(int argc, char** argv) {
     daemon::daemon_settings settings;
     daemon::log_targets log;
-    CLI::App program("lockstepd: who may be primary, decided by the majority of a cluster's nodes");
+    CLI::App program("lockstepd: chooses the Primary by a majority of the cluster's nodes");
     program.set_version_flag("--version", LOCKSTEP_VERSION);
     program
         .add_option("--state-directory", settings.state_directory,
-                    "what this node has promised and what the record says")
+                    "directory for the cluster record and this node's votes")
         ->capture_default_str();
     program.add_option("--config", settings.config_file, "drbd.conf")->capture_default_str();
     program.add_option("--policy", settings.policy_file, "lockstep.conf")->capture_default_str();
-    program.add_option("--drbdsetup", settings.drbdsetup, "program that tells of the engines")
+    program
+        .add_option("--drbdsetup", settings.drbdsetup, "program that reports the engines' events")
         ->capture_default_str();
-    program.add_option("--drbdadm", settings.drbdadm, "program that commands them")
+    program.add_option("--drbdadm", settings.drbdadm, "program that controls the engines")
         ->capture_default_str();
     program
         .add_option("--lease", settings.lease_ms,
@@ -116,7 +117,7 @@ int main(int argc, char** argv) {
         ->capture_default_str();
     program
         .add_option("--boot-limit", settings.boot_limit_ms,
-                    "milliseconds in which a peer has to be back after an outage of all")
+                    "milliseconds to wait for the peer after all nodes were down")
         ->check(CLI::Range(0, 3'600'000))
         ->capture_default_str();
     program.add_flag("--log-to-stderr", log.standard_error, "as well as to syslog");

@@ -204,7 +204,7 @@ void node_daemon::configured(const node_set& members) {
     for (const node_id each : members) {
         names += " " + cluster_.name_of(each);
     }
-    log_notice(fmt::format("the daemons of nodes{} are here", names));
+    log_notice(fmt::format("the daemons of nodes{} are online", names));
     look_at_devices();
     resources_->configured(members);
     arbiter_->configured(members);
@@ -212,7 +212,8 @@ void node_daemon::configured(const node_set& members) {
 }
 
 void node_daemon::alone() {
-    log_error("corosync is gone, or this daemon is not in its group: nothing can be decided");
+    log_error(
+        "corosync is not running, or this daemon is not in its group: no failover is possible");
     resources_->configured({});
     arbiter_->alone();
     look_at_all();

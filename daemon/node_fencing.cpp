@@ -37,7 +37,7 @@ result<> node_daemon::find_devices(const std::vector<settings::statement>& docum
     }
     // What the one before was at has ended with it.
     for (const auto& [node, who] : fencing_nodes_) {
-        const std::string why = "given up, for the configuration was read again";
+        const std::string why = "cancelled because the configuration was reloaded";
         log_error(fmt::format("node {} is not fenced: {}", cluster_.name_of(node), why));
         defer([this, node = node, why] { fenced(node, {false, {}, why}); });
     }

@@ -16,8 +16,8 @@ namespace {
 
 constexpr int code_refused = 1;
 constexpr const char* not_open =
-    "no majority of the nodes that keep the record is here, or there is none yet: lockstep status; "
-    "the first node of a cluster: lockstep init";
+    "no majority of the voting nodes is online, or the cluster has no record yet: see lockstep "
+    "status; on the first node of a new cluster run lockstep init";
 
 std::string log_text() {
     auto text = nlohmann::json::array();
@@ -58,8 +58,7 @@ void node_daemon::asked(client_number who, const request& what) {
         for (const corosync::cluster_node& each : cluster_.nodes) {
             known += " " + cluster_.name_of(each.id);
         }
-        refuse(who,
-               fmt::format("{} is no node of corosync's nodelist: that has{}", what.node, known));
+        refuse(who, fmt::format("{} is not in corosync's nodelist, which has{}", what.node, known));
         return;
     }
     switch (what.what) {
@@ -191,8 +190,8 @@ void node_daemon::change_cluster(client_number who, const request& what,
     arbiter::ledger& book = arbiter_->book();
     if (what.what == verb::init) {
         if (!book.found_cluster(random_identity(), what.votes)) {
-            refuse(who, "there is a record already, here or on a node whose daemon is here: "
-                        "lockstep add-node on a node that keeps it");
+            refuse(who, "there is a record already on this or another online node: run lockstep "
+                        "add-node on a voting node");
             return;
         }
         wait_for(who, [this] { return arbiter_->book().committed_cluster() != nullptr; });
@@ -210,7 +209,7 @@ void node_daemon::change_cluster(client_number who, const request& what,
     };
     const auto* const record = book.committed_cluster();
     if (record != nullptr && wanted(record->nodes) == record->nodes) {
-        refuse(who, fmt::format("nothing to change: lockstep status shows who keeps the record"));
+        refuse(who, fmt::format("nothing to change: lockstep status lists the voting nodes"));
         return;
     }
     const auto done = [this, wanted] {
@@ -310,9 +309,9 @@ void node_daemon::evict(client_number who, const std::string& resource, std::opt
         others += fmt::format("; {}: {}", cluster_.name_of(node),
                               node == record->primary           ? "is primary"
                               : !record->in_sync.contains(node) ? "not in sync"
-                              : said.able                       ? "could, but was not named"
-                              : said.trouble.empty()            ? "not able, or about to leave"
-                                                                : said.trouble);
+                              : said.able            ? "eligible, but not the requested node"
+                              : said.trouble.empty() ? "not eligible, or about to leave"
+                                                     : said.trouble);
     }
     refuse(who, fmt::format("no node can take resource {}{}", resource, others));
 }

@@ -47,8 +47,9 @@ private:
 result<> node_daemon::reload() {
     manager_.reloading();
     auto done = serve_resources();
-    log_notice(done ? "the configuration was read again"
-                    : fmt::format("the configuration is as it was: {}", done.error().text()));
+    log_notice(
+        done ? "the configuration was read again"
+             : fmt::format("the previous configuration stays in effect: {}", done.error().text()));
     manager_.ready();
     return done;
 }
@@ -141,7 +142,8 @@ std::optional<node_id> node_daemon::node_called(const std::vector<std::string>& 
 void node_daemon::facts(const std::string& resource, const engines::engine_facts& now_is) {
     if (resources_->find(resource) == nullptr && now_is.running &&
         strangers_.insert(resource).second) {
-        log_notice(fmt::format("resource {} has an engine and is not known", resource));
+        log_notice(
+            fmt::format("resource {} is up, but is not in the daemon's configuration", resource));
         reload();
     }
     resources_->engine(resource, now_is);

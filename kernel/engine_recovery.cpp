@@ -25,7 +25,7 @@ result<> wait_until_free(const std::string& disk) {
     const auto deadline = std::chrono::steady_clock::now() + disk_is_free_within;
     while (!owned_fd(::open(disk.c_str(), O_RDONLY | O_EXCL | O_CLOEXEC)).valid()) {
         if (errno != EBUSY || std::chrono::steady_clock::now() >= deadline) {
-            return fail_errno(errno, "the disk can't be had", disk);
+            return fail_errno(errno, "cannot open the disk", disk);
         }
         std::this_thread::sleep_for(std::chrono::milliseconds(2));
     }
@@ -76,7 +76,7 @@ result<control::snapshot> read_recovery_note(const std::string& text) {
     auto message = control::decode_server_message(text);
     auto* const status = message ? std::get_if<control::reply>(&*message) : nullptr;
     if (status == nullptr || !status->state) {
-        return fail("the note of the engine before can't be read");
+        return fail("the handover state of the previous engine can't be read");
     }
     return std::move(*status->state);
 }
@@ -84,7 +84,7 @@ result<control::snapshot> read_recovery_note(const std::string& text) {
 std::string obstacle_of_volumes(const control::snapshot& now) {
     for (const control::volume_snapshot& each : now.volumes) {
         if (!each.device_outlives_engine) {
-            return fmt::format("the device of volume {} does not outlive it", each.volume);
+            return fmt::format("the device of volume {} does not outlive the engine", each.volume);
         }
         // Nothing would tell when the last write of a dead engine has ended there.
         if (each.meta_index != "internal" && each.meta_index != "flexible") {

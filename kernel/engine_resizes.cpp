@@ -43,7 +43,7 @@ void resizes::look() {
                                            "drbdadm resize again, while less is written"));
             });
         } else if (loop_.now() >= each.deadline) {
-            each.done(unfinished(each.end, "The peer has not answered what its disk can carry.",
+            each.done(unfinished(each.end, "The peer has not reported the size of its disk.",
                                  "look at its disk and its log; the device grows when it answers"));
         } else {
             waiting_.push_back(std::move(each));

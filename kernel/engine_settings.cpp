@@ -135,7 +135,7 @@ const std::vector<option>& table() {
              return set_number(to.read_lease_ms, text, 0, replica::read_lease_ms_max) &&
                     (to.read_lease_ms == 0 || to.read_lease_ms >= read_lease_ms_min);
          }},
-        {"busy-wait", "MICROSECONDS", "look so long for what comes next before sleeping (0)",
+        {"busy-wait", "MICROSECONDS", "busy-poll for this long before sleeping (0)",
          [](settings& to, const std::string& text) {
              return set_number(to.busy_wait_us, text, 0, 100'000);
          }},

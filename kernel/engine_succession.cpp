@@ -36,7 +36,7 @@ void process::keep_recovery_note() {
 // It ends as if it were killed: that is the way which has to work anyway.
 result<> process::restart() {
     const auto refusal = [](const std::string& why) {
-        return fail("No other engine can take the place of this one: " + why, {},
+        return fail("Cannot replace the engine: " + why, {},
                     "See RECOVERY in lockstep-engine(8); else drbdadm down, then up.", 162);
     };
     if (const std::string obstacle = recovery_obstacle(); !obstacle.empty()) {
@@ -63,10 +63,9 @@ result<> process::start_as_successor(owned_fd to_keeper) {
     auto recovered = recover(std::move(*held));
     if (!recovered) {
         recovery_note_.keep({}); // another one would fare no better
-        host::send_log_record(
-            keeper_->log_socket(), log_severity::error,
-            settings_.resource +
-                ": cannot go on where the engine before has ended: " + recovered.error().text());
+        host::send_log_record(keeper_->log_socket(), log_severity::error,
+                              settings_.resource + ": cannot take over from the previous engine: " +
+                                  recovered.error().text());
     }
     return recovered;
 }

@@ -95,10 +95,9 @@ parameters read_parameters(const environment& from, std::vector<std::string>& re
     const std::string usual(parameter_reader::initial("adjust_master_score"));
     const auto given = scores_of(scores);
     if (!given) {
-        remarks.push_back(
-            fmt::format("adjust_master_score '{}' is not taken: it needs four numbers "
-                        "that do not fall; '{}' counts",
-                        scores, usual));
+        remarks.push_back(fmt::format("adjust_master_score '{}' is invalid: it needs four numbers "
+                                      "in ascending order; using '{}'",
+                                      scores, usual));
     }
     all.scores = given ? *given : scores_of(usual).value();
     all.stop_outdates = read.flag("stop_outdates_secondary");

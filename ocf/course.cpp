@@ -67,7 +67,7 @@ step course::next(const resource_state& now, duration elapsed) {
     if (!now.running) {
         return fails(
             fmt::format("resource {} does not run here", name),
-            fmt::format("crm resource cleanup {} lets the cluster look again", how_.instance),
+            fmt::format("crm resource cleanup {} makes Pacemaker probe it again", how_.instance),
             code_not_running);
     }
     if (how_.what == action::promote) {
@@ -105,7 +105,7 @@ step course::start(const resource_state& now, duration elapsed) {
     }
     if (tries_[adjust] == tries_to_bring_up) {
         return fails(fmt::format("resource {} can't be started", name),
-                     fmt::format("drbdadm up {} shows it to you", name));
+                     fmt::format("drbdadm up {} shows the error", name));
     }
     if (!now.running && tries_[deed::check_resize] == 0) {
         return try_again(deed::check_resize);

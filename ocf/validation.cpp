@@ -52,8 +52,8 @@ result<> check_names(const parameters& with) {
     for (const auto& [parameter, value] :
          {std::pair{"drbd_resource", &with.resource}, std::pair{"drbdconf", &with.config_file}}) {
         if (!is_name(*value)) {
-            return misconfigured(fmt::format("{} has characters that are not taken", parameter),
-                                 fmt::format("letters, digits and {} are", signs_of_names));
+            return misconfigured(fmt::format("{} has invalid characters", parameter),
+                                 fmt::format("use only letters, digits and {}", signs_of_names));
         }
     }
     return {};
@@ -81,7 +81,7 @@ result<> check_clone(const call& how, const config::version_numbers& driver, boo
     }
     const bool takes_more_nodes = (is_mesh || driver[0] >= 9) && promoted <= 1;
     if (!takes_more_nodes && clone.clone_max.value_or(nodes_of_8) > nodes_of_8) {
-        return misconfigured("this resource has two replicas, and the clone more",
+        return misconfigured("this resource has two replicas, but clone-max is larger",
                              "set clone-max=2");
     }
     if (!clone.notifies.value_or(!must_be_clone) && !how.with.ignore_missing_notifications) {
@@ -102,10 +102,11 @@ result<> check_driver(const parameters& with, const config::version_numbers& dri
     }
     if (driver < *from || driver >= *below) {
         return fail(
-            fmt::format("DRBD {} is here, and the resource wants one from {} on and below {}",
-                        text_of(driver), text_of(*from), text_of(*below)),
+            fmt::format(
+                "DRBD {} is installed, and the resource requires at least {} and less than {}",
+                text_of(driver), text_of(*from), text_of(*below)),
             {},
-            "install such a one, or correct require_drbd_module_version_ge and "
+            "install such a version, or correct require_drbd_module_version_ge and "
             "require_drbd_module_version_lt",
             code_installed);
     }

@@ -45,10 +45,10 @@ struct former_word {
 
 // Of DRBD 0.7.
 constexpr std::array former_words{
-    former_word{"disable-io-hints", "there are none any more; leave it out"},
+    former_word{"disable-io-hints", "I/O hints no longer exist; remove this option"},
     former_word{"group", "'resync-after' in disk { } says which resource syncs first"},
     former_word{"incon-degr-cmd", "this is the handler 'pri-on-incon-degr' today"},
-    former_word{"on-disconnect", "what is disconnected always connects again; leave it out"},
+    former_word{"on-disconnect", "a lost connection is always retried; remove this option"},
 };
 
 std::string out_of_time_or_place(std::string_view word) {

@@ -176,10 +176,10 @@ socket_address parser::parse_plain_address() {
     }
     out.host = token_.text;
     if (!state_.from_show && lacks_interface(out)) {
-        state_.diag.error(here(),
-                          fmt::format("{0} is a link-local address, which is another one on each "
-                                      "interface: say which, as in [{0}%eth0]",
-                                      out.host));
+        state_.diag.error(
+            here(),
+            fmt::format("{0} is a link-local address and needs an interface, as in [{0}%eth0]",
+                        out.host));
     }
     if (v6) {
         expect(']');

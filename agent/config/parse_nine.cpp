@@ -257,9 +257,8 @@ void parser::complete_mesh(resource& owner) {
     };
     for (const auto& host : owner.hosts) {
         if (!host->node_id || host->proxy || !host->stacked_on.empty()) {
-            refuse(
-                host->at,
-                "with several connections each host has a node-id, no proxy, and is not stacked");
+            refuse(host->at, "with several connections, each host needs a node-id and must not use "
+                             "a proxy or be stacked");
         }
         for (volume& row : host->volumes) {
             row.is_in_mesh = true;
@@ -276,7 +275,8 @@ void parser::complete_mesh(resource& owner) {
             }
         }
         if (!hosts.contains(nullptr) && (hosts.size() != 2 || !seen.insert(hosts).second)) {
-            refuse(each.at, "a connection has two different hosts, and these have no second one");
+            refuse(each.at, "a connection needs two different hosts, and only one connection "
+                            "between them is allowed");
         }
         for (const connection::volume_options& one : each.volumes) {
             if (!owner.hosts.empty() && owner.hosts.front()->find_volume(one.volume) == nullptr) {

@@ -130,7 +130,7 @@ bool parser::parse_option(const option_section& section, resource& owner, option
         return true;
     }
     if (row->id == key::deprecated_option) {
-        tell_no_effect(row->text, "it has had none since DRBD 8.3.9");
+        tell_no_effect(row->text, "DRBD 8.3.9 removed it");
         expect_value();
         expect(';');
         return true;
@@ -374,7 +374,7 @@ void parser::parse_syncer(resource& owner) {
             return;
         }
         if (row->id == key::deprecated_option) {
-            tell_no_effect(row->text, "it has had none since DRBD 8.3.9");
+            tell_no_effect(row->text, "DRBD 8.3.9 removed it");
             expect_value();
             expect(';');
         } else if (row->in_syncer) {

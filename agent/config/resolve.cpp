@@ -92,8 +92,7 @@ void bind_disks(const resource& owner, diagnostics& found) {
             continue;
         }
         if (host->lower->unusable) {
-            found.error(host->at, fmt::format("in resource {}: resource {}, on which it lies, "
-                                              "can't be used",
+            found.error(host->at, fmt::format("in resource {}: the lower resource {} is not usable",
                                               owner.name, host->lower->name));
             continue;
         }

@@ -146,7 +146,7 @@ constexpr std::array reserved{
 };
 
 constexpr std::string_view quorum =
-    "it is lockstepd that counts votes; with 'fencing resource-and-stonith' and the handler "
+    "lockstepd provides quorum for this pair; with 'fencing resource-and-stonith' and the handler "
     "fence-peer \"lockstep fence-peer\" a node without a majority stops writing";
 
 constexpr std::string_view other_driver = "it tunes a driver that is not used here";
@@ -156,7 +156,7 @@ constexpr std::string_view no_auto_promote =
 constexpr std::array resource_words{
     word_of_9{"auto-promote", no_auto_promote, {}, "no"},
     word_of_9{"auto-promote-timeout", no_auto_promote},
-    word_of_9{"drbd8-compat-mode", "the wire protocol of 8.4 is the only one", {}, "yes"},
+    word_of_9{"drbd8-compat-mode", "the engine negotiates the protocol with each peer", {}, "yes"},
     word_of_9{"max-io-depth", other_driver},
     word_of_9{"on-no-quorum",
               "the writes of a node without a majority wait until it has one, they do not fail",

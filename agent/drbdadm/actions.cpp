@@ -106,7 +106,7 @@ int peer_role(const session& run, const subject& on) {
 
 int refuse_apart_from_connection(const session& run, const command& what, const subject& on) {
     fmt::print(stderr,
-               "{}: {}: peer and path come and go with the connection here\n"
+               "{}: {}: the peer and its path are part of the connection in this configuration\n"
                "Use '{} connect {}' and '{} disconnect {}'.\n",
                run.request.program, what.name, run.request.program, on.owner->name,
                run.request.program, on.owner->name);
@@ -248,14 +248,14 @@ int attach_disk(const session& run, const config::resource& owner, const config:
     };
     if (said("are of DRBD 9")) {
         fmt::print(stderr,
-                   "{}/{}: the disk was used by DRBD 9. To go on with it, without a full sync, on "
-                   "both nodes: drbdadm create-md {}\n",
+                   "{}/{}: the disk was used by DRBD 9. To convert its metadata without a full "
+                   "sync, run on both nodes: drbdadm create-md {}\n",
                    owner.name, row.number, owner.name);
     } else if (said("No valid meta data") && !said("give it its old size") &&
                !said("are damaged")) {
         fmt::print(stderr,
-                   "{}/{}: there are no metadata on {} that can be used\n"
-                   "If the disk is a new one, make them: drbdadm create-md {}\n",
+                   "{}/{}: no usable metadata found on {}\n"
+                   "If the disk is new, create them: drbdadm create-md {}\n",
                    owner.name, row.number, row.metadata_device(), owner.name);
     }
     return outcome.code != 0 ? outcome.code

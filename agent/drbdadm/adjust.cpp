@@ -46,7 +46,8 @@ result<std::string> shown_text(const session& run, const config::resource& owner
     const run_outcome outcome = show(run, owner);
     if (outcome.timed_out) {
         return fail(
-            fmt::format("what runs for resource {} is not known: nothing is changed", owner.name));
+            fmt::format("cannot read the running configuration of resource {}: nothing is changed",
+                        owner.name));
     }
     return outcome.code == 0 ? outcome.captured_output : std::string{};
 }
@@ -228,10 +229,11 @@ int perform_adjust(session& run, const subject& on) {
                                 (on.owner->is_mesh() ? now->me->node_id != on.owner->me->node_id
                                                      : now->connections.size() > 1);
     if (runs_otherwise) {
-        fmt::print(stderr,
-                   "{}: {} can't change its node-id, or between two hosts and more, while it runs\n"
-                   "Take it down first; for its metadata see replicas.md in the manual.\n",
-                   run.request.program, on.owner->name);
+        fmt::print(
+            stderr,
+            "{}: {} can't change its node-id, or switch between a pair and a mesh, while it is up\n"
+            "Take it down first; for its metadata see replicas.md in the manual.\n",
+            run.request.program, on.owner->name);
         return exit_config_invalid;
     }
     const resource_difference what = compare(*on.owner, now);

@@ -287,8 +287,8 @@ run_outcome runner::run(const run_request& what) const {
         outcome.code = exit_exec_error;
         fmt::print(stderr,
                    "Command '{}' did not terminate within {} seconds\n"
-                   "It was ended, and what it had done by then is not known: look at the state "
-                   "before you try again.\n",
+                   "It was killed and may have taken effect in part. Check drbdadm status before "
+                   "you try again.\n",
                    plain_line(what.words), seconds);
         return outcome;
     }

@@ -97,13 +97,13 @@ int call_for(const step& one) {
 
 std::string remedy_for(const step& one, int failed) {
     if (failed == EBUSY) {
-        return fmt::format("It is in use: fuser -vm {} tells by whom", one.path);
+        return fmt::format("The path is in use: fuser -vm {} lists the processes", one.path);
     }
     if (failed == EROFS) {
         return "Its file system is read-only: mount -o remount,rw";
     }
     if (failed == EEXIST || failed == ENOTEMPTY) {
-        return "Somebody has put something there meanwhile: look at it, and call drbdlinks again";
+        return "Another program has created that path: inspect it, and call drbdlinks again";
     }
     return {};
 }
@@ -152,7 +152,7 @@ result<> carry_out_or_undo(const std::vector<step>& all, const witness& before) 
         const auto undone = carry_out(*back);
         if (!undone && all_undone) {
             why.what += "; and then " + undone.error().what;
-            why.remedy = "drbdlinks stop brings back what was there";
+            why.remedy = "drbdlinks stop restores the original files";
         }
         all_undone = all_undone && undone;
     }

@@ -23,17 +23,18 @@ struct verb_info {
     const char* help;
 };
 constexpr std::array<verb_info, 11> verbs = {{
-    {"start", verb::start, "put the links up"},
-    {"stop", verb::stop, "bring back what was there before"},
+    {"start", verb::start, "create the links"},
+    {"stop", verb::stop, "remove the links and restore the original files"},
     {"auto", verb::automatic, "start if the mountpoint is mounted, else stop"},
     {"status", verb::status, "tell whether the links are up"},
     {"monitor", verb::monitor, "the same by the exit code alone"},
     {"list", verb::list, "print each source, its destination, and 1 if it is a bind mount"},
     {"checklinks", verb::checklinks, "name the destinations that do not exist"},
-    {"initialize_shared_storage", verb::initialize, "copy what is local to where the links lead"},
+    {"initialize_shared_storage", verb::initialize,
+     "copy the local files to the link destinations"},
     {"clean", verb::clean, "stop for all configurations that are not mounted; for the boot"},
     {"validate-all", verb::validate, "read the configuration and check it"},
-    {"meta-data", verb::meta_data, "print what a cluster manager has to know"},
+    {"meta-data", verb::meta_data, "print the OCF meta-data for a cluster manager"},
 }};
 
 // What a resource agent answers to an action that it does not have.
@@ -129,9 +130,8 @@ result<invocation> read_command_line(int argc, char** argv) {
         return wrong_usage(left == 0 ? "a command is missing" : "more than one command");
     }
     if (call.suffix.empty() || call.suffix.find('/') != std::string::npos) {
-        return wrong_usage(fmt::format("'{}' can't be a suffix: it is the end of the name under "
-                                       "which a file stays where it is",
-                                       call.suffix));
+        return wrong_usage(fmt::format(
+            "'{}' can't be a suffix: it must be valid as the end of a file name", call.suffix));
     }
     auto what = verb_of(argv[optind]);
     if (!what) {

@@ -71,7 +71,7 @@ int monitor(const invocation& how, const configuration& of, const console& to) {
     }
     return to.complain({fmt::format("{}", fmt::join(found.troubles, "; ")),
                         {},
-                        "drbdlinks stop, then start, mends it",
+                        "To repair the links, run drbdlinks stop, then start",
                         code_degraded});
 }
 
@@ -170,13 +170,13 @@ int without_file(invocation how, const error& why, console& to) {
         }
     }
     if (how.what == verb::status || how.what == verb::monitor) {
-        to.print(fmt::format("{} is not there: its links are taken for stopped", how.file));
+        to.print(fmt::format("{} does not exist: its links are assumed to be stopped", how.file));
         return how.what == verb::status ? code_status_stopped : code_monitor_stopped;
     }
     error told = why;
     if (how.what == verb::stop) {
-        told.remedy = "If it lies on the replicated file system, let it call cleanthisconfig(1): "
-                      "then a copy serves for stop";
+        told.remedy = "If the file is on the replicated file system, add cleanthisconfig(1) to it, "
+                      "so that stop can use a local copy";
     }
     return to.complain(told);
 }

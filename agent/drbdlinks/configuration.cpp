@@ -41,7 +41,7 @@ tl::unexpected<error> unknown_function(const call& in) {
     std::ranges::transform(functions, names.begin(), &signature::name);
     const std::string_view meant = config::nearest(in.name, names);
     return refuse(in, fmt::format("there is no function {}()", in.name),
-                  meant.empty() ? "Those that there are: drbdlinks(8)"
+                  meant.empty() ? "drbdlinks(8) lists the functions"
                                 : fmt::format("Did you mean {}()?", meant));
 }
 
@@ -213,9 +213,9 @@ result<> check_places(const configuration& of) {
             is_within(each.destination, each.source) ||
             (!of.mountpoint.empty() && is_within(of.mountpoint, each.source));
         if (leads_to_itself) {
-            return fail(fmt::format("the link {} would hide what it leads to, {}", each.source,
+            return fail(fmt::format("the link {} would hide its own destination, {}", each.source,
                                     each.destination),
-                        each.where, "Link what lies beside the mountpoint, not above it",
+                        each.where, "Do not link a directory that contains the mountpoint",
                         code_refused);
         }
         for (const link& other : of.links) {

@@ -64,7 +64,7 @@ result<std::vector<step>> plan_start(const link& of, const std::string& suffix, 
     if (of.bind && there == at_destination::nothing) {
         return fail(fmt::format("{} does not exist and can't be mounted over {}", of.destination,
                                 of.source),
-                    of.where, "drbdlinks initialize_shared_storage copies what is local",
+                    of.where, "drbdlinks initialize_shared_storage copies the local files",
                     code_refused);
     }
     const std::string kept = of.source + suffix;

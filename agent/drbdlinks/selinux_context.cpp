@@ -32,7 +32,7 @@ result<> copy_selinux_context(const std::string& from, const std::string& to) {
     }
     if (::lsetxattr(to.c_str(), attribute, context->data(), context->size(), 0) != 0) {
         return fail_errno(errno, fmt::format("can't give {} the SELinux context of {}", to, from),
-                          {}, "selinux(0) in the configuration does without");
+                          {}, "selinux(0) in the configuration turns this off");
     }
     return {};
 }

@@ -96,11 +96,11 @@ result<partner> choose_partner(const metadata& stored) {
         chosen.flags &= ~peer_flag::outdated;
     }
     if (generations.size() > 1) {
-        return stop(20,
-                    fmt::format("{} knows several peers that miss different things, and v08 has "
-                                "room for one:\n{}Take away who is not to be the peer: drbdmeta "
-                                "MINOR v09 {} INDEX forget-peer --node-id NUMBER\n",
-                                stored.device().name(), list, stored.device().name()));
+        return stop(20, fmt::format("{} tracks several peers with different out-of-sync data, and "
+                                    "v08 has room for one:\n"
+                                    "{}Remove the other peers first: drbdmeta MINOR v09 {} INDEX "
+                                    "forget-peer --node-id NUMBER\n",
+                                    stored.device().name(), list, stored.device().name()));
     }
     if (!generations.empty()) {
         chosen.lost_in = *generations.begin();
@@ -208,9 +208,9 @@ result<> to_v08(metadata& target) {
         return tl::unexpected(chosen.error());
     }
     if (chosen->bitmaps.size() > 1) {
-        target.out().remark(fmt::format("{} peers have had a disk: the new peer gets what any of "
-                                        "them lacks.\n",
-                                        chosen->bitmaps.size()));
+        target.out().remark(
+            fmt::format("{} peers have had a disk: their bitmaps are merged for the new peer.\n",
+                        chosen->bitmaps.size()));
     }
     const format::superblock_v09 old = target.block;
     const auto made =
@@ -261,10 +261,10 @@ result<> to_v09(metadata& target) {
     // The log of a Primary that was not applied holds bits that are still to be set.
     const bool log_counts = !target.al_clean() && old.has(flag::primary_ind);
     if (*bits != 0 || old.uuids.bitmap != 0 || old.has(flag::full_sync) || log_counts) {
-        return stop(20, fmt::format("The peer of {} may lack something, and v09 has no place for "
-                                    "that before it has met the peer.\nConnect both nodes, wait "
-                                    "until they are in sync, take the resource down, and convert "
-                                    "then.\n",
+        return stop(20, fmt::format("The peer of {} may be out of sync, and v09 cannot record that "
+                                    "before the first connection.\n"
+                                    "Connect both nodes, wait until they are in sync, take the "
+                                    "resource down, and convert then.\n",
                                     target.device().name()));
     }
     return target.renew(md_version::v09, old.striping()).and_then([&] {

@@ -72,7 +72,7 @@ result<> widen_bitmaps(md_device& device, const bitmap_area& from, const bitmap_
 result<> check_room_for(metadata& target, std::uint32_t peers) {
     const format::superblock_v09 old = target.block;
     if (old.la_size_sectors == 0) { // then nothing says where the data end
-        return stop(20, "These meta data were never used: create-md makes them anew.\n");
+        return stop(20, "These meta data were never used: replace them with create-md.\n");
     }
     if (peers < old.bitmaps) {
         return stop(20, fmt::format("{} has room for {} peers, and that can only grow.\n",

@@ -86,11 +86,11 @@ outcome run_command(const invocation& call) {
         return tl::unexpected(attached.error());
     }
     if (*attached && call.command->modifies) {
-        return stop(20,
-                    fmt::format("Device '{}' is configured!\n"
-                                "It has its disk: drbdadm detach or down gives it free; drbdadm "
-                                "adjust brings what runs to what the\nconfiguration says.\n",
-                                call.drbd_device));
+        return stop(20, fmt::format("Device '{}' is configured!\n"
+                                    "Its disk is attached. Run drbdadm detach or down first, or "
+                                    "drbdadm adjust to apply a changed\n"
+                                    "configuration.\n",
+                                    call.drbd_device));
     }
     const invocation meant = with_version_as_found(call, minor);
     auto code = found->function({meant, out, minor});
@@ -127,7 +127,7 @@ tl::unexpected<error> stop_without_metadata(metadata& looked_at) {
     const bool is_v08 = looked_at.version() == md_version::v08;
     const auto looked = looked_at.look_for(is_v08 ? md_version::v09 : md_version::v08);
     if (looked && looked_at.found() != md_found::nowhere) {
-        text += fmt::format("Those on {} are of {}: create-md converts them.\n",
+        text += fmt::format("The metadata on {} have format {}: create-md converts them.\n",
                             looked_at.device().name(), is_v08 ? "DRBD 9 (v09)" : "DRBD 8.4 (v08)");
     } else if (known && known->size > looked_at.device().size()) {
         // One that lost its end, to a wrong partition table or a shrunk volume, is no new disk.
@@ -138,10 +138,10 @@ tl::unexpected<error> stop_without_metadata(metadata& looked_at) {
             looked_at.device().name(), looked_at.device().size(),
             known->name.empty() ? "its disk" : known->name, known->size);
     } else if (damaged) {
-        text +=
-            fmt::format("Those on {} are damaged. restore-md brings back what dump-md has saved; "
-                        "after create-md\nall data come from the peer.\n",
-                        looked_at.device().name());
+        text += fmt::format("The metadata on {} are damaged. Run restore-md with a saved dump, or "
+                            "create-md for a full\n"
+                            "sync from the peer.\n",
+                            looked_at.device().name());
     }
     return stop(1, std::move(text));
 }

@@ -145,7 +145,7 @@ int main(int argc, char** argv) {
     bool once = false;
     bool plain = false;
     CLI::App program("the resources of this node", "drbdmon");
-    program.add_flag("--once", once, "prints it, and ends");
+    program.add_flag("--once", once, "prints the state once and exits");
     program.add_flag("--no-color", plain, "without colours");
     CLI11_PARSE(program, argc, argv);
     if (control::runtime_directory().forbidden()) {

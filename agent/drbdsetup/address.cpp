@@ -119,10 +119,8 @@ result<std::string> normal_address(std::string_view typed) {
     }
     const std::unique_ptr<addrinfo, void (*)(addrinfo*)> owned(list, &::freeaddrinfo);
     if (lacks_interface(*list)) {
-        return fail(fmt::format("'{}' is a link-local address, which is another one on each "
-                                "interface",
-                                typed),
-                    {}, "Say which, as in [fe80::1%eth0].");
+        return fail(fmt::format("'{}' is a link-local address and needs an interface", typed), {},
+                    "Add the interface, as in [fe80::1%eth0].");
     }
     std::array<char, NI_MAXHOST> host = {};
     if (::getnameinfo(list->ai_addr, list->ai_addrlen, host.data(), host.size(), nullptr, 0,

@@ -177,14 +177,14 @@ constexpr std::array<command_row, 38> table = {{
         .options(secondary_options)
         .asks(command::secondary)
         .or_several(),
-    row_maker("attach", on_minor, "Gives a volume its disk.")
+    row_maker("attach", on_minor, "Attaches a disk to a volume.")
         .arguments(disk_arguments)
         .section(all_of(disk))
         .asks(command::attach),
     row_maker("disk-options", on_minor, "Changes options of an attached disk.")
         .section(changeable(disk))
         .asks(command::disk_options),
-    row_maker("detach", on_minor, "Takes the disk from a volume.")
+    row_maker("detach", on_minor, "Detaches the disk of a volume.")
         .options(detach_options)
         .asks(command::detach),
     row_maker("connect", on_resource | on_connection, "Connects to the peer.")
@@ -212,9 +212,9 @@ constexpr std::array<command_row, 38> table = {{
     row_maker("invalidate-remote", on_minor, "Makes the peer's data a target of a full sync.")
         .asks(command::invalidate_remote),
     row_maker("pause-sync", on_minor, "Pauses the resync.").asks(command::pause_sync),
-    row_maker("resume-sync", on_minor, "Lets the resync go on.").asks(command::resume_sync),
+    row_maker("resume-sync", on_minor, "Resumes a paused resync.").asks(command::resume_sync),
     row_maker("suspend-io", on_minor, "Freezes application I/O.").asks(command::suspend_io),
-    row_maker("resume-io", on_minor, "Lets application I/O go on.").asks(command::resume_io),
+    row_maker("resume-io", on_minor, "Resumes application I/O.").asks(command::resume_io),
     row_maker("outdate", on_minor, "Marks the local data as outdated.").asks(command::outdate),
     row_maker("verify", on_minor, "Compares the disks block by block.")
         .options(verify_options)
@@ -232,12 +232,12 @@ constexpr std::array<command_row, 38> table = {{
     row_maker("get-gi", on_minor, "Prints the generation identifiers."),
     row_maker("show", on_minor | on_resource | on_all, "Prints the running configuration.")
         .options(show_options),
-    row_maker("status", on_resource | on_all, "Prints what the resources do.")
+    row_maker("status", on_resource | on_all, "Prints the state of resources.")
         .options(status_options),
     row_maker("check-resize", on_minor, "Remembers the size of the disk for drbdmeta."),
     row_maker("events", on_minor | on_resource | on_all, "Prints changes of states.")
         .options(events_options),
-    row_maker("events2", on_resource | on_all, "Prints what happens, as it happens.")
+    row_maker("events2", on_resource | on_all, "Prints the state, then each event.")
         .options(events2_options),
     row_maker("wait-connect", on_minor, "Waits for the connection.").options(wait_options),
     row_maker("wait-sync", on_minor, "Waits until the data is in sync.").options(wait_options),
@@ -258,7 +258,7 @@ constexpr std::array<command_row, 4> our_table = {{
         .asks(command::check_peer)
         .or_several()
         .ours(),
-    row_maker("outdate-peer", on_resource, "Notes that a peer that is not there does not count.")
+    row_maker("outdate-peer", on_resource, "Marks a disconnected peer as Outdated.")
         .asks(command::outdate_peer)
         .or_several()
         .ours(),
@@ -292,29 +292,28 @@ constexpr command_row by_resource(text of_8_4, std::span<const text> arguments, 
 }
 
 constexpr auto table_of_9 = std::to_array<command_row>({
-    row_maker("new-resource", on_resource,
-              "Starts the engine of a resource whose nodes have numbers.")
+    row_maker("new-resource", on_resource, "Starts the engine of a resource with a node ID.")
         .arguments(a_node)
         .section(all_of(options::object::resource))
         .asks(command::set_node_id),
     row_maker("resource-options", on_resource, "Changes options of a resource.")
         .section(changeable(options::object::resource))
         .asks(command::resource_options),
-    row_maker("new-peer", on_resource, "Makes the peer known.")
+    row_maker("new-peer", on_resource, "Adds a peer.")
         .arguments(a_peer)
         .section(all_of(options::object::connection))
         .asks(command::new_peer),
-    row_maker("forget-peer", on_resource, "Frees the bitmaps of a node that is no peer any more.")
+    row_maker("forget-peer", on_resource, "Frees the bitmaps of a removed peer.")
         .arguments(a_peer)
         .asks(command::forget_peer),
-    row_maker("del-peer", on_resource, "Disconnects, and takes the peer away.")
+    row_maker("del-peer", on_resource, "Disconnects and removes a peer.")
         .arguments(a_peer)
         .options(force_options)
         .asks(command::del_peer),
-    row_maker("new-path", on_resource, "Gives the peer its addresses.")
+    row_maker("new-path", on_resource, "Sets the addresses of a connection.")
         .arguments(a_path)
         .asks(command::new_path),
-    row_maker("del-path", on_resource, "Takes the addresses away.")
+    row_maker("del-path", on_resource, "Removes the addresses of a connection.")
         .arguments(a_path)
         .asks(command::del_path),
     row_maker("connect", on_resource, "Connects to the peer.")

@@ -111,7 +111,7 @@ result<> engine_client::greet() {
     ours.pid = ::getpid();
     const std::string line = control::encode(ours);
     if (::send(socket_, line.data(), line.size(), MSG_NOSIGNAL) < 0) {
-        return fail("The engine ended while it was asked", resource_, {}, error_engine_gone);
+        return fail("The engine exited during the request", resource_, {}, error_engine_gone);
     }
     return {};
 }
@@ -123,7 +123,7 @@ result<> engine_client::greeted(std::int64_t deadline_ms) {
     }
     const auto* theirs = std::get_if<control::hello>(&*first);
     if (theirs == nullptr) {
-        return fail("The engine did not greet", resource_);
+        return fail("The engine did not send its version", resource_);
     }
     engine_ = *theirs;
     if (theirs->protocol != control::protocol_version) {
@@ -149,7 +149,7 @@ result<> engine_client::send(const control::request& what) {
             continue;
         }
         if (errno != EAGAIN && errno != EINTR) {
-            return fail("The engine ended while it was asked", resource_, {}, error_engine_gone);
+            return fail("The engine exited during the request", resource_, {}, error_engine_gone);
         }
         pollfd ready = {socket_, POLLOUT, 0};
         if (now_ms() >= deadline || ::poll(&ready, 1, 100) < 0) {
@@ -162,9 +162,8 @@ result<> engine_client::send(const control::request& what) {
 result<control::server_message> engine_client::decode(const std::string& line) {
     result<control::server_message> message = control::decode_server_message(line);
     if (!message) {
-        return fail(
-            fmt::format("The engine sent something that is no message: {}", message.error().text()),
-            resource_);
+        return fail(fmt::format("The engine sent an invalid message: {}", message.error().text()),
+                    resource_);
     }
     return message;
 }
@@ -283,7 +282,8 @@ result<control::reply> engine_client::answer_to(const control::request& what,
         const bool gives_up = work.no_end && what.what != control::command::attach;
         if (gives_up || last) {
             return fail(fmt::format("accepted, pending because {}", work.reason), {},
-                        "It goes on by itself: drbdsetup status --verbose shows what it waits for.",
+                        "The operation continues in the engine: drbdsetup status --verbose shows "
+                        "what it waits for.",
                         error_pending);
         }
         if (work.reason != told && !work.reason.empty()) {

@@ -95,8 +95,8 @@ int run_restart_engine(const session& now) {
         }
         if (!next || (*next)->engine().pid != 0 || now_ms() >= deadline) {
             return now.refuse(
-                {"The engine has ended, and no other one has taken its place", now.asked.object,
-                 "Its log says why: syslog, lockstep-RESOURCE. drbdadm up starts it anew."});
+                {"The engine has exited, and no new engine has started", now.asked.object,
+                 "Its log says why: syslog, lockstep-RESOURCE. drbdadm up starts a new one."});
         }
     }
 }

@@ -37,7 +37,8 @@ constexpr std::array codes = {
     code_text{112, "Meta device too small.",
               "drbdmeta needs 128 MiB for each indexed slot; flexible external metadata needs 36 "
               "KiB and 32 KiB for each GiB of data."},
-    code_text{113, "You have to use the disk command first.", "drbdsetup attach, then again."},
+    code_text{113, "You have to use the disk command first.",
+              "Run drbdsetup attach, then repeat the command."},
     code_text{114, "Lower device is already claimed. This usually means it is mounted.",
               "findmnt and lsblk tell what uses it: unmount it, or stop its user."},
     code_text{115, "Meta device is already claimed. This usually means it is mounted.",
@@ -92,7 +93,8 @@ constexpr std::array codes = {
     code_text{137, "Kernel does not know how to handle your request.\nMaybe API_VERSION mismatch?",
               "drbdsetup and the engine are of different versions: restart the engine with "
               "drbdadm down and up."},
-    code_text{138, "Device does not have a disk-config", "drbdadm attach, then again."},
+    code_text{138, "Device does not have a disk-config",
+              "Run drbdadm attach, then repeat the command."},
     code_text{139, "Protocol C required",
               "allow-two-primaries needs protocol C on both nodes: set it in the net section, or "
               "do without two primaries."},
@@ -120,7 +122,7 @@ constexpr std::array codes = {
     code_text{151, "Need to be StandAlone", "drbdadm disconnect first."},
     code_text{152, "Permission denied. CAP_SYS_ADMIN necessary", "Run as root."},
     code_text{153, "Protocol version 93 required to use --assume-clean",
-              "Leave --assume-clean away, or update the software of the peer."},
+              "Omit --assume-clean, or update the software of the peer."},
     code_text{154, "Fencing policy resource-and-stonith only with prot B or C allowed",
               "Use protocol C (or B), or fencing resource-only."},
     code_text{155, "on-congestion policy pull-ahead only with prot A allowed",
@@ -142,7 +144,8 @@ constexpr std::array codes = {
     code_text{161, "Minor or volume exists already (delete it first)",
               "drbdsetup status --verbose shows who has it: use another number, or take that one "
               "down."},
-    code_text{162, "Invalid configuration request", "drbdsetup help COMMAND shows what is taken."},
+    code_text{162, "Invalid configuration request",
+              "drbdsetup help COMMAND lists the valid arguments."},
     code_text{163,
               "Prot version 100 required in order to change\nthese network options while connected",
               "drbdadm disconnect and connect, on both nodes."},

@@ -64,13 +64,12 @@ std::string progress_of(const snapshot& of) {
 
 health frozen(const snapshot& of) {
     if (of.suspended_user) {
-        return {urgency::at_once, "Reads and writes wait: somebody has suspended them. drbdadm "
-                                  "resume-io lets them go on."};
+        return {urgency::at_once,
+                "I/O is suspended by suspend-io. Run drbdadm resume-io to continue."};
     }
     if (of.suspended_no_data) {
-        return {urgency::at_once,
-                "Reads and writes wait, for no node with current data can be reached: "
-                "attach the disk, or connect the peer."};
+        return {urgency::at_once, "I/O is suspended because no UpToDate disk is reachable: attach "
+                                  "the disk, or connect the peer."};
     }
     return {urgency::at_once,
             "Writes wait until the fence-peer handler has answered: the peer is lost."};
@@ -83,37 +82,36 @@ health without_disk(const snapshot& of) {
     });
     if (!peer_has_all) {
         return {urgency::at_once,
-                fmt::format("No current data can be reached: {} is missing here, and the "
-                            "peer has none. Mend it, and drbdadm attach.",
+                fmt::format("No current data can be reached: {} is missing here, and the peer is "
+                            "not UpToDate. Repair the disk, and run drbdadm attach.",
                             disk)};
     }
     return {urgency::at_once,
-            fmt::format("Only the peer has the data: {} is missing here. If the peer died "
-                        "now, the service would stop. Mend it, and drbdadm attach.",
+            fmt::format("Only the peer has the data: {} is missing here. If the peer died now, the "
+                        "service would stop. Repair the disk, and run drbdadm attach.",
                         disk)};
 }
 
 health apart(const snapshot& of) {
     if (of.gave_up == "split-brain") {
         return {urgency::at_once,
-                "Both nodes have written apart: somebody has to say whose changes are lost, "
-                "by drbdadm connect --discard-my-data there."};
+                "Split brain: both nodes wrote while disconnected. Run drbdadm connect "
+                "--discard-my-data on the node whose changes you discard."};
     }
     if (any_volume(of, is_behind)) {
-        return {urgency::at_once,
-                "The data here is not current, and the peer, which has more, can't be "
-                "reached: connect it."};
+        return {urgency::at_once, "The local disk is not UpToDate, and the peer can't be reached. "
+                                  "Restore the connection to start a resync."};
     }
     const std::string_view who = of.connection == connection::standalone
-                                     ? "Nobody tries to reach the peer (drbdadm connect does)"
+                                     ? "The connection is StandAlone (run drbdadm connect)"
                                      : "The peer can't be reached";
     if (is_primary(of)) {
-        return {urgency::soon,
-                fmt::format("{}: what is written now is on this node alone, and would be missing "
-                            "if it died.",
-                            who)};
+        return {
+            urgency::soon,
+            fmt::format("{}: new writes are on this node alone, and would be missing if it died.",
+                        who)};
     }
-    return {urgency::soon, fmt::format("{}: this copy gets nothing that is written there.", who)};
+    return {urgency::soon, fmt::format("{}: this copy receives no writes.", who)};
 }
 
 health differing_from(const snapshot& of, std::string_view peers) {
@@ -129,38 +127,37 @@ health connected(const snapshot& of) {
         return is_behind(each) && each.state.peer_disk <= disk::outdated;
     });
     if (nobody_has_data) {
-        return {urgency::at_once, "Neither node has current data. For a new pair: drbdadm primary "
-                                  "--force, on the node whose disk is to count."};
+        return {urgency::at_once, "Neither node has current data. For a new pair, run drbdadm "
+                                  "primary --force on the node whose data you keep."};
     }
     if (any_volume(of, is_behind)) {
         return {urgency::soon,
-                fmt::format("This copy is being brought up to date{}: until then only the peer "
-                            "has everything.",
+                fmt::format("This disk is not in sync yet{}: only the peer has complete data.",
                             progress_of(of))};
     }
     const bool peer_lacks_disk = any_volume(
         of, [](const volume_snapshot& each) { return each.state.peer_disk <= disk::failed; });
     if (peer_lacks_disk) {
-        return {urgency::at_once,
-                "Only this node has the data: the peer's disk is missing. Mend it there, and "
-                "drbdadm attach."};
+        return {urgency::at_once, "Only this node has the data: the peer's disk is missing. Repair "
+                                  "it, and run drbdadm attach on the peer."};
     }
     const bool peer_is_behind = any_volume(
         of, [](const volume_snapshot& each) { return each.state.peer_disk != disk::up_to_date; });
     if (peer_is_behind) {
-        return {urgency::soon,
-                fmt::format("The peer is being brought up to date{}: until then only this node "
-                            "has everything.",
-                            progress_of(of))};
+        return {
+            urgency::soon,
+            fmt::format("The peer's disk is not in sync yet{}: only this node has complete data.",
+                        progress_of(of))};
     }
     if (any_volume(of, [](const volume_snapshot& each) { return each.out_of_sync_kib != 0; })) {
         return differing_from(of, "the peer");
     }
     if (is_primary(of)) {
-        return {urgency::none,
-                "Safe: both nodes have everything. If this one died now, the other could go on."};
+        return {
+            urgency::none,
+            "Safe: both nodes are UpToDate. If this node failed now, the peer could be promoted."};
     }
-    return {urgency::none, "Safe: both nodes have everything."};
+    return {urgency::none, "Safe: both nodes are UpToDate."};
 }
 
 // The peers towards which that holds for some volume: "beta, gamma".
@@ -184,31 +181,34 @@ std::optional<health> stopped_mesh(const snapshot& of) {
     };
     if (is_primary(of) && !given_up("superseded").empty()) {
         return health{urgency::at_once,
-                      "Other nodes have newer data, and this one serves nothing: end what uses it, "
-                      "drbdadm secondary --force, and drbdadm connect."};
+                      "Other nodes have newer data, so this Primary serves no I/O. Stop its users, "
+                      "then run drbdadm secondary --force and drbdadm connect."};
     }
     if (const std::string who = given_up("split-brain"); !who.empty()) {
-        return health{urgency::at_once,
-                      fmt::format("This node and {} have written apart: somebody has to say whose "
-                                  "changes are lost, by drbdadm connect --discard-my-data there.",
-                                  who)};
+        return health{
+            urgency::at_once,
+            fmt::format("Split brain: this node and {} wrote while disconnected. Run drbdadm "
+                        "connect --discard-my-data on the nodes whose changes you discard.",
+                        who)};
     }
     if (any_volume(of, [](const volume_snapshot& each) { return !each.has_quorum; })) {
-        return health{urgency::at_once, "No quorum: this node serves nothing until more of the "
-                                        "others are connected, with their disks."};
+        return health{urgency::at_once, "No quorum: this node serves no I/O until more nodes with "
+                                        "attached disks are connected."};
     }
     if (of.suspended()) {
         return frozen(of);
     }
     if (any_volume(of, lacks_disk)) {
-        return health{urgency::at_once,
-                      fmt::format("One copy less: {} is missing here. Mend it, and drbdadm attach.",
-                                  names_of(of, lacks_disk))};
+        return health{
+            urgency::at_once,
+            fmt::format(
+                "Redundancy is reduced: {} is missing here. Repair it, and run drbdadm attach.",
+                names_of(of, lacks_disk))};
     }
     if (control::promotion_of(of).score == 0) {
         return health{urgency::at_once,
-                      "No node that can be reached has current data. For a new resource: drbdadm "
-                      "primary --force, on the node whose disk is to count."};
+                      "No reachable node has current data. For a new resource, run drbdadm primary "
+                      "--force on the node whose data you keep."};
     }
     return std::nullopt;
 }
@@ -243,38 +243,37 @@ health of_mesh(const snapshot& of) {
         for (const snapshot* view : of.views()) {
             progress += progress_of(*view);
         }
-        return {urgency::soon, fmt::format("This copy is being brought up to date{}.", progress)};
+        return {urgency::soon, fmt::format("This disk is not in sync yet{}.", progress)};
     }
     const std::string behind =
         peers_where(of, [](const snapshot& view, const volume_snapshot& each) {
             return each.state.peer_disk != disk::up_to_date && !control::peer_is_client(view, each);
         });
     if (!behind.empty()) {
-        return {
-            urgency::soon,
-            fmt::format("Without a disk that has everything: {}. drbdadm status there says more.",
-                        behind)};
+        return {urgency::soon,
+                fmt::format(
+                    "Peers without an UpToDate disk: {}. Run drbdadm status on them for details.",
+                    behind)};
     }
     if (const std::string peers = differing_peers(of); !peers.empty()) {
         return differing_from(of, peers);
     }
-    return {urgency::none, "Safe: all nodes are connected, and each disk has everything."};
+    return {urgency::none, "Safe: all nodes are connected, and all disks are UpToDate."};
 }
 
 } // namespace
 
 health health_of(const snapshot& of) {
     if (of.volumes.empty()) {
-        return {urgency::at_once, "It has no volume: drbdadm up."};
+        return {urgency::at_once, "The resource has no volume. Run drbdadm up."};
     }
     if (of.is_mesh) {
         return of_mesh(of);
     }
     if (of.gave_up == "superseded") {
-        return {
-            urgency::at_once,
-            "The peer's data is newer, and what is written here waits for ever: end what uses it, "
-            "drbdadm secondary, and drbdadm connect."};
+        return {urgency::at_once,
+                "The peer's data is newer, so I/O on this Primary stays suspended. Stop its users, "
+                "then run drbdadm secondary and drbdadm connect."};
     }
     if (of.suspended()) {
         return frozen(of);

@@ -135,7 +135,7 @@ int main(int argc, char** argv) {
     CLI::App program("the resources of this node, for Nagios", "check_drbd");
     program.add_option("-d,--device", by.devices, "minors or resources; all is the default")
         ->delimiter(',');
-    program.add_option("-r,--role", by.role, "what it has to be here")
+    program.add_option("-r,--role", by.role, "the role that this node must have")
         ->check(CLI::IsMember({"Primary", "Secondary"}));
     program.add_option("-o,--ok", by.fine, "states that are fine: SyncTarget, StandAlone, ...")
         ->delimiter(',');

@@ -151,7 +151,7 @@ int main(int argc, char** argv) {
     program.add_option("--port", port, "and its port")
         ->check(CLI::Range(1, 65535))
         ->capture_default_str();
-    program.add_flag("--once", once, "prints the metrics, and ends");
+    program.add_flag("--once", once, "prints the metrics once and exits");
     CLI11_PARSE(program, argc, argv);
     std::signal(SIGPIPE, SIG_IGN);
     if (once) {

@@ -96,19 +96,17 @@ void add_resource(metrics& to, const snapshot& from, const std::string& name) {
     const control::promotion chance = control::promotion_of(from);
     to.word("drbd_resource_role", "Role of the resource on this node", name, roles,
             state::name(from.role));
-    to.flag("drbd_resource_suspended", "Whether reads and writes wait", name, from.suspended());
-    to.flag("drbd_resource_maypromote", "Whether it could become Primary here", name,
-            chance.possible);
-    to.gauge("drbd_resource_promotionscore", "How good a place this is for the Primary", name,
-             chance.score);
+    to.flag("drbd_resource_suspended", "Whether I/O is suspended", name, from.suspended());
+    to.flag("drbd_resource_maypromote", "Whether this node can be promoted", name, chance.possible);
+    to.gauge("drbd_resource_promotionscore", "Promotion score of this node", name, chance.score);
     to.gauge("lockstep_resource_urgency",
-             "0: all is well, 1: not protected as it should be, 2: somebody has to act", name,
+             "0: healthy, 1: reduced redundancy, 2: an administrator must act", name,
              static_cast<int>(health_of(from).how));
 }
 
 void add_peer_volume(metrics& to, const volume_snapshot& from, const std::string& peer) {
     const std::string labels = fmt::format("{},volume=\"{}\"", peer, from.volume);
-    to.gauge("drbd_peerdevice_outofsync_bytes", "What the peer lacks, or this node", labels,
+    to.gauge("drbd_peerdevice_outofsync_bytes", "Data that is out of sync with the peer", labels,
              from.out_of_sync_kib * kib);
     to.counter("drbd_peerdevice_sent_bytes", "Data sent to the peer", labels, from.sent_kib * kib);
     to.counter("drbd_peerdevice_received_bytes", "Data received from the peer", labels,
@@ -117,10 +115,10 @@ void add_peer_volume(metrics& to, const volume_snapshot& from, const std::string
              from.pending);
     to.gauge("lockstep_peerdevice_unacked", "Requests of the peer that are not answered yet",
              labels, from.unacked);
-    to.gauge("lockstep_peerdevice_resync_left_bytes", "What a running resync or verify has to do",
+    to.gauge("lockstep_peerdevice_resync_left_bytes", "Total size of the running resync or verify",
              labels, from.progress.running ? from.progress.left_bits * bytes_per_bit : 0);
-    to.gauge("lockstep_peerdevice_resync_bytes_per_second", "How fast that goes", labels,
-             from.progress.running ? from.progress.speed_kib * kib : 0);
+    to.gauge("lockstep_peerdevice_resync_bytes_per_second", "Speed of the running resync or verify",
+             labels, from.progress.running ? from.progress.speed_kib * kib : 0);
 }
 
 void add_connection(metrics& to, const snapshot& from, const std::string& name) {
@@ -140,8 +138,7 @@ void add_connection(metrics& to, const snapshot& from, const std::string& name) 
     }
     to.word("drbd_connection_state", "State of the connection", peer, connections,
             control::connection_word(from.connection));
-    to.flag("drbd_connection_congested", "Whether the buffer for what is sent is nearly full", peer,
-            congested);
+    to.flag("drbd_connection_congested", "Whether the send buffer is nearly full", peer, congested);
     to.gauge("drbd_connection_apinflight_bytes", "Writes that are on their way to the peer", peer,
              application);
     to.gauge("drbd_connection_rsinflight_bytes", "Resync data that is on its way", peer, resync);
@@ -153,11 +150,12 @@ void add_volume(metrics& to, const volume_snapshot& from, const std::string& nam
     const bool is_diskless = from.state.disk == state::disk::diskless;
     to.word("drbd_device_state", "State of the disk", labels, disks, state::name(from.state.disk));
     to.flag("drbd_device_quorum", "Whether enough nodes are connected", labels, from.has_quorum);
-    to.flag("drbd_device_client", "Whether it is without a disk by intention", labels, from.client);
-    to.flag("drbd_device_unintentionaldiskless", "Whether it has lost its disk", labels,
+    to.flag("drbd_device_client", "Whether the volume is configured as diskless", labels,
+            from.client);
+    to.flag("drbd_device_unintentionaldiskless", "Whether the volume has lost its disk", labels,
             is_diskless && !from.client);
     if (from.open_is_known) {
-        to.flag("drbd_device_open", "Whether somebody uses the device", labels, from.open);
+        to.flag("drbd_device_open", "Whether the device is open", labels, from.open);
     }
     to.gauge("drbd_device_size_bytes", "Size of the device", labels, from.size_sectors * sector);
     to.counter("drbd_device_read_bytes_total", "Data read from the local disk", labels,
@@ -172,7 +170,7 @@ void add_volume(metrics& to, const volume_snapshot& from, const std::string& nam
              from.lower_pending);
     to.gauge("lockstep_device_logpending", "Writes that wait for the activity log", labels,
              from.log_pending);
-    to.flag("drbd_device_alsuspended", "Whether the activity log is not kept", labels,
+    to.flag("drbd_device_alsuspended", "Whether activity log updates are suspended", labels,
             from.al_suspended);
     to.gauge("lockstep_device_disk_silent_seconds", "For how long the disk has not answered",
              labels, static_cast<double>(from.disk_silent_ms) / 1000);
@@ -182,22 +180,23 @@ void add_cluster(metrics& to, const daemon::cluster_status& from) {
     const auto label = [](std::string_view key, const std::string& text) {
         return fmt::format("{}=\"{}\"", key, label_text(text));
     };
-    to.flag("lockstep_cluster_majority", "Whether a majority of the daemons is here", "",
-            from.majority);
-    to.gauge("lockstep_cluster_view", "Number of the view: it grows when daemons come or go", "",
-             from.view);
+    to.flag("lockstep_cluster_majority", "Whether the daemon has quorum", "", from.majority);
+    to.gauge("lockstep_cluster_view", "Membership number, which grows when daemons join or leave",
+             "", from.view);
     to.flag("lockstep_cluster_standby", "Whether this node is on standby", "", from.standby);
     for (const auto& each : from.voters) {
-        to.flag("lockstep_cluster_node_here", "Whether the daemon of a node is in the view",
+        to.flag("lockstep_cluster_node_here", "Whether the daemon of a node is a member",
                 label("node", each.name), each.here);
     }
     for (const auto& each : from.devices) {
-        to.flag("lockstep_fencing_device_broken", "Whether its last check has failed",
-                label("device", each.name), each.broken);
+        to.flag("lockstep_fencing_device_broken",
+                "Whether the last check of the fencing device failed", label("device", each.name),
+                each.broken);
     }
     for (const auto& each : from.resources) {
         if (each.recorded) {
-            to.flag("lockstep_cluster_resource_safe", "Whether it could go on without its Primary",
+            to.flag("lockstep_cluster_resource_safe",
+                    "Whether the resource would survive the loss of its Primary",
                     label("name", each.name), daemon::outlook_of(from, each).safe);
         }
     }

@@ -376,7 +376,7 @@ result<const_byte_span> unframed(char what, const_byte_span bytes) {
     const auto kind = from.take<std::uint8_t>();
     if (!std::equal(begins.begin(), begins.end(), magic.begin()) ||
         kind != static_cast<std::uint8_t>(what)) {
-        return fail(fmt::format("{}: does not begin as one", name));
+        return fail(fmt::format("{}: wrong magic number", name));
     }
     const auto format = from.take<std::uint8_t>();
     const bool known = format >= codec_format_oldest && format <= codec_format;
@@ -414,9 +414,8 @@ result<message> decode_message(const_byte_span bytes) {
     message out;
     alternative(from, out, [&](auto& each) { message_fields(from, each); });
     if (!from.done()) {
-        return fail(fmt::format("message of a daemon: kind {} does not end where its bytes do, or "
-                                "holds what cannot be",
-                                out.index()));
+        return fail(fmt::format(
+            "message of a daemon: kind {} has a wrong length or an invalid field", out.index()));
     }
     return out;
 }
@@ -436,9 +435,7 @@ result<ledger_state> decode_state(const_byte_span bytes) {
     ledger_state out;
     state_fields(from, out);
     if (!from.done()) {
-        return fail(
-            "state of the arbiter: it does not end where its bytes do, or holds what cannot "
-            "be");
+        return fail("state of the arbiter: wrong length or invalid field");
     }
     return out;
 }

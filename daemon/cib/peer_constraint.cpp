@@ -127,8 +127,9 @@ result<std::optional<peer_constraint>> find_constraint(const configuration& in,
         std::all_of(found->rules[0].expressions.begin(), found->rules[0].expressions.end(),
                     [](const expression& each) { return each.operation == "ne"; });
     if (!is_known) {
-        return fail(fmt::format("constraint {} is not as fencing places it", name.id()), {},
-                    "remove it, or give it another name: crm configure show " + name.id());
+        return fail(
+            fmt::format("constraint {} was not placed by the fence-peer handler", name.id()), {},
+            "remove it, or give it another name: crm configure show " + name.id());
     }
     peer_constraint constraint;
     for (const expression& each : found->rules[0].expressions) {

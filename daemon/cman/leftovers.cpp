@@ -121,8 +121,9 @@ private:
         if (element != known.end()) {
             look_at_attributes(of, *element);
         } else if (!is_in_service) {
-            found_.lost.push_back(fmt::format("{}: <{}> is left out: nothing of today has the like",
-                                              place_of(of, file_), name));
+            found_.lost.push_back(
+                fmt::format("{}: <{}> is left out: corosync and Pacemaker have no equivalent",
+                            place_of(of, file_), name));
             return;
         }
         is_in_service |= name == "service" || name == "vm" || name == "resources";

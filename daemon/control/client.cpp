@@ -106,13 +106,14 @@ result<answer> control_client::await(std::optional<std::chrono::milliseconds> li
         if (late) {
             late();
         }
-        return fail("lockstepd of this node has not done it in the time that it was given", {},
+        return fail("lockstepd of this node did not complete the request in time", {},
                     "lockstep status says what it waits for, lockstep log what went wrong; "
                     "lockstep --wait gives it more time");
     }
     if (came < static_cast<ssize_t>(sizeof(qb_ipc_response_header))) {
         return fail_errno(came < 0 ? static_cast<int>(-came) : EPROTO,
-                          "lockstepd of this node went away before it answered", {}, remedy);
+                          "lockstepd of this node closed the connection before it answered", {},
+                          remedy);
     }
     return parse_answer({buffer_.data() + sizeof(qb_ipc_response_header),
                          static_cast<std::size_t>(came) - sizeof(qb_ipc_response_header)});

@@ -41,7 +41,7 @@ const verb_entry& entry_of(verb what) {
 
 result<json> object_of(std::string_view text) {
     if (text.size() > text_bytes_max) {
-        return fail("longer than is taken");
+        return fail("the text is too long");
     }
     json read = json::parse(text, nullptr, false);
     if (!read.is_object()) {

@@ -90,7 +90,7 @@ result<std::unique_ptr<control_server>> control_server::open(qb_loop_t* loop, co
     handlers.connection_destroyed = callbacks::destroyed;
     made->service_ = qb_ipcs_create(service_name, 0, QB_IPC_SHM, &handlers);
     if (made->service_ == nullptr) {
-        return fail_errno(errno, "can't make the service for lockstep", service_name);
+        return fail_errno(errno, "can't create the control service", service_name);
     }
     qb_ipcs_poll_handlers polls = {};
     polls.job_add = add_job;
@@ -101,7 +101,7 @@ result<std::unique_ptr<control_server>> control_server::open(qb_loop_t* loop, co
     serving = made.get();
     main_loop = loop;
     if (const std::int32_t code = qb_ipcs_run(made->service_); code < 0) {
-        return fail_errno(-code, "can't open the service for lockstep", service_name,
+        return fail_errno(-code, "can't open the control service", service_name,
                           "another lockstepd may run on this node");
     }
     return made;

@@ -158,9 +158,10 @@ void process_group::stay_out(std::uint32_t pid) {
         return;
     }
     join_timer_.set(join_again);
-    complain(fmt::format("another process of this node (pid {}) is in the process group {}: there "
-                         "must be one daemon a node; this one stays out until that one has ended",
-                         pid, name_));
+    complain(
+        fmt::format("another process of this node (pid {}) is in the process group {}: only one "
+                    "daemon per node is allowed, so this one waits until that process exits",
+                    pid, name_));
 }
 
 void process_group::ready(int events) {
@@ -192,9 +193,9 @@ void process_group::changed(const std::vector<process>& members) {
     }
     if (other != 0 && !in_group_) {
         // Both came at once, and the other one is first in the order that all see.
-        lost_ = fmt::format("another process of this node (pid {}) is in it: there must be one "
-                            "daemon a node",
-                            other);
+        lost_ = fmt::format(
+            "another process of this node (pid {}) is in it: only one daemon per node is allowed",
+            other);
         return;
     }
     if (!in_group_) {
@@ -204,7 +205,7 @@ void process_group::changed(const std::vector<process>& members) {
     }
     if (other != 0) {
         complain(fmt::format("another process of this node (pid {}) has joined the process group "
-                             "{}: there must be one daemon a node; end that one",
+                             "{}: only one daemon per node is allowed; stop that process",
                              other, name_));
     }
     user_.configured(nodes);
@@ -224,7 +225,7 @@ void process_group::send() {
     while (!queue_.empty()) {
         auto& bytes = queue_.front();
         if (bytes.size() > bytes_max_) {
-            complain(fmt::format("a message of {} bytes is not sent: corosync takes {}",
+            complain(fmt::format("a message of {} bytes is not sent: corosync's limit is {}",
                                  bytes.size(), bytes_max_));
             queue_.pop_front();
             continue;

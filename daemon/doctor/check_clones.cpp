@@ -71,7 +71,8 @@ public:
     void run() {
         if (clone_ == nullptr) {
             into_.error(
-                place(its_.id), "it is in no clone: only one node would have the replica",
+                place(its_.id),
+                "the primitive is in no clone: only one node would have the replica",
                 fmt::format("crm configure clone ms_{0} {1} meta promotable=true notify=true "
                             "clone-max=2",
                             name_, its_.id));
@@ -100,7 +101,8 @@ private:
             return fmt::format("crm resource meta {} set {}", clone_->id, option);
         };
         if (!clone_->is_promotable) {
-            into_.error(place(clone_->id), "it is not promotable: no node can use the device",
+            into_.error(place(clone_->id),
+                        "the clone is not promotable: no node can use the device",
                         set("promotable true"));
         }
         if (!cib::is_true(meta("notify"))) {
@@ -134,15 +136,15 @@ private:
             "role=Unpromoted interval=20s timeout=20s",
             its_.id);
         if (promoted == nullptr) {
-            into_.error(place(its_.id),
-                        "no monitor of the promoted role: nobody notices when the "
-                        "Primary fails",
-                        way_out);
+            into_.error(
+                place(its_.id),
+                "no monitor of the promoted role: Pacemaker does not notice when the Primary fails",
+                way_out);
         }
         if (other == nullptr) {
             into_.error(place(its_.id),
-                        "no monitor of the unpromoted role: nobody notices when a "
-                        "replica fails, and its promotion score stays as it was",
+                        "no monitor of the unpromoted role: Pacemaker does not notice when a "
+                        "replica fails, and keeps its promotion score",
                         way_out);
         }
         if (promoted != nullptr && other != nullptr && is_same_interval(*promoted, *other)) {
@@ -181,11 +183,11 @@ private:
             }
         }
         if (!low.empty()) {
-            into_.warning(place(its_.id),
-                          fmt::format("too little time for {}: a stop that takes longer turns the "
-                                      "node off",
-                                      fmt::join(low, ", ")),
-                          fmt::format("crm configure edit {}:{}", its_.id, way_out));
+            into_.warning(
+                place(its_.id),
+                fmt::format("too little time for {}: Pacemaker fences a node whose stop times out",
+                            fmt::join(low, ", ")),
+                fmt::format("crm configure edit {}:{}", its_.id, way_out));
         }
         check_patience();
     }
@@ -226,7 +228,7 @@ private:
             if (!with_disk.contains(&node) && !is_kept_from(node.name)) {
                 into_.error(
                     place(clone_->id),
-                    fmt::format("it may be started on {}, which has no section in drbd.conf",
+                    fmt::format("the clone may be started on {}, which has no section in drbd.conf",
                                 node.name),
                     fmt::format("crm configure location {0}-not-on-{1} {0} "
                                 "resource-discovery=never -inf: {1}",
@@ -246,10 +248,9 @@ private:
     // Who else promotes it.
     void check_rivals() {
         if (all_.by_lockstepd.contains(name_)) {
-            into_.error(
-                "lockstep.conf",
-                fmt::format("resource {}: the daemons promote it, and Pacemaker does, too", name_),
-                fmt::format("resource {} {{ promotion pacemaker; }}", name_));
+            into_.error("lockstep.conf",
+                        fmt::format("resource {}: both lockstepd and Pacemaker promote it", name_),
+                        fmt::format("resource {} {{ promotion pacemaker; }}", name_));
         }
         if (!drbd_->become_primary_on.empty()) {
             into_.error(

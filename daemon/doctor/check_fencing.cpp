@@ -41,8 +41,8 @@ public:
             return; // no handler is called
         }
         if (command_.empty()) {
-            error("no handler fence-peer: a Primary that loses its peer stays frozen, or goes on "
-                  "unasked",
+            error("no handler fence-peer: a Primary that loses its peer stays suspended, or "
+                  "continues without fencing",
                   remedy());
         } else {
             check_handler();
@@ -60,12 +60,10 @@ private:
         });
         if (votes != "majority" && votes != "all" &&
             std::strtol(votes.c_str(), nullptr, 10) <= disks / 2) {
-            error(fmt::format(
-                      "quorum is {}: when links are lost two nodes may write, each for itself",
-                      votes),
+            error(fmt::format("quorum is {}: a network partition can cause a split brain", votes),
                   "options { quorum majority; }");
         } else if (votes != "majority" && by_ == manager::lockstepd) {
-            error(fmt::format("quorum is {}, with which the daemons promote nothing", votes),
+            error(fmt::format("quorum is {}, so lockstepd does not promote automatically", votes),
                   "options { quorum majority; }");
         }
     }
@@ -73,13 +71,12 @@ private:
     void check_policy() {
         switch (fencing_of(its_)) {
         case options::fencing::dont_care:
-            error(
-                "fencing is dont-care: when the link is lost both nodes may write, each for itself",
-                remedy());
+            error("fencing is dont-care: a lost link can cause a split brain", remedy());
             return;
         case options::fencing::resource_only:
             if (by_ == manager::lockstepd) {
-                error("fencing is resource-only, with which the daemons promote nothing", remedy());
+                error("fencing is resource-only, so lockstepd does not promote automatically",
+                      remedy());
             } else {
                 warning("fencing is resource-only: a Primary goes on writing while its peer may be "
                         "promoted already",
@@ -97,13 +94,13 @@ private:
             contains(command_, "crm-fence-peer") || contains(command_, "stonith_admin-fence-peer");
         const bool has_record = all_.recorded.contains(its_.name);
         if (!has_record && (asks_daemon || by_ == manager::lockstepd)) {
-            error("lockstepd keeps no record of it on this node: nobody answers fence-peer, and "
-                  "frozen writes stay frozen",
+            error("lockstepd keeps no record of the resource on this node: fence-peer gets no "
+                  "answer, and I/O stays suspended",
                   fmt::format("lockstep create {} --in-sync NODE, with the node whose disk has the "
                               "data",
                               its_.name));
         } else if (asks_pacemaker && !has_record && by_ != manager::pacemaker) {
-            error("fence-peer asks Pacemaker, which does not run it", remedy());
+            error("fence-peer asks Pacemaker, which does not manage this resource", remedy());
         }
         const bool is_removed = contains(handler_of(its_, "unfence-peer"), "unfence") ||
                                 contains(handler_of(its_, "after-resync-target"), "unfence");
@@ -121,10 +118,10 @@ private:
             return;
         }
         const std::string text =
-            fmt::format("protocol {}: a node that takes over may lack what was written last",
+            fmt::format("protocol {}: a failover can lose the latest acknowledged writes",
                         protocol == options::protocol::a ? 'A' : 'B');
         if (by_ == manager::lockstepd) {
-            error(text + ", and the daemons promote nothing", "net { protocol C; }");
+            error(text + ", and lockstepd does not promote automatically", "net { protocol C; }");
         } else {
             warning(text, "net { protocol C; }");
         }
@@ -160,7 +157,8 @@ void check_pacemaker_devices(const cib::configuration& pacemaker, findings& into
         const std::string name = pacemaker.said_as("stonith-enabled");
         into.error(
             "Pacemaker, " + name,
-            "it is false: a node that does not answer is taken for dead, and may still write",
+            "it is false: Pacemaker assumes that an unreachable node is dead, although it may "
+            "still write",
             fmt::format("configure a fence device, then: crm configure property {}=true", name));
     } else if (std::none_of(pacemaker.resources.begin(), pacemaker.resources.end(),
                             is_fence_device) &&
@@ -187,8 +185,8 @@ void check_own_devices(const setup& all, const config::resource& resource, findi
         if (!has_device) {
             into.error(
                 "lockstep.conf",
-                fmt::format("there are two nodes, and nothing can turn {} off: nobody takes "
-                            "over from it",
+                fmt::format("there are two nodes, and no device can fence {}: its failure causes "
+                            "no failover",
                             host->names_text()),
                 "add a third node that only votes, or a fencing device: see lockstep.conf(5)");
         }
@@ -210,7 +208,7 @@ void check_devices(const setup& all, findings& into) {
         check_pacemaker_devices(*all.pacemaker, into);
         if (!all.fencer_problem.empty()) {
             into.error("Pacemaker's fencer",
-                       fmt::format("lockstepd can't ask it to turn a lost node off: {}",
+                       fmt::format("lockstepd can't use Pacemaker to fence a lost node: {}",
                                    all.fencer_problem),
                        "install the package of Lockstep that was made for this system");
         }

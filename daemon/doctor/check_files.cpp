@@ -10,11 +10,12 @@ void check_files(const setup& all, findings& into) {
     constexpr unsigned written_by_others = 0022;
     for (const file_on_disk& each : all.files) {
         if (!each.is_roots || (each.mode & written_by_others) != 0) {
-            into.error(each.path, "root acts on what is in it, and others can change it",
+            into.error(each.path,
+                       "the file controls programs that run as root, and others can change it",
                        fmt::format("chown root {0} && chmod go-w {0}", each.path));
         }
         if (each.has_secret && (each.mode & read_by_others) != 0) {
-            into.error(each.path, "there is a password in it, and others can read it",
+            into.error(each.path, "the file contains a password, and others can read it",
                        fmt::format("chmod 600 {}", each.path));
         }
     }

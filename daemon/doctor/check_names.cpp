@@ -66,8 +66,8 @@ void check_host(const setup& all, const config::resource& resource,
                 host.at.text(),
                 fmt::format("resource {} is on {}, and Pacemaker has no such node (it has {})",
                             resource.name, who, fmt::join(names, ", ")),
-                "one name for a host everywhere: uname -n, `on` in drbd.conf, `name` in the "
-                "nodelist of corosync.conf");
+                "use the same host name in uname -n, `on` in drbd.conf, and `name` in the nodelist "
+                "of corosync.conf");
         }
     } else if (all.corosync && !is_known(in_corosync)) {
         into.error(
@@ -108,7 +108,8 @@ void check_this_host(const setup& all, findings& into) {
     if (all.pacemaker && !all.pacemaker->nodes.empty() &&
         all.pacemaker->node_of_host(all.host) == nullptr) {
         into.error(
-            "Pacemaker", fmt::format("this host is called {}, and is no node", all.host),
+            "Pacemaker",
+            fmt::format("this host is called {}, and is not a node of the cluster", all.host),
             fmt::format("give it that name in the nodelist of corosync.conf: name: {}", all.host));
     }
 }

@@ -25,12 +25,12 @@ void check_addresses(const corosync_conf& conf, const corosync_node& node,
         if (is_loopback(each)) {
             into.error(
                 node.where,
-                fmt::format("{} is an address of the node itself: the others never hear it", each),
+                fmt::format("{} is a loopback address: the other nodes cannot reach it", each),
                 "write its address in the cluster's network");
         } else if (known != hosts.end() && is_loopback(known->second)) {
             into.error("/etc/hosts",
-                       fmt::format("{0} is {1} here, and an address of node {2} in {3}: the others "
-                                   "never hear it",
+                       fmt::format("{0} is {1} here, and an address of node {2} in {3}: the other "
+                                   "nodes cannot reach it",
                                    each, known->second, called(node), conf.file),
                        fmt::format("give {} its address in the cluster's network there", each));
         }
@@ -47,7 +47,7 @@ void check_addresses(const corosync_conf& conf, const corosync_node& node,
 void check_nodes(const corosync_conf& conf, const std::map<std::string, std::string>& hosts,
                  findings& into) {
     if (conf.nodes.empty()) {
-        into.error(conf.file, "there is no nodelist: corosync 3 does not start without",
+        into.error(conf.file, "there is no nodelist: corosync 3 does not start without one",
                    "nodelist { node { name: ... nodeid: 1 ring0_addr: ... } ... }, each on a line "
                    "of its own, and a node for each host");
     }
@@ -78,15 +78,15 @@ void check_two_nodes(const corosync_conf& conf, findings& into) {
     if (conf.two_node && conf.nodes.size() > 2) {
         into.error(
             conf.file,
-            fmt::format("two_node is for two nodes, and there are {}: each of them would go on "
-                        "alone",
-                        conf.nodes.size()),
+            fmt::format(
+                "two_node is for two nodes, and there are {}: each node would have quorum alone",
+                conf.nodes.size()),
             "take out the line two_node");
     }
     if (conf.two_node && conf.wait_for_all == false) {
         into.error(conf.file,
-                   "two_node without wait_for_all: two nodes that start apart turn each other off, "
-                   "again and again",
+                   "two_node without wait_for_all: two nodes that start without a connection fence "
+                   "each other in a loop",
                    "take out the line wait_for_all: 0");
     }
     if (!conf.two_node && conf.nodes.size() == 2 && !conf.has_device) {
@@ -118,8 +118,8 @@ void check_votes(const corosync_conf& conf, findings& into) {
         if (is_set) {
             into.warning(
                 conf.file,
-                fmt::format("with {} a part of the cluster that is no majority may go on: "
-                            "only fencing keeps the others from it then",
+                fmt::format("with {} a minority partition can have quorum: only fencing then "
+                            "prevents a split brain",
                             name),
                 fmt::format("take out the line {}, unless each node has a fence device", name));
         }
@@ -132,7 +132,8 @@ void check_quorum(const setup& all, findings& into) {
     if (all.corosync) {
         const corosync_conf& conf = *all.corosync;
         if (!conf.counts_votes) {
-            into.error(conf.file, "corosync counts no votes: each part of a cluster goes on alone",
+            into.error(conf.file,
+                       "corosync counts no votes: every partition of the cluster has quorum",
                        "quorum { provider: corosync_votequorum }, each on a line of its own");
         }
         check_nodes(conf, all.hosts, into);

@@ -47,13 +47,12 @@ void check_patience(const setup& all, const config::resource& resource, findings
         set != all.pacemaker->properties.end() ? duration_of(set->second).value_or(usual) : usual;
     const seconds patience = patience_of(command).for_peer;
     if (patience <= shot) {
-        into.warning(
-            resource.start.text(),
-            fmt::format("resource {}: fence-peer waits {} s for a peer to be turned off, and "
-                        "Pacemaker may take {:.0f} s for that ({})",
-                        resource.name, patience.count(), seconds_of(shot),
-                        all.pacemaker->said_as("stonith-timeout")),
-            fmt::format("fence-peer \"... --timeout {:.0f}\"", seconds_of(shot) * 3 / 2));
+        into.warning(resource.start.text(),
+                     fmt::format("resource {}: fence-peer waits {} s for a peer to be fenced, and "
+                                 "Pacemaker may take {:.0f} s for that ({})",
+                                 resource.name, patience.count(), seconds_of(shot),
+                                 all.pacemaker->said_as("stonith-timeout")),
+                     fmt::format("fence-peer \"... --timeout {:.0f}\"", seconds_of(shot) * 3 / 2));
     }
 }
 

@@ -7,7 +7,7 @@ namespace lockstep::doctor {
 void check_units(const setup& all, findings& into) {
     for (const idle_unit& each : all.idle_units) {
         const std::string what = fmt::format(
-            "{} runs nothing itself: it is active whatever becomes of the service", each.unit);
+            "{} runs nothing itself: the unit stays active when the service fails", each.unit);
         const std::string remedy = each.members.empty()
                                        ? "name the unit that runs it, as in postgresql@15-main"
                                        : fmt::format("name {} in its place", each.members);

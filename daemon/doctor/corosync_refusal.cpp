@@ -39,7 +39,7 @@ std::string remedy_for(std::string_view reason) {
             return fmt::format(fmt::runtime(each.remedy), path);
         }
     }
-    return "see corosync.conf(5); corosync -t says the same until it is mended";
+    return "see corosync.conf(5), and check the file with corosync -t";
 }
 
 } // namespace

@@ -184,8 +184,7 @@ void engine_commands::queue::ended(const daemon::child_end& end) {
 // The next one waits until this one is really gone.
 void engine_commands::queue::give_up() {
     child_->kill();
-    finish(
-        {-1, true, fmt::format("no end of it within {} ms, killed", settings_.limit / 1'000'000)});
+    finish({-1, true, fmt::format("timed out after {} ms, killed", settings_.limit / 1'000'000)});
 }
 
 void engine_commands::queue::finish(const command_end& how) {

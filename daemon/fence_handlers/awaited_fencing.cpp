@@ -33,7 +33,7 @@ int await_fencing(const std::string& host, const std::string& peer, std::chrono:
     };
     for (;; cluster.wait(look_at_peer_after)) {
         if (cluster.look_at_disks().linked) {
-            cluster.say(false, "the peer is there again");
+            cluster.say(false, "the peer has reconnected");
             return 0;
         }
         const auto now = cluster.query();
@@ -45,14 +45,14 @@ int await_fencing(const std::string& host, const std::string& peer, std::chrono:
         }
         const std::string name = peer.empty() ? other_node(*now, host) : peer;
         if (name.empty()) {
-            return give_up("nobody says who the peer is");
+            return give_up("the peer's name is unknown");
         }
         switch (condition_of(*now, name, false)) {
         case peer_is::off:
-            cluster.say(false, fmt::format("{} is off, says Pacemaker", name));
+            cluster.say(false, fmt::format("Pacemaker reports that {} is off", name));
             return static_cast<int>(answer::off);
         case peer_is::gone:
-            return give_up(fmt::format("Pacemaker does nothing about {}", name));
+            return give_up(fmt::format("Pacemaker is not fencing {}", name));
         case peer_is::online:
             if (cluster.answers(name)) {
                 return give_up(fmt::format("{} is in Pacemaker's cluster", name));

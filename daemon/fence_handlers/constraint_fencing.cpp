@@ -162,7 +162,7 @@ constraint_fencing::step constraint_fencing::place(const view& seen,
 
 bool constraint_fencing::may_try_again() {
     if (ports_.elapsed() >= settings_.timeout + settings_.dc_timeout) {
-        ports_.say(true, "Pacemaker's configuration is changed all the time: given up");
+        ports_.say(true, "gave up because Pacemaker's configuration keeps changing");
         return false;
     }
     ports_.wait(try_again_after);
@@ -198,9 +198,11 @@ answer constraint_fencing::fence() {
 std::optional<answer> constraint_fencing::fence_once(view seen, const participants& who) {
     if (seen.constraint) {
         if (!permits(seen.cluster, *seen.constraint, who.self)) {
-            ports_.say(true, fmt::format("constraint {} is there, and is against this node: the "
-                                         "other one has newer data, or did fence first",
-                                         seen.name.id()));
+            ports_.say(
+                true,
+                fmt::format(
+                    "constraint {} excludes this node: the peer has newer data, or fenced first",
+                    seen.name.id()));
             return answer::broken;
         }
         const bool is_enough =

@@ -146,7 +146,7 @@ public:
         }
         handler_lock lock;
         if (!lock.take(options_, resource_)) {
-            cluster_.say(true, "another handler is at work for this resource");
+            cluster_.say(true, "another handler is running for this resource");
             if (options_.lock_required) {
                 return static_cast<int>(answer::broken);
             }
@@ -256,9 +256,9 @@ void add_options(CLI::App& program, options& into) {
     program.add_option("-l,--role", constraint.role, "that the constraint forbids: Master");
     program
         .add_option("-a,--fencing-attribute", constraint.attribute,
-                    "of nodes, that tells them apart")
+                    "node attribute that the constraint compares")
         ->capture_default_str();
-    program.add_option("-p,--id-prefix", constraint.id_prefix, "of the constraint's id")
+    program.add_option("-p,--id-prefix", constraint.id_prefix, "prefix of the constraint's id")
         ->capture_default_str();
     program
         .add_option("-t,--timeout", into.timeout,
@@ -272,13 +272,13 @@ void add_options(CLI::App& program, options& into) {
         .add_option("--network-hickup,--net-hickup", into.hiccup,
                     "seconds for the link to come back, if the peer is there")
         ->capture_default_str();
-    program.add_flag("--quiet", constraint.quiet, "say nothing where nothing is done");
+    program.add_flag("--quiet", constraint.quiet, "log nothing if there is nothing to do");
     program.add_flag("--unfence-only-if-owner-match", constraint.only_own,
                      "a constraint against this node stays");
     program.add_flag("--CTS-mode", constraint.pretend_unseen,
                      "a node that was never seen counts as reachable");
     program.add_flag("--unreachable-peer-is-outdated", constraint.unreachable_is_outdated,
-                     "a person knows that; from a terminal only");
+                     "assume that an unreachable peer is outdated; from a terminal only");
     program.add_flag("--suicide-on-failure-if-primary", into.suicide,
                      "a Primary that can't fence is reset");
     program.add_option("--logfacility", into.facility, "of syslog")->capture_default_str();
@@ -286,9 +286,9 @@ void add_options(CLI::App& program, options& into) {
                      "fail if another handler does not end in time");
     program.add_option("--flock-timeout", into.lock_timeout, "seconds to wait for it")
         ->capture_default_str();
-    program.add_option("--lock-dir", into.lock_directory, "where the lock is")
+    program.add_option("--lock-dir", into.lock_directory, "directory of the lock file")
         ->capture_default_str();
-    program.add_option("--lock-file", into.lock_file, "its name, or NONE");
+    program.add_option("--lock-file", into.lock_file, "name of the lock file, or NONE");
     program.add_option("--state-directory", into.state_directory, "of lockstepd")
         ->capture_default_str();
     program.allow_extras();
@@ -356,7 +356,7 @@ int run_program(int argc, char** argv) {
         return program.exit(wrong) == 0 ? 0 : static_cast<int>(answer::broken);
     }
     if (!is_handler(name)) {
-        fmt::print(stderr, "{}: called by no name of a handler\n", name);
+        fmt::print(stderr, "{}: this program name is not that of a handler\n", name);
         return 1;
     }
     std::signal(SIGPIPE, SIG_IGN);

@@ -43,12 +43,12 @@ verdict judge(const circumstances& all) {
         return {true, answer::off, "the peers are turned off"};
     }
     if (all.here.up_to_date) {
-        return {true, answer::unreachable, "a peer is lost, and nobody has turned it off"};
+        return {true, answer::unreachable, "a peer is lost, and has not been fenced"};
     }
     if (all.unreachable_is_outdated && all.here.consistent) {
         return {true, answer::unreachable,
-                "a peer is lost, and a person says that its data is older: if it is not, writes "
-                "are lost"};
+                "a peer is lost, and the administrator has declared it outdated: if it is not, "
+                "writes are lost"};
     }
     return {false, answer::unreachable,
             "a peer is lost, and this node can't know that its own data is current"};

@@ -136,8 +136,7 @@ void device_watch::found(std::size_t at, const agent_end& end) {
     facts.monitored = std::time(nullptr);
     facts.complaint = good ? misfits_[at] : end.complaint;
     if (!good && before != health::broken) {
-        calls_.problem(fmt::format("fence device {} does not work, and nodes that it turns off "
-                                   "can't be fenced by it: {}",
+        calls_.problem(fmt::format("fence device {} does not work, so it can't fence its nodes: {}",
                                    facts.name, end.complaint));
     } else if (good && before == health::broken) {
         calls_.note(fmt::format("fence device {} works again", facts.name));

@@ -273,7 +273,7 @@ void fencer::parts::members(const node_set& now) {
         joined = clock::now();
         if (const auto job = jobs.find(each); job != jobs.end() && !job->second->begun) {
             job->second->later.cancel();
-            settle(each, {false, {}, "it is back, and nothing was done"});
+            settle(each, {false, {}, "the node rejoined before it was fenced"});
             failed.erase(each);
             over(each);
         }

@@ -148,7 +148,7 @@ private:
             add_device(std::move(own));
         }
         if (made.methods.empty()) {
-            note(fail(fmt::format("nothing says how '{}' is turned off", made.name), of.where,
+            note(fail(fmt::format("no fence device is given for '{}'", made.name), of.where,
                       "name its device, or an agent with its options"));
         }
         made_.nodes.push_back(std::move(made));

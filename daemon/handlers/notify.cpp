@@ -115,7 +115,7 @@ int main(int argc, char** argv) {
     CLI::App program("lockstep-notify: tells people by mail what a handler was called for",
                      argv[0]);
     program.add_option("ADDRESS", to, "of a mail: root");
-    program.add_option("-l,--logfacility", facility, "taken, and not needed");
+    program.add_option("-l,--logfacility", facility, "accepted and ignored");
     program.add_option("--resource", resource, "of drbd.conf")->envname("DRBD_RESOURCE");
     program.set_version_flag("--version", LOCKSTEP_VERSION);
     CLI11_PARSE(program, argc, argv);

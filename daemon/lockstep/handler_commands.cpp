@@ -32,11 +32,13 @@ std::string name_of_this_node() {
 } // namespace
 
 handler_commands::handler_commands(CLI::App& program) {
-    add(program, "fence-peer", "the peer is lost, or to be replaced: waits until it is out")
-        ->callback([this] { is_fence_peer_ = true; });
+    add(program, "fence-peer", "waits until the lost peer is fenced or outdated")->callback([this] {
+        is_fence_peer_ = true;
+    });
     for (const handlers::handler_entry& each : handlers::all_handlers()) {
         CLI::App* const made = add(program, each.name, std::string(each.when));
-        made->footer(fmt::format("Where lockstep.conf(5) says nothing: {}.", default_of(each)));
+        made->footer(fmt::format("Default action, unless lockstep.conf(5) sets another: {}.",
+                                 default_of(each)));
         made->callback([this, what = each.what] { given_ = what; });
         made->add_flag("--dry-run", only_show_, "print what would be done, and do nothing");
         made->add_option("--settings", settings_file_, "lockstep.conf")->capture_default_str();
@@ -96,8 +98,7 @@ int handler_commands::respond(handlers::handler to) const {
     if (!rules) {
         complain(rules.error().text());
         node.log(true,
-                 fmt::format("people are told, and nothing else is done, for the settings are "
-                             "not valid: {}",
+                 fmt::format("only notifications are sent, because the settings are not valid: {}",
                              rules.error().text()));
     }
     if (only_show_) {

@@ -114,7 +114,7 @@ int main(int argc, char** argv) {
         return to->add_option(name, what.node, "name of a node, or corosync's number of it");
     };
     const auto with_votes = [&](CLI::App* to) {
-        to->add_option("--votes", what.votes, "of that node")
+        to->add_option("--votes", what.votes, "number of votes of the node")
             ->check(CLI::Range(1, 1000))
             ->capture_default_str();
     };
@@ -122,36 +122,38 @@ int main(int argc, char** argv) {
         to->add_flag("--json", how.as_json, "for programs");
         return to;
     };
-    with_json(command(verb::status, "the cluster, as the daemon of this node knows it"));
-    with_resource(with_json(command(verb::explain, "why it is primary here, or is not")))
+    with_json(command(verb::status, "shows the cluster as this node's daemon sees it"));
+    with_resource(
+        with_json(command(verb::explain, "explains why a resource is or is not Primary here")))
         ->required();
-    with_json(command(verb::log, "what the daemon of this node has said lately"));
+    with_json(command(verb::log, "prints the recent log of this node's daemon"));
     with_resource(command(verb::promote, "makes this node primary"))->required();
-    with_resource(command(verb::demote, "and not any more: it is on hold then"))->required();
-    CLI::App* const evict = command(verb::evict, "its primary moves to another node");
+    with_resource(command(verb::demote, "demotes this node and puts the resource on hold"))
+        ->required();
+    CLI::App* const evict = command(verb::evict, "moves the Primary to another node");
     with_resource(evict)->required();
     with_node(evict, "--to");
-    with_resource(command(verb::hold, "nothing is promoted by itself"))->required();
-    with_resource(command(verb::release, "ends that"))->required();
-    command(verb::standby, "this node gives its resources to others, and takes none");
-    command(verb::online, "ends that");
-    command(verb::leave,
-            "as standby, and its replicas leave in good order: before it is switched off");
+    with_resource(command(verb::hold, "turns automatic promotion off"))->required();
+    with_resource(command(verb::release, "ends a hold"))->required();
+    command(verb::standby, "moves all resources away from this node");
+    command(verb::online, "ends standby");
+    command(verb::leave, "enters standby and disconnects the replicas, before a shutdown");
     with_node(command(verb::fence, "switches a node off"))->required();
     command(verb::reload, "reads drbd.conf and lockstep.conf again");
-    with_votes(command(verb::init, "makes the record of a cluster, kept by this node first"));
-    CLI::App* const add = command(verb::add_node, "a node more keeps the record");
+    with_votes(
+        command(verb::init, "creates the cluster record, with this node as the first voter"));
+    CLI::App* const add = command(verb::add_node, "adds a voting node");
     with_node(add)->required();
     with_votes(add);
-    with_node(command(verb::remove_node, "a node keeps it no more"))->required();
-    CLI::App* const create = command(verb::create, "makes the record of a resource");
+    with_node(command(verb::remove_node, "removes a voting node"))->required();
+    CLI::App* const create = command(verb::create, "creates the record of a resource");
     with_resource(create)->required();
     with_node(create, "--in-sync")->description("the node whose disk has the data");
-    with_resource(command(verb::remove, "ends the record of a resource"))->required();
+    with_resource(command(verb::remove, "removes the record of a resource"))->required();
     const CLI::App* setup = nullptr;
     for (const auto& [name, about] :
-         {std::pair("setup", "makes a pair or a trio, by questions"),
-          std::pair("doctor", "what is wrong with the set-up"),
+         {std::pair("setup", "sets up a pair, with or without a voter, interactively"),
+          std::pair("doctor", "checks the configuration"),
           std::pair("scrub", "compares all replicas, and repairs by majority"),
           std::pair("from-cman", "converts a cluster.conf")}) {
         CLI::App* const made = program.add_subcommand(name, about);

@@ -45,7 +45,7 @@ result<> consult_doctor(const setup::answers& wanted, const std::string& host) {
     std::cout << "+ lockstep doctor\n" << doctor::text_of(all, found) << std::flush;
     return doctor::exit_code_of(found) == 0
                ? result<>()
-               : fail("it is set up, and the errors above are left to be mended");
+               : fail("the resource is set up, but you must correct the errors above");
 }
 
 result<> commission(const setup::plan& what, const setup::answers& wanted,

@@ -38,11 +38,12 @@ std::string name_of_this_host() {
 }
 
 void add_setup(CLI::App& program, daemon::setup_options& into) {
-    CLI::App* const made = program.add_subcommand("setup", "makes a pair or a trio, by questions");
+    CLI::App* const made =
+        program.add_subcommand("setup", "sets up a pair, with or without a voter, interactively");
     for (const setup::question& each : setup::questions_for(into.given)) {
         made->add_option(each.option, *each.answer, each.text);
     }
-    made->add_flag("--yes", into.yes, "Asks nothing, and takes what it would suggest");
+    made->add_flag("--yes", into.yes, "Asks no questions and uses the defaults");
     made->add_flag("--dry-run", into.dry_run, "Shows the plan, and ends");
 }
 
@@ -55,9 +56,9 @@ struct doctor_options {
 };
 
 void add_doctor(CLI::App& program, doctor_options& into) {
-    CLI::App* const made = program.add_subcommand("doctor", "what is wrong with the set-up");
+    CLI::App* const made = program.add_subcommand("doctor", "checks the configuration");
     made->add_flag("--json", into.as_json, "for programs");
-    made->add_option("--node", into.host, "as the node of that name has it");
+    made->add_option("--node", into.host, "checks the files for the node with this name");
     made->add_option("--drbd-conf", into.files.drbd, "drbd.conf")->capture_default_str();
     made->add_option("--corosync-conf", into.files.corosync, "corosync.conf")
         ->capture_default_str();
@@ -82,8 +83,8 @@ struct conversion_options {
 };
 
 void add_conversion(CLI::App& program, conversion_options& into) {
-    CLI::App* const made =
-        program.add_subcommand("from-cman", "corosync.conf and crm's lines from a cluster.conf");
+    CLI::App* const made = program.add_subcommand(
+        "from-cman", "converts a cluster.conf to corosync.conf and crm commands");
     made->add_option("FILE", into.file, "cluster.conf")->capture_default_str();
     made->add_option("--to", into.directory, "directory for corosync.conf and cluster.crm")
         ->capture_default_str();

@@ -27,7 +27,7 @@ std::string head(const json& all) {
         const auto votes = each.at("votes").get<std::uint32_t>();
         nodes += fmt::format("  {}{}{}\n", text(each, "name"),
                              votes == 1 ? "" : fmt::format(", {} votes", votes),
-                             each.at("here").get<bool>() ? "" : ": its daemon is not here");
+                             each.at("here").get<bool>() ? "" : ": its daemon is offline");
     }
     return fmt::format("{}: {}{}\n", text(all, "name"),
                        all.at("majority").get<bool>() ? "a majority is here"
@@ -146,7 +146,8 @@ result<std::string> read(std::string_view from, const auto& as_text) {
     try {
         return as_text(json::parse(from));
     } catch (const json::exception& wrong) {
-        return fail(wrong.what(), "answer of lockstepd", "are both of one version?");
+        return fail(wrong.what(), "answer of lockstepd",
+                    "check that lockstep and lockstepd have the same version");
     }
 }
 

@@ -75,7 +75,7 @@ private:
         config::expand_common(made_.drbd);
         for (const config::diagnostic& each : found.all()) {
             if (each.severity == config::severity::error) {
-                into_.error("", each.text, "drbdadm dump says the same until it is mended");
+                into_.error("", each.text, "correct the file, and check it with drbdadm dump");
             }
         }
         for (const auto& each : made_.drbd.resources) {

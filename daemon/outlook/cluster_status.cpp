@@ -90,7 +90,8 @@ result<cluster_status> parse_cluster_status(std::string_view text) {
     try {
         return cluster_of(json::parse(text));
     } catch (const json::exception& wrong) {
-        return fail(wrong.what(), "answer of lockstepd", "are both of one version?");
+        return fail(wrong.what(), "answer of lockstepd",
+                    "check that lockstep and lockstepd have the same version");
     }
 }
 

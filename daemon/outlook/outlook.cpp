@@ -73,9 +73,11 @@ outlook with_two_copies(const cluster_status& cluster, const cluster_status::res
     }
     const std::string next = heirs.empty() ? called(cluster, other.node) : heirs;
     if (!other.able && heirs.empty()) {
-        return {false, fmt::format("Not safe: {}, {} would have the data, and not run it. Mend "
-                                   "what its line names, or end its standby: lockstep online.",
-                                   died, next)};
+        return {false,
+                fmt::format(
+                    "Not safe: {}, {} would have the data, but could not run the services. Correct "
+                    "the problem shown for that node, or end its standby: lockstep online.",
+                    died, next)};
     }
     if (resource.held) {
         return {false, fmt::format(
@@ -99,20 +101,19 @@ outlook with_two_copies(const cluster_status& cluster, const cluster_status::res
 outlook outlook_of(const cluster_status& cluster, const cluster_status::resource& resource) {
     if (!cluster.majority) {
         return {false, fmt::format("Not safe: without a majority nothing is promoted here. "
-                                   "lockstep explain {} says who is missing.",
+                                   "lockstep explain {} lists the missing nodes.",
                                    resource.name)};
     }
     if (!resource.recorded) {
-        return {false,
-                fmt::format(
-                    "The daemons do not look after it until: lockstep create {} --in-sync NODE.",
-                    resource.name)};
+        return {false, fmt::format("lockstepd does not manage this resource until you run: "
+                                   "lockstep create {} --in-sync NODE.",
+                                   resource.name)};
     }
     const std::vector<replica>& all = resource.replicas;
     const auto primary =
         std::find_if(all.begin(), all.end(), [](const replica& each) { return each.primary; });
     if (primary == all.end()) {
-        return {false, fmt::format("No node that is here serves it: lockstep explain {} says why.",
+        return {false, fmt::format("No online node is Primary: lockstep explain {} says why.",
                                    resource.name)};
     }
     const auto other = std::find_if(all.begin(), all.end(), [&](const replica& each) {
@@ -126,8 +127,8 @@ outlook outlook_of(const cluster_status& cluster, const cluster_status::resource
                                    "{} says what to do.",
                                    called(cluster, primary->node), resource.name)};
     }
-    return {false, fmt::format("Not safe: if {} died now, no node that is here would have "
-                               "everything. See drbdadm status {}.",
+    return {false, fmt::format("Not safe: if {} died now, no online node would have current data. "
+                               "See drbdadm status {}.",
                                called(cluster, primary->current ? primary->node : other->node),
                                resource.name)};
 }

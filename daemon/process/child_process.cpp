@@ -161,7 +161,7 @@ std::string child_end::text() const {
         said.pop_back();
     }
     const std::string how = exit_code  ? fmt::format("exit code {}", *exit_code)
-                            : too_late ? "killed, for it took too long"
+                            : too_late ? "killed because it took too long"
                                        : "killed";
     return said.empty() ? how : fmt::format("{}: {}", how, said);
 }

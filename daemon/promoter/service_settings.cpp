@@ -275,8 +275,9 @@ result<std::vector<service_step>> parse_services(const settings::statement& serv
             continue;
         }
         if (each.name() == "after-settling") {
-            return fail("'after-settling' is said of a step", each.where,
-                        "write it in the block of the step that others reach the resource by");
+            return fail("'after-settling' is an option of a step", each.where,
+                        "write it in the block of the step through which clients connect, such as "
+                        "the address");
         }
         if (const auto read = read_rule(each, defaults); !read) {
             return tl::unexpected(read.error());

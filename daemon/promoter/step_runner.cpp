@@ -147,7 +147,7 @@ void step_runner::find_users() {
 void step_runner::busy(const program_slot::program_end& fuser) {
     const std::vector<process_name> users = users_in(fuser.printed);
     const std::string text =
-        fuser.is_missing ? "somebody: install the package psmisc to know who it is"
+        fuser.is_missing ? "an unknown process: install the package psmisc to identify it"
         : users.empty()  ? "no process: is it exported by NFS, or has it a loop device or swap?"
                          : text_of(users);
     // One that was killed has not found all.

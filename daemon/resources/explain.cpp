@@ -20,54 +20,54 @@ struct line {
 };
 
 constexpr std::array<line, causes> lines = {{
-    {"no-engine", "no engine of it runs on this node", "drbdadm up"},
-    {"no-majority", "no majority of the nodes that keep the record is here",
+    {"no-engine", "the resource is not up on this node", "drbdadm up"},
+    {"no-majority", "no majority of the voting nodes is online",
      "start corosync and lockstepd on the others"},
     {"other-primary", "another node is primary", "lockstep evict, or lockstep demote there"},
     {"link-shows-primary", "the peer is Primary, as the replication link shows",
      "start lockstepd there, or demote it there"},
     {"not-in-sync", "this node's data may lack acknowledged writes",
-     "connect it to one that has them, and let it resync"},
+     "connect this node to an UpToDate node, and let it resync"},
     {"disk", "a disk of this node is not UpToDate", "drbdadm attach, and let it resync"},
-    {"link", "the replication link is being dropped, or a word of the peer is awaited", ""},
-    {"commit", "a majority is about to keep a change of the record", ""},
-    {"lease", "the primary before may still complete reads for a moment", ""},
+    {"link", "the daemon waits for the replication link to close, or for the peer to answer", ""},
+    {"commit", "the daemon waits for a majority to store a change of the record", ""},
+    {"lease", "the read lease of the previous Primary has not expired yet", ""},
     {"promotion", "the engine is being promoted", ""},
     {"outdating", "writes wait until the peer has outdated its disk", ""},
-    {"fencing", "the peer is being turned off first", ""},
+    {"fencing", "the peer is being fenced first", ""},
     {"peer-data",
-     "this node has been off, and the peer may have acknowledged writes that were lost with its "
-     "power",
-     "start the peer, or mend the link to it; if it will not come back: drbdadm primary --force, "
-     "and what only the peer has is lost"},
+     "this node has restarted and may have lost unflushed writes that the peer still has",
+     "start the peer, or repair the link to it; if the peer is lost for good: drbdadm primary "
+     "--force, which discards the writes that only the peer has"},
     {"no-quorum", "the engine is connected to too few of the other hosts",
-     "drbdadm status names those that are missing: start them, or mend their links and disks"},
+     "drbdadm status lists the missing hosts: start them, or repair their links and disks"},
     {"primary", "this node is primary", ""},
-    {"not-wanted", "nobody has asked for this node to be primary",
+    {"not-wanted", "promotion is manual, and was not requested on this node",
      "lockstep promote; or promotion self in lockstep.conf"},
     {"pacemaker", "Pacemaker decides where it is promoted", "crm resource, pcs resource"},
     {"not-protected",
      "without protocol C and fencing resource-and-stonith acknowledged writes could be lost",
-     "both in drbd.conf, with more than two hosts quorum majority; or lockstep promote"},
-    {"two-primaries", "with allow-two-primaries nothing is promoted by itself", "drbdadm primary"},
-    {"held", "it is on hold: nothing is promoted by itself", "lockstep release"},
-    {"trouble", "it could not run here", "mend that; it is tried again by itself"},
-    {"unknown-yet", "not every daemon has said what its node has", ""},
-    {"elsewhere", "another node is the place for it", "lockstep evict --to moves it"},
-    {"nobody-able", "no node can run it",
-     "start the node that is in sync, or mend what the others say; if its data is lost for good: "
-     "lockstep remove, lockstep create --in-sync NODE, and drbdadm primary --force there"},
+     "set both in drbd.conf, or quorum majority with more than two hosts; or run lockstep promote"},
+    {"two-primaries", "allow-two-primaries turns automatic promotion off", "drbdadm primary"},
+    {"held", "the resource is on hold, which turns automatic promotion off", "lockstep release"},
+    {"trouble", "the resource could not run here",
+     "correct the cause; the daemon retries automatically"},
+    {"unknown-yet", "some daemons have not reported their state yet", ""},
+    {"elsewhere", "another node was chosen as Primary", "lockstep evict --to moves it"},
+    {"nobody-able", "no node can run the resource",
+     "start the node that is in sync, or correct the problems of the other nodes; if its data is "
+     "lost for good: lockstep remove, lockstep create --in-sync NODE, and drbdadm primary --force "
+     "there"},
     {"no-replica", "this node has no replica of it", "lockstep explain on a node that has one"},
-    {"split-brain", "both nodes have written apart, and somebody has to say whose changes are lost",
-     "there: drbdadm secondary, and drbdadm connect --discard-my-data; on the other: drbdadm "
-     "connect"},
+    {"split-brain", "split brain: both nodes wrote while disconnected",
+     "on the node whose changes you discard: drbdadm secondary, and drbdadm connect "
+     "--discard-my-data; on the other: drbdadm connect"},
     {"no-record", "no record says whose data is current", "lockstep create, once, on one node"},
-    {"nobody-in-sync", "nobody has said yet whose data is current",
+    {"nobody-in-sync", "no disk has been declared UpToDate yet",
      "drbdadm primary --force on the node that has it"},
-    {"no-data",
-     "this node is Primary without a disk that has everything: reads and writes wait, or fail",
-     "mend its disk, then drbdadm attach; or connect the node that the record calls in sync"},
-    {"suspended", "reads and writes wait: somebody has suspended them", "drbdadm resume-io"},
+    {"no-data", "this node is Primary without an UpToDate disk: reads and writes wait, or fail",
+     "repair its disk, then drbdadm attach; or connect the node that the record lists as in sync"},
+    {"suspended", "I/O is suspended by suspend-io", "drbdadm resume-io"},
     {"unanswered", "reads and writes wait for the answer of the fence-peer handler",
      "fence-peer \"lockstep fence-peer\" in drbd.conf; connect the peer, or, if that is off, "
      "drbdadm resume-io"},
@@ -91,7 +91,7 @@ std::string votes(const known_of_resource& known) {
         all += count;
         here += known.members.contains(node) ? count : 0;
     }
-    return fmt::format("daemons here: {}, with {} of {} votes", names(known, known.members), here,
+    return fmt::format("daemons online: {}, with {} of {} votes", names(known, known.members), here,
                        all);
 }
 
@@ -113,9 +113,9 @@ std::string choice(const known_of_resource& known) {
     case placement::rule::back:
         return fmt::format("{} is preferred, and can run it again", place);
     case placement::rule::failed:
-        return fmt::format("it could not run where it was, and can on {}", place);
+        return fmt::format("the resource failed on its previous node, and can run on {}", place);
     case placement::rule::best:
-        return fmt::format("{} is the best of those that can run it", place);
+        return fmt::format("{} is the best eligible node", place);
     case placement::rule::stays:
     case placement::rule::by_hand:
     case placement::rule::held:
@@ -144,7 +144,7 @@ std::string troubles(const known_of_resource& known) {
     for (const node_id each :
          known.record != nullptr ? known.record->in_sync : arbiter::node_set{}) {
         if (!known.members.contains(each)) {
-            all.push_back(fmt::format("{}: it is in sync, and not here", known.name_of(each)));
+            all.push_back(fmt::format("{}: in sync, but offline", known.name_of(each)));
         }
     }
     return all.empty() ? "no node has it in its drbd.conf"

@@ -106,10 +106,9 @@ void local_resource::configure(resource_terms terms) {
         make_services();
         serving_.reset();
     } else if (differ && !is_free_of_services()) {
-        node_.ports.note(
-            fmt::format("resource {}: its services go on as they are: what lockstep.conf says "
-                        "of them now holds when they are started next",
-                        name()));
+        node_.ports.note(fmt::format("resource {}: the running services are unchanged: the new "
+                                     "settings in lockstep.conf apply at their next start",
+                                     name()));
     }
     look();
 }

@@ -70,8 +70,7 @@ result<> take(const statement& of, const std::string& resource, resource_policy&
         return keep(promoter::parse_services(of, resource), into.services);
     }
     if (of.name() == "score-delay") {
-        return fail("'score-delay' holds for all resources together", of.where,
-                    "write it into common");
+        return fail("'score-delay' applies to all resources", of.where, "write it into common");
     }
     return settings::unknown_word(of, words);
 }
@@ -93,8 +92,8 @@ result<> take_all(const statement& of, const std::string& resource, resource_pol
         }
     }
     if (into.by == promotion::pacemaker && !into.services.empty()) {
-        return fail("services here, and promotion by Pacemaker", of.where,
-                    "let Pacemaker have them, or write: promotion self;");
+        return fail("services cannot be combined with promotion by Pacemaker", of.where,
+                    "move the services to Pacemaker, or write: promotion self;");
     }
     return {};
 }

@@ -54,7 +54,7 @@ result<> run_all(const std::vector<command>& commands) {
         tell("+ " + typed);
         if (const auto done = daemon::run_to_end({words, {}, {}}); !done.good()) {
             return fail(done.output + done.end.text(), typed,
-                        "mend that; the same lockstep setup then goes on from here");
+                        "correct that, and repeat the same lockstep setup to continue");
         }
     }
     return {};
@@ -177,7 +177,7 @@ result<> follow_sync(const std::string& resource) {
     if (!in_sync) {
         return connection_lost(resource);
     }
-    tell("Both nodes have everything.");
+    tell("Both nodes are UpToDate.");
     return {};
 }
 

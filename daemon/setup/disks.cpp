@@ -29,7 +29,7 @@ result<> is_free(const std::string& path) {
     }
     const int device = ::open(path.c_str(), O_RDONLY | O_EXCL | O_CLOEXEC);
     if (device < 0) {
-        return fail_errno(errno, "it can't be taken", path, "end what uses it; lsblk shows that");
+        return fail_errno(errno, "the disk is in use", path, "stop its user, which lsblk shows");
     }
     ::close(device);
     return {};
@@ -51,7 +51,7 @@ result<std::set<std::string>> signatures_on(const std::string& path) {
     const auto said =
         daemon::run_to_end({{"wipefs", "--no-act", "--noheadings", "--output=TYPE", path}, {}, {}});
     if (!said.good()) {
-        return fail("what is on it can't be told: " + said.end.text(), path);
+        return fail("cannot identify its content: " + said.end.text(), path);
     }
     std::istringstream words(said.output);
     return std::set<std::string>(std::istream_iterator<std::string>(words), {});

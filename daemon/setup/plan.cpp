@@ -80,10 +80,9 @@ std::string what_comes_next(const answers& wanted) {
                                  "/etc/drbd.d/{}.crm\nand then: lockstep doctor\n",
                                  wanted.resource);
     }
-    return use +
-           (wanted.failover == "lockstepd"
-                ? "What is to run on it belongs in /etc/lockstep.conf: see lockstep.conf(5).\n"
-                : "");
+    return use + (wanted.failover == "lockstepd"
+                      ? "Configure its services in /etc/lockstep.conf: see lockstep.conf(5).\n"
+                      : "");
 }
 
 } // namespace lockstep::setup

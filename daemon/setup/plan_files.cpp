@@ -102,7 +102,7 @@ result<> check_names(const answers& wanted, const survey& here) {
                            [&](const auto& each) { return each.name == name; });
     };
     if (!has(wanted.members(), here.host)) {
-        return fail("this node is none of those that are named", here.host,
+        return fail("this node is not one of the given nodes", here.host,
                     "a node's name is what uname -n prints");
     }
     for (const member& each : wanted.members()) {
@@ -144,8 +144,8 @@ result<std::vector<planned_file>> files_for(const answers& wanted, const survey&
         const std::string needed =
             each.path + (each.how == way::beside_example ? example_suffix : "");
         if (here.file(needed)) {
-            return fail("it is there, and says something else", needed,
-                        "give the answers that it was made by, or move it away");
+            return fail("the file exists with different content", needed,
+                        "repeat the answers that created it, or move it away");
         }
     }
     if (wanted.failover == "lockstepd" &&

@@ -38,14 +38,14 @@ result<> replace_file(int directory, const std::string& place, const std::string
             return written;
         }
         if (::fsync(file.get()) != 0) {
-            return fail_errno(errno, "can't bring it to the disk", where, remedy_of_write);
+            return fail_errno(errno, "can't flush the file", where, remedy_of_write);
         }
     }
     if (::renameat(directory, fresh.c_str(), directory, name.c_str()) != 0) {
         return fail_errno(errno, "can't rename it to " + name, where, remedy_of_write);
     }
     if (::fsync(directory) != 0) {
-        return fail_errno(errno, "can't bring the directory to the disk", place, remedy_of_write);
+        return fail_errno(errno, "can't flush the directory", place, remedy_of_write);
     }
     return {};
 }
@@ -62,7 +62,7 @@ result<std::optional<std::vector<std::byte>>> read_file(int directory, const std
     }
     struct stat about = {};
     if (::fstat(file.get(), &about) != 0) {
-        return fail_errno(errno, "can't look at it", where);
+        return fail_errno(errno, "can't stat the file", where);
     }
     if (!S_ISREG(about.st_mode) || static_cast<std::size_t>(about.st_size) > most) {
         return fail("not a file of this daemon: too large, or not a regular file", where);

@@ -48,7 +48,7 @@ result<const_byte_span> parse_kept(const_byte_span file) {
         const bool whole =
             from.ok() && crc32c(file.subspan(checked_from, sizeof length + length)) == checksum;
         if (!whole && mark == mark_kept) {
-            return fail("what was kept in it is damaged");
+            return fail("the stored state is damaged");
         }
         if (!whole) {
             break;
@@ -57,7 +57,7 @@ result<const_byte_span> parse_kept(const_byte_span file) {
         file = file.subspan(head_bytes + length);
     }
     if (!last) {
-        return fail("nothing in it is whole");
+        return fail("the file holds no complete state");
     }
     return *last;
 }
@@ -113,7 +113,7 @@ result<> kept_file::append(const_byte_span content) {
     const std::string where = place_ + "/" + name_;
     auto written = write_all(file_.get(), where, entry, size_);
     if (written && ::fdatasync(file_.get()) != 0) {
-        written = fail_errno(errno, "can't bring it to the disk", where, remedy_of_write);
+        written = fail_errno(errno, "can't flush the file", where, remedy_of_write);
     }
     if (!written) {
         // The next one is not put behind it, wherever that has ended.

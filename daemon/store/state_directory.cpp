@@ -70,8 +70,9 @@ result<state_directory> state_directory::open(const std::string& path) {
     }
     owned_fd lock{::openat(directory.get(), lock_name, O_RDWR | O_CREAT | O_CLOEXEC, 0600)};
     if (!lock.valid()) {
-        return fail_errno(errno, "can't create", path + "/" + lock_name,
-                          "mount it writable: a daemon that can't keep its promises gives none");
+        return fail_errno(
+            errno, "can't create", path + "/" + lock_name,
+            "mount it writable: the daemon cannot vote unless it can store its votes");
     }
     if (::flock(lock.get(), LOCK_EX | LOCK_NB) != 0) {
         return fail_errno(errno, "another daemon uses this state directory", path,
@@ -151,7 +152,8 @@ result<bool> state_directory::standby() const {
     const std::string_view word(reinterpret_cast<const char*>((*content)->data()),
                                 (*content)->size());
     if (word != word_of_standby && word != word_of_online) {
-        return fail("not what a daemon writes", path_ + "/" + standby_name, remedy_of_standby);
+        return fail("the file has an unknown format", path_ + "/" + standby_name,
+                    remedy_of_standby);
     }
     return word == word_of_standby;
 }

@@ -34,9 +34,9 @@ result<document> parse(std::string_view text, const std::string& file) {
                                     nullptr, nullptr, options));
     if (!made || xmlDocGetRootElement(made.get()) == nullptr) {
         const auto* const why = xmlCtxtGetLastError(context.get());
-        return fail(fmt::format("this is no good XML: {}",
-                                one_line(why != nullptr ? why->message : nullptr)),
-                    fmt::format("{}:{}", file, why != nullptr ? why->line : 1));
+        return fail(
+            fmt::format("invalid XML: {}", one_line(why != nullptr ? why->message : nullptr)),
+            fmt::format("{}:{}", file, why != nullptr ? why->line : 1));
     }
     return made;
 }

@@ -20,7 +20,7 @@ result<> result_of(const host::keeper_answer& answer, const char* what) {
         return {};
     }
     if (keeper_is_gone(answer)) {
-        return fail(answer.sentence, {}, "drbdadm down, then up: that starts the engine anew");
+        return fail(answer.sentence, {}, "run drbdadm down, then up, to restart the engine");
     }
     if (!answer.sentence.empty()) {
         return fail(answer.sentence);

@@ -158,7 +158,7 @@ result<loop_device> attach_loop(const loop_request& wanted) {
             if (errno == EEXIST) {
                 continue;
             }
-            return no_loop(errno, "no loop device can be had", "/dev/loop-control");
+            return no_loop(errno, "no loop device is available", "/dev/loop-control");
         }
         const auto fd = open_loop(number, wanted.read_only ? O_RDONLY : O_RDWR);
         if (!fd.valid() && (errno == ENXIO || errno == ENOENT)) {
@@ -184,7 +184,7 @@ result<loop_device> attach_loop(const loop_request& wanted) {
         }
         return loop_device{number, device_of(number)};
     }
-    return fail("others were faster to take every free loop device", "/dev/loop-control",
+    return fail("other processes took every free loop device first", "/dev/loop-control",
                 "try again");
 }
 

@@ -77,13 +77,13 @@ result<> map_range(const std::string& name, const std::string& below, std::uint6
     std::string_view("linear").copy(table.target.target_type, sizeof table.target.target_type - 1);
     (below + ' ' + std::to_string(offset_bytes / 512))
         .copy(table.parameters.data(), table.parameters.size() - 1);
-    if (auto loaded = tell_mapper(DM_TABLE_LOAD, name, table, "the device does not take its table");
+    if (auto loaded = tell_mapper(DM_TABLE_LOAD, name, table, "device-mapper rejected the table");
         !loaded) {
         return loaded;
     }
     mapper_message resume;
     resume.head.flags = DM_SKIP_LOCKFS_FLAG;
-    return tell_mapper(DM_DEV_SUSPEND, name, resume, "the device does not go on with its table");
+    return tell_mapper(DM_DEV_SUSPEND, name, resume, "cannot resume the device-mapper device");
 }
 
 result<> remove_mapping(const std::string& name, bool deferred) {

@@ -167,7 +167,7 @@ void volume_device::show(const volume_properties& properties, on_done done) {
     enqueue([this, properties, done = std::move(done)] {
         if (state_ != state::resting) {
             step_ended();
-            done(fail("the volume's device node is not at rest",
+            done(fail("the volume's device node is still being created or removed",
                       node_path(around_.settings.device_directory, names_.minor)));
             return;
         }
@@ -251,7 +251,7 @@ void volume_device::detached(const host::keeper_answer& answer, bool force, cons
     if (in_use && !force && !is_aborted_) {
         std::string who = answer.values.size() > 1 ? answer.values[1] : answer.sentence;
         if (keeper_is_gone(answer)) {
-            who += ", who has it can't be told; secondary --force takes it from whoever has";
+            who += ", and its users can't be determined; secondary --force revokes their access";
         }
         step_ended();
         done(withdrawal::in_use, std::move(who));

@@ -44,11 +44,10 @@ result<> check_whose(const superblock_v09& value, node_ids configured) {
         }
     }
     if (peers.size() > 1 && !configured.has_several) {
-        return fail(fmt::format("this disk would have the nodes {} as peers, and one is possible",
+        return fail(fmt::format("this disk tracks the nodes {} as peers, but a pair has only one",
                                 fmt::join(peers, ", ")),
                     "superblock",
-                    "configure them all, or take away who is not to be the peer: drbdmeta MINOR "
-                    "v09 DISK INDEX "
+                    "configure them all, or remove the former peers: drbdmeta MINOR v09 DISK INDEX "
                     "forget-peer --node-id NUMBER",
                     attach_error::md_invalid);
     }

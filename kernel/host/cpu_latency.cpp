@@ -49,7 +49,7 @@ result<owned_fd> open_cpu_latency(const cpu_latency_choice& choice, const std::s
     }
     owned_fd fd(::open(request_path, O_RDWR | O_CLOEXEC));
     if (!fd.valid() && fixed) {
-        return fail(std::string("no limit for waking up can be asked for: ") + std::strerror(errno),
+        return fail(std::string("cannot set the CPU wake-up latency: ") + std::strerror(errno),
                     request_path, "see that it can be opened, or leave --cpu-latency out");
     }
     return fd;

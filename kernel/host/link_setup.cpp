@@ -154,7 +154,7 @@ void link_setup::accepted(socket_id socket) {
     if (greeting_count_ == greeting_max) {
         // The newest is the most likely to be the peer in earnest.
         const socket_id oldest = greeting_[0];
-        complain("too many connections that say nothing; the oldest was closed", 0);
+        complain("too many silent connections; the oldest was closed", 0);
         forget_greeting(oldest);
         world_.close(oldest);
     }
@@ -195,11 +195,11 @@ void link_setup::first_packet_failed(socket_id socket, int error) {
     }
     world_.close(socket);
     if (error == ETIMEDOUT) {
-        complain("a connection from the peer's address said nothing in time and was closed", 0);
+        complain("a connection from the peer's address sent nothing in time and was closed", 0);
     } else if (error == 0) {
-        complain("a connection from the peer's address was closed before it said what it is", 0);
+        complain("a connection from the peer's address was closed before its first packet", 0);
     } else {
-        complain("a connection from the peer's address failed before it said what it is", error);
+        complain("a connection from the peer's address failed before its first packet", error);
     }
 }
 

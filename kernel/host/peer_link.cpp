@@ -266,10 +266,9 @@ void peer_link::accepted(const std::string& address, owned_fd socket,
     });
     if (meant == group_.end()) {
         if (strangers_.pass(loop_.now())) {
-            std::string text =
-                "refused a connection from " + host_text(from) +
-                (peer_ && group_.size() == 1 ? ": the peer is " + peer_->host
-                                             : ", with which this node is not told to connect");
+            std::string text = "refused a connection from " + host_text(from) +
+                               (peer_ && group_.size() == 1 ? ": the peer is " + peer_->host
+                                                            : ", which is not a configured peer");
             if (const std::uint64_t more = strangers_.take_withheld(); more != 0) {
                 text += " (and " + std::to_string(more) + " such lines before were not logged)";
             }

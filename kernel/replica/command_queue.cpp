@@ -330,7 +330,8 @@ bool command_queue::asks_to_detach(const volume& target) const {
 
 void command_queue::reply_received(std::int32_t code) {
     if (!active_ || !jobs_.front().sent) {
-        all_.states.drop_link(connection::protocol_error, "an answer to nothing that was asked");
+        all_.states.drop_link(connection::protocol_error,
+                              "the peer sent an unexpected state change reply");
         return;
     }
     job& current = jobs_.front();
@@ -362,7 +363,7 @@ void command_queue::reply_received(std::int32_t code) {
     if (own < verdict::success && leaves_peer(current)) {
         // The peer waits for the end of this connection: they meet anew.
         all_.states.drop_link(connection::network_failure,
-                              "the peer has agreed to part, and that can't be any more");
+                              "the agreed disconnect is no longer possible");
     } else if (own == verdict::no_up_to_date_disk && starts_full_sync(current.wanted)) {
         all_.states.drop_link(
             connection::network_failure,

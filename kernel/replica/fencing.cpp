@@ -139,7 +139,7 @@ void fencing::confirm_disks(std::function<void(bool)> done) {
 
 void fencing::peer_is_excluded() {
     if (!all_.peer.is_connected() && !all_.peer.handshake.state_sent()) {
-        all_.log(log_level::notice, "the peer's disk is Outdated, as whoever promotes knows");
+        all_.log(log_level::notice, "the cluster manager reports that the peer's disk is Outdated");
         take_peer_for(disk::outdated);
     }
 }
@@ -391,10 +391,9 @@ void fencing::answered(std::uint64_t helper, int exit_code) {
     questions_.erase(found);
     const std::string_view said = meaning(exit_code);
     if (said.empty()) {
-        all_.log(log_level::error,
-                 fmt::format("fence-peer helper broken, returned {}: what is frozen stays frozen "
-                             "until resume-io or connect",
-                             exit_code));
+        all_.log(log_level::error, fmt::format("fence-peer helper broken, returned {}: I/O stays "
+                                               "frozen until resume-io or connect",
+                                               exit_code));
     } else if (ended.condition != condition(ended.about) ||
                (ended.about == subject::peer &&
                 (all_.peer.is_connected() || all_.peer.handshake.state_sent()))) {
@@ -442,8 +441,8 @@ void fencing::take_peer_for(disk what) {
     const auto verdict =
         all_.states.change_all(state::state_change{}.with_peer(what), state::change_kind::soft);
     if (verdict < state::verdict::success) {
-        all_.log(log_level::error, fmt::format("the peer can't be taken for {}: {}",
-                                               state::name(what), state::text(verdict)));
+        all_.log(log_level::error, fmt::format("cannot mark the peer as {}: {}", state::name(what),
+                                               state::text(verdict)));
     }
 }
 
@@ -457,8 +456,8 @@ void fencing::outdate_self() {
                                                 state::change_kind::soft);
         if (verdict < state::verdict::success) {
             all_.log(log_level::error, *each,
-                     fmt::format("not outdated: {} What is frozen stays so; stop the users of the "
-                                 "device, and demote this node",
+                     fmt::format("not outdated: {} I/O stays frozen; stop the users of the device, "
+                                 "and demote this node",
                                  state::text(verdict)));
             if (all_.common.suspended_fencing) {
                 supersede();
@@ -481,11 +480,10 @@ void fencing::go_on_from_refused_writes() {
 void fencing::take_disk_answer(subject about, int exit_code) {
     const char* which = about == subject::own_disk ? "our own disk" : "the peer's disk";
     if (exit_code == 6) {
-        all_.log(
-            log_level::error,
-            fmt::format("going on without {} was refused (6): what is frozen stays so; stop the "
-                        "users of the device, and demote this node",
-                        which));
+        all_.log(log_level::error,
+                 fmt::format("going on without {} was refused (6): I/O stays frozen; stop the "
+                             "users of the device, and demote this node",
+                             which));
         supersede();
         return;
     }

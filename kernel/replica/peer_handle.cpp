@@ -154,7 +154,7 @@ void peer_handle::invalidate_remote(volume_number number, on_outcome done) {
             target.disk->bits.mark_all_dirty();
             target.disk->store_bitmap([](bool) {});
             if (there.handshake_sent && !there.lacks_it()) {
-                meant.sent.connect_again("invalidate-remote: the peer was told of fewer marks");
+                meant.sent.connect_again("invalidate-remote: the peer has an earlier bitmap");
             }
             done({});
             return;

@@ -91,8 +91,8 @@ private:
             }
             outcome refusal = outcome_of(verdict::no_up_to_date_disk);
             refusal.info.emplace_back(
-                "the disk that the peer has not attached may have newer data: the fence-peer "
-                "handler does not say that this one is current. Attach it there");
+                "the peer's detached disk may have newer data, and the fence-peer handler did not "
+                "confirm the local disk. Attach the disk on the peer");
             self->done_(refusal);
         });
         return true;
@@ -113,8 +113,8 @@ private:
             return false;
         }
         outcome refusal = outcome_of(verdict::no_up_to_date_disk);
-        refusal.info.emplace_back("the disk that this node has lost is ahead of the peer's, or "
-                                  "takes that for Outdated: attach it first");
+        refusal.info.emplace_back("the detached local disk is newer than the peer's, or records "
+                                  "the peer as Outdated: attach it first");
         done_(refusal);
         return true;
     }
@@ -298,8 +298,8 @@ private:
             }
             all_.states.send_state(each->at_peer);
             if (was_primary_ && all_.peer.is_numbered()) {
-                all_.peer.sent.connect_again("DRBD 9 syncs a disk that is declared good only at a "
-                                             "promotion, or when it connects");
+                all_.peer.sent.connect_again("DRBD 9 syncs from a disk that was forced to UpToDate "
+                                             "only at a promotion, or when it connects");
             }
         }
         store_all(all_, done_);
@@ -520,7 +520,7 @@ outcome begin_connecting(machinery& all, const options::net_options& net) {
 void meet_again(machinery& all) {
     const auto failed = [&all](const outcome& why) {
         all.log(log_level::warning,
-                fmt::format("DRBD 9 compares the new disk when it connects anew, which is not "
+                fmt::format("DRBD 9 needs a reconnect to compare the new disk, which is not "
                             "possible now: {} The disk is detached again",
                             why.text));
         for (auto& [number, each] : all.volumes) {
@@ -530,10 +530,10 @@ void meet_again(machinery& all) {
         }
     };
     if (all.common.role == role::primary) {
-        failed(refused(0, "this node is Primary, and lives on the peer's disk.", {}));
+        failed(refused(0, "this node is Primary, and depends on the peer's disk.", {}));
         return;
     }
-    all.log(log_level::notice, "connecting anew: DRBD 9 compares disks only then");
+    all.log(log_level::notice, "reconnecting: DRBD 9 compares disks only when it connects");
     disconnect_politely(all, [&all, net = all.peer.net, failed](const outcome& left) {
         // At once: whoever has asked for a disconnect meanwhile comes behind this, and gets it.
         const outcome begun = left.ok ? begin_connecting(all, net) : left;

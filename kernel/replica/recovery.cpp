@@ -46,13 +46,13 @@ void restore_generation(machinery& all, volume& target) {
 
 std::string_view recovery_obstacle(const machinery& all) {
     if (all.common.role != role::primary || all.volumes.empty()) {
-        return "it is not Primary";
+        return "this node is not Primary";
     }
     if (all.mesh) {
-        return "it has more than one peer, or a quorum";
+        return "that is not supported with quorum or more than two nodes";
     }
     if (all.fencing.superseded()) {
-        return "its data does not count any more";
+        return "the peer has newer data";
     }
     if (all.peer.net.allow_two_primaries) {
         return "the other node may be Primary as well";
@@ -61,7 +61,7 @@ std::string_view recovery_obstacle(const machinery& all) {
     const bool has_all = std::ranges::all_of(all.volumes, [](const auto& entry) {
         return entry.second->has_disk(disk::up_to_date) && !entry.second->writes_lost;
     });
-    return has_all && !all.common.suspended_no_data ? "" : "a disk of its own is not UpToDate";
+    return has_all && !all.common.suspended_no_data ? "" : "a local disk is not UpToDate";
 }
 
 outcome recover_primary(machinery& all, const recovery_facts& before) {
@@ -74,7 +74,7 @@ outcome recover_primary(machinery& all, const recovery_facts& before) {
                            {});
         }
     }
-    all.log(log_level::notice, "going on as Primary in the place of the engine before");
+    all.log(log_level::notice, "continuing as Primary after the previous engine");
     all.peer.link.serial = before.link;
     all.peer.parted = before.parted;
     for (auto& [number, each] : all.volumes) {

@@ -143,8 +143,7 @@ void size_changes::received(peer_volume& target, const wire::sizes& sizes) {
     if ((sizes.flags & wire::size_flag::awaits_resync) != 0 &&
         target.state.connection == connection::wf_sync_uuid) {
         // Two resizes have crossed, and a node was demoted between the two decisions.
-        all_.states.drop_link(connection::network_failure,
-                              "both nodes took themselves for the target of a resync");
+        all_.states.drop_link(connection::network_failure, "both nodes became sync target");
         return;
     }
     const auto measured = has_disk(target.own) ? all_.world.measure_disk(target.number)
@@ -353,9 +352,9 @@ void size_changes::resync_what_is_behind(peer_volume& target) {
     const bool has_errors =
         std::min(target.own.state.disk, target.state.peer_disk) == disk::inconsistent;
     if (!has_errors || !target.peer.handshake.peer_is_lockstep()) {
-        all_.states.drop_link(connection::network_failure,
-                              "the device has grown while a disk is behind: both compare their "
-                              "disks anew");
+        all_.states.drop_link(
+            connection::network_failure,
+            "the device has grown while a disk is out of sync: reconnecting to compare the disks");
     } else if (target.own.state.disk == disk::up_to_date) {
         all_.states.change(target, state::state_change{}.with(connection::wf_bitmap_s),
                            state::change_kind::hard);
@@ -540,13 +539,13 @@ void size_changes::tell_peer(peer_volume& target, const resize_arguments& argume
         if (target.peer.link.up && !target.peer.handshake.before_parameters() &&
             target.may_be_answered()) {
             // It goes by the SIZES that we sent before.
-            target.peer.sent.connect_again("the device was resized while the two connected");
+            target.peer.sent.connect_again("the device was resized during the handshake");
         }
         return;
     }
     if (target.peer.is_numbered()) {
         if (!target.peer.resizes.commit(target)) {
-            target.peer.sent.connect_again("the size has changed while the two connected");
+            target.peer.sent.connect_again("the size changed during the handshake");
         } else if (grew && !arguments.assume_clean &&
                    target.state.peer_disk >= disk::inconsistent) {
             resync_new_part(target);

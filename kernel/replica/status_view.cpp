@@ -26,8 +26,8 @@ bool lacks_quorum(const volume& target) {
 std::string waiting_for(const machinery& all, const volume& target) {
     if ((target.state.suspended_fencing && all.fencing.superseded()) ||
         (all.mesh && all.mesh->is_superseded)) {
-        return "frozen: this node's data does not count any more; stop what uses the device and "
-               "demote this node";
+        return "frozen: another node has newer data; stop the users of the device and demote this "
+               "node";
     }
     if (lacks_quorum(target)) {
         return "no quorum: too few of the other nodes are connected";
@@ -47,7 +47,7 @@ std::string waiting_for(const machinery& all, const volume& target) {
     }
     if (target.mesh.office.roster.in_step != 0 &&
         target.mesh.office.service == mesh::service::waits) {
-        return "waiting for the other nodes to store with whom this one writes";
+        return "waiting for the other nodes to store the new replica set";
     }
     if (all.mesh ? !all.mesh->held_reads.empty() : all.peer.lease.holds(target)) {
         return "reads wait for the peer to answer (read lease)";
@@ -81,10 +81,10 @@ std::string waiting_for(const machinery& all, const volume& target) {
                            target.disk->outstanding());
     }
     if (!target.waiting_written.empty()) {
-        return "waiting for the disk to have what the peer has sent";
+        return "waiting for the local disk to complete the peer's writes";
     }
     if (target.leaving) {
-        return "a detach waits for the peer's disk to have all that was written";
+        return "a detach waits for the peer's disk to complete all writes";
     }
     if (all.commands.waiting()) {
         return "waiting for the peer to answer a state change";

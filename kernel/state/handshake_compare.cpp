@@ -307,14 +307,14 @@ constexpr std::array<rule_line, 17> rule_lines = {{
     {37, "Same generation, but the peer still records blocks that this node lacks."},
     {40, "Both disks hold the same generation."},
     {41, "Both disks hold the same generation, a Primary had crashed, and a node is Primary."},
-    {50, "The peer went on from this node's generation."},
+    {50, "The peer's generation descends from this node's."},
     {51, "The peer had begun a resync to this node that never arrived."},
     {60, "This node's generation is in the peer's history."},
-    {70, "This node went on from the peer's generation."},
+    {70, "This node's generation descends from the peer's."},
     {71, "This node had begun a resync to the peer that never arrived."},
     {80, "The peer's generation is in this node's history."},
-    {90, "Both nodes went on from the same generation, apart from each other."},
-    {100, "Both nodes went on apart from each other, from no generation that both still know."},
+    {90, "Both nodes have diverged from a common generation."},
+    {100, "Both nodes have diverged, and their bitmaps have no common base."},
 }};
 
 } // namespace

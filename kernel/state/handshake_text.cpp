@@ -16,8 +16,8 @@ std::string_view text_of_refusal(const handshake_decision& decision) {
         return "Both disks hold the same generation although a Primary had crashed, and the peer "
                "is too old to resolve that while a node is Primary.";
     case refusal::split_brain:
-        return "Split brain: both nodes changed their data while they were apart, and nothing "
-               "says which of them to give up.";
+        return "Split brain: both nodes changed their data while disconnected, and no policy "
+               "chooses the changes to discard.";
     case refusal::source_inconsistent:
         return "This node would have to be the sync source, but its data is Inconsistent.";
     case refusal::target_is_primary:

@@ -46,8 +46,8 @@ constexpr std::array<verdict_line, 26> verdict_lines = {{
      "Demote the other node first (drbdadm secondary there), or set allow-two-primaries in the "
      "net section of both nodes if a cluster file system is used."},
     {verdict::no_up_to_date_disk, "Need access to UpToDate data",
-     "Connect to the node that has the current data and let it sync. If this copy shall become "
-     "the data, whatever the other node has: drbdadm primary --force."},
+     "Connect to the node that has the current data and let it sync. To use this copy and discard "
+     "any newer data: drbdadm primary --force."},
     {verdict::no_local_disk, "Can not resync without local disk",
      "Attach the disk of this node first (drbdadm attach)."},
     {verdict::no_remote_disk, "Can not resync without remote disk",

@@ -184,7 +184,7 @@ def metadata_that_make_no_sense_are_not_attached(pair):
                "conv=notrunc status=none")
     image = run("cksum", node.disks["sdb1"][0]).stdout
     done = node.try_run("drbdadm", "up", "r0")
-    ended(done, 1, "Those on /dev/sdb1 are damaged", "restore-md", "v08 ")
+    ended(done, 1, "The metadata on /dev/sdb1 are damaged", "restore-md", "v08 ")
     expect("a new one" not in done.stdout, done.stdout)
     node.run("drbdadm", "down", "r0")
     expect(run("cksum", node.disks["sdb1"][0]).stdout == image, "the disk was written to")
@@ -205,7 +205,7 @@ def disks_of_drbd_9_go_on_as_a_pair(pair):
             with open(node.disks["sdb1"][0], "r+b") as disk:
                 disk.write(of[name])
             refused = node.try_run("drbdadm", "up", "r0")
-            ended(refused, 10, "as peers, and one is possible", "forget-peer --node-id")
+            ended(refused, 10, "as peers, but a pair has only one", "forget-peer --node-id")
             expect("a new one" not in refused.stdout, refused.stdout)
             node.run("drbdadm", "down", "r0")
             if converts:

@@ -84,7 +84,7 @@ def a_peer_that_stops_in_the_middle_of_a_packet_is_given_up(pair):
 def garbage_after_the_handshake_drops_the_connection(pair):
     alone(pair)
     with Sender(pair.beta, pair.alpha, DATA + features(86, 101) + "ff" * 64, META):
-        logged(pair.alpha, "the peer sent something unusable")
+        logged(pair.alpha, "protocol error from the peer")
         until(lambda: pair.alpha.state()[0] == "WFConnection", "the wait for the peer", 30)
     comes_back(pair)
 

@@ -103,7 +103,7 @@ def a_node_that_is_shut_down_hands_over_first(it):
     expect("after that" in it.beta.run("cat", FILE), "a line is missing")
     said = [each["text"] for each in json.loads(it.beta.run("lockstep", "log", "--json"))]
     taken = next(at for at, text in enumerate(said) if "primary beta" in text)
-    gone = max(at for at, text in enumerate(said) if "the daemons of nodes beta gamma are here" in text)
+    gone = max(at for at, text in enumerate(said) if "the daemons of nodes beta gamma are online" in text)
     expect(taken < gone and not any("fail" in each for each in said), "\n".join(said))
 
 

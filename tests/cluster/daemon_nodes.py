@@ -14,7 +14,7 @@ ENVIRONMENT = [f"LOCKSTEP_ENGINE_OPTIONS=--log={LOG}"]
 
 
 def is_in_group(line):
-    """... the daemons of nodes alpha beta are here"""
+    """... the daemons of nodes alpha beta are online"""
     return "the daemons of nodes" in line
 
 

@@ -141,7 +141,7 @@ class Failover(UseOfDevice):
             node.start_corosync()
             self.start_daemon(node)
         first = self.nodes[0]
-        everybody = f"the daemons of nodes {names(self.nodes)} are here"
+        everybody = f"the daemons of nodes {names(self.nodes)} are online"
         self.expect(*(f"{each.name} notice  {everybody}" for each in self.nodes))
         first.run("lockstep", "init")
         for node in self.nodes[1:]:

@@ -55,7 +55,7 @@ def daemons_are_killed_one_by_one(it):
         it.kill(node, "lockstepd")
         it.goes_on()
         it.start_daemon(node)
-        it.expect(f"{node.name} notice  the daemons of nodes alpha beta gamma are here")
+        it.expect(f"{node.name} notice  the daemons of nodes alpha beta gamma are online")
 
 
 def a_daemon_is_killed_while_frozen_writes_wait_for_it(it):

@@ -107,7 +107,7 @@ def the_fencing_of_a_pair_may_stay_in_the_file(it, mesh):
 
 def the_doctor_says_that_nothing_is_promoted_under_protocol_a(_, mesh):
     mesh.configure(net="protocol A;")
-    ended(mesh.running()[0].try_run("lockstep", "doctor"), 1, "the daemons promote nothing")
+    ended(mesh.running()[0].try_run("lockstep", "doctor"), 1, "does not promote automatically")
 
 
 def run_all():

@@ -48,7 +48,7 @@ def one_node_waits_for_a_majority(it):
 
 
 def one_replica_waits_for_the_other(it):
-    """Whichever it is: the other may have what this one has lost with its power."""
+    """Whichever it is: the other may have what this one has may have lost unflushed writes."""
     for back in it.replicas:
         away = next(each for each in it.replicas if each is not back)
         it.power_off(*it.nodes)
@@ -57,7 +57,7 @@ def one_replica_waits_for_the_other(it):
         it.boot(it.voter)
         until(lambda node=back: explained(node) == "peer-data", "it says what it waits for")
         promoted = back.try_run("lockstep", "--wait", "1", "promote", "r0")
-        expect(promoted.returncode == 1 and "lost with its power" in promoted.stdout, promoted)
+        expect(promoted.returncode == 1 and "may have lost unflushed writes" in promoted.stdout, promoted)
         expect(not it.by_hand(back, "timeout", "5", "drbdadm", "primary", "r0"), "it is promoted")
         it.step("until that is there")
         it.boot(away)
@@ -87,7 +87,7 @@ def a_person_goes_on_without_the_other(it):
     it.power_off(back)
     it.forbid(writes(away))
     it.boot(away)
-    behind = f"{back.name}: it is in sync, and not here"
+    behind = f"{back.name}: in sync, but offline"
     until(lambda: behind in away.try_run("lockstep", "explain", "r0").stdout, "it names who has more")
     it.step("and may write when that is there")
 

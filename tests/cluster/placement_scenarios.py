@@ -126,7 +126,7 @@ def it_is_moved_by_hand(it):
     expect(it.explained(it.gamma) == "no-replica", "gamma only votes")
     refused = it.alpha.try_run("lockstep", "evict", "r0", "--to", "gamma")
     expect(refused.returncode == 1 and "no node can take" in refused.stdout, refused.stdout)
-    expect("beta: could, but was not named" in refused.stdout, refused.stdout)
+    expect("beta: eligible, but not the requested node" in refused.stdout, refused.stdout)
     it.gamma.run("lockstep", "hold", "r0")
     it.alpha.run("lockstep", "demote", "r0")
     expect(it.explained(it.alpha) == "held", "it is on hold")
@@ -180,7 +180,7 @@ def who_has_left_and_stays_is_connected_again(it):
 
 def changed_services_wait_for_their_next_start(it):
     before = it.runs_on(it.alpha)
-    later = "holds when they are started next"
+    later = "apply at their next start"
     it.alpha.write("/etc/lockstep.conf", "# one line more\n" + POLICY)
     it.alpha.run("lockstep", "reload")
     expect(later not in it.alpha.run("lockstep", "log"), "nothing was changed")

@@ -115,7 +115,7 @@ def the_device_goes(pair: Pair, *words: str) -> None:
 def an_engine_that_dies_again_and_again_is_given_up(pair: Pair) -> None:
     recovering(pair)
     pair.alpha.run("install", "/bin/false", ENGINE)
-    ended(pair.alpha.try_run("drbdsetup", "restart-engine", "r0"), 20, "no other one has taken its place")
+    ended(pair.alpha.try_run("drbdsetup", "restart-engine", "r0"), 20, "no new engine has started")
     the_device_goes(pair, "10 engines in a row have not lasted 30 s")
 
 
@@ -124,13 +124,13 @@ def a_disk_that_fails_meanwhile_ends_the_wait_with_errors(pair: Pair) -> None:
     pair.fail("read", "write")
     done = pair.alpha.try_run("bash", "-c", "{ pkill -KILL -x lockstep-engine; head -c 1; } </dev/drbd0")
     ended(done, 1, "Input/output error")
-    the_device_goes(pair, "cannot go on where the engine before has ended")
+    the_device_goes(pair, "cannot take over from the previous engine")
 
 
 def a_primary_without_its_disk_is_not_replaced(pair: Pair) -> None:
     recovering(pair)
     pair.alpha.run("drbdadm", "detach", "r0")
-    ended(pair.alpha.try_run("drbdsetup", "restart-engine", "r0"), 10, "a disk of its own is not UpToDate")
+    ended(pair.alpha.try_run("drbdsetup", "restart-engine", "r0"), 10, "a local disk is not UpToDate")
     pair.write(pair.alpha)
     pair.alpha.run("pkill", "-KILL", "-x", "lockstep-engine")
     the_device_goes(pair)

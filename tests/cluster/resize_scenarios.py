@@ -167,7 +167,7 @@ def a_peer_that_does_not_answer_is_named_and_the_device_grows_later(pair):
     pair.set_disks(NEW)
     beta.hang(pair.faults, True)
     try:
-        ended(alpha.try_run("drbdadm", "resize", "r0"), 20, "The peer has not answered")
+        ended(alpha.try_run("drbdadm", "resize", "r0"), 20, "The peer has not reported")
     finally:
         beta.hang(pair.faults, False)
     until(lambda: pair.size() == data_bytes(NEW), "the device grows")

@@ -102,7 +102,7 @@ def what_is_in_the_way_is_named_and_nothing_is_changed():
         beta.shell("sed -i s/node1/delta/ /etc/corosync/corosync.conf")
         refused(beta, [*yes, "--third", "none", "--failover", "lockstepd"], "it has no node alpha")
         beta.write("/etc/drbd.d/r0.res", "# somebody's\n")
-        refused(beta, [*yes, "--third", "none"], "/etc/drbd.d/r0.res", "says something else")
+        refused(beta, [*yes, "--third", "none"], "/etc/drbd.d/r0.res", "exists with different content")
 
 
 def status_says(node, sentence):
@@ -132,7 +132,7 @@ def a_trio_by_a_script_does_what_its_status_promises():
         expect("Safe" not in alpha.shell("lockstep status && lockstep status --json"), "a program gets the sentence")
         ended(beta.try_run("lockstep-exporter", "--once"), 0, 'lockstep_cluster_resource_safe{name="r0"} 1')
         alpha.power_off()
-        status_says(beta, "Not safe: if this node died now, no node that is here would have everything.")
+        status_says(beta, "Not safe: if this node died now, no online node would have current data.")
         expect(beta.state()[1].startswith("Primary"), "beta has not taken over")
         ended(beta.try_run("lockstep-exporter", "--once"), 0, 'lockstep_cluster_resource_safe{name="r0"} 0',
               'lockstep_cluster_node_here{node="alpha"} 0', "lockstep_cluster_majority 1")

@@ -88,7 +88,7 @@ class WatchedService(Service, UseOfDevice):
             "handlers {", 'handlers { local-io-error "lockstep local-io-error";')
 
     def adjust(self, disk_options):
-        """drbd.conf says something else now."""
+        """drbd.conf exists with different content now."""
         for node in self.replicas:
             node.write("/etc/drbd.conf", self.drbd_conf(disk_options))
             node.run("drbdadm", "adjust", "r0")

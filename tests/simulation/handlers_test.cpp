@@ -249,7 +249,7 @@ void a_frozen_primary_is_never_a_sync_target(void**) {
         it.run_for(10 * second);
         it.expect(it.frozen(), "still frozen");
         assert_int_equal(it.called(it.a, "fence-peer"), asked);
-        it.expect(it.volume(it.a).waiting_for.find("does not count") != std::string::npos,
+        it.expect(it.volume(it.a).waiting_for.find("has newer data") != std::string::npos,
                   "status says why");
         it.write(it.a, 0, 8, 8);
         it.read(it.a, 0, 0, 8);

@@ -42,7 +42,7 @@ void a_primary_that_lives_on_its_peer_stays_in_its_pair(void**) {
     begin_as_pair(it);
     assert_done(it.detach(0));
     it.calm_down();
-    assert_true(says(it.engine(0).add_peer(2), "can't do without its peer"));
+    assert_true(says(it.engine(0).add_peer(2), "depends on its peer"));
     assert_true(it.write(0) == fate::done);
 }
 

@@ -53,7 +53,7 @@ void drbd_9_with_the_newer_data_is_not_let_to_discard_them(void**) {
     tap.pass_for_drbd();
     assert_done(it.disconnect(2, 1));
     assert_done(it.connect(2, 1, true));
-    const auto told = it.watch_log(1, "has --discard-my-data, but its data count");
+    const auto told = it.watch_log(1, "has --discard-my-data, but holds the current data");
     it.adjust(1);
     it.calm_down();
     assert_int_equal(*told, 1);
@@ -64,7 +64,7 @@ void a_peer_that_lacks_a_volume_is_named(void**) {
     mesh_settings given = mixed();
     given.each.volumes = 2;
     mesh_story it(given);
-    const auto told = it.watch_log(0, "does not tell of all volumes");
+    const auto told = it.watch_log(0, "did not report all volumes");
     assert_done(it.await([&](const auto& done) { it.engine(2).detach(1, false, done); }));
     assert_done(it.await([&](const auto& done) { it.engine(2).remove_volume(1, done); }));
     it.run_for(replica::seconds(30));

@@ -139,7 +139,7 @@ void what_it_does_by_itself_is_settled_by_a_new_connection(void**) {
     after("have to be compared",
           [](auto& it) { it.tell_state(same.with(state::disk::negotiating)); });
     after("does not exist", [](auto& it) { it.tap.say(command::state, wire::state_word{3}); });
-    after("another size", [](auto& it) {
+    after("volume has changed", [](auto& it) {
         wire::sizes said;
         said.disk = said.current = 4096;
         it.tap.say(command::sizes, said);

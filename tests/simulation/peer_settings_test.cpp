@@ -23,7 +23,7 @@ struct difference {
 };
 
 const std::string way_out =
-    "Make them alike in the net sections, then on both nodes: drbdadm adjust.";
+    "Set the same values in both net sections, then on both nodes: drbdadm adjust.";
 
 void meet(story& it, const difference& row) {
     for (unsigned side = 0; side < 2; ++side) {
@@ -59,7 +59,7 @@ void what_differs_is_in_the_log_with_both_values_and_the_way_out(void**) {
                 const bool alone = it.connection(side) == connection::standalone;
                 // Who hears of the other's end before it hears its settings knows where to look.
                 it.check(it.logged(side, alone ? row.told[side] + way_out
-                                               : "before the two had agreed: its log may say why"),
+                                               : "during the handshake: its log may say why"),
                          "it is told");
                 gave_up[side] += alone ? 1 : 0;
             }

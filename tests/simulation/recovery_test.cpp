@@ -96,7 +96,7 @@ void a_primary_without_its_disk_is_not_replaced(void**) {
     it.run([&](replica::on_outcome done) {
         it.nodes[it.a]->machine().detach(0, false, std::move(done));
     });
-    it.expect(it.nodes[it.a]->machine().recovery_obstacle() == "a disk of its own is not UpToDate",
+    it.expect(it.nodes[it.a]->machine().recovery_obstacle() == "a local disk is not UpToDate",
               "it says why");
 }
 

@@ -103,7 +103,7 @@ void the_manual_has_the_version_that_is_agreed_with_each_release(void**) {
 
 void node_ids_that_differ_are_named(void**) {
     const std::string log = meeting({"", {86, 124, 0x3ff, 5, 3}}, 0);
-    assert_true(log.find("node-id 5 and takes this node for 3; here they are 1 and 0") !=
+    assert_true(log.find("node-id 5 and expects 3 for this node; here they are 1 and 0") !=
                 std::string::npos);
     assert_true(log.find("-> StandAlone") != std::string::npos);
 }

@@ -193,8 +193,7 @@ result<numbered_target::plan> numbered_target::plan_for(const request& what) {
     }
     if ((what.what == command::outdate_peer || what.peer_outdated) && look().is_mesh) {
         return invalid(
-            "with more than one peer, or with quorum, the engine takes no word that a peer is "
-            "outdated",
+            "a peer cannot be marked Outdated by hand with quorum or more than two nodes",
             "drbdadm resume-io and drbdadm primary --force overrule the fence-peer handler.");
     }
     switch (what.what) {

@@ -45,12 +45,11 @@ bool is_never_compared(const machinery& all) {
 }
 
 error never_compared() {
-    return {
-        "DRBD 9 compares disks only when it connects, and a Primary can't leave the disk of its "
-        "peer for that",
-        {},
-        "demote this node first: drbdadm secondary",
-        error_connected};
+    return {"DRBD 9 compares disks only when it connects, and a diskless Primary cannot disconnect "
+            "from its only data",
+            {},
+            "demote this node first: drbdadm secondary",
+            error_connected};
 }
 
 } // namespace

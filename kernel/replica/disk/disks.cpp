@@ -45,7 +45,8 @@ void disk_management::io_error(volume& target, failed_operation what, std::uint6
         target.at_peer.run.distrusts_checksums |= what != failed_operation::read;
         if (is_newest_copy(target, what)) {
             all_.log(log_level::warning, target,
-                     "no other disk has data as new: this one stays in use, without that block");
+                     "this disk holds the only current copy, so it stays attached despite the bad "
+                     "block");
             return;
         }
         if (target.state.disk > disk::inconsistent) {

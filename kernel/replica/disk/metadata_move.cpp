@@ -189,7 +189,7 @@ void metadata_moves::proceed(volume& target) {
 
 void metadata_moves::disk_failed(volume& target) {
     if (target.move != nullptr && target.move->now != metadata_move_job::phase::moved) {
-        fail(target, {"the disk has failed", {}, "mend it and attach again", error_io});
+        fail(target, {"the disk has failed", {}, "repair it and attach again", error_io});
     }
 }
 
@@ -228,7 +228,7 @@ void metadata_moves::start(volume& target) {
     metadata_move_job& job = *target.move;
     if (job.log_options) {
         all_.log(log_level::notice, target,
-                 fmt::format("the activity log is made anew: al-extents {}, al-updates {}",
+                 fmt::format("recreating the activity log: al-extents {}, al-updates {}",
                              job.log_options->al_extents, job.log_options->al_updates));
         target.options.al_extents = job.log_options->al_extents;
         target.options.al_updates = job.log_options->al_updates;

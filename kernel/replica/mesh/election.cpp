@@ -261,7 +261,7 @@ void supersede(machinery& all) {
         return;
     }
     all.log(log_level::error,
-            "another node has newer data: this one serves nothing until it is demoted");
+            "another node has newer data: this Primary serves no I/O until it is demoted");
     back_nobody(all);
     for (auto& [number, each] : all.volumes) {
         each->mesh.office = {};

@@ -71,16 +71,14 @@ static outcome may_begin(const volume& target) {
         return refused(code_invalid, "another command is under way", "try again when it has ended");
     }
     if (is_primary(all) && (all.common.suspended() || !target.has_disk(disk::up_to_date))) {
-        return refused(
-            code_invalid,
-            "the pair has to connect anew for that, and this Primary can't do without its peer",
-            "demote it, or wait until it runs on a disk of its own that is UpToDate");
+        return refused(code_invalid,
+                       "the change needs a reconnect, and this Primary depends on its peer",
+                       "demote it, or wait until it runs on a disk of its own that is UpToDate");
     }
     if (is_primary(all) && target.options.fencing != options::fencing::dont_care) {
-        return refused(
-            code_invalid,
-            "the pair has to connect anew for that, and this Primary would fence its peer",
-            "demote it first");
+        return refused(code_invalid,
+                       "the change needs a reconnect, and this Primary would fence its peer",
+                       "demote it first");
     }
     if (target.disk == nullptr) {
         return {};

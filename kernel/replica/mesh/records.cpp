@@ -40,8 +40,8 @@ result<> assign_bitmap(peer_volume& there) {
                                     "room for {} peer(s), and none for node {}",
                                     there.number, stored.bitmaps, there.peer.node_ids->peer),
                         {},
-                        "drbdadm forget-peer frees that of a node which is gone; else drbdadm "
-                        "set-max-peers makes room: see replicas.md in the manual",
+                        "drbdadm forget-peer frees the slot of a removed node, and drbdadm "
+                        "set-max-peers adds slots: see replicas.md in the manual",
                         code_invalid);
         }
         record.bitmap_index = index;

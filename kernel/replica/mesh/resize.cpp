@@ -50,7 +50,8 @@ outcome may_resize(const volume& target) {
             "a resize", "run Lockstep on all hosts first: see beside-drbd-9.md in the manual");
     }
     if (!target.has_disk()) {
-        return refused(code_no_disk, "this node has no disk", "resize on one that has");
+        return refused(code_no_disk, "this node has no disk",
+                       "run the resize on a node with a disk");
     }
     if (!are_all_in_sync(target)) {
         return refused(code_busy, "a resize needs all disks connected and in sync",

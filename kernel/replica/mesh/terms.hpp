@@ -20,7 +20,7 @@ constexpr std::string_view primary_is_superseded =
     "this Primary has older data. Stop what uses the device, then: drbdadm secondary --force; "
     "drbdadm connect.";
 constexpr std::string_view unrelated_data =
-    "Unrelated data. Where they are to be overwritten: drbdadm down, create-md, up; on the others: "
+    "Unrelated data. On the node to be overwritten: drbdadm down, create-md, up; on the others: "
     "drbdadm connect.";
 
 inline node_mask own_bit(const volume& target) {

@@ -265,8 +265,8 @@ plan make_plan(const peer_volume& there) {
     // DRBD 9 would turn the resync round.
     if (made.sync == sync_role::target && !is_lockstep(there) &&
         says(there, uuid_flag::discard_my_data)) {
-        return waits("the peer has --discard-my-data, but its data count. There: drbdadm "
-                     "disconnect; drbdadm connect");
+        return waits("the peer has --discard-my-data, but holds the current data. On the peer: "
+                     "drbdadm disconnect; drbdadm connect");
     }
     const std::string_view why = obstacle_there(there, said, made.sync);
     return made.held == obstacle::none && !why.empty() ? waits(why, made.sync)

@@ -32,7 +32,7 @@ void sizes_received(peer_volume& there, const wire::sizes& said) {
     update_report(there);
     if (facts_of(there).is_even && said.disk != 0 && said.current != 0 &&
         said.current != there.own.size_sectors) {
-        connect_anew(there.peer, "its volume has another size now");
+        connect_anew(there.peer, "the size of the peer's volume has changed");
     }
 }
 
@@ -70,7 +70,7 @@ void uuids_received(peer_volume& there, const wire::uuids110& said) {
     if (says(there, uuid_flag::skip_initial_sync)) {
         skip_first_sync(there);
     } else if (says(there, uuid_flag::resync)) {
-        connect_anew(there.peer, "it asks for a resync");
+        connect_anew(there.peer, "the peer asks for a resync");
     } else if (says(there, uuid_flag::new_generation) &&
                there.peer.all.mesh->leader == &there.peer) {
         take_generation(there, said.nodes);
@@ -132,9 +132,9 @@ void state_received(peer_volume& there, const wire::state_word& word) {
     if (!state::well_formed(said)) {
         from.drop_link(connection::protocol_error, "STATE has a value that does not exist");
     } else if (from.is_connected() && !there.connected()) {
-        connect_anew(from, "it has added a volume");
+        connect_anew(from, "the peer has added a volume");
     } else if (there.connected() && said.role == role::primary && from.all.mesh->leader != &from) {
-        connect_anew(from, "it was promoted without this node");
+        connect_anew(from, "the peer was promoted without this node");
     } else if (known.sizes && known.uuids) {
         const disk before = std::exchange(known.state, said).value_or(said).disk;
         known.has_quorum = (word.bits & state::quorum_bit) != 0;
@@ -194,7 +194,7 @@ bool is_stray_bitmap(const arrival& packet) {
     const peer_volume* const there = packet.from.find(packet.head.volume);
     const bool is_stray = there != nullptr && !facts_of(*there).run && !packet.payload.empty();
     if (is_stray) {
-        connect_anew(packet.from, "it begins a resync that is not possible here now");
+        connect_anew(packet.from, "the peer starts a resync that this node cannot join now");
     }
     return is_stray;
 }
@@ -241,7 +241,7 @@ bool packet_received(peer& from, const wire::header& head, const_byte_span paylo
         return packet.as<wire::peer_dagtag>([&](const auto& said) { dagtag_received(from, said); });
     case command::neg_dreply:
         if (!is_primary(from.all)) {
-            connect_anew(from, "it can't read a block of the resync");
+            connect_anew(from, "the peer can't read a block of the resync");
         }
         return !is_primary(from.all);
     case command::bitmap:

@@ -92,7 +92,7 @@ void propose_parting(peer& other) {
 
 void connect_anew(peer& other, std::string_view why) {
     if (other.link.up) {
-        other.log(log_level::info, fmt::format("connecting anew: {}", why));
+        other.log(log_level::info, fmt::format("reconnecting: {}", why));
         other.retries.expected_until = other.all.now() + time_to_return;
         mesh::drop_link(other, connection::unconnected, {});
     }

@@ -157,7 +157,7 @@ void establish(peer_volume& there) {
 void commit(peer& other) {
     if (!facts_of(other).has_spoken || !has_heard_all(other) || most_held(other) != nullptr ||
         other.any_volume(has_changed)) {
-        connect_anew(other, "a disk or a role has changed while the two connected");
+        connect_anew(other, "a disk or a role changed during the handshake");
         return;
     }
     const bool leads = other.any_volume(
@@ -220,8 +220,8 @@ void stand_alone(peer& other) {
         mesh::part(other,
                    held != nullptr
                        ? facts_of(*held).plan.why
-                       : "the two have not agreed to connect: the log of the peer, or of a third "
-                         "node, says why. When that is mended, on both: drbdadm connect.",
+                       : "the connection was refused: the log of the peer, or of a third node, "
+                         "says why. Correct the cause, then on both: drbdadm connect.",
                    parting::refused);
     }
     other.mesh.parts_at = other.all.now() + time_for_last_words;
@@ -274,7 +274,9 @@ void drive_meeting(peer& other) {
     }
     if (has_come(all, known.deadline)) {
         if (known.stage == stage::compares && !has_heard_all(other)) {
-            put_off(other, "the peer does not tell of all volumes. Give both the same");
+            put_off(
+                other,
+                "the peer did not report all volumes. Configure the same volumes on both nodes");
         }
         ended(other, vote::retry);
         mesh::drop_link(other, connection::unconnected, {});

@@ -92,8 +92,8 @@ outcome begin(machinery& all) {
     }
     if (all.mesh->leader != nullptr || is_primary(all)) {
         return refused(mesh::code_invalid,
-                       "a mesh can't take up its language while there is a Primary",
-                       "demote that for a moment");
+                       "a mesh cannot switch to the DRBD 9 protocol while a node is Primary",
+                       "demote the Primary for a moment");
     }
     for (const peer* each : all.peers) {
         if (outcome judged = each->has_net ? check_options(each->net) : outcome{}; !judged.ok) {
@@ -105,7 +105,7 @@ outcome begin(machinery& all) {
             mesh::drop_link(*each, connection::unconnected, {});
         }
     }
-    all.log(log_level::notice, "this mesh speaks the language of DRBD 9");
+    all.log(log_level::notice, "this mesh uses the DRBD 9 protocol");
     all.mesh->claim = all.mesh->backed = 0; // a candidate asks again, in that language
     all.mesh->mixed.emplace();
     look_again(all);

@@ -87,7 +87,7 @@ void force_disks(machinery& all) {
             mesh::declare_good(*each);
             each_neighbour(*each, [](peer_volume& there, const report& said) {
                 if (has_disk(said)) {
-                    connect_anew(there.peer, "our disk was declared good");
+                    connect_anew(there.peer, "the local disk was forced to UpToDate");
                 }
             });
             hasten_attempts(all);
@@ -259,8 +259,9 @@ void lead(volume& target) {
         const options::net_options& net = there.peer.net;
         if (lacks_generation(there, said) && net.ko_count != 0 &&
             has_come(all, ours.asked_at + deciseconds(net.timeout_ds) * net.ko_count)) {
-            mesh::drop_link(there.peer, connection::timeout,
-                            "it has not taken the new generation within timeout x ko-count");
+            mesh::drop_link(
+                there.peer, connection::timeout,
+                "the peer did not confirm the new generation within timeout x ko-count");
         }
     });
 }

@@ -65,7 +65,7 @@ void consider_for_volume(peer_volume& there, transaction& open, const state::vol
                 if (is_whole && found.own.has_disk()) {
                     found.bits().set_all();
                 }
-                connect_anew(found.peer, "its disk is invalidated");
+                connect_anew(found.peer, "the peer's disk is invalidated");
             });
         return;
     case connection::wf_report_params: // the volume is removed

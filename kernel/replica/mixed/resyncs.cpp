@@ -108,7 +108,7 @@ void finish_source(peer_volume& there) {
             is_lockstep(there) ? there.mesh.heard->lineage[0] : there.own.mesh.lineage[0];
     } else if (there.bits().weight() != 0) {
         // While this connection lasts DRBD 9 takes no other source.
-        connect_anew(there.peer, "it has broken off the resync");
+        connect_anew(there.peer, "the peer has aborted the resync");
         return;
     }
     const bool was_long =

@@ -235,7 +235,7 @@ void take_generation(peer_volume& leader, node_mask weak) {
 
 void note_left_out(peer_volume& leader) {
     outdate(leader.own);
-    connect_anew(leader.peer, "it has written without this node");
+    connect_anew(leader.peer, "the peer has written without this node");
 }
 
 // DRBD 9 acts on our PEER_DAGTAG only if it has lost the Primary by then, so it gets an answer.

@@ -118,13 +118,13 @@ void bitmap_exchange::packet_received(peer_volume& target, command code, const_b
                           target.state.connection == connection::wf_bitmap_t;
     if (target.state.connection == connection::wf_sync_uuid && !payload.empty()) {
         peer_.drop_link(connection::network_failure,
-                        "the bitmap that we took was of a resync that the peer has given up: "
-                        "both compare their disks anew");
+                        "the received bitmap belongs to a resync that the peer aborted: "
+                        "reconnecting to compare the disks");
         return;
     }
     if (!expected || target.own.disk == nullptr) {
         // Late packets of a sync that our disk did not survive.
-        all_.log(log_level::info, target, "a bitmap packet that is not waited for; ignored");
+        all_.log(log_level::info, target, "unexpected bitmap packet ignored");
         return;
     }
     if (!target.bitmap_in) {
@@ -197,8 +197,7 @@ void bitmap_exchange::break_off(peer_volume& target) {
         all_.defer([this, serial = peer_.link.serial] {
             if (peer_.link.up && peer_.link.serial == serial) {
                 peer_.drop_link(connection::network_failure,
-                                "a bitmap that was given up is sent in part: "
-                                "both compare their disks anew");
+                                "a bitmap transfer was aborted: reconnecting to compare the disks");
             }
         });
     }

@@ -208,15 +208,14 @@ void connect_commit::give_up(vote how) {
         return;
     }
     if (how == vote::retry) {
-        peer_.drop_link(connection::network_failure,
-                        "the two have not agreed to connect, and try again");
+        peer_.drop_link(connection::network_failure, "the connection was not committed; retrying");
     } else if (roles_conflict()) {
         peer_.disconnect_at_once("both nodes are Primary. Demote one: drbdadm secondary; then "
                                  "on both: drbdadm connect.");
     } else {
         peer_.disconnect_at_once(
-            "the two have not agreed to connect: the line above says why, or the peer's log. When "
-            "that is mended, on both nodes: drbdadm connect.");
+            "the connection was refused: the line above says why, or the peer's log. Correct the "
+            "cause, then on both nodes: drbdadm connect.");
     }
 }
 

@@ -141,7 +141,7 @@ std::string_view handshake::where_it_ended() const {
     }
     const bool agreed = peer_.any_volume([](const peer_volume& each) { return each.connected(); });
     return phase_ == phase::parameters && !agreed && !all_.volumes.empty()
-               ? " before the two had agreed: its log may say why"
+               ? " during the handshake: its log may say why"
                : std::string_view{};
 }
 
@@ -220,13 +220,12 @@ void handshake::response_received(const wire::auth_response& response) {
             response.hmac.size != right.size
                 ? fmt::format("the peer uses another cram-hmac-alg than {}",
                               peer_.net.cram_hmac_alg)
-                : fmt::format(
-                      "with cram-hmac-alg {} the peer's shared-secret, or its algorithm, is "
-                      "another one than here",
-                      peer_.net.cram_hmac_alg);
-        peer_.disconnect_at_once("Authentication of peer failed: " + differs +
-                                 ". Make both alike in the net sections, then on both nodes: "
-                                 "drbdadm adjust.");
+                : fmt::format("with cram-hmac-alg {} the peer's shared-secret or algorithm differs "
+                              "from ours",
+                              peer_.net.cram_hmac_alg);
+        peer_.disconnect_at_once(
+            "Authentication of peer failed: " + differs +
+            ". Set the same values in both net sections, then on both nodes: drbdadm adjust.");
         return;
     }
     peer_.log(log_level::info, fmt::format("Peer authenticated using {} bytes HMAC", right.size));

@@ -50,14 +50,13 @@ void handshake::uuids_received(peer_volume& target, const wire::uuids& uuids) {
     if ((target.lost_writes || target.lacks_completed) && uuids.bitmap == 0 &&
         state::depends_on_new_peer(target.whole_state())) {
         all_.sizes.peer_is_refused(target.own);
-        peer_.disconnect_at_once(
-            "The peer has lost writes that only our missing disk has: attach that disk first, or "
-            "demote this node");
+        peer_.disconnect_at_once("The peer has lost writes that only the detached local disk has: "
+                                 "attach that disk first, or demote this node");
         return;
     }
     if (target.is_out_for_lost_disk && state::depends_on_new_peer(target.whole_state())) {
         all_.sizes.peer_is_refused(target.own);
-        peer_.disconnect_at_once("Our missing disk takes the peer's for Outdated: attach "
+        peer_.disconnect_at_once("The detached local disk records the peer as Outdated: attach "
                                  "that disk first, or demote this node");
         return;
     }
@@ -130,7 +129,7 @@ void handshake::take_missed_start(peer_volume& target) {
     if (state::compare(input).correction != state::correction::peer_start_undone) {
         return;
     }
-    all_.log(log_level::notice, target, "taking part in the resync whose begin was missed");
+    all_.log(log_level::notice, target, "joining a resync that the peer has already started");
     target.own.disk->set_generation(
         state::adopt_sync_uuid(input.self.uuids, peer.bitmap, target.own.state.role));
     target.own.disk->store_superblock([](bool) {});
@@ -180,8 +179,8 @@ void handshake::state_received(peer_volume& target, const wire::state_word& word
     state::peer_state_facts facts = facts_of(target, word);
     if (presents_other_data(target, facts.reported)) {
         peer_.drop_link(connection::network_failure,
-                        "the Primary has no disk, and has named another generation than the "
-                        "Secondary has. If that stays so, attach its disk, or demote it");
+                        "the diskless Primary uses a different generation than the Secondary's "
+                        "disk. If this persists, attach its disk, or demote it");
         return;
     }
     // A full sync needs no bitmaps; where they are exchanged the peer has compared something.
@@ -205,8 +204,8 @@ void handshake::state_received(peer_volume& target, const wire::state_word& word
     if (target.state.connection == connection::wf_sync_uuid && there == connection::connected &&
         facts.reported.disk == disk::inconsistent) {
         peer_.drop_link(connection::network_failure,
-                        "the disk that was to be the source of a new part has had an error: "
-                        "both compare their disks anew");
+                        "the sync source for the added space had an I/O error: reconnecting to "
+                        "compare the disks");
         return;
     }
     note_missing(facts.reported);
@@ -253,7 +252,7 @@ void handshake::state_received(peer_volume& target, const wire::state_word& word
         if (!peer_.is_numbered() && state::disk_appears_uncompared(facts)) {
             peer_.drop_link(
                 connection::network_failure,
-                "the peer uses a disk that was not agreed on: they connect anew to compare it");
+                "the peer attached a disk without a handshake: reconnecting to compare the disks");
             return;
         }
         finish_state(target, facts, view, view.connection);
@@ -271,7 +270,7 @@ void handshake::state_received(peer_volume& target, const wire::state_word& word
     if (state::attaches_cross(facts)) {
         peer_.drop_link(
             connection::network_failure,
-            "both nodes have attached their disks at once: they connect anew to compare them");
+            "both nodes attached their disks at once: reconnecting to compare the disks");
         return;
     }
     connection next = view.connection;
@@ -320,7 +319,7 @@ bool handshake::decide(peer_volume& target, const state::peer_state_facts& facts
     if (decision.amendment != state::amendment::none) {
         peer_.reports.amend(target, decision.amendment);
         peer_.drop_link(connection::network_failure,
-                        "the generations do not say who has more: they connect anew");
+                        "the UUIDs do not show which disk is newer: reconnecting");
         return false;
     }
     if (decision.kept_bits > 0) {
@@ -362,8 +361,9 @@ bool handshake::decide(peer_volume& target, const state::peer_state_facts& facts
     }
     if (state::marks_need_generation(input, decision) && !target.own.peer_is_ahead) {
         all_.generations.make_new(target.own);
-        peer_.drop_link(connection::network_failure,
-                        "the peer may lack what is marked here: they connect anew to resync it");
+        peer_.drop_link(
+            connection::network_failure,
+            "the peer may lack blocks that are marked here: reconnecting to resync them");
         return false;
     }
     if (missed_end) {
@@ -539,7 +539,7 @@ void handshake::finish_state(peer_volume& target, const state::peer_state_facts&
     const auto verdict = all_.states.change(target, adoption.wanted, adoption.kind);
     if (verdict < state::verdict::success) {
         peer_.disconnect_at_once(
-            fmt::format("the peer's state can't be taken: {}", state::text(verdict)));
+            fmt::format("the peer's state was rejected: {}", state::text(verdict)));
         return;
     }
     if (agrees && target.own.disk != nullptr && !peer_.is_numbered() &&

@@ -130,13 +130,14 @@ void keepalive::check_stalled() {
     };
     if (blocked_for(channel::meta) >= limit) {
         peer_.drop_link(state::connection::network_failure,
-                        "the peer takes nothing on the meta connection");
+                        "the peer does not read from the meta connection");
         return;
     }
     if (blocked_for(channel::data) >= limit) {
         ++stalled_for_;
         if (peer_.net.ko_count > 0 && stalled_for_ >= peer_.net.ko_count) {
-            peer_.drop_link(state::connection::timeout, "the peer takes no data (ko-count)");
+            peer_.drop_link(state::connection::timeout,
+                            "the peer does not read from the data connection (ko-count)");
             return;
         }
         send_ping();

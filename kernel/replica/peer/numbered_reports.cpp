@@ -262,8 +262,9 @@ void numbered_reports::current_uuid_received(peer_volume& target, const wire::cu
         return;
     }
     if (target.own_behind && target.own.has_disk(disk::outdated)) {
-        peer_.drop_link(connection::network_failure,
-                        "the Primary has lost its disk, and ours is not as good as it believes");
+        peer_.drop_link(
+            connection::network_failure,
+            "the Primary has lost its disk, and has outdated information about the local disk");
     } else {
         take_generation(target, said.value, said.weak | wire::mask_of(peer_.node_ids->peer));
     }
@@ -299,7 +300,7 @@ void numbered_reports::were_left_out(peer_volume& target) {
         return;
     }
     peer_.drop_link(connection::network_failure,
-                    "the peer has written without us: they connect anew to resync that");
+                    "the peer has written without this node: reconnecting to resync");
     if (all_.common.role != role::primary) {
         all_.states.change(target, state::state_change{}.with(disk::outdated),
                            state::change_kind::hard);
@@ -314,9 +315,9 @@ void numbered_reports::state_received(peer_volume& target, std::uint32_t bits) {
         peer_.connecting.state_received(target.number, word);
     } else if (target.own.has_disk() && target.state.peer_disk == disk::diskless &&
                state::unpack(word.bits).disk > disk::negotiating) {
-        peer_.drop_link(connection::network_failure,
-                        "the peer has attached its disk before it knew of ours: they connect "
-                        "anew to compare them");
+        peer_.drop_link(
+            connection::network_failure,
+            "the peer attached its disk before it knew of ours: reconnecting to compare the disks");
     } else {
         peer_.handshake.state_received(target, word);
     }
@@ -340,7 +341,7 @@ void numbered_reports::follow_resync(peer_volume& target, connection there) {
         store(target,
               state::as_numbered_source(target.own.disk->generation(), target.uuids->current));
     } else if (there == connection::wf_bitmap_t && here == there) {
-        peer_.sent.connect_again("both nodes took themselves for the target of a resync");
+        peer_.sent.connect_again("both nodes became sync target");
     }
 }
 

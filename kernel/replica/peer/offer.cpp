@@ -84,7 +84,7 @@ std::optional<offer::agreement> offer::received(wire::connection_features theirs
         form_ = needed;
         withheld_features_ = withheld;
         peer_.drop_link(state::connection::network_failure,
-                        "this peer needs another offer of versions: they connect anew");
+                        "this peer needs different protocol versions: reconnecting");
         return std::nullopt;
     }
     auto agreed = wire::agree(own(), theirs);
@@ -98,8 +98,8 @@ std::optional<offer::agreement> offer::received(wire::connection_features theirs
     if (all_.mesh && (lacks_language || (made.lockstep && (rules & needed_rule) == 0))) {
         peer_.disconnect_at_once(
             made.lockstep
-                ? "the peer's Lockstep is too old for this mesh, or has no node-id. Mend that, "
-                  "then here: drbdadm connect."
+                ? "the peer's Lockstep is too old for this mesh, or has no node-id. Upgrade or "
+                  "configure it, then here: drbdadm connect."
                 : "the peer is an in-kernel DRBD before 9.1.15 or 9.2.5, with which Lockstep makes "
                   "only pairs without quorum. Upgrade it, or leave two hosts and set quorum off.");
         return std::nullopt;
@@ -126,8 +126,8 @@ bool offer::node_ids_fit(const wire::connection_features& theirs) {
         return true;
     }
     peer_.disconnect_at_once(fmt::format(
-        "the peer has node-id {} and takes this node for {}; here they are {} and {}. Make node-id "
-        "alike in both configurations; where it has changed: drbdadm down, drbdadm up.",
+        "the peer has node-id {} and expects {} for this node; here they are {} and {}. Use the "
+        "same node-ids in both configurations; where one has changed: drbdadm down, drbdadm up.",
         theirs.sender, theirs.receiver, ids.peer, ids.own));
     return false;
 }

@@ -53,7 +53,7 @@ void consider_as_request(peer& from, volume_number about, const state_change& as
             from.all.states.peer_left();
         } else if (commit == nullptr && !from.commits.has_refused()) {
             from.all.states.drop_link(connection::network_failure,
-                                      "the peer has taken back what we had agreed to");
+                                      "the peer has aborted an agreed state change");
         }
     });
     from.all.commands.proposal_received(about, asked);

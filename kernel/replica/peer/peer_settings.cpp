@@ -107,7 +107,7 @@ std::string first_difference(const net_options& own, const wire::connection_sett
 }
 
 std::string_view way_out_of_difference() {
-    return "Make them alike in the net sections, then on both nodes: drbdadm adjust.";
+    return "Set the same values in both net sections, then on both nodes: drbdadm adjust.";
 }
 
 } // namespace lockstep::replica

@@ -17,11 +17,11 @@ using wire::command;
 receiver::receiver(peer& from) : peer_(from), all_(from.all), early_(from) {}
 
 void receiver::malformed(channel which, const error& what) {
-    all_.log(log_level::error, "the peer sent something unusable: " + what.text());
+    all_.log(log_level::error, "protocol error from the peer: " + what.text());
     // DRBD goes to StandAlone for a command that the meta connection has not, else connects again
     // (drbd_receiver.c, drbdd() and drbd_ack_receiver()).
     if (which == channel::meta && peer_.link.input(which).refused_command()) {
-        peer_.disconnect_at_once("the peer speaks another language");
+        peer_.disconnect_at_once("the peer uses another protocol");
         return;
     }
     peer_.drop_link(state::connection::protocol_error, what.what);

@@ -91,7 +91,7 @@ void resize_commit::proposed(volume_number about, const wire::twopc_request& req
         }
         if (commit->second == 0 || commit->second > most) {
             peer_.drop_link(state::connection::protocol_error,
-                            "TWOPC_COMMIT of a size that our disk can't carry");
+                            "TWOPC_COMMIT of a size that exceeds the local disk");
             return;
         }
         wire::sizes agreed = found->sizes.value_or(wire::sizes{});

@@ -140,15 +140,15 @@ void resync_runner::begin_source(const run_id& run, int code) {
         // As source it would be UpToDate, and overwrite what only the peer has.
         peer_.drop_link(
             connection::network_failure,
-            "our disk has had an error before its resync began: both compare their disks anew");
+            "the local disk had an I/O error before its resync: reconnecting to compare the disks");
         return;
     }
     const bool unannounced = found->state.connection == connection::connected;
     if (unannounced && found->state.peer_disk != disk::up_to_date &&
         peer_.handshake.peer_is_lockstep()) {
-        peer_.drop_link(connection::network_failure,
-                        "the peer has missed writes since the device grew: both compare "
-                        "their disks anew");
+        peer_.drop_link(
+            connection::network_failure,
+            "the peer has missed writes since the device grew: reconnecting to compare the disks");
         return;
     }
     const auto verdict = all_.states.change(
@@ -201,8 +201,7 @@ void resync_runner::sync_uuid_received(peer_volume& target, std::uint64_t sync_u
                             is_sync_source(target.state.connection);
     if (source_too) {
         // Both attached their disks at once, and each compared with what the other had said before.
-        peer_.drop_link(connection::network_failure,
-                        "both nodes took themselves for the source of a resync");
+        peer_.drop_link(connection::network_failure, "both nodes became sync source");
         return;
     }
     if (target.state.connection == connection::starting_sync_t) {
@@ -223,12 +222,12 @@ void resync_runner::sync_uuid_received(peer_volume& target, std::uint64_t sync_u
     if (target.state.connection == connection::connected &&
         target.own.state.disk == disk::inconsistent) {
         peer_.drop_link(connection::network_failure,
-                        "the peer begins a resync, and has not heard of our disk's error: "
-                        "both compare their disks anew");
+                        "the peer started a resync before it knew of the local I/O error: "
+                        "reconnecting to compare the disks");
         return;
     }
     if (!waited_for || target.own.disk == nullptr) {
-        all_.log(log_level::info, target, "SYNC_UUID was not waited for; ignored");
+        all_.log(log_level::info, target, "unexpected SYNC_UUID ignored");
         return;
     }
     if (target.run.helper_running) {

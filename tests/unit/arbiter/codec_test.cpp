@@ -119,8 +119,8 @@ void an_error_says_what_is_wrong(void**) {
     refused({}, "0 bytes, at least 16 expected");
     auto bad = good;
     written(bad, 0, 'X');
-    refused(bad, "does not begin as one");
-    refused(encode(message(present{1})), "does not begin as one");
+    refused(bad, "wrong magic number");
+    refused(encode(message(present{1})), "wrong magic number");
     bad = good;
     written(bad, 5, 3);
     refused(bad, "format 3, this version knows 1 to 2");
@@ -133,11 +133,11 @@ void fields_that_cannot_be_are_refused_behind_a_good_checksum(void**) {
     auto bad = encode(some_state());
     written(bad, 12 + 8, 2); // votes: neither yes nor no
     sealed(bad);
-    refused(bad, "holds what cannot be");
+    refused(bad, "invalid field");
     bad = encode(some_state());
     written(bad, 12 + 9 + 32, 0xFF); // 4 billion nodes
     sealed(bad);
-    refused(bad, "holds what cannot be");
+    refused(bad, "invalid field");
     bad = encode(message(present{1}));
     written(bad, 12, 99); // a kind of message that does not exist
     sealed(bad);

@@ -75,7 +75,7 @@ void options_of_9_are_kept_and_their_absence_of_effect_is_said(void**) {
     const reading found = read(pair_of("options { quorum majority; auto-promote no; }"));
     assert_true(found.valid());
     assert_string_equal(value(found.first().resource_options, "quorum").c_str(), "majority");
-    assert_true(contains(found.text(), "quorum has no effect here: it is lockstepd that counts"));
+    assert_true(contains(found.text(), "quorum has no effect here: lockstepd provides quorum"));
     const reading called = read(pair_of("handlers { quorum-lost x; disconnected y; }"));
     assert_true(called.valid() && called.text().empty()); // by lockstepd
     assert_error(read(pair_of("net { tls yes; }")), "tls yes is not possible here");

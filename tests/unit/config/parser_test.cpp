@@ -100,7 +100,7 @@ void dead_options_of_8_3_are_accepted_with_a_warning(void**) {
     const reading found = read(pair_of("syncer { delay-probe-volume 5; hold-off-threshold 9; }"));
     assert_true(found.valid());
     assert_true(
-        contains(found.text(), "delay-probe-volume has no effect here: it has had none since"));
+        contains(found.text(), "delay-probe-volume has no effect here: DRBD 8.3.9 removed it"));
 }
 
 void devices_may_be_given_by_name_minor_or_both(void**) {
@@ -192,7 +192,7 @@ void a_mistyped_word_is_recognised(void**) {
 }
 
 void a_word_of_drbd_0_7_is_told_what_became_of_it(void**) {
-    assert_error(read(pair_of("net { on-disconnect reconnect; }")), "always connects again");
+    assert_error(read(pair_of("net { on-disconnect reconnect; }")), "is always retried");
     assert_error(read(pair_of("syncer { group 1; }")), "'resync-after'");
     assert_error(read("resource r { incon-degr-cmd \"halt -f\"; }"), "'pri-on-incon-degr'");
 }
@@ -474,8 +474,9 @@ void a_link_local_address_needs_its_interface(void**) {
                     "address ipv6 [" +
                     address + "]:7789; } }");
     };
-    assert_error(with("fe80::1"), "x.conf:3: fe80::1 is a link-local address, which is another one "
-                                  "on each interface: say which, as in [fe80::1%eth0]");
+    assert_error(
+        with("fe80::1"),
+        "x.conf:3: fe80::1 is a link-local address and needs an interface, as in [fe80::1%eth0]");
     assert_true(with("fe80::1%eth0").valid());
     assert_true(with("fd00::1").valid());
 }

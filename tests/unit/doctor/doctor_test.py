@@ -73,11 +73,11 @@ class Case:
 # Where, what becomes what, and what is said of it.
 WRONG = [
     ("drbd", "on beta", "on betta", "error", "r0.res:", "Pacemaker has no such node"),
-    ("drbd", "resource-and-stonith", "dont-care", "error", "both nodes may write"),
+    ("drbd", "resource-and-stonith", "dont-care", "error", "can cause a split brain"),
     ("drbd", "resource-and-stonith", "resource-only", "warning", "goes on writing"),
     ("drbd", r"fence-peer .*?;", "", "error", "no handler fence-peer"),
     ("drbd", r"after-resync-target .*?;", "", "error", "no handler removes"),
-    ("drbd", "protocol C", "protocol B", "warning", "protocol B", "may lack"),
+    ("drbd", "protocol C", "protocol B", "warning", "protocol B", "can lose"),
     ("drbd", "ping-int 1;", "ping-int 10;", "warning", "corosync takes 2.2 s"),
     ("drbd", "crm-fence-peer.9.sh", "crm-fence-peer.9.sh --timeout 30", "warning",
      "stonith-timeout", "--timeout 90"),
@@ -85,12 +85,12 @@ WRONG = [
      "does not exist"),
     ("corosync", "provider: corosync_votequorum", "", "error", "counts no votes"),
     ("corosync", "two_node: 1", "", "error", "when one dies the other stops"),
-    ("corosync", "two_node: 1", "two_node: 1\nwait_for_all: 0", "error", "turn each other off"),
+    ("corosync", "two_node: 1", "two_node: 1\nwait_for_all: 0", "error", "fence each other"),
     ("corosync", "two_node: 1", "two_node: 1\nexpected_votes: 5", "error", "the nodes have 2"),
     ("corosync", "two_node: 1", "two_node: 1\nauto_tie_breaker: 1", "warning", "auto_tie_breaker"),
     ("corosync", "nodeid: 2", "", "error", "beta has no nodeid"),
     ("corosync", "name: beta", "", "warning", "192.0.2.2 has no name"),
-    ("corosync", "ring0_addr: 192.0.2.2", "ring0_addr: 127.0.1.1", "error", "never hear it"),
+    ("corosync", "ring0_addr: 192.0.2.2", "ring0_addr: 127.0.1.1", "error", "cannot reach it"),
     ("corosync", "quorum {", "quorum", "error", "corosync:", "neither a section nor"),
     ("corosync", "^", "\ufeff", "error", "byte-order mark", "corosync does not start"),
     ("corosync", r"nodelist \{.*", "", "error", "no nodelist", "corosync 3 does not start"),
@@ -135,7 +135,7 @@ WRONG = [
     ("pacemaker", '<nvpair name="stonith-enabled"',
      '<nvpair id="q" name="no-quorum-policy" value="ignore"/><nvpair name="stonith-enabled"',
      "error", "no-quorum-policy"),
-    ("lockstep", "^", "resource r0 { promotion self; }", "error", "Pacemaker does, too"),
+    ("lockstep", "^", "resource r0 { promotion self; }", "error", "lockstepd and Pacemaker promote it"),
     ("lockstep", "^", "fencing { node beta { agent fence_nobody; } }", "error",
      "fence_nobody does not exist"),
     ("lockstep", "^", "promotion self;", "error", "lockstep:1"),
@@ -181,10 +181,10 @@ def without_pacemaker_the_daemons_need_their_record_and_majority(case):
     case.has_pacemaker = False
     case.change("drbd", "ping-int 1;", "")  # lockstepd has the link looked at when it matters
     case.change("drbd", '"/usr/lib/drbd/crm-fence-peer.9.sh"', '"true lockstep fence-peer"')
-    case.finds("error", "lockstepd keeps no record of it", "lockstep create r0 --in-sync NODE")
+    case.finds("error", "lockstepd keeps no record of the resource", "lockstep create r0 --in-sync NODE")
     case.change("drbd", "protocol C", "protocol A")
     said = case.examine().stdout
-    assert "the daemons promote nothing" in said and "2 errors" in said, said
+    assert "does not promote automatically" in said and "2 errors" in said, said
 
 
 def what_follows_the_promoted_role_through_others_is_no_alarm(case):

@@ -92,7 +92,7 @@ void links_within_links_and_to_themselves_are_impossible(void**) {
     impossible("mountpoint('/s')\nlink('/etc')\nlink('/etc/httpd')", "lies within /etc", "f:3");
     impossible("mountpoint('/s')\nlink('/etc/httpd')\nlink('/etc')", "lies within /etc", "f:2");
     impossible("mountpoint('/s')\nlink('/a//b')\nlink('/a/b')", "lies within", "f:2");
-    impossible("mountpoint('/srv/r0')\nlink('/srv')", "would hide what it leads to", "f:2");
+    impossible("mountpoint('/srv/r0')\nlink('/srv')", "would hide its own destination", "f:2");
     impossible("mountpoint('/srv/r0')\nlink('/srv/r0', '/x')", "would hide", "f:2");
     impossible("mountpoint('/s')\nlink('/a', '/a/b')", "would hide", "f:2");
     assert_true(check_places(*read("mountpoint('/s')\nlink('/a')\nlink('/ab')\nlink('/b','/a')"))

@@ -160,7 +160,7 @@ def check_start_and_stop(b):
     b.check("a second start changes nothing", again.returncode == 0 and tree() == up
             and f"{HTTPD} is up" in again.stdout, again)
     stop = b.run("stop")
-    b.check("stop brings back what was there", stop.returncode == 0 and tree() == before, stop,
+    b.check("stop restores the original files", stop.returncode == 0 and tree() == before, stop,
             differences(before, tree()))
     again = b.run("-v", "stop")
     b.check("a second stop changes nothing", again.returncode == 0 and tree() == before

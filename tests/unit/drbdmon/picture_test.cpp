@@ -57,8 +57,8 @@ void a_small_terminal_shows_what_matters(void**) {
         "r2  its engine does not answer",
         "r1                                Primary   SyncSource     UpToDate/Inconsistent",
         "  [=========================..........................]  50 %  1 MiB/s  4 h left",
-        "  The peer is being brought up to date (50 % done, 261 min left): until then",
-        "  only this node has everything.",
+        "  The peer's disk is not in sync yet (50 % done, 261 min left): only this node",
+        "  has complete data.",
         "r0                                Secondary Connected      UpToDate/UpToDate",
         "",
     };

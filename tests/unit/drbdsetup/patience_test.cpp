@@ -126,7 +126,7 @@ void a_command_that_waits_for_a_silent_disk_returns_at_once(void**) {
         assert_true(took < std::chrono::seconds(4)); // a busy machine gets twice what is promised
         assert_true(
             contains(terminal.errors(), "accepted, pending because the disk does not answer"));
-        assert_true(contains(terminal.errors(), "\nhint: It goes on by itself"));
+        assert_true(contains(terminal.errors(), "\nhint: The operation continues"));
         engine.answer_stuck();
     }
 }

@@ -44,7 +44,7 @@ void only_an_agents_word_of_success_counts(void**) {
     assert_string_equal(what.how.c_str(), "m5/good");
     assert_string_equal(its.log().c_str(), "fails:reboot hangs:reboot odd:reboot good:reboot ");
     contains(its.problems, "m1/fails: reboot: exit code 1: no route");
-    contains(its.problems, "m2/hangs: reboot: killed, for it took too long");
+    contains(its.problems, "m2/hangs: reboot: killed because it took too long");
     contains(its.problems, "fence_nobody_has");
     contains(its.problems, "package fence-agents");
     contains(its.problems, "m4/odd: reboot: exit code 2");
@@ -125,7 +125,7 @@ void a_node_that_is_back_in_time_is_left_alone(void**) {
     its.under_test->members({1, 2});
     its.until([&] { return its.outcomes.size() == 1; });
     assert_false(its.outcomes[0].done);
-    contains(its.outcomes[0].text, "back");
+    contains(its.outcomes[0].text, "rejoined");
     assert_string_equal(its.log().c_str(), "");
 }
 

@@ -84,7 +84,7 @@ void wrong(const result<plan>& made, const char* what, const char* where, const 
 void what_is_wrong_is_named(void**) {
     wrong(read("fencing {\n devcie a { agent x; } }"), "devcie", "f:2", "device");
     wrong(read("fencing {\n device a { ip 1; } }"), "no agent", "f:2", "agent fence_");
-    wrong(read("fencing {\n node a { } }"), "nothing says how", "f:2", "device");
+    wrong(read("fencing {\n node a { } }"), "no fence device is given", "f:2", "device");
     wrong(read("fencing { device left { agent x; }\n node a { device lfet; } }"), "'lfet'", "f:2",
           "'left'");
     wrong(read("fencing {\n action on; }"), "off or reboot", "f:2", "");
@@ -149,8 +149,8 @@ void bad_cluster_confs(void**) {
             fail_msg("%s", made.error().text().c_str());
         }
     };
-    refused("<cluster>\n<a></cluster>", "no good XML", "c:2");
-    refused("", "no good XML", "c:1");
+    refused("<cluster>\n<a></cluster>", "invalid XML", "c:2");
+    refused("", "invalid XML", "c:1");
     refused("<fence/>", "'fence'", "c:1");
     refused("<cluster><clusternodes>\n<clusternode nodeid='1'/></clusternodes></cluster>",
             "no name", "c:2");

@@ -24,9 +24,9 @@ void says(urgency how, const std::string& sentence, const std::function<void(sna
 }
 
 void a_pair_in_sync_is_safe(void**) {
-    says(urgency::none, "Safe: both nodes have everything.", [](snapshot&) {});
+    says(urgency::none, "Safe: both nodes are UpToDate.", [](snapshot&) {});
     says(urgency::none,
-         "Safe: both nodes have everything. If this one died now, the other could go on.",
+         "Safe: both nodes are UpToDate. If this node failed now, the peer could be promoted.",
          [](snapshot& now) { samples::set_role(now, state::role::primary); });
 }
 
@@ -38,34 +38,29 @@ void lost(snapshot& now) {
 
 void without_its_peer_it_says_what_is_at_stake(void**) {
     says(urgency::soon,
-         "The peer can't be reached: what is written now is on this node alone, and would be "
-         "missing if "
-         "it died.",
+         "The peer can't be reached: new writes are on this node alone, and would be missing if it "
+         "died.",
          [](snapshot& now) {
              samples::set_role(now, state::role::primary);
              lost(now);
          });
-    says(urgency::soon, "The peer can't be reached: this copy gets nothing that is written there.",
-         lost);
+    says(urgency::soon, "The peer can't be reached: this copy receives no writes.", lost);
     says(urgency::soon,
-         "Nobody tries to reach the peer (drbdadm connect does): this copy gets nothing that is "
-         "written "
-         "there.",
+         "The connection is StandAlone (run drbdadm connect): this copy receives no writes.",
          [](snapshot& now) {
              lost(now);
              samples::set_connection(now, connection::standalone);
          });
-    says(
-        urgency::at_once,
-        "The data here is not current, and the peer, which has more, can't be reached: connect it.",
-        [](snapshot& now) {
-            lost(now);
-            now.volumes[0].state.disk = disk::outdated;
-        });
     says(urgency::at_once,
-         "Both nodes have written apart: somebody has to say whose changes are lost, by drbdadm "
-         "connect "
-         "--discard-my-data there.",
+         "The local disk is not UpToDate, and the peer can't be reached. Restore the connection to "
+         "start a resync.",
+         [](snapshot& now) {
+             lost(now);
+             now.volumes[0].state.disk = disk::outdated;
+         });
+    says(urgency::at_once,
+         "Split brain: both nodes wrote while disconnected. Run drbdadm connect --discard-my-data "
+         "on the node whose changes you discard.",
          [](snapshot& now) {
              lost(now);
              samples::set_connection(now, connection::standalone);
@@ -75,22 +70,20 @@ void without_its_peer_it_says_what_is_at_stake(void**) {
 
 void a_resync_says_who_has_everything(void**) {
     says(urgency::at_once,
-         "Neither node has current data. For a new pair: drbdadm primary --force, on the node "
-         "whose disk is to count.",
+         "Neither node has current data. For a new pair, run drbdadm primary --force on the node "
+         "whose data you keep.",
          [](snapshot& now) {
              now.volumes[0].state.disk = now.volumes[0].state.peer_disk = disk::inconsistent;
          });
     says(urgency::soon,
-         "The peer is being brought up to date (0 % done, 261 min left): until then only this node "
-         "has "
-         "everything.",
+         "The peer's disk is not in sync yet (0 % done, 261 min left): only this node has complete "
+         "data.",
          [](snapshot& now) {
              samples::set_connection(now, connection::sync_source);
              now.volumes[0].state.peer_disk = disk::inconsistent;
              now.volumes[0].progress = samples::sync_begun();
          });
-    says(urgency::soon,
-         "This copy is being brought up to date: until then only the peer has everything.",
+    says(urgency::soon, "This disk is not in sync yet: only the peer has complete data.",
          [](snapshot& now) {
              samples::set_connection(now, connection::wf_bitmap_t);
              now.volumes[0].state.disk = disk::outdated;
@@ -100,13 +93,11 @@ void a_resync_says_who_has_everything(void**) {
 void a_missing_disk_is_urgent(void**) {
     says(urgency::at_once,
          "Only the peer has the data: its disk is missing here. If the peer died now, the service "
-         "would "
-         "stop. Mend it, and drbdadm attach.",
+         "would stop. Repair the disk, and run drbdadm attach.",
          [](snapshot& now) { now.volumes[0].state.disk = disk::diskless; });
     says(urgency::at_once,
-         "No current data can be reached: the disk of volume 1 is missing here, and the peer has "
-         "none. "
-         "Mend it, and drbdadm attach.",
+         "No current data can be reached: the disk of volume 1 is missing here, and the peer is "
+         "not UpToDate. Repair the disk, and run drbdadm attach.",
          [](snapshot& now) {
              now.volumes.push_back(now.volumes[0]);
              now.volumes[1].volume = 1;
@@ -114,11 +105,11 @@ void a_missing_disk_is_urgent(void**) {
              now.volumes[1].state.peer_disk = disk::inconsistent;
          });
     says(urgency::at_once,
-         "Only this node has the data: the peer's disk is missing. Mend it there, and drbdadm "
-         "attach.",
+         "Only this node has the data: the peer's disk is missing. Repair it, and run drbdadm "
+         "attach on the peer.",
          [](snapshot& now) { now.volumes[0].state.peer_disk = disk::diskless; });
     // Without one by intention.
-    says(urgency::none, "Safe: both nodes have everything.", [](snapshot& now) {
+    says(urgency::none, "Safe: both nodes are UpToDate.", [](snapshot& now) {
         now.volumes[0].state.disk = disk::diskless;
         now.volumes[0].client = true;
     });
@@ -130,25 +121,22 @@ void whoever_waits_is_told_for_what(void**) {
         [](snapshot& now) { now.suspended_no_data = true; },
         [](snapshot& now) { now.suspended_fencing = true; },
     };
-    says(urgency::at_once,
-         "Reads and writes wait: somebody has suspended them. drbdadm resume-io lets them go on.",
+    says(urgency::at_once, "I/O is suspended by suspend-io. Run drbdadm resume-io to continue.",
          frozen[0]);
     says(urgency::at_once,
-         "Reads and writes wait, for no node with current data can be reached: attach the disk, or "
-         "connect "
-         "the peer.",
+         "I/O is suspended because no UpToDate disk is reachable: attach the disk, or connect the "
+         "peer.",
          frozen[1]);
     says(urgency::at_once,
          "Writes wait until the fence-peer handler has answered: the peer is lost.", frozen[2]);
     says(urgency::at_once,
-         "The peer's data is newer, and what is written here waits for ever: end what uses it, "
-         "drbdadm "
-         "secondary, and drbdadm connect.",
+         "The peer's data is newer, so I/O on this Primary stays suspended. Stop its users, then "
+         "run drbdadm secondary and drbdadm connect.",
          [](snapshot& now) {
              now.gave_up = "superseded";
              now.suspended_fencing = true;
          });
-    says(urgency::at_once, "It has no volume: drbdadm up.",
+    says(urgency::at_once, "The resource has no volume. Run drbdadm up.",
          [](snapshot& now) { now.volumes.clear(); });
 }
 

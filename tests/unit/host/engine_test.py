@@ -395,7 +395,7 @@ class Engines(unittest.TestCase):
         until(lambda: "the keeper has died" in self.log(), "the news in the log")
         said = self.setup("primary", "0", "--force", code=20)
         self.assertIn("The device can not be made: the keeper process is gone", said)
-        self.assertIn("hint: drbdadm down, then up", said)
+        self.assertIn("hint: run drbdadm down, then up", said)
         self.assertIn("Secondary/", self.setup("role", "0"))
         self.setup("down", "r0")
         until(lambda: not self.processes(), "the end of the engine")
@@ -412,7 +412,7 @@ class Engines(unittest.TestCase):
         self.engine_without_keeper = self.pid("r0")
         said = self.setup("secondary", "0", code=11)
         self.assertIn("in use: the keeper process is gone", said)
-        self.assertIn("secondary --force takes it", said)
+        self.assertIn("secondary --force revokes", said)
         self.setup("secondary", "0", "--force")
         self.setup("down", "r0")
 

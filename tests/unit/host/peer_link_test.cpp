@@ -380,7 +380,7 @@ void garbage_from_the_peers_address_is_refused_and_the_peer_still_connects(void*
     assert_true(a.said("does not speak DRBD's protocol"));
     const owned_fd silent = connect_from("127.0.0.2", on.here);
     on.wait([&] { return closed_by_peer(silent); });
-    assert_true(a.said("said nothing in time"));
+    assert_true(a.said("sent nothing in time"));
     node b(*on.loop, on.there, on.here);
     b.open();
     on.wait([&] { return a.end.up && b.end.up; });

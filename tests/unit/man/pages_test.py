@@ -247,7 +247,7 @@ def check_handlers(checks, pages, programs):
     defaults = 0
     for verb in programs.lockstep_commands():
         usage = re.sub(r"\s+", " ", said(programs.given.lockstep, verb, "--help")) if verb else ""
-        own = re.search(r"says nothing: ([^.]+)\.", usage)
+        own = re.search(r"sets another: ([^.]+)\.", usage)
         if own:
             defaults += 1
             if not re.search(rf" {verb} \[resource\] [^:]*Default: {own.group(1)}\.", text):

@@ -55,8 +55,8 @@ void two_copies_are_not_enough_without_the_votes(void**) {
     now.says("Not safe: if this node died now, no majority would be left. It needs a fencing "
              "device that works, or one more node that votes.");
     now.cluster.majority = false;
-    now.says("Not safe: without a majority nothing is promoted here. lockstep explain r0 says who "
-             "is missing.");
+    now.says("Not safe: without a majority nothing is promoted here. lockstep explain r0 lists the "
+             "missing nodes.");
 }
 
 void what_keeps_the_other_from_taking_over_is_named(void**) {
@@ -65,28 +65,30 @@ void what_keeps_the_other_from_taking_over_is_named(void**) {
     now.says("On hold: if this node died now, beta would have the data, and wait for lockstep "
              "release r0.");
     now.r0.replicas[1].able = false;
-    now.says("Not safe: if this node died now, beta would have the data, and not run it. Mend what "
-             "its line names, or end its standby: lockstep online.");
+    now.says(
+        "Not safe: if this node died now, beta would have the data, but could not run the "
+        "services. Correct the problem shown for that node, or end its standby: lockstep online.");
     now.r0.protects = false;
     now.says("Not safe: a failover could lose writes. That needs one Primary, protocol C and "
              "fencing resource-and-stonith in drbd.conf.");
     now.r0.replicas[1].current = false;
-    now.says("Not safe: if this node died now, no node that is here would have everything. See "
-             "drbdadm status r0.");
+    now.says("Not safe: if this node died now, no online node would have current data. See drbdadm "
+             "status r0.");
 }
 
 void a_primary_that_lacks_something_is_named(void**) {
     trio now;
     now.r0.replicas[0].current = false;
-    now.says("Not safe: if beta died now, no node that is here would have everything. See drbdadm "
+    now.says("Not safe: if beta died now, no online node would have current data. See drbdadm "
              "status r0.");
     now.r0.replicas[1].connected = false;
     now.says("Not safe: this node is Primary without current data. lockstep explain r0 says what "
              "to do.");
     now.r0.replicas[0].primary = false;
-    now.says("No node that is here serves it: lockstep explain r0 says why.");
+    now.says("No online node is Primary: lockstep explain r0 says why.");
     now.r0.recorded = false;
-    now.says("The daemons do not look after it until: lockstep create r0 --in-sync NODE.");
+    now.says("lockstepd does not manage this resource until you run: lockstep create r0 --in-sync "
+             "NODE.");
 }
 
 void a_broken_device_fences_nobody(void**) {

@@ -44,7 +44,7 @@ std::string between(const pair& two, const wire::protocol& rules = newest) {
 }
 
 const std::string way_out =
-    " Make them alike in the net sections, then on both nodes: drbdadm adjust.";
+    " Set the same values in both net sections, then on both nodes: drbdadm adjust.";
 
 void a_difference_is_told_with_both_values_and_the_way_out(void**) {
     const pair rows[] = {

@@ -66,7 +66,7 @@ void what_the_arbiter_waits_for_comes_first(void**) {
     }
     assert_int_equal(words.size(), 13);
     now.known.waits_for = reason::no_majority;
-    says(now.known, cause::no_majority, "daemons here: alpha, with 1 of 3 votes");
+    says(now.known, cause::no_majority, "daemons online: alpha, with 1 of 3 votes");
     now.known.waits_for = reason::other_primary;
     says(now.known, cause::other_primary, "record 4.2: primary beta, in sync alpha beta");
     now.known.waits_for = reason::fencing;
@@ -113,7 +113,7 @@ void then_where_it_was_placed(void**) {
     now.known.chosen = {std::nullopt, rule::unknown_yet};
     says(now.known, cause::unknown_yet, "record");
     now.known.chosen = {std::nullopt, rule::nobody};
-    says(now.known, cause::nobody_able, "beta: unit x: failed; beta: it is in sync, and not here");
+    says(now.known, cause::nobody_able, "beta: unit x: failed; beta: in sync, but offline");
     now.reports[alpha].running = true;
     now.record.in_sync = {beta};
     says(now.known, cause::nobody_able, "alpha: its data lacks acknowledged writes; beta:");
@@ -121,7 +121,7 @@ void then_where_it_was_placed(void**) {
     now.known.chosen = {beta, rule::stays};
     says(now.known, cause::elsewhere, "runs on beta");
     now.known.chosen = {beta, rule::failed};
-    says(now.known, cause::elsewhere, "can on beta");
+    says(now.known, cause::elsewhere, "can run on beta");
     now.known.chosen = {beta, rule::back};
     says(now.known, cause::elsewhere, "beta is preferred");
     now.known.chosen = {beta, rule::best};

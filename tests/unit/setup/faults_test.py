@@ -26,7 +26,7 @@ class Faults(EngineTest):
         self.assertEqual(host.state()[2], "UpToDate/DUnknown")
         self.assertEqual(client.write(0, b"x" * 4096), errno.EIO)
         self.simulated(host, "Data write")
-        until(lambda: "no other disk has data as new" in host.log(), "why the disk stays in use")
+        until(lambda: "holds the only current copy" in host.log(), "why the disk stays in use")
         self.assertEqual(host.state()[2], "UpToDate/DUnknown")
 
     def test_a_read_that_fails_is_an_error_for_the_client(self):
