@@ -138,8 +138,7 @@ void link_setup::attempt_failed(int error) {
     if (error != told_error_) {
         told_error_ = error;
         std::array<char, 160> text = {};
-        std::snprintf(text.data(), text.size(),
-                      "cannot connect to the peer yet: %s; trying on, and waiting for it",
+        std::snprintf(text.data(), text.size(), "cannot connect to the peer yet: %s; retrying",
                       std::strerror(error));
         world_.log(log_level::info, text.data());
     }

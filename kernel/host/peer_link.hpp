@@ -81,7 +81,9 @@ private:
     void set_timer(instant delay) override;
     std::uint64_t random_number() override;
     instant now() override { return loop_.now(); }
-    void log(replica::log_level level, std::string_view text) override { log_(level, text); }
+    void log(replica::log_level level, std::string_view text) override {
+        log_(level, (peer_ ? peer_->text() + ": " : "") + std::string(text));
+    }
     void established(socket_id data, socket_id meta, bool resolve_conflicts) override;
 
     void listen();

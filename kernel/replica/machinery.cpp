@@ -190,7 +190,7 @@ void machinery::log(log_level level, const volume& about, std::string_view text)
 
 void machinery::log(log_level level, const peer_volume& about, std::string_view text) const {
     mesh&& about.peer.node_ids
-        ? log(level, about.own, fmt::format("node {}: {}", about.peer.node_ids->peer, text))
+        ? log(level, about.own, fmt::format("{}: {}", about.peer.label(), text))
         : log(level, about.own, text);
 }
 

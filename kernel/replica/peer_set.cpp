@@ -50,7 +50,7 @@ std::optional<peer_id> resource::find_peer(std::uint32_t node_id) const {
     return found != nullptr && found->is_configured ? std::optional(found->id) : std::nullopt;
 }
 
-outcome resource::add_peer(std::uint32_t node_id) {
+outcome resource::add_peer(std::uint32_t node_id, std::string host_name) {
     machinery& all = *machinery_;
     LOCKSTEP_CHECK(all.node_id && node_id != all.node_id && node_id < wire::nodes_max);
     replica::peer* added = peer_with_id(all, node_id);
@@ -61,6 +61,7 @@ outcome resource::add_peer(std::uint32_t node_id) {
         added = &unused_peer(all);
     }
     added->node_ids = {*all.node_id, node_id};
+    added->host_name = std::move(host_name);
     added->is_configured = true;
     if (all.mesh) {
         mesh::look_again(all);

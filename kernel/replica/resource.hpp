@@ -66,7 +66,7 @@ public:
 
     // --- nodes with numbers. With a second peer, or a quorum, they are a mesh: mesh/mesh.hpp ---
     void set_node_id(std::uint32_t own);
-    outcome add_peer(std::uint32_t node_id);
+    outcome add_peer(std::uint32_t node_id, std::string host_name = {});
     std::optional<peer_id> find_peer(std::uint32_t node_id) const;
     // Of a node that is no peer any more: its bitmaps are free, and it has no vote.
     void forget_peer(std::uint32_t node_id, on_outcome done);

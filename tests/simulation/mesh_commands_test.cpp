@@ -310,7 +310,7 @@ void hosts_that_leave_at_once_are_not_missed(void**) {
 void the_log_tells_of_roles_lost_connections_and_who_gets_the_writes(void**) {
     mesh_story it;
     const auto lost = it.watch_log(0, "connection lost: PingAck");
-    const auto members = it.watch_log(0, "writes go to the nodes 0x3");
+    const auto members = it.watch_log(0, "this node, node 1 in sync; none resyncing");
     const auto retried = it.watch_log(0, "Unconnected -> WFConnection");
     const auto demoted = it.watch_log(0, "role( Primary -> Secondary )");
     it.cut_off(2, true);

@@ -501,8 +501,11 @@ void resource_target::commands::change_peers(const request& what, const on_reply
     case command::set_node_id:
         resource_.set_node_id(*what.node_id);
         return done(reply{});
-    case command::new_peer:
-        return done(to_reply(resource_.add_peer(*what.peer_node_id)));
+    case command::new_peer: {
+        const auto name = std::ranges::find(what.settings, "_name", &option_setting::name);
+        return done(to_reply(resource_.add_peer(*what.peer_node_id,
+                                                name != what.settings.end() ? name->value : "")));
+    }
     case command::del_peer:
         resource_.peer(peer_of(what)).remove();
         return done(reply{});

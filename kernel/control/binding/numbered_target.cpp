@@ -288,8 +288,9 @@ result<numbered_target::plan> numbered_target::new_peer(const request& what) {
     }
     numbered_peer peer;
     peer.node_id = *what.peer_node_id;
-    return net_options(what, peer).map([&peer](plan made) {
+    return net_options(what, peer).map([&](plan made) {
         made.steps.push_front(step(command::new_peer, peer.node_id));
+        made.steps.front().settings = what.settings;
         return made;
     });
 }

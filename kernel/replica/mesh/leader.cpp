@@ -317,6 +317,21 @@ void drop_member(volume& target, node_mask node) {
     }
 }
 
+void log_replica_set(const volume& target, const wire::roster& next) {
+    const auto names = [&target](node_mask nodes) {
+        std::string text = (nodes & own_bit(target)) != 0 ? "this node" : "";
+        for (const peer_volume* each : target.at) {
+            if ((nodes & bit_of(*each)) != 0) {
+                text += (text.empty() ? "" : ", ") + each->peer.label();
+            }
+        }
+        return text.empty() ? "none" : text;
+    };
+    target.owner->log(log_level::info, target,
+                      fmt::format("Replica set changed: {} in sync; {} resyncing",
+                                  names(next.in_step), names(next.recipients & ~next.in_step)));
+}
+
 void lead(volume& target) {
     machinery& all = *target.owner;
     office& ours = target.mesh.office;
@@ -326,9 +341,7 @@ void lead(volume& target) {
     const wire::roster next = next_roster(target);
     if (next != ours.roster) {
         if (next.recipients != ours.roster.recipients || next.in_step != ours.roster.in_step) {
-            all.log(log_level::info, target,
-                    fmt::format("writes go to the nodes {:#x}, of which {:#x} have all data",
-                                next.recipients, next.in_step));
+            log_replica_set(target, next);
         }
         ours.roster = next;
         ours.roster.id = random_id(all);

@@ -13,6 +13,7 @@
 namespace lockstep::replica::mesh {
 
 void lead(volume& target);
+void log_replica_set(const volume& target, const wire::roster& next);
 // It has missed a write, or may have.
 void drop_member(volume& target, node_mask node);
 // From what is known when all volumes have been looked at.

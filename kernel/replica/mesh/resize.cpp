@@ -172,8 +172,8 @@ private:
                 return std::nullopt;
             }
             if (!reply->has_succeeded) {
-                return interrupted(fmt::format("node {} was not ready for it, see its log",
-                                               each->peer.node_ids->peer));
+                return interrupted(
+                    fmt::format("{} was not ready for it, see its log", each->peer.label()));
             }
             room = std::min(room, reply->capacity_sectors);
         }

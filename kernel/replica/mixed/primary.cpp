@@ -159,9 +159,7 @@ void take_roster(volume& target, const wire::roster& next) {
     const node_mask lost = before.id == 0 && target.has_disk()
                                ? mesh::nodes_with_bitmaps(target) & ~next.in_step
                                : (before.recipients & ~next.recipients) | ours.dropped;
-    all.log(log_level::info, target,
-            fmt::format("writes go to the nodes {:#x}, of which {:#x} have all data",
-                        next.recipients, next.in_step));
+    mesh::log_replica_set(target, next);
     ours.dropped = 0;
     ours.service = mesh::service::waits;
     ours.asked_at = all.now();

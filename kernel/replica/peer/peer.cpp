@@ -33,9 +33,12 @@ void peer::disconnect_at_once(std::string_view reason, parting how) {
     all.mesh ? mesh::stand_alone(*this, reason, how) : all.states.disconnect_at_once(reason, how);
 }
 
+std::string peer::label() const {
+    return host_name.empty() ? fmt::format("node {}", node_ids->peer) : host_name;
+}
+
 void peer::log(log_level level, std::string_view text) const {
-    all.mesh ? all.log(level, fmt::format("node {}: {}", node_ids->peer, text))
-             : all.log(level, text);
+    all.mesh ? all.log(level, fmt::format("{}: {}", label(), text)) : all.log(level, text);
 }
 
 void peer_volume::clear_marks(std::uint64_t sector, std::uint64_t sectors) {

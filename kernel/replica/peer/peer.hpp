@@ -51,6 +51,7 @@ public:
     link_ports& sockets;
     options::net_options net;
     std::optional<pair_ids> node_ids;
+    std::string host_name;
     bool is_configured = false;           // with these ids; else it may still have a bitmap
     bool has_net = false;                 // from `connect` on, until it stands alone
     parting parted = parting::by_command; // the last time
@@ -93,6 +94,8 @@ public:
     // See state_changes, whose work this is in a pair.
     void drop_link(state::connection why, std::string_view reason);
     void disconnect_at_once(std::string_view reason, parting how = parting::refused);
+    // For messages of a mesh: the host name, or else the node ID.
+    std::string label() const;
     void log(log_level level, std::string_view text) const;
 
     // The volume as this peer has it.
