@@ -161,10 +161,26 @@ void node_daemon::cluster_committed() {
     defer([this] { look_at_waiting(); });
 }
 
+static std::string_view reason_for(arbiter::fence_answer answer) {
+    switch (answer) {
+    case arbiter::fence_answer::outdated:
+        return "the peer has outdated its disk";
+    case arbiter::fence_answer::unreachable:
+        return "the peer is unreachable, and the record excludes it";
+    case arbiter::fence_answer::self:
+        return "the record excludes this node";
+    case arbiter::fence_answer::fenced:
+        return "the peer was fenced";
+    case arbiter::fence_answer::void_now:
+        break;
+    }
+    return "the link is back, or this node cannot be Primary";
+}
+
 void node_daemon::answer(const std::string& resource, std::uint64_t request,
                          arbiter::fence_answer with) {
-    log_notice(
-        fmt::format("resource {}: fence-peer is answered by {}", resource, static_cast<int>(with)));
+    log_notice(fmt::format("resource {}: fence-peer returns {}: {}", resource,
+                           static_cast<int>(with), reason_for(with)));
     fencing_.erase(request);
     server_->reply(request, {static_cast<int>(with), {}});
 }

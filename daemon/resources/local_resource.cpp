@@ -32,30 +32,53 @@ constexpr instant taken_over_within = 10 * second;
 struct obedience {
     engines::command command;
     std::string_view words;
+    std::string_view reason;
 };
+
+const char* why_promoting(const placement::local_situation& now) {
+    if (now.asked_to_promote || now.chosen.because == placement::rule::moved) {
+        return "promoting this node at the administrator's request";
+    }
+    switch (now.chosen.because) {
+    case placement::rule::failed:
+        return "promoting this node, because the previous Primary cannot run the resource";
+    case placement::rule::back:
+        return "promoting this node, because it is preferred and eligible again";
+    case placement::rule::best:
+        return "promoting this node, because no online node is Primary and it is the best eligible "
+               "one";
+    default:
+        return "promoting this node, because the record names it as Primary";
+    }
+}
 
 obedience meaning_of(arbiter::engine_command what) {
     switch (what) {
     case arbiter::engine_command::drop_link:
-        return {engines::command::drop_link, "drop the link"};
+        return {engines::command::drop_link, "drop the link",
+                "the peer's place in the record is about to change"};
     case arbiter::engine_command::disconnect:
-        return {engines::command::disconnect, "leave its peer"};
+        return {engines::command::disconnect, "disconnect", "this node is leaving"};
     case arbiter::engine_command::connect:
-        return {engines::command::connect, "connect"};
+        return {engines::command::connect, "connect", "the record permits the connection again"};
     case arbiter::engine_command::check_peer:
-        return {engines::command::check_peer, "see whether its peer answers"};
+        return {engines::command::check_peer, "ping its peer", "the peer may have failed"};
     case arbiter::engine_command::outdate:
-        return {engines::command::outdate, "outdate the disk"};
+        return {engines::command::outdate, "outdate the disk",
+                "the peer continues without this disk"};
     case arbiter::engine_command::outdate_peer:
-        return {engines::command::outdate_peer, "note that its peer is out"};
+        return {engines::command::outdate_peer, "mark its peer as Outdated",
+                "the record no longer lists the peer as in sync"};
     case arbiter::engine_command::promote:
-        return {engines::command::promote, "promote"};
+        return {engines::command::promote, "promote", "this node was chosen as Primary"};
     case arbiter::engine_command::promote_alone:
-        return {engines::command::promote_alone, "promote"};
+        return {engines::command::promote_alone, "promote",
+                "this node was chosen as Primary, and the peer is excluded"};
     case arbiter::engine_command::demote_with_errors:
         break;
     }
-    return {engines::command::demote_with_errors, "demote, with errors for whoever waits"};
+    return {engines::command::demote_with_errors, "demote and fail pending I/O",
+            "this node may no longer be Primary"};
 }
 
 report::service_state told_state(chain_state is) {
@@ -261,7 +284,8 @@ void local_resource::run(engines::command what, engines::engine_commands::on_end
 
 void local_resource::obey(arbiter::engine_command what) {
     const obedience obeys = meaning_of(what);
-    node_.ports.note(fmt::format("resource {}: the engine is told to {}", name(), obeys.words));
+    node_.ports.note(fmt::format("resource {}: the engine is told to {}, because {}", name(),
+                                 obeys.words, obeys.reason));
     run(obeys.command, [this, what](const engines::command_end& how) { obeyed(what, how); });
 }
 
@@ -380,11 +404,10 @@ void local_resource::look() {
     const placement::local_situation now = situation();
     const placement::duty next = placement::duty_of(now);
     if (next.want_primary != duty_.want_primary) {
-        node_.ports.note(fmt::format("resource {}: this node is {}{}", name(),
-                                     next.want_primary ? "to be primary"
-                                     : is_primary()    ? "primary"
-                                                       : "not to be primary",
-                                     now.asked_to_promote ? ", as asked for" : ""));
+        node_.ports.note(fmt::format("resource {}: {}", name(),
+                                     next.want_primary ? why_promoting(now)
+                                     : is_primary()    ? "this node is primary"
+                                                    : "the promotion of this node is cancelled"));
         node_.arbiter.want_primary(name(), next.want_primary, now.asked_to_promote);
     }
     duty_ = next;

@@ -124,7 +124,7 @@ def the_replication_link_is_cut(it):
     primary = it.primary
     it.forbid(writes(it.secondary), "has an error")
     it.cut(REPLICATION, it.secondary)
-    it.expect(record(primary, primary), "fence-peer is answered by 4")
+    it.expect(record(primary, primary), "fence-peer returns 4: the peer has outdated its disk")
     it.goes_on()
 
 
