@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <cstdio>
 #include <filesystem>
 #include <iterator>
 #include <string>
@@ -93,7 +94,7 @@ int run_setup(const CLI::App& command) {
     return complain(fail_errno(errno, "can't be run", program).value().text());
 }
 
-int main(int argc, char** argv) {
+int main(int argc, char** argv) try {
     request what;
     options how;
     CLI::App program("lockstep: the cluster's view of its replicated resources");
@@ -167,4 +168,7 @@ int main(int argc, char** argv) {
         return run_setup(*setup);
     }
     return handlers.is_given() ? handlers.run() : run(what, how);
+} catch (const std::exception& problem) {
+    std::fprintf(stderr, "lockstep: %s\n", problem.what());
+    return 1;
 }
