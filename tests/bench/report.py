@@ -1,6 +1,5 @@
 """The rows of a run: shown as they come, and written as JSON or into a page."""
 
-import datetime
 import json
 import os
 import re
@@ -9,7 +8,7 @@ import sys
 
 BEGIN = "<!-- results of tests/bench/run -->"
 END = "<!-- end of results -->"
-RULE = "|---|---:|---:|---|---|---|"
+HEAD = "| what | value | ratio | of | goal | | setup |\n|---|---:|---:|---|---|---|---:|"
 
 
 def first_line(*command):
@@ -56,35 +55,29 @@ class Report:
             json.dump(self.rows, file, indent=1)
             file.write("\n")
 
-    def markdown(self):
-        today = datetime.date.today().isoformat()
-        lines = [f"Measured on {today}: {machine()}, load {self.load:.1f} at the "
-                 f"beginning; {self.how}. Each row compares medians of one "
-                 "run, in which the compared commands took turns.", "",
-                 "| what | value | ratio | of | goal | |",
-                 RULE]
+    def write_page(self, path):
+        """Replaces the rows that this run has measured, and keeps the others with their setups."""
+        before, earlier, after = parts_of(path)
+        fresh = tuple(f"| {each['name']} | " for each in self.rows)
+        rows = [(row, setup) for row, setup in rows_of(earlier) if not row.startswith(fresh)]
+        setup = f"{machine()}, load {self.load:.1f}; {self.how}"
         for each in self.rows:
             word = {None: "", True: "holds", False: "**missed**"}[each["holds"]]
-            lines.append(f"| {each['name']} | {number(each['value'])} {each['unit']} "
-                         f"| {each['ratio']:.2f} | {each['against']} | {each['goal'] or ''} "
-                         f"| {word} |")
-        return "\n".join(lines)
-
-    def write_page(self, path):
-        """What this run has not measured stays, in a table of its own day."""
-        before, earlier, after = parts_of(path)
-        tables = [*self.others(earlier), self.markdown()]
+            rows.append((f"| {each['name']} | {number(each['value'])} {each['unit']} | {each['ratio']:.2f} "
+                         f"| {each['against']} | {each['goal'] or ''} | {word} |", setup))
         with open(path, "w", encoding="utf-8") as file:
-            file.write(f"{before}{BEGIN}\n" + "\n\n".join(tables) + f"\n{END}{after}")
+            file.write(f"{before}{BEGIN}\n{table_of(rows)}\n{END}{after}")
 
-    def others(self, earlier):
-        """The earlier tables without the rows that this run has as well."""
-        fresh = tuple(f"| {each['name']} | " for each in self.rows)
-        for table in re.findall(r"Measured on .*?(?=\n\nMeasured on |\Z)", earlier.strip(), re.S):
-            head, rule, rows = table.partition(RULE)
-            left = [row for row in rows.splitlines() if row and not row.startswith(fresh)]
-            if left:
-                yield "\n".join([head + rule, *left])
+
+def rows_of(table):
+    setups = dict(re.findall(r"^(\d+)\. (.*)$", table, re.M))
+    return [(row, setups[index]) for row, index in re.findall(r"^(\|.*\|) (\d+) \|$", table, re.M)]
+
+
+def table_of(rows):
+    setups = list(dict.fromkeys(setup for _, setup in rows))
+    return "\n".join([HEAD, *(f"{row} {setups.index(setup) + 1} |" for row, setup in rows), "",
+                      *(f"{index}. {setup}" for index, setup in enumerate(setups, 1))])
 
 
 def parts_of(path):

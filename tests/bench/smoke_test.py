@@ -67,7 +67,7 @@ def page_has_the_table(page):
     table, after = rest.split(report.END)
     if (before, after) != ("# before\n\n", "\n\nbehind\n"):
         return f"what is around the table has changed:\n{text}"
-    wanted = ("Measured on 20", "| what | value | ratio | of | goal | |",
+    wanted = (" processors (", "| what | value | ratio | of | goal | |",
               "| StandAlone, randwrite 4k depth 32 |", "| <= 1.5 |")
     missing = [each for each in wanted if each not in table]
     return f"not in the table: {missing}\n{text}" if missing or "last year" in table else ""
