@@ -25,7 +25,7 @@ echo 0 >"$own/cgroup.procs"
 """ + DEVICES + r"""
 mkdir -p "$state/root"
 cd "$state/root"
-mount -t overlay overlay -o "lowerdir=$layers,upperdir=$state/up,workdir=$state/work" "$state/root"
+mount -t overlay overlay -o "redirect_dir=on,lowerdir=$layers,upperdir=$state/up,workdir=$state/work" "$state/root"
 cd "$state/root"
 mount -t proc proc proc
 mount --bind -o ro proc/sys proc/sys # the whole machine's

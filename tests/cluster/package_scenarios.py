@@ -19,6 +19,7 @@ import tempfile
 from pathlib import Path
 
 import boot_scenarios
+import postgresql_scenarios
 import shutdown_scenarios
 from kept import kept
 from nodes import SLOWNESS, TREE, after, main, run, run_scenarios
@@ -155,7 +156,7 @@ def needs_of(package):
 def make_root(root, package):
     """A minimal Debian with what the package says it needs, mkfs, and what nodes run beside it. Made
     again if that changes."""
-    names = sorted({"e2fsprogs", "mount", "systemd", "corosync", "postgresql"} | needs_of(package))
+    names = sorted({"e2fsprogs", "mount", "systemd", "corosync", "postgresql", "resource-agents", "iproute2"} | needs_of(package))
     mark = hashlib.sha256(" ".join([debian(), *names]).encode()).hexdigest()[:12]
     source = [each for each in SOURCES if os.path.exists(each)][:1]
     return str(kept(Path(f"{root}-{mark}").absolute(),
@@ -263,6 +264,8 @@ def package():
         booted = [on(nodes, each) for each in boot_scenarios.SCENARIOS]
         node = stack.enter_context(shutdown_scenarios.booted(f"{files}:{machine.root}"))
         booted += [on(node, each) for each in shutdown_scenarios.SCENARIOS]
+        database = stack.enter_context(postgresql_scenarios.booted(f"{files}:{machine.root}"))
+        booted += [on(database, each) for each in postgresql_scenarios.SCENARIOS]
         return 1 if run_scenarios(SCENARIOS + booted, machine) else 0
 
 

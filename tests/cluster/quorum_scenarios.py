@@ -5,6 +5,7 @@
 
 import sys
 
+from manual_scenarios import blocks
 from mesh import NAMES, Mesh
 from nodes import Cluster, main, run_scenarios
 from pair import Pair, ended, same
@@ -55,6 +56,17 @@ def a_dead_host_is_replaced_under_a_writer(mesh):
     writes_throughout(mesh, mesh.alpha, *adjusts(*mesh.hosts), mesh.in_sync)
 
 
+def a_replica_is_added_as_the_manual_says(mesh):
+    delta = mesh.nodes[3]
+    mesh.fresh()
+    mesh.hosts = mesh.nodes
+    mesh.configure()
+    delta.run("blkdiscard", "--force", "--zeroout", "/dev/sdb1")
+    create, adjust = blocks("doc/replicas.md", "Change the hosts", "sh")[0].splitlines()
+    writes_throughout(mesh, mesh.alpha, lambda: delta.shell(create), lambda: mesh.each("sh", "-c", adjust), mesh.in_sync)
+    mesh.all_equal()
+
+
 def a_diskless_primary_is_adjusted_first_to_get_a_disk(mesh):
     mesh.fresh(clients=[mesh.gamma])
     mesh.alpha.run("drbdadm", "secondary", "r0")
@@ -102,6 +114,7 @@ def run_all():
             the_last_disk_survives_restarts_of_the_tie_breaker_and_of_itself,
             a_new_client_takes_over_from_a_dead_primary,
             a_dead_host_is_replaced_under_a_writer,
+            a_replica_is_added_as_the_manual_says,
             a_diskless_primary_is_adjusted_first_to_get_a_disk,
             a_client_with_tiebreaker_no_is_not_missed,
             a_replaced_primary_returns_no_old_data,
