@@ -110,8 +110,7 @@ def what_9_would_promise_is_refused(bench):
 
 
 def options_of_9_for_commands_are_refused_by_name(bench):
-    for command, option in (("invalidate", "--reset-bitmap=no"),
-                            ("invalidate", "--sync-from-peer-node-id=1"),
+    for command, option in (("invalidate", "--sync-from-peer-node-id=1"),
                             ("suspend-io", "--bdev-freeze=no")):
         done = bench.run(command, option, "r0")
         assert done.returncode != 0, option

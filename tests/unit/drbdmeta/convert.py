@@ -68,7 +68,7 @@ def convert_used_disks(tap, disk, images):
     disk.unpack(name)
     refused = disk.run("apply-al")
     tap.check("apply-al for v08 names what it found, and the way on", refused.returncode == 1 and
-              "are of DRBD 9 (v09): create-md converts them" in refused.stderr, refused)
+              "have format DRBD 9 (v09): create-md converts them" in refused.stderr, refused)
     done = disk.run("create-md")
     tap.check("create-md converts", done.returncode == 0 and "convert to v08?" in done.stderr, done)
     tap.check("it is said that two peers become one", "2 peers have had a disk" in done.stderr, done)
