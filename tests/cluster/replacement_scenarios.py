@@ -15,6 +15,7 @@ from pair import Pair, ended, expect, same
 
 ORIGINAL_DRBDMETA = shutil.which("drbdmeta", path="/sbin:/usr/sbin")
 VERIFY = "verify-alg crc32c;"
+BOOKMARK = "/var/lib/drbd/scrub-r0"
 
 
 def configure_pair(mesh, net=""):
@@ -214,6 +215,14 @@ def a_scrub_repairs_the_primary_and_a_secondary_under_a_writer(mesh):
     ended(mesh.alpha.try_run("lockstep", "scrub", "r0"), 1, "not all disks")
 
 
+def interrupt_scrub(node, has_progressed):
+    pid = node.shell("lockstep scrub --rate 2M r0 >/dev/null 2>&1 & echo $!").strip()
+    try:
+        until(has_progressed, "progress of the scrub")
+    finally:
+        node.shell(f"kill {pid}")
+
+
 def an_interrupted_scrub_under_a_diskless_primary_continues_and_reports(mesh):
     fresh_mesh(mesh, clients=[mesh.gamma], net=VERIFY)
     mesh.alpha.run("drbdadm", "verify", "r0")
@@ -221,7 +230,7 @@ def an_interrupted_scrub_under_a_diskless_primary_continues_and_reports(mesh):
     mesh.alpha.run("drbdadm", "secondary", "r0")
     mesh.gamma.run("drbdadm", "primary", "r0")
     corrupt(mesh.beta, 7)
-    mesh.gamma.shell("lockstep scrub --rate 2M r0 & until [ -s /var/lib/drbd/scrub-r0 ]; do sleep 0.05; done; kill $!")
+    interrupt_scrub(mesh.gamma, lambda: mesh.gamma.try_run("test", "-s", BOOKMARK).returncode == 0)
     ended(mesh.gamma.try_run("lockstep", "scrub", "r0"), 2, "continuing at", "12 KiB differ")
     monitor_says(mesh.alpha, 1, "between this node and beta")
     mesh.beta.run("drbdadm", "invalidate", "--reset-bitmap=no", "r0")
