@@ -43,6 +43,9 @@ public:
           place_(how.from_start ? bookmark{} : read_bookmark(file_)) {}
 
     int run() {
+        if (std::ranges::count(state_.volumes, place_.volume, &volume_snapshot::volume) == 0) {
+            place_ = {};
+        }
         for (const volume_snapshot& each : state_.volumes) {
             if (const auto done = each.volume >= place_.volume ? scrub_volume(each) : result<>{};
                 !done) {
@@ -133,7 +136,8 @@ private:
                 began +
                 std::chrono::microseconds((mib << 20U) * 1'000'000 / how_.bytes_per_second));
         }
-        return write_bookmark(file_, place_);
+        // The next run must repeat what this one has compared without one of the disks.
+        return lacks_disk_ ? result<>{} : write_bookmark(file_, place_);
     }
 
     drbdsetup::engine_client& engine_;

@@ -238,6 +238,23 @@ def an_interrupted_scrub_under_a_diskless_primary_continues_and_reports(mesh):
     mesh.all_equal()
 
 
+def a_resumed_scrub_skips_no_uncompared_block(mesh):
+    fresh_mesh(mesh)
+    mesh.gamma.run("drbdadm", "down", "r0")
+    corrupt(mesh.gamma, 7)
+
+    def bytes_read():
+        return int(mesh.alpha.shell("awk '{print $3}' /sys/dev/block/$(stat -Lc %Hr:%Lr /dev/sdb1)/stat")) * 512
+    before = bytes_read()
+    interrupt_scrub(mesh.alpha, lambda: bytes_read() > before + (2 << 20))
+    mesh.gamma.run("drbdadm", "up", "r0")
+    mesh.in_sync()
+    ended(mesh.alpha.try_run("lockstep", "scrub", "r0"), 0, "12 KiB on gamma")
+    corrupt(mesh.gamma, 7)
+    mesh.alpha.write(BOOKMARK, "1 2048 0\n")  # in a volume that has been removed since
+    ended(mesh.alpha.try_run("lockstep", "scrub", "r0"), 0, "12 KiB on gamma")
+
+
 def a_bind_mount_of_a_demoted_device_shows_no_other_resource(mesh):
     alpha, _ = fresh_pair(mesh)
     alpha.shell("touch /tmp/bound; mount --bind /dev/drbd0 /tmp/bound")
@@ -319,6 +336,7 @@ def run_all():
             a_restored_snapshot_gets_a_full_resync,
             a_scrub_repairs_the_primary_and_a_secondary_under_a_writer,
             an_interrupted_scrub_under_a_diskless_primary_continues_and_reports,
+            a_resumed_scrub_skips_no_uncompared_block,
             a_bind_mount_of_a_demoted_device_shows_no_other_resource,
             both_nodes_of_a_pair_notice_a_split_brain,
             the_disk_procedures_of_the_manual_work_on_a_pair,
