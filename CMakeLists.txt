@@ -50,6 +50,7 @@ set(LOCKSTEP_ROOMS
     kernel
     agent/config agent/health agent/drbdmeta agent/drbdsetup agent/drbdadm agent/drbdlinks agent/drbdmon
     agent/scrub
+    agent/divergence
     daemon/settings daemon/xml
     daemon/arbiter daemon/placement
     daemon/loop daemon/process
@@ -60,7 +61,7 @@ set(LOCKSTEP_ROOMS
     daemon
     ocf conf doc/man)
 if(LOCKSTEP_CORE)
-  list(REMOVE_ITEM LOCKSTEP_ROOMS agent/drbdmon agent/monitoring agent/scrub daemon/cib daemon/scores
+  list(REMOVE_ITEM LOCKSTEP_ROOMS agent/drbdmon agent/monitoring agent/scrub agent/divergence daemon/cib daemon/scores
        daemon/fence_handlers daemon/cman daemon/doctor daemon/setup ocf doc/man)
 endif()
 foreach(room IN LISTS LOCKSTEP_ROOMS)

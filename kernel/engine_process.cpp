@@ -254,6 +254,8 @@ result<> process::start_rooms() {
 
     host::volume_disks::settings disks;
     disks.files_allowed = settings_.files_as_disks;
+    disks.undo_prefix = settings_.undo_directory + "/undo-" + settings_.resource + "-";
+    disks.undo_mib = settings_.undo_mib;
     host::helper_settings helpers;
     helpers.program = settings_.helper;
     helpers.resource = settings_.resource;

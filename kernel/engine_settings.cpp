@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "kernel/control/binding/option_changes.hpp"
+#include "kernel/format/undo_file.hpp"
 #include "kernel/replica/resource.hpp"
 
 namespace lockstep::engine {
@@ -134,6 +135,14 @@ const std::vector<option>& table() {
          [](settings& to, const std::string& text) {
              return set_number(to.read_lease_ms, text, 0, replica::read_lease_ms_max) &&
                     (to.read_lease_ms == 0 || to.read_lease_ms >= read_lease_ms_min);
+         }},
+        {"undo-directory", "PATH",
+         "where a split-brain repair saves what it overwrites (/var/lib/drbd)",
+         [](settings& to, const std::string& text) { return set_path(to.undo_directory, text); }},
+        {"undo-size", "MIB",
+         "the most that it saves for each volume, up to 16384; 0: nothing (1024)",
+         [](settings& to, const std::string& text) {
+             return set_number(to.undo_mib, text, 0, format::undo_mib_max);
          }},
         {"busy-wait", "MICROSECONDS", "busy-poll for this long before sleeping (0)",
          [](settings& to, const std::string& text) {

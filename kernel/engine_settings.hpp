@@ -36,6 +36,8 @@ struct settings {
     std::uint32_t client_buffers_mib = 6;
     std::uint32_t read_lease_ms = 500; // 0: none
     std::uint32_t busy_wait_us = 0;
+    std::string undo_directory = "/var/lib/drbd";
+    std::uint32_t undo_mib = 1024; // 0: no undo file
     host::cpu_latency_choice cpu_latency;
 };
 

@@ -94,9 +94,8 @@ health without_disk(const snapshot& of) {
 
 health apart(const snapshot& of) {
     if (of.gave_up == "split-brain") {
-        return {urgency::at_once,
-                "Split brain: both nodes wrote while disconnected. Run drbdadm connect "
-                "--discard-my-data on the node whose changes you discard."};
+        return {urgency::at_once, "Split brain: both nodes wrote while disconnected. Run lockstep "
+                                  "divergence to compare the sides and see the repair."};
     }
     if (any_volume(of, is_behind)) {
         return {urgency::at_once, "The local disk is not UpToDate, and the peer can't be reached. "
@@ -185,11 +184,10 @@ std::optional<health> stopped_mesh(const snapshot& of) {
                       "then run drbdadm secondary --force and drbdadm connect."};
     }
     if (const std::string who = given_up("split-brain"); !who.empty()) {
-        return health{
-            urgency::at_once,
-            fmt::format("Split brain: this node and {} wrote while disconnected. Run drbdadm "
-                        "connect --discard-my-data on the nodes whose changes you discard.",
-                        who)};
+        return health{urgency::at_once,
+                      fmt::format("Split brain: this node and {} wrote while disconnected. Run "
+                                  "lockstep divergence to compare the sides and see the repair.",
+                                  who)};
     }
     if (any_volume(of, [](const volume_snapshot& each) { return !each.has_quorum; })) {
         return health{urgency::at_once, "No quorum: this node serves no I/O until more nodes with "

@@ -81,9 +81,10 @@ int run(const request& what, const options& how) {
 int run_setup(const CLI::App& command) {
     std::error_code code;
     const auto here = std::filesystem::read_symlink("/proc/self/exe", code);
+    const std::string& name = command.get_name();
     const std::string program =
         here.parent_path().parent_path() / "lib/lockstep" /
-        (command.get_name() == "scrub" ? "lockstep-scrub" : "lockstep-setup");
+        (name == "scrub" || name == "divergence" ? "lockstep-" + name : "lockstep-setup");
     std::vector<std::string> words = command.remaining();
     words.insert(words.begin(), {program, command.get_name()});
     std::vector<char*> given;
@@ -156,6 +157,8 @@ int main(int argc, char** argv) try {
          {std::pair("setup", "sets up a pair, with or without a voter, interactively"),
           std::pair("doctor", "checks the configuration"),
           std::pair("scrub", "compares all replicas, and repairs by majority"),
+          std::pair("divergence",
+                    "describes a split brain, and shows the data that its repair discarded"),
           std::pair("from-cman", "converts a cluster.conf")}) {
         CLI::App* const made = program.add_subcommand(name, about);
         made->set_help_flag();

@@ -60,7 +60,8 @@ constexpr std::array<line, causes> lines = {{
      "there"},
     {"no-replica", "this node has no replica of it", "lockstep explain on a node that has one"},
     {"split-brain", "split brain: both nodes wrote while disconnected",
-     "on the node whose changes you discard: drbdadm secondary, and drbdadm connect "
+     "lockstep divergence compares the sides; on the node whose changes you discard: drbdadm "
+     "secondary, and drbdadm connect "
      "--discard-my-data; on the other: drbdadm connect"},
     {"no-record", "no record says whose data is current", "lockstep create, once, on one node"},
     {"nobody-in-sync", "no disk has been declared UpToDate yet",

@@ -160,6 +160,7 @@ result<pair_superblock> pair_superblock::decode(const_byte_span block, node_ids 
     pair_superblock made;
     made.found_ = decode_superblock(block);
     if (made.found_.magic != magic_v09) {
+        made.timed_bitmaps_ = made.bitmaps_with_uuid(made.found_);
         return made;
     }
     superblock_v09& value = made.v09_.emplace(decode_superblock_v09(block));
@@ -167,6 +168,7 @@ result<pair_superblock> pair_superblock::decode(const_byte_span block, node_ids 
         take_ids(value, configured);
         made.found_ = as_v08(value);
         made.has_several_ = configured.has_several;
+        made.timed_bitmaps_ = made.bitmaps_with_uuid(made.found_);
         for (const peer_record& each : value.peers) {
             const bool lacks_all =
                 each.bitmap_index >= 0 && (each.flags & peer_flag::full_sync) != 0;
@@ -204,6 +206,30 @@ void pair_superblock::remember_peer(const superblock& value) {
 
 std::span<const std::uint64_t> pair_superblock::past() const {
     return v09_ ? v09_->past : std::span<const std::uint64_t>{};
+}
+
+std::uint32_t pair_superblock::bitmaps_with_uuid(const superblock& value) const {
+    if (!has_several_) {
+        return value.uuids.bitmap != 0 ? 1U << bitmap_index() : 0;
+    }
+    std::uint32_t mask = 0;
+    for (const peer_record& each : v09_->peers) {
+        if (each.bitmap_index >= 0 && each.bitmap_uuid != 0) {
+            mask |= 1U << static_cast<unsigned>(each.bitmap_index);
+        }
+    }
+    return mask;
+}
+
+void pair_superblock::update_bitmap_times(superblock& value, std::uint64_t unix_time) {
+    const std::uint32_t before = std::exchange(timed_bitmaps_, bitmaps_with_uuid(value));
+    for (std::uint32_t index = 0; index < value.bitmap_times.size(); ++index) {
+        if ((timed_bitmaps_ >> index & 1U) == 0) {
+            value.bitmap_times.at(index) = 0;
+        } else if ((before >> index & 1U) == 0) {
+            value.bitmap_times.at(index) = unix_time;
+        }
+    }
 }
 
 void pair_superblock::encode(const superblock& value, bool with_fencing, byte_span block) const {

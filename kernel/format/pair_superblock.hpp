@@ -60,6 +60,10 @@ public:
     // The youngest first; nothing of v08.
     std::span<const std::uint64_t> past() const;
 
+    // Sets the times of the bitmaps that have got a UUID since the last call, and clears those of
+    // the bitmaps that have none.
+    void update_bitmap_times(superblock& value, std::uint64_t unix_time);
+
     // Fills a block of 4096 bytes with what was found, changed to `value`; no allocation.
     void encode(const superblock& value, bool with_fencing, byte_span block) const;
     // A disk writes no more than a logical block whole, so v09 is stored in parts, from its end.
@@ -69,6 +73,9 @@ public:
     std::uint32_t part_before(std::uint32_t end, std::uint32_t logical_block_bytes) const;
 
 private:
+    std::uint32_t bitmaps_with_uuid(const superblock& value) const;
+
+    std::uint32_t timed_bitmaps_ = 0; // a mask of indices
     superblock found_;
     std::optional<superblock_v09> v09_;
     bool remembers_fencing_ = false;

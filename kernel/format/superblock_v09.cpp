@@ -4,6 +4,8 @@
 
 namespace lockstep::format {
 
+constexpr std::size_t bitmap_times_at = 2560;
+
 constexpr std::size_t device_block_at = block_bytes - sizeof(superblock::device_block);
 constexpr std::size_t unbroken_sync_at = device_block_at - sizeof(superblock::unbroken_sync);
 
@@ -45,6 +47,10 @@ void encode(const superblock_v09& value, byte_span block) {
     out.put(value.unbroken_sync);
     out.put(value.device_block);
     encode_checkpoints(value.checkpoints, true, block);
+    byte_writer times(block.subspan(bitmap_times_at));
+    for (const std::uint64_t each : value.bitmap_times) {
+        times.put(each);
+    }
     LOCKSTEP_CHECK(decode_superblock_v09(block) == value);
 }
 
@@ -86,6 +92,10 @@ superblock_v09 decode_superblock_v09(const_byte_span block) {
     if (block.size() >= block_bytes) {
         value.unbroken_sync = load_big<std::uint64_t>(block.data() + unbroken_sync_at);
         value.device_block = load_big<std::uint64_t>(block.data() + device_block_at);
+        byte_reader times(block.subspan(bitmap_times_at));
+        for (std::uint64_t& each : value.bitmap_times) {
+            each = times.take<std::uint64_t>();
+        }
         byte_reader table(block.subspan(v09_checkpoints_at));
         for (checkpoint& each : value.checkpoints) {
             each = {table.take<std::uint64_t>(), table.take<std::uint64_t>()};

@@ -10,14 +10,15 @@
 //   48  device_uuid     u64    76  bm_offset        s32    112  32 records of 32 bytes
 //   56  flags           u32    80  bytes_per_bit    u32   1136  history        32 x u64
 //                              84  peer_max_bio     u32   2048  checkpoints  31 x 2 u64
-//                              88  bitmaps          u32   4080  unbroken_sync       u64
+//                              88  bitmaps          u32   2560  bitmap_times   31 x u64
+//                                                        4080  unbroken_sync       u64
 //                                                        4088  device_block        u64
 //
 //   record:  0 bitmap_uuid u64 | 8 dagtag u64 | 16 flags u32 | 20 bitmap_index s32 | 24 zero
 //
 // All this is more than one sector of 512 bytes: a write that tears is noticed by nobody.
 // Source: drbd 9.3.3 (struct meta_data_on_disk_9), drbd-utils 9.22 drbdmeta. There
-// voters, position and the last three fields are padding: written as zero, and never read.
+// voters, position and the last four fields are padding: written as zero, and never read.
 #pragma once
 
 #include "kernel/format/superblock.hpp"

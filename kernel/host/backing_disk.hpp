@@ -124,6 +124,7 @@ public:
     backing_disk(owned_fd fd, disk_facts facts, owned_fd discards = {});
 
     const disk_facts& facts() const { return facts_; }
+    int descriptor() const { return fd_.get(); }
     // The size of the device as it is now.
     std::uint64_t measure_bytes();
     // How long nothing has come back of what is under way; 0 if nothing is.

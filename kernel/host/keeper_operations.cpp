@@ -21,6 +21,7 @@ constexpr keeper_operation operations[] = {
     {"nothing", nothing},
     {"close-disk", close_disk_operation},
     {"discard-server", discard_server_operation},
+    {"undo-server", undo_server_operation},
     {"run-helper", run_helper_operation, true},
     {"outlive-shutdown", outlive_shutdown_operation, false, true},
 };

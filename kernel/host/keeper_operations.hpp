@@ -4,6 +4,9 @@
 //       -> descriptor; values: size in bytes, logical block in bytes, "discard" or "", device
 //       number, disk_facts's discard_unit and discard_offset
 //   discard-server PATH, with the disk's descriptor and a socket: until the engine's end is closed
+//   undo-server PATH ID DEVICE-BYTES BLOCKS-MAX CHANGED-BLOCKS, with the disk's descriptor, a
+//   socket
+//       (undo_protocol.hpp) and a file of the changed block_ranges
 //   close-disk, with its descriptor and the engine's end of such a socket, if there is one: the
 //       job's are the last ones
 //   nothing -> values "0", ""
@@ -29,6 +32,7 @@ void outlive_shutdown();
 void open_disk_operation(keeper_job& job);
 void close_disk_operation(keeper_job& job);
 void discard_server_operation(keeper_job& job);
+void undo_server_operation(keeper_job& job);
 void run_helper_operation(keeper_job& job);
 
 } // namespace lockstep::host

@@ -3,6 +3,7 @@
 #include <sys/random.h>
 
 #include <cerrno>
+#include <ctime>
 #include <utility>
 
 #include "kernel/base/check.hpp"
@@ -114,6 +115,16 @@ std::uint64_t replica_ports::random_number() {
     }
     // Each number is used once and not kept: some become keys of an authentication.
     return std::exchange(random_[--random_left_], 0);
+}
+
+std::uint64_t replica_ports::unix_time() const {
+    return static_cast<std::uint64_t>(std::time(nullptr));
+}
+
+void replica_ports::save_before_overwriting(replica::volume_number volume, std::uint64_t sectors,
+                                            const replica::bitmap& changed) {
+    disks_.start_undo(volume, random_number(), sectors, changed,
+                      [this](const std::string& text) { log(replica::log_level::warning, text); });
 }
 
 void replica_ports::release_disk(replica::volume_number volume) {

@@ -67,6 +67,9 @@ public:
 
     instant now() const override { return loop_.now(); }
     instant lease_time() const override { return event_loop::clock_with_suspend(); }
+    std::uint64_t unix_time() const override;
+    void save_before_overwriting(replica::volume_number volume, std::uint64_t sectors,
+                                 const replica::bitmap& changed) override;
     std::uint64_t random_number() override;
     void submit(replica::disk_request& request) override;
     void release_disk(replica::volume_number volume) override;

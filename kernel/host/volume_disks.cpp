@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "kernel/base/check.hpp"
+#include "kernel/format/undo_file.hpp"
 
 namespace lockstep::host {
 
@@ -81,6 +82,10 @@ void volume_disks::submit(replica::disk_request& request) {
         return;
     }
     const volume_disk& disk = found->second;
+    if (disk.undo != nullptr && request.device == replica::backing::data) {
+        disk.undo->submit(request);
+        return;
+    }
     const bool metadata = request.device == replica::backing::metadata && disk.metadata != nullptr;
     queue_.submit(request, metadata ? *disk.metadata : *disk.data);
 }
@@ -93,6 +98,39 @@ instant volume_disks::silent_for(replica::volume_number volume) const {
     const instant data = found->second.data->silent_for(loop_.now());
     const bool apart = found->second.metadata != nullptr;
     return std::max(data, apart ? found->second.metadata->silent_for(loop_.now()) : 0);
+}
+
+void volume_disks::start_undo(replica::volume_number volume, std::uint64_t id,
+                              std::uint64_t sectors, const replica::bitmap& changed,
+                              std::function<void(const std::string&)> warn) {
+    const auto found = disks_.find(volume);
+    if (found == disks_.end() || settings_.undo_mib == 0) {
+        return;
+    }
+    volume_disk& disk = found->second;
+    stop_undo(disk);
+    const auto pass = [this, &data = *disk.data](replica::disk_request& request) {
+        queue_.submit(request, data);
+    };
+    disk.undo = std::make_unique<undo_gate>(
+        undo_gate::parts{loop_, keeper_, claims_, pass, std::move(warn)},
+        undo_gate::plan{undo_file(volume), id, sectors * 512,
+                        std::uint64_t{settings_.undo_mib} * format::undo_blocks_per_mib,
+                        disk.data->descriptor()},
+        changed);
+}
+
+void volume_disks::stop_undo(volume_disk& disk) {
+    if (disk.undo != nullptr) {
+        disk.undo->stop();
+        stopped_gates_.push_back(std::move(disk.undo));
+    }
+    std::erase_if(stopped_gates_, [](const auto& each) { return each->is_idle(); });
+}
+
+std::size_t volume_disks::closing() const {
+    return closing_.size() + closes_pending_ +
+           (std::ranges::all_of(stopped_gates_, &undo_gate::is_idle) ? 0 : 1);
 }
 
 // --- opening ---
@@ -257,6 +295,7 @@ void volume_disks::close(replica::volume_number volume) {
     }
     volume_disk disk = std::move(found->second);
     disks_.erase(found);
+    stop_undo(disk);
     if (disk.metadata != nullptr) {
         release(std::move(disk.metadata), {});
     }

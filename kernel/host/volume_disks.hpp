@@ -13,6 +13,7 @@
 #include "kernel/host/backing_disk.hpp"
 #include "kernel/host/claims.hpp"
 #include "kernel/host/keeper.hpp"
+#include "kernel/host/undo_gate.hpp"
 #include "kernel/replica/resource.hpp"
 
 namespace lockstep::host {
@@ -31,6 +32,8 @@ public:
         bool files_allowed = false; // regular files as disks (tests and demos)
         std::uint32_t open_limit_ms = 30'000;
         std::size_t operations = 1024;
+        std::string undo_prefix; // of the path; the volume number follows
+        std::uint32_t undo_mib = 0;
     };
     using on_opened = std::function<void(result<replica::disk_properties>)>;
 
@@ -49,6 +52,13 @@ public:
     result<replica::disk_properties> measure(replica::volume_number volume);
     bool is_open(replica::volume_number volume) const;
 
+    // From now on the old content of each overwritten block goes to undo_file().
+    void start_undo(replica::volume_number volume, std::uint64_t id, std::uint64_t sectors,
+                    const replica::bitmap& changed, std::function<void(const std::string&)> warn);
+    std::string undo_file(replica::volume_number volume) const {
+        return settings_.undo_prefix + std::to_string(volume);
+    }
+
     // How long the disk has not answered, while it was asked for something.
     instant silent_for(replica::volume_number volume) const;
     void submit(replica::disk_request& request);
@@ -56,7 +66,7 @@ public:
     void fail_request(replica::disk_request& request) { queue_.fail(request); }
     std::size_t requests_under_way() const { return queue_.under_way(); }
     // Devices that were closed and are not gone yet.
-    std::size_t closing() const { return closing_.size() + closes_pending_; }
+    std::size_t closing() const;
 
 private:
     struct volume_disk {
@@ -64,6 +74,7 @@ private:
         std::unique_ptr<backing_disk> metadata; // null: internal
         disk_location location;
         std::vector<std::string> claimed;
+        std::unique_ptr<undo_gate> undo;
     };
     struct opening;
     struct later : deferred {
@@ -71,6 +82,7 @@ private:
         volume_disks& of;
     };
 
+    void stop_undo(volume_disk& disk);
     void begin_open(const std::shared_ptr<opening>& what);
     void open_device(const std::shared_ptr<opening>& what, bool metadata);
     void opened_device(const std::shared_ptr<opening>& what, bool metadata, keeper_answer answer);
@@ -95,8 +107,9 @@ private:
         bool gone = false;
     };
     std::vector<std::unique_ptr<closing_disk>> closing_;
-    std::size_t closes_pending_ = 0;                      // in the keeper
-    std::vector<std::shared_ptr<opening>> opens_waiting_; // for those closes
+    std::size_t closes_pending_ = 0;                        // in the keeper
+    std::vector<std::shared_ptr<opening>> opens_waiting_;   // for those closes
+    std::vector<std::unique_ptr<undo_gate>> stopped_gates_; // until they are idle
     later sweep_{*this, sweep_deferred};
 };
 

@@ -38,6 +38,7 @@ lockstep_room(kernel/replica
           mesh/membership.cpp
           checkpoints.cpp
           scrub/disk_access.cpp scrub/job.cpp scrub/participants.cpp scrub/scrub.cpp
+          divergence.cpp
   DEPENDS kernel/base kernel/options kernel/format kernel/wire kernel/state
   LIBRARIES fmt::fmt
   PRIVATE OpenSSL::Crypto)

@@ -1,5 +1,6 @@
 #include "kernel/replica/checkpoints.hpp"
 
+#include "kernel/replica/divergence.hpp"
 #include "kernel/replica/machinery.hpp"
 
 namespace lockstep::replica {
@@ -29,7 +30,8 @@ void send_counters(peer_volume& there, bool wants_next = false) {
     const format::checkpoint ours = *counters_for(there);
     there.checkpoints.told = {ours.own, ours.seen};
     there.peer.link.send(channel::data, there.number, wire::command::checkpoint,
-                         wire::checkpoint{ours.own, ours.seen, wants_next});
+                         wire::checkpoint{ours.own, ours.seen, wants_next, there.bits().weight(),
+                                          changed_since(there)});
 }
 
 void send_counters_if_changed(peer_volume& there) {
@@ -113,6 +115,7 @@ void checkpoints::note_peer_counter(peer_volume& there) {
 
 void checkpoints::received(peer_volume& from, const wire::checkpoint& said) {
     from.checkpoints.heard = said;
+    from.peer_changes = {said.changed_blocks, said.changed_since, all_.world.unix_time()};
     note_peer_counter(from);
     send_counters_if_changed(from);
     answer_if_advanced();

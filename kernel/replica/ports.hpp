@@ -28,6 +28,7 @@ using volume_number = std::uint16_t;
 
 enum class backing : std::uint8_t { data, metadata };
 
+class bitmap;
 class local_disk;
 // What a disk has under way, oldest first.
 struct on_disk {};
@@ -122,6 +123,8 @@ public:
     // Read from the clock at this moment, where now() may be the time at which the event came; and
     // of one that goes on while the machine is suspended. Not comparable with now().
     virtual instant lease_time() const = 0;
+    // Seconds since 1970. This clock may jump, so no decision depends on it.
+    virtual std::uint64_t unix_time() const = 0;
     virtual std::uint64_t random_number() = 0;
 
     // Disks. submit() may complete in any order; a flush covers all writes whose completion was
@@ -130,6 +133,10 @@ public:
     // The replica no longer uses the disk of this volume. Requests still outstanding are reported
     // when they end, however late.
     virtual void release_disk(volume_number volume) = 0;
+    // A split-brain repair is about to overwrite this volume. `changed` marks the blocks that only
+    // this side wrote, and is valid during the call.
+    virtual void save_before_overwriting(volume_number volume, std::uint64_t sectors,
+                                         const bitmap& changed) = 0;
 
     // The devices of an attached disk as they are now: they may have grown. Nothing if they can't
     // be looked at.

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "kernel/options/options.hpp"
+#include "kernel/replica/divergence.hpp"
 #include "kernel/replica/ports.hpp"
 #include "kernel/state/types.hpp"
 
@@ -39,6 +40,8 @@ struct peer_volume_status {
     std::uint64_t resync_in_flight_sectors = 0;      // asked for, for a resync or a verify
     std::uint64_t out_of_sync_kib = 0;
     bool has_differences = false; // a verify or a scrub has marked some of that
+    std::uint64_t changed_since = 0;
+    replica::peer_changes peer_changes;
     bool congested = false;
     std::uint64_t bitmap_uuid = 0;
     progress_status progress;

@@ -145,6 +145,8 @@ peer_volume_status view_peer_volume(const peer_volume& there) {
     }
     out.out_of_sync_kib = there.own.disk != nullptr ? there.bits().weight() * 4 : 0;
     out.has_differences = there.mesh.has_differences && out.out_of_sync_kib != 0;
+    out.changed_since = changed_since(there);
+    out.peer_changes = there.peer_changes;
     out.sent_kib = there.counters.sent_sectors / 2;
     out.received_kib = there.counters.received_sectors / 2;
     out.pending = there.counters.net_pending + there.run.in_flight;

@@ -41,15 +41,16 @@ std::size_t encoded_bytes(const checkpoint&, const protocol& rules) {
 }
 
 void encode(byte_writer& to, const checkpoint& value, const protocol&) {
-    put_each(to, value.own, value.seen, value.wants_next);
+    put_each(to, value.own, value.seen, value.wants_next, value.changed_blocks,
+             value.changed_since);
 }
 
 template <>
 result<checkpoint> decode(command code, const_byte_span payload, const protocol& rules) {
     checkpoint value;
-    return take_each(code, payload, rules, value.own, value.seen, value.wants_next).map([&value] {
-        return value;
-    });
+    return take_each(code, payload, rules, value.own, value.seen, value.wants_next,
+                     value.changed_blocks, value.changed_since)
+        .map([&value] { return value; });
 }
 
 std::size_t encoded_bytes(const scrub_request&, const protocol& rules) {

@@ -10,6 +10,9 @@ struct checkpoint {
     std::uint64_t own = 0;
     std::uint64_t seen = 0;
     bool wants_next = false; // the receiver is to advance its counter now
+    // What the sender wrote without the receiver, for reports: blocks of 4 KiB, and since when.
+    std::uint64_t changed_blocks = 0;
+    std::uint64_t changed_since = 0;
 
     bool operator==(const checkpoint&) const = default;
 };

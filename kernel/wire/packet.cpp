@@ -127,7 +127,7 @@ constexpr std::array rows{
     row{c::in_step_notice, "IN_STEP_NOTICE", place::meta, 8, tail::none, no_version},
     row{c::resize_request, "RESIZE_REQUEST", place::data, 18, tail::none, no_version},
     row{c::resize_reply, "RESIZE_REPLY", place::data, 17, tail::none, no_version},
-    row{c::checkpoint, "CHECKPOINT", place::data, 17, tail::none, with_integrity},
+    row{c::checkpoint, "CHECKPOINT", place::data, 33, tail::none, with_integrity},
     row{c::scrub_request, "SCRUB_REQUEST", place::data, 30, tail::none, with_integrity},
     row{c::scrub_reply, "SCRUB_REPLY", place::data, 522, tail::none, with_integrity},
     row{c::scrub_data, "SCRUB_DATA", place::data, 24, tail::data, with_integrity},

@@ -149,4 +149,6 @@ add_test(NAME replacement
          COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/replacement_scenarios.py ${CMAKE_BINARY_DIR}/stage)
 add_test(NAME mesh_quorum
          COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/quorum_scenarios.py ${CMAKE_BINARY_DIR}/stage)
-set_tests_properties(replacement mesh_quorum PROPERTIES LABELS cluster TIMEOUT 400)
+add_test(NAME divergence
+         COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/divergence_scenarios.py ${CMAKE_BINARY_DIR}/stage)
+set_tests_properties(divergence replacement mesh_quorum PROPERTIES LABELS cluster TIMEOUT 400)

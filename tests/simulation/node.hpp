@@ -220,6 +220,10 @@ public:
     // --- ports ---
     instant now() const override { return events_.now() - slept_; }
     instant lease_time() const override { return events_.now(); }
+    std::uint64_t unix_time() const override {
+        return 1 + events_.now() / replica::nanoseconds_per_second;
+    }
+    void save_before_overwriting(volume_number, std::uint64_t, const replica::bitmap&) override {}
     std::uint64_t random_number() override { return random_.next(); }
     void submit(replica::disk_request& request) override;
     void release_disk(volume_number) override { ++disks_released; }

@@ -38,6 +38,10 @@ void copy_counters(const replica::volume_status& from, replica::peer_id id, volu
     into.write_ordering = from.write_ordering;
     into.out_of_sync_kib = there.out_of_sync_kib;
     into.has_differences = there.has_differences;
+    into.changed_since = there.changed_since;
+    into.peer_changed_since = there.peer_changes.since;
+    into.peer_changed_kib = there.peer_changes.blocks * 4;
+    into.peer_reported_at = there.peer_changes.reported_at;
     into.al_suspended = from.al_suspended;
     into.congested = there.congested;
 }

@@ -72,6 +72,13 @@ struct volume_snapshot {
     char write_ordering = 'f'; // b, f, d or n
     std::uint64_t out_of_sync_kib = 0;
     bool has_differences = false; // a verify or a scrub has marked some of that
+    // What each side wrote without the other. Times are seconds since 1970; 0 means unknown.
+    std::uint64_t changed_since = 0;
+    std::uint64_t peer_changed_since = 0;
+    std::uint64_t peer_changed_kib = 0;
+    std::uint64_t peer_reported_at = 0;
+    std::string undo_file; // where a split-brain repair saves the blocks that it overwrites
+    std::uint64_t undo_kib_max = 0;
     bool al_suspended = false;
     bool congested = false; // the send buffer is full
     progress_snapshot progress;

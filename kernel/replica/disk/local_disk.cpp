@@ -328,6 +328,7 @@ void local_disk::write_superblock_now() {
     super_served_.insert(super_served_.end(), std::make_move_iterator(super_waiting_.begin()),
                          std::make_move_iterator(super_waiting_.end()));
     super_waiting_.clear();
+    on_disk_.update_bitmap_times(super, all_.world.unix_time());
     // As it is now: what it says of the data holds for what the flush covers.
     encode_superblock(super);
     flush_before_superblock();

@@ -90,15 +90,15 @@ void choose_source(volume& target) {
 void give_up_data(peer_volume& there) {
     volume& target = there.own;
     const report& said = *there.mesh.heard;
+    if (target.has_disk(disk::outdated) && kinship_of(said, target.mesh) == kinship::diverged &&
+        !yields_without_changes(there)) {
+        note_split_brain_solved(there, victim::self);
+    }
     if (is_blank(target.mesh.lineage) ||
         state::was_rolled_back(target.mesh.lineage[0], said.bases.at(*target.owner->node_id),
                                said.lineage)) {
         target.owner->log(log_level::notice, there, "Writing the whole bitmap, full sync required");
         target.disk->mark_for_all(0, target.size_sectors);
-    }
-    if (target.has_disk(disk::outdated) && kinship_of(said, target.mesh) == kinship::diverged &&
-        !yields_without_changes(there)) {
-        note_split_brain_solved(there, victim::self);
     }
     set_disk(target, disk::inconsistent);
     target.mesh.told_is_current = false;

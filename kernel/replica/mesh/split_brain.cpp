@@ -81,6 +81,9 @@ void refuse_split_brain(peer_volume& there) {
 }
 
 void note_split_brain_solved(peer_volume& there, victim loser) {
+    if (loser == victim::self) {
+        save_discarded_data(there);
+    }
     there.peer.all.helpers.call_for_peer("initial-split-brain", there, {});
     there.peer.all.log(log_level::warning, there,
                        loser == victim::peer ? "Split-Brain detected, solved. Sync from this node"

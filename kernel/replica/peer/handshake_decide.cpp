@@ -326,6 +326,9 @@ bool handshake::decide(peer_volume& target, const state::peer_state_facts& facts
         all_.log(log_level::info, target,
                  fmt::format("No resync, but {} bits in bitmap!", decision.kept_bits));
     }
+    if (!target.checkpoints.heard) {
+        target.peer_changes = {input.peer.bits, 0, all_.world.unix_time()};
+    }
     call_handlers(target, decision);
     if (decision.refused()) {
         const bool is_mutual =
@@ -449,6 +452,9 @@ void handshake::call_handlers(peer_volume& target, const state::handshake_decisi
     }
     if (decision.split_brain_found && !decision.refused()) {
         all_.log(log_level::notice, target, "Split-Brain detected, automatically solved");
+        if (decision.sync == state::sync_role::target) {
+            save_discarded_data(target);
+        }
     }
     if (decision.handlers.pri_lost_after_sb) {
         all_.helpers.call_for_volume("pri-lost-after-sb", target.own, {});

@@ -10,6 +10,7 @@
 #include <functional>
 #include <optional>
 
+#include "kernel/replica/divergence.hpp"
 #include "kernel/replica/intrusive_list.hpp"
 #include "kernel/replica/mesh/facts.hpp"
 #include "kernel/replica/peer/generation_probe.hpp"
@@ -114,6 +115,7 @@ struct peer_volume {
     std::optional<wire::sizes> sizes;
     numbered_facts numbered;
     checkpoint_facts checkpoints;
+    replica::peer_changes peer_changes; // outlasts the connection
     mesh::peer_volume_facts mesh;
     // What its disk is to become when Negotiating ends without a resync (or the link breaks).
     state::disk negotiated_peer_disk = state::disk::unknown;

@@ -4,3 +4,4 @@ lockstep_fuzz(fuzz_format_activity_log SOURCES activity_log_fuzz.cpp DEPENDS ker
 lockstep_fuzz(fuzz_format_al83 SOURCES al83_fuzz.cpp DEPENDS kernel/format)
 lockstep_fuzz(fuzz_format_dump_text SOURCES dump_text_fuzz.cpp DEPENDS agent/drbdmeta)
 lockstep_fuzz(fuzz_format_last_known SOURCES last_known_fuzz.cpp DEPENDS agent/drbdmeta)
+lockstep_fuzz(fuzz_format_undo_file SOURCES undo_file_fuzz.cpp DEPENDS kernel/format)

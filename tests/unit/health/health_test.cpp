@@ -59,8 +59,8 @@ void without_its_peer_it_says_what_is_at_stake(void**) {
              now.volumes[0].state.disk = disk::outdated;
          });
     says(urgency::at_once,
-         "Split brain: both nodes wrote while disconnected. Run drbdadm connect --discard-my-data "
-         "on the node whose changes you discard.",
+         "Split brain: both nodes wrote while disconnected. Run lockstep divergence to compare the "
+         "sides and see the repair.",
          [](snapshot& now) {
              lost(now);
              samples::set_connection(now, connection::standalone);

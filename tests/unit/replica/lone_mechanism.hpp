@@ -19,6 +19,8 @@ struct empty_world final : ports, link_ports {
 
     instant now() const override { return time; }
     instant lease_time() const override { return time; }
+    std::uint64_t unix_time() const override { return 0; }
+    void save_before_overwriting(volume_number, std::uint64_t, const bitmap&) override {}
     std::uint64_t random_number() override { return time; }
     void submit(disk_request&) override {}
     void release_disk(volume_number) override {}

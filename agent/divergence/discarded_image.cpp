@@ -1,0 +1,144 @@
+#include "agent/divergence/discarded_image.hpp"
+
+#include <fcntl.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <vector>
+
+namespace lockstep::divergence {
+
+namespace {
+
+using format::undo_block_bytes;
+
+constexpr std::uint64_t written_blocks_max = std::uint64_t{1024} * format::undo_blocks_per_mib;
+
+struct alignas(undo_block_bytes) aligned_block {
+    std::array<std::byte, undo_block_bytes> bytes;
+};
+
+std::size_t read_at(const owned_fd& file, std::uint64_t offset, byte_span into) {
+    return static_cast<std::size_t>(std::max<ssize_t>(
+        ::pread(file.get(), into.data(), into.size(), static_cast<off_t>(offset)), 0));
+}
+
+} // namespace
+
+result<discarded_image> discarded_image::open(const std::string& undo_file,
+                                              const std::string& claims_directory) {
+    discarded_image made;
+    made.file_.reset(::open(undo_file.c_str(), O_RDONLY | O_CLOEXEC));
+    if (!made.file_.valid()) {
+        return fail_errno(errno, "cannot open the undo file", undo_file,
+                          "run this after the repair, on a node whose changes were discarded");
+    }
+    std::array<std::byte, format::undo_header_bytes> bytes{};
+    const auto header =
+        format::decode_undo_header(std::span(bytes).first(read_at(made.file_, 0, bytes)));
+    if (!header) {
+        return fail(header.error().what, undo_file, header.error().remedy);
+    }
+    if (made.saved_blocks() > std::uint64_t{format::undo_mib_max} * format::undo_blocks_per_mib) {
+        return fail("an undo file holds at most 16 GiB of data, and this file is larger", undo_file,
+                    "remove it");
+    }
+    made.header_ = *header;
+    made.claim_.reset(
+        ::open((claims_directory + "/" + format::undo_claim(header->id) + ".lock").c_str(),
+               O_RDONLY | O_CLOEXEC));
+    return made;
+}
+
+result<> discarded_image::use_disk(const std::string& path, bool allows_newer) {
+    allows_newer_ = allows_newer;
+    disk_.reset(::open(path.c_str(), O_RDONLY | O_DIRECT | O_CLOEXEC));
+    if (!disk_.valid()) {
+        return fail_errno(errno, "cannot open the backing disk", path,
+                          "attach it with drbdadm attach");
+    }
+    return {};
+}
+
+std::uint64_t discarded_image::saved_blocks() const {
+    struct stat status = {};
+    ::fstat(file_.get(), &status);
+    const auto bytes = std::max<std::uint64_t>(static_cast<std::uint64_t>(status.st_size),
+                                               format::undo_header_bytes);
+    return (bytes - format::undo_header_bytes) / format::undo_record_bytes;
+}
+
+bool discarded_image::is_complete() const {
+    return ::flock(claim_.get(), LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK;
+}
+
+void discarded_image::index_new_records() {
+    format::undo_record record{};
+    while (read_at(file_, indexed_bytes_, record) == record.size()) {
+        const auto number = format::decode_undo_record(record);
+        if (!number) {
+            return;
+        }
+        offsets_.emplace(*number, indexed_bytes_ + format::undo_data_at);
+        indexed_bytes_ += record.size();
+    }
+}
+
+// The disk is read first. If the engine has overwritten a block by then, it has saved that block or
+// released its claim before.
+bool discarded_image::read_blocks(std::uint64_t first, byte_span into) {
+    const std::uint64_t offset = first * undo_block_bytes;
+    const bool was_read = read_at(disk_, offset, into) >=
+                          std::min<std::uint64_t>(into.size(), header_.device_bytes - offset);
+    const std::uint64_t records = saved_blocks();
+    index_new_records();
+    const bool disk_is_valid =
+        was_read && (allows_newer_ || (is_complete() && offsets_.size() >= records));
+    for (std::uint64_t number = first; !into.empty();
+         ++number, into = into.subspan(undo_block_bytes)) {
+        if (const auto own = written_.find(number); own != written_.end()) {
+            std::ranges::copy(own->second, into.begin());
+        } else if (const auto saved = offsets_.find(number);
+                   saved != offsets_.end()
+                       ? read_at(file_, saved->second, into.first(undo_block_bytes)) !=
+                             undo_block_bytes
+                       : !disk_is_valid) {
+            return false;
+        }
+    }
+    return true;
+}
+
+bool discarded_image::read(std::uint64_t offset, byte_span into) {
+    const std::size_t skipped = offset % undo_block_bytes;
+    std::vector<aligned_block> blocks((skipped + into.size() + undo_block_bytes - 1) /
+                                      undo_block_bytes);
+    const byte_span bytes = std::as_writable_bytes(std::span(blocks));
+    if (!read_blocks(offset / undo_block_bytes, bytes)) {
+        return false;
+    }
+    std::ranges::copy(bytes.subspan(skipped, into.size()), into.begin());
+    return true;
+}
+
+bool discarded_image::write(std::uint64_t offset, const_byte_span from) {
+    while (!from.empty()) {
+        const std::size_t skipped = offset % undo_block_bytes;
+        const std::size_t count = std::min(from.size(), undo_block_bytes - skipped);
+        aligned_block merged{};
+        if (written_.size() >= written_blocks_max ||
+            (count != undo_block_bytes && !read_blocks(offset / undo_block_bytes, merged.bytes))) {
+            return false;
+        }
+        std::ranges::copy(from.first(count), &merged.bytes.at(skipped));
+        written_[offset / undo_block_bytes] = merged.bytes;
+        offset += count;
+        from = from.subspan(count);
+    }
+    return true;
+}
+
+} // namespace lockstep::divergence

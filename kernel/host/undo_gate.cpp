@@ -1,0 +1,139 @@
+#include "kernel/host/undo_gate.hpp"
+
+#include <sys/mman.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+
+#include "kernel/format/undo_file.hpp"
+#include "kernel/replica/disk/bitmap.hpp"
+
+namespace lockstep::host {
+
+namespace {
+
+constexpr instant undo_reply_max = 5 * second;
+constexpr instant undo_lifetime = second * 24 * 3600;
+
+std::vector<block_range> ranges_of(const replica::bitmap& marked, std::uint64_t blocks_max) {
+    std::vector<block_range> ranges;
+    for (std::uint64_t first = marked.find_next_set(0); first < marked.bits() && blocks_max > 0;) {
+        const std::uint64_t end =
+            std::min({marked.find_next_clear(first), marked.bits(), first + blocks_max});
+        ranges.push_back({first, end});
+        blocks_max -= end - first;
+        first = marked.find_next_set(end);
+    }
+    return ranges;
+}
+
+} // namespace
+
+undo_gate::undo_gate(parts use, const plan& what, const replica::bitmap& changed)
+    : use_(std::move(use)), path_(what.path), claim_(format::undo_claim(what.id)),
+      ends_at_(use_.loop.now() + undo_lifetime) {
+    const auto started =
+        start_server(what, changed).and_then([this] { return use_.claims.take(claim_, 0); });
+    is_saving_ = started.has_value();
+    if (!started) {
+        use_.warn("The discarded blocks are not saved to " + path_ + ": " + started.error().text());
+    }
+}
+
+undo_gate::~undo_gate() {
+    use_.loop.clear_timer(deadline_);
+}
+
+result<> undo_gate::start_server(const plan& what, const replica::bitmap& changed) {
+    const std::vector<block_range> ranges = ranges_of(changed, what.blocks_max);
+    const std::size_t bytes = std::span(ranges).size_bytes();
+    const owned_fd list(::memfd_create("changed", MFD_CLOEXEC));
+    std::array<int, 2> ends{};
+    if (::write(list.get(), ranges.data(), bytes) != static_cast<ssize_t>(bytes) ||
+        ::socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends.data()) != 0) {
+        return fail_errno(errno, "the undo server cannot be started");
+    }
+    socket_.reset(ends[0]);
+    const owned_fd theirs(ends[1]);
+    use_.companion.call({"undo-server",
+                         {what.path, std::to_string(what.id), std::to_string(what.device_bytes),
+                          std::to_string(what.blocks_max), std::to_string(changed.weight())},
+                         {what.disk, theirs.get(), list.get()}},
+                        [](const keeper_answer&) {});
+    return {};
+}
+
+void undo_gate::submit(replica::disk_request& request) {
+    using operation = replica::disk_request::operation;
+    if (!is_saving_ || request.op == operation::read || request.op == operation::flush) {
+        use_.pass(request);
+        return;
+    }
+    queued_.push(request);
+    if (is_idle()) {
+        send_batch();
+    }
+}
+
+void undo_gate::send_batch() {
+    std::array<block_range, undo_ranges_max> ranges;
+    std::size_t count = 0;
+    while (count < ranges.size() && queued_.first != nullptr) {
+        replica::disk_request& each = *queued_.pop();
+        ranges.at(count++) = {each.offset / format::undo_block_bytes,
+                              (each.offset + each.size + format::undo_block_bytes - 1) /
+                                  format::undo_block_bytes};
+        sent_.push(each);
+    }
+    if (use_.loop.now() > ends_at_ ||
+        ::send(socket_.get(), ranges.data(), count * sizeof(block_range),
+               MSG_DONTWAIT | MSG_NOSIGNAL) < 0) {
+        stop();
+        return;
+    }
+    use_.loop.recv(reply_, socket_.get(), &answer_, sizeof answer_);
+    use_.loop.set_timer(deadline_, use_.loop.now() + undo_reply_max);
+}
+
+void undo_gate::replied(completion& self, int bytes, unsigned /*flags*/) {
+    undo_gate& gate = static_cast<event<completion>&>(self).gate;
+    gate.use_.loop.clear_timer(gate.deadline_);
+    if (bytes <= 0) {
+        gate.stop();
+        return;
+    }
+    if (gate.answer_ != undo_reply::all_saved && gate.use_.claims.descriptor(gate.claim_) >= 0) {
+        gate.use_.claims.release(gate.claim_);
+        gate.use_.warn(gate.path_ + " has no room for all overwritten blocks, so lockstep "
+                                    "divergence can show the discarded side only with --partial");
+    }
+    gate.pass_all(gate.sent_);
+    if (gate.queued_.first != nullptr) {
+        gate.send_batch();
+    }
+}
+
+void undo_gate::expired(timer& self) {
+    undo_gate& gate = static_cast<event<timer>&>(self).gate;
+    gate.use_.warn("Stopped saving blocks to " + gate.path_ + ": a write has waited 5 s for it");
+    gate.stop();
+}
+
+void undo_gate::stop() {
+    is_saving_ = false;
+    use_.claims.release(claim_); // before any unsaved block is overwritten
+    use_.loop.clear_timer(deadline_);
+    ::shutdown(socket_.get(), SHUT_RDWR); // ends the server, and our wait for it
+    pass_all(sent_);
+    pass_all(queued_);
+}
+
+void undo_gate::pass_all(request_line& line) {
+    while (line.first != nullptr) {
+        use_.pass(*line.pop());
+    }
+}
+
+} // namespace lockstep::host

@@ -1,0 +1,23 @@
+#include "kernel/replica/divergence.hpp"
+
+#include "kernel/replica/machinery.hpp"
+
+namespace lockstep::replica {
+
+std::uint64_t changed_since(const peer_volume& there) {
+    if (!there.own.has_disk(state::disk::negotiating) ||
+        !there.own.disk->keeps_bitmap(there.peer.id)) {
+        return 0;
+    }
+    return there.own.disk->super.bitmap_times.at(there.own.disk->checkpoint_index(there.peer.id));
+}
+
+void save_discarded_data(const peer_volume& there) {
+    // A side that wrote nothing must not replace the undo file of an earlier repair.
+    if (there.bits().weight() != 0) {
+        there.peer.all.world.save_before_overwriting(there.number, there.own.size_sectors,
+                                                     there.bits());
+    }
+}
+
+} // namespace lockstep::replica
