@@ -75,7 +75,7 @@ add_custom_target(programs DEPENDS lockstep-engine lockstep-notify lockstep-scop
                   drbdsetup lockstepd lockstep)
 if(NOT LOCKSTEP_CORE)
   add_dependencies(programs lockstep-fence-handler lockstep-promotion-scores lockstep-stonith lockstep-ocf-drbd
-                   lockstep-exporter check_drbd drbdmon lockstep-setup manual)
+                   lockstep-exporter check_drbd drbdmon lockstep-setup lockstep-scrub lockstep-divergence manual)
 endif()
 
 if(LOCKSTEP_TESTS)
