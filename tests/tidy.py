@@ -52,6 +52,7 @@ FUZZERS = {
     "kernel/format/pair_superblock.hpp": "format/superblock_v09_fuzz.cpp",
     "kernel/format/superblock.hpp": "format/superblock_fuzz.cpp",
     "kernel/format/superblock_v09.hpp": "format/superblock_v09_fuzz.cpp",
+    "kernel/format/undo_file.hpp": "format/undo_file_fuzz.cpp",
     "kernel/host/keeper_message.hpp": "host/keeper_message_fuzz.cpp",
     "kernel/host/socket_address.hpp": "host/socket_address_fuzz.cpp",
     "kernel/state/peer_state.hpp": "state/peer_fuzz.cpp",

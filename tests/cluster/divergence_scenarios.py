@@ -31,9 +31,9 @@ def split(winners, loser, write):
     """The first winner is and stays Primary."""
     loser.shell("drbdadm disconnect r0 && drbdadm primary --force r0")
     write()
-    loser.shell("drbdadm down r0 && drbdadm up r0")
     for node in winners:
         node.run("drbdadm", "adjust", "r0")
+    loser.shell("drbdadm down r0 && drbdadm up r0")
     for node in *winners, loser:
         until(lambda: node.try_run("lockstep", "divergence", "r0").returncode == 2, f"{node.name} sees the split brain")
 
