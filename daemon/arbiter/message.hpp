@@ -95,7 +95,7 @@ struct report {
         bool able = false;      // to be primary and run the services, as far as this node knows
         std::uint32_t rank = 0; // the node with the lowest is the best place
         service_state services = service_state::none;
-        std::string trouble; // what keeps it from running here; empty: nothing
+        std::string trouble; // why it is not able, or else a warning; may be empty
 
         friend bool operator==(const entry&, const entry&) = default;
     };

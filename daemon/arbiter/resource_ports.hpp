@@ -73,6 +73,7 @@ struct engine_facts {
     instant peer_lease = 0;
     bool lacks_quorum = false; // by its own count
     mesh_facts mesh{};
+    bool has_differences = false; // a verify or a scrub has found some
 
     friend bool operator==(const engine_facts&, const engine_facts&) = default;
 };

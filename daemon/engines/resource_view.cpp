@@ -156,6 +156,7 @@ void resource_view::set(engine& of, const event_line& event) {
     case event_object::peer_device: {
         volume_link& link = of.peers[peer_of(event)].volumes[*event.volume];
         set_if_told(link.up_to_date, event, "peer-disk", "UpToDate");
+        set_if_told(link.has_differences, event, "differences", "yes");
         if (const std::string* word = event.field("replication")) {
             link.replicates = *word != "Off";
             of.peers[peer_of(event)].meets &= !link.replicates;
@@ -289,6 +290,8 @@ engine_facts resource_view::state_of(const engine& known_engine) {
                                    [](const auto& each) { return each.second.superseded; });
     for (const auto& [number, other] : known_engine.peers) {
         now.link = std::max<std::uint64_t>(now.link, other.link);
+        now.has_differences |= std::ranges::any_of(
+            other.volumes, [](const auto& each) { return each.second.has_differences; });
     }
     now.split_brain = known_engine.split_brain;
     now.started = known_engine.started;

@@ -52,6 +52,7 @@ private:
     };
     struct volume_link {
         bool replicates = false;
+        bool has_differences = false;
         bool up_to_date = false;
     };
     struct peer {

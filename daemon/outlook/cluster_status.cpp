@@ -51,7 +51,8 @@ cluster_status::resource resource_of(const json& from) {
         const bool on_record =
             std::count(in_sync.begin(), in_sync.end(), each.at("id").get<std::uint32_t>()) != 0;
         resource.replicas.push_back({each.at("name").get<std::string>(), is("primary"),
-                                     on_record && is("up-to-date"), is("connected"), is("able")});
+                                     on_record && is("up-to-date"), is("connected"), is("able"),
+                                     each.value("trouble", "")});
     }
     return resource;
 }

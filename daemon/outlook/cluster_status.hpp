@@ -29,6 +29,7 @@ struct cluster_status {
         bool current = false; // the record and its engine both say so
         bool connected = false;
         bool able = false;
+        std::string trouble{};
     };
     struct resource {
         std::string name;

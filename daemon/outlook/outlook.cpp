@@ -79,6 +79,12 @@ outlook with_two_copies(const cluster_status& cluster, const cluster_status::res
                     "the problem shown for that node, or end its standby: lockstep online.",
                     died, next)};
     }
+    for (const replica& each : resource.replicas) {
+        if (each.able && !each.trouble.empty()) {
+            return {false,
+                    fmt::format("Not safe: on {}, {}.", called(cluster, each.node), each.trouble)};
+        }
+    }
     if (resource.held) {
         return {false, fmt::format(
                            "On hold: {}, {} would have the data, and wait for lockstep release {}.",

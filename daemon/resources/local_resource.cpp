@@ -251,6 +251,9 @@ report::entry local_resource::report() const {
     entry.services = terms_.policy.services.empty() ? report::service_state::none
                                                     : told_state(services_->facts().state);
     entry.trouble = trouble_;
+    if (entry.able && engine_->has_differences) {
+        entry.trouble = "some blocks differ from a peer's; run lockstep scrub on the Primary";
+    }
     return entry;
 }
 

@@ -139,6 +139,9 @@ event peer_device_event(const snapshot& whole, const volume_snapshot& from,
     if (running) {
         fields.info("done", percent_done(from.progress));
     }
+    if (from.has_differences) {
+        fields.info("differences", "yes");
+    }
     fields.statistic("received", from.received_kib);
     fields.statistic("sent", from.sent_kib);
     fields.statistic("out-of-sync", from.out_of_sync_kib);
@@ -177,6 +180,12 @@ std::string whole_percent(const std::string& done) {
 // Marks what differs from the event before, and says whether that is worth an event. A field that
 // is not reported keeps the value it was last reported with, so that small steps add up.
 bool compare(const event& before, event& now) {
+    // DRBD has no such field, so it appears only from the first difference on.
+    if (now.object == event_object::peer_device &&
+        find_field(before, "differences", 0) != nullptr &&
+        find_field(now, "differences", 0) == nullptr) {
+        now.fields.push_back({"differences", "no"});
+    }
     bool notable = now.minor != before.minor;
     std::size_t place = 0;
     for (event_field& field : now.fields) {

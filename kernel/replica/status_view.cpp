@@ -144,7 +144,10 @@ peer_volume_status view_peer_volume(const peer_volume& there) {
                               : there.own.disk->super.uuids.bitmap;
     }
     out.out_of_sync_kib = there.own.disk != nullptr ? there.bits().weight() * 4 : 0;
-    out.has_differences = there.mesh.has_differences && out.out_of_sync_kib != 0;
+    out.has_differences =
+        out.out_of_sync_kib != 0 &&
+        (there.peer.all.mesh ? there.mesh.has_differences
+                             : there.own.disk->super.has(format::md_flag::has_differences));
     out.changed_since = changed_since(there);
     out.peer_changes = there.peer_changes;
     out.sent_kib = there.counters.sent_sectors / 2;

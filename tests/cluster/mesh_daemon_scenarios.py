@@ -33,6 +33,16 @@ def the_record_names_three_nodes_in_sync(it, mesh):
     ended(it.alpha.try_run("lockstep", "doctor"), 0)
 
 
+def status_shows_a_difference_until_it_is_repaired(it, mesh):
+    mesh.adjust(options="quorum majority;", net="verify-alg crc32c;")
+    it.gamma.shell("dd if=/dev/urandom of=/dev/sdb1 bs=4k count=1 seek=11000 oflag=direct")
+    it.alpha.run("drbdadm", "verify", "r0")
+    status_says(it.beta, "Not safe: on alpha, some blocks differ")
+    mesh.in_sync()
+    it.alpha.run("lockstep", "scrub", "r0")
+    status_says(it.beta, "Safe: if alpha died now")
+
+
 def services_stay_while_their_daemon_is_away(it, mesh):
     before = it.runs_on(it.alpha)
     it.kill_daemon(it.alpha)
@@ -118,6 +128,7 @@ def run_all():
         it = Placed(cluster)
         failed = run_scenarios([
             the_record_names_three_nodes_in_sync,
+            status_shows_a_difference_until_it_is_repaired,
             services_stay_while_their_daemon_is_away,
             a_survivor_takes_over_without_waiting_for_a_ping,
             services_leave_a_primary_that_has_no_quorum,

@@ -133,6 +133,7 @@ def a_pair_reports_what_verify_found_until_it_is_repaired(mesh):
     alpha.run("drbdadm", "verify", "r0")
     for node in alpha, beta:
         monitor_says(node, 1, "out of sync", "drbd0_oos=12KB")
+        ended(node.try_run("drbdsetup", "events2", "--now"), 0, "differences:yes")
     pair_is_in_sync(mesh)
     beta.run("drbdadm", "invalidate", "--reset-bitmap=no", "r0")
     monitor_says(alpha, 0)

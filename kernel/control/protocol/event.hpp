@@ -5,7 +5,7 @@
 //   connection   connection role peer-read-lease link gave-up          | congested
 //   device       backing_dev disk client quorum open                   | size read written ...
 //   peer-device  replication peer-disk peer-client resync-suspended    | received sent ...
-//                done
+//                done differences
 //   path         established (only where nodes have numbers)
 //   helper       helper status
 // Those right of the bar are statistics: they go with an event but do not cause one.

@@ -19,7 +19,7 @@ KEYS = {
               r"( quorum:(yes|no))?( open:\w+)?",
     "peer-device": r"name:\S+ peer-node-id:0( conn-name:peer)? volume:\d+( replication:\w+)?"
                    r"( peer-disk:\w+)?( peer-client:no)?( resync-suspended:\S+)?"
-                   r"( done:\d+\.\d\d)?",
+                   r"( done:\d+\.\d\d)?( differences:(yes|no))?",
     "helper": r"name:\S+ peer-node-id:0( conn-name:peer)?( volume:\d+ minor:\d+)? helper:\S+"
               r"( status:\d+)?",
 }
