@@ -1,4 +1,5 @@
 // Two nodes connect in the language of DRBD 9, or say why they do not.
+#include "kernel/format/superblock_v09.hpp"
 #include "wiretap.hpp"
 
 #include "mesh_story.hpp"
@@ -123,6 +124,64 @@ void a_primary_takes_no_disk_and_says_when_it_has_no_data(void**) {
     assert_int_equal(it.called(0, "pri-on-incon-degr"), 1);
 }
 
+void after_an_even_split_the_side_without_changes_yields(void**) {
+    mesh_story it(mixed(4, 1));
+    const auto cut = [&it](bool is_cut) {
+        for (const unsigned one : {0U, 1U, 4U}) {
+            it.between(one, 2).faults.cut = it.between(one, 3).faults.cut = is_cut;
+        }
+        it.calm_down();
+    };
+    cut(true);
+    assert_true(it.write(0) == fate::done);
+    it.demote(0);
+    it.kill(4);
+    assert_done(it.await([&](const auto& done) { it.engine(2).detach(0, false, done); }));
+    // The generation of a Primary that lost quorum before it wrote.
+    it.nodes[2]->kill();
+    it.kill(3);
+    std::array<std::byte, format::block_bytes> block{};
+    const auto offset = layout_of(it.nodes[2]->metadata_at(0)).superblock_offset;
+    it.nodes[2]->data_disk(0).read_now(offset, block);
+    auto stored = format::decode_superblock_v09(block);
+    stored.past[0] = std::exchange(stored.uuids.current, 0x1234'5678'9abc'def0);
+    for (const unsigned id : {0U, 1U, 3U}) {
+        stored.peers.at(id).bitmap_uuid = stored.past[0];
+    }
+    format::encode(stored, block);
+    it.nodes[2]->data_disk(0).write_now(offset, block);
+    it.adjust(2);
+    cut(false);
+    it.run_for(replica::seconds(30));
+    it.all_equal();
+}
+
+void two_sync_targets_that_reconnect_at_once_cause_no_error(void**) {
+    mesh_settings given = mixed();
+    given.each.resource.on_no_quorum = options::on_no_data::io_error;
+    given.each.disk.resync_rate_kib = 250;
+    mesh_story it(given);
+    assert_done(it.invalidate(1));
+    assert_done(it.invalidate(2));
+    assert_true(it.run_until(
+        [&it] {
+            return it.link(0, 1) == connection::sync_source &&
+                   it.link(0, 2) == connection::sync_source;
+        },
+        replica::seconds(5)));
+    for (const unsigned id : {1U, 2U}) {
+        assert_done(it.await([&](const auto& done) { it.peer(id, 0).disconnect(true, done); }));
+        assert_done(it.connect(id, 0));
+    }
+    for (unsigned turn = 0; turn < 20; ++turn) {
+        it.submit(0, 0, mesh_world::operation::write, 0, 8);
+        it.run_for(milliseconds(10));
+    }
+    it.calm_down();
+    it.all_equal();
+    assert_int_equal(it.errors, 0);
+}
+
 } // namespace
 
 int main() {
@@ -134,6 +193,8 @@ int main() {
         cmocka_unit_test(of_data_that_have_diverged_those_with_a_quorum_count),
         cmocka_unit_test(a_primary_with_older_data_is_told_so_at_either_end),
         cmocka_unit_test(a_primary_takes_no_disk_and_says_when_it_has_no_data),
+        cmocka_unit_test(after_an_even_split_the_side_without_changes_yields),
+        cmocka_unit_test(two_sync_targets_that_reconnect_at_once_cause_no_error),
     };
     return cmocka_run_group_tests_name("simulation_mixed_meeting", tests, nullptr, nullptr);
 }

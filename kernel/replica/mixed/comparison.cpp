@@ -76,6 +76,12 @@ plan after_split(const peer_volume& there, const report& said) {
     const bool counts_here = target.mesh.has_quorum && is_good(target);
     const bool counts_there = facts_of(there).has_quorum && is_good(said);
     if (quorum_is_exclusive(target)) {
+        // After an even split neither side can gain quorum. A disk without changes loses nothing.
+        const bool has_changes = there.bits().weight() != 0;
+        if (!counts_here && !counts_there && is_lockstep(there) && is_good(target) &&
+            is_good(said) && has_changes != (said.marked != 0)) {
+            return {source_if(has_changes)};
+        }
         return counts_here != counts_there
                    ? plan{source_if(counts_here)}
                    : waits("their data have diverged, and no quorum decides. Start the other "
