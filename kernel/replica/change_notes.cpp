@@ -86,6 +86,7 @@ void note_who_is_behind(peer_volume& target, const state::volume_state& before,
     const bool asks_no_more =
         after.connection >= connection::connected && after.role != role::primary;
     target.left_unflushed &= !in_sync && !asks_no_more;
+    target.own.writes_lost &= before.role == role::primary; // the next user has lost nothing
     target.lost_writes &= !in_sync && !asks_no_more;
     target.lacks_completed &= !in_sync && !asks_no_more;
     target.left_unflushed |= loses_primary;

@@ -534,6 +534,16 @@ void a_resync_whose_target_fails_a_block_ends_on_both_nodes(void**) {
     it.converge();
 }
 
+void a_failed_flush_is_passed_on_to_the_peer(void**) {
+    failing_pair it(on_io_error::pass_on, true);
+    it.nodes[it.a]->data_disk(0).faults.flush_error_permille = 1000;
+    it.flush(it.a, 0);
+    it.wait([&] { return it.disk_of(it.a) == disk::inconsistent; }, "the flush fails");
+    it.nodes[it.a]->data_disk(0).faults = {};
+    it.wait_quiet();
+    assert_int_equal(it.flushes_failed, 0);
+}
+
 } // namespace
 
 int main() {
@@ -562,6 +572,7 @@ int main() {
         cmocka_unit_test(
             a_disk_is_not_compared_with_what_the_peer_said_before_it_heard_of_the_loss),
         cmocka_unit_test(a_resync_whose_target_fails_a_block_ends_on_both_nodes),
+        cmocka_unit_test(a_failed_flush_is_passed_on_to_the_peer),
     };
     return cmocka_run_group_tests_name("io errors", tests, nullptr, nullptr);
 }

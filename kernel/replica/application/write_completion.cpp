@@ -28,6 +28,12 @@ bool needs_generation(const app_request& write) {
            target.disk->bits.any_in(write.sector, write.sectors());
 }
 
+bool is_passed_on(const app_request& flush) {
+    const volume& target = *flush.target;
+    return target.state.disk == state::disk::inconsistent && !flush.at[only_peer].lacks_it &&
+           target.at_peer.state.peer_disk == state::disk::up_to_date;
+}
+
 } // namespace
 
 void write_path::finish_local(app_request& request, int error) {
@@ -68,7 +74,9 @@ void write_path::finish_local(app_request& request, int error) {
         all_.peer.conflicts.begin_behind(request);
         return;
     }
-    const bool flushed = request.op == io_request::operation::flush && error == 0;
+    // Under pass_on a disk stays attached after a failed flush, but no longer counts.
+    const bool flushed =
+        request.op == io_request::operation::flush && (error == 0 || is_passed_on(request));
     if (flushed && !all_.mesh && request.at[only_peer].net == net_part::none &&
         !target.counts_here()) {
         lean_flush_on_peer(request);
@@ -236,11 +244,11 @@ void write_path::check_complete(app_request& request) {
         return;
     }
     // What a flush was to cover has been acknowledged, and can't begin again.
-    const bool good =
-        !nowhere &&
-        (request.local == local_part::done || request.at[only_peer].net == net_part::acknowledged ||
-         (request.op == io_request::operation::flush && request.local == local_part::none &&
-          request.at[only_peer].net != net_part::failed));
+    const bool good = !nowhere && (request.local == local_part::done ||
+                                   request.at[only_peer].net == net_part::acknowledged ||
+                                   (request.op == io_request::operation::flush &&
+                                    (request.local == local_part::none || is_passed_on(request)) &&
+                                    request.at[only_peer].net != net_part::failed));
     // The old data of a disk that comes back would not be what the users have seen.
     request.target->peer_is_ahead |=
         good && request.is_write() && request.local != local_part::done;
