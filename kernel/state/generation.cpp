@@ -188,7 +188,12 @@ new_generation generation_after(const volume_state& before, const volume_state& 
     const bool target_leaves =
         after.role == role::primary && before.connection >= connection::connected &&
         after.connection < connection::connected && after.peer_disk == disk::inconsistent;
-    if (!loses && !target_leaves && !begins_to_write_here_only(before, after)) {
+    // After an error under pass_on the peer gets no more writes. Its disk may fail to store that it
+    // is Inconsistent, and would then return as current.
+    const bool peer_has_error =
+        after.role == role::primary && after.connection == connection::connected &&
+        before.peer_disk == disk::up_to_date && after.peer_disk == disk::inconsistent;
+    if (!loses && !target_leaves && !peer_has_error && !begins_to_write_here_only(before, after)) {
         return new_generation::no;
     }
     // Frozen by the loss of the peer the choice is open: it may come back and get the frozen

@@ -20,7 +20,8 @@ using state::disk;
 static bool is_newest_copy(const volume& target, disk_management::failed_operation what) {
     const peer_volume& peer = target.at_peer;
     const bool is_frozen = target.state.suspended_fencing || target.state.suspended_no_data;
-    return target.state.disk == disk::up_to_date && !is_frozen &&
+    const bool peer_may_have_all = is_frozen && !peer.lacks_completed;
+    return target.state.disk == disk::up_to_date && !peer_may_have_all &&
            target.disk->generation().bitmap != 0 && peer.state.peer_disk != disk::up_to_date &&
            (what == disk_management::failed_operation::read || !sends_data(peer.state));
 }
