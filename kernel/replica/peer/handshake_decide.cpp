@@ -331,8 +331,9 @@ bool handshake::decide(peer_volume& target, const state::peer_state_facts& facts
     }
     call_handlers(target, decision);
     if (decision.refused()) {
-        const bool is_mutual =
-            decision.refusal != state::refusal::target_is_primary && !input.demotion_refused;
+        const bool is_mutual = decision.refusal != state::refusal::target_is_primary &&
+                               decision.refusal != state::refusal::source_inconsistent &&
+                               !input.demotion_refused;
         // Who only wanted to know is done; the other waits for a connection that is meant.
         switch (state::on_refusal(facts, is_mutual, peer_tentative_ && !tentative_)) {
         case state::refusal_consequence::disconnect:
