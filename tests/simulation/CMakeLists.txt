@@ -1,9 +1,9 @@
 # Two nodes of the shipped kernel/replica in virtual time. `simulation`: stories with a known
 # course; `simulate`: random ones, by seed.
-add_library(simulation_world STATIC disk.cpp history.cpp history_commands.cpp history_faults.cpp
+add_library(simulation_world STATIC disk.cpp error_judge.cpp history.cpp history_commands.cpp history_faults.cpp
             history_fencing.cpp history_peace.cpp history_settings.cpp history_takeover.cpp
             metadata_tools.cpp model.cpp network.cpp node.cpp node_recovery.cpp observer.cpp world.cpp
-            maintenance_history.cpp mesh_constraint.cpp mesh_history.cpp mesh_world.cpp wiretap.cpp)
+            mesh_constraint.cpp mesh_history.cpp mesh_world.cpp wiretap.cpp)
 target_include_directories(simulation_world PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(simulation_world PUBLIC kernel_replica)
 # It compares and copies sectors by the million.
@@ -49,8 +49,8 @@ lockstep_test(simulation_io_errors SOURCES io_error_test.cpp DEPENDS kernel/repl
 add_subdirectory(cluster)
 
 find_package(CLI11 REQUIRED)
-add_executable(simulate simulate.cpp)
-target_link_libraries(simulate PRIVATE simulation_cluster CLI11::CLI11 fmt::fmt)
+add_executable(simulate simulate.cpp maintenance_history.cpp metadata_dump.cpp)
+target_link_libraries(simulate PRIVATE simulation_cluster agent_drbdmeta CLI11::CLI11 fmt::fmt)
 # Each has found a fault of its own. Histories that nobody has drawn yet: long_run.py.
 add_test(NAME simulation_once_failed
          COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/long_run.py --once-failed

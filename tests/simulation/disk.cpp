@@ -222,6 +222,7 @@ void disk::finish(std::uint64_t id) {
     }
     ++stamp_;
     errors_ += fails ? 1 : 0;
+    last_error_at_ = fails ? events_.now() : last_error_at_;
     ended.by->disk_done(ended.life, request, fails ? EIO : 0);
 }
 

@@ -108,6 +108,7 @@ public:
     std::uint64_t writes_ended() const { return writes_ended_; }
     std::size_t under_way() const { return under_way_.size() - ended_; }
     std::uint64_t errors() const { return errors_; }
+    instant last_error_at() const { return last_error_at_; }
 
 private:
     static constexpr std::uint64_t chunk_sectors = 8;
@@ -172,6 +173,7 @@ private:
     std::uint64_t next_id_ = 0;
     std::uint64_t stamp_ = 0;
     std::uint64_t errors_ = 0;
+    instant last_error_at_ = 0;
     std::uint64_t writes_ended_ = 0;
 };
 

@@ -22,11 +22,15 @@ history::history(const run_options& given)
     for (volume_number number = 0; number < settings_.node.volumes; ++number) {
         world_.models[number].zeroes_before(at(0).data_sectors(number));
     }
+    world_.on_failed = std::bind_front(&error_judge::request_failed, &errors_);
     if (settings_.freezes()) {
         world_.on_event = [this] { check_not_alone_unfenced(); };
     }
     for (auto& each : world_.nodes) {
-        each->on_changed = [this] { seen_.look(); };
+        each->on_changed = [this] {
+            seen_.look();
+            errors_.look();
+        };
         each->helper_answers["fence-disk"].exit_code = 4; // the peer knows of it
         each->on_helper = [this, side = each->side()](const replica::helper_call& call) {
             return helper_called(side, call);

@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 
+#include "error_judge.hpp"
 #include "history_settings.hpp"
 #include "observer.hpp"
 #include "random_run.hpp"
@@ -115,6 +116,8 @@ private:
     void wake_up();
     void help(unsigned side);
     void settle_split_brain();
+    void check_reconnect_is_needed();
+    unsigned better_side();
     bool are_unrelated(volume_number volume);
     void create_anew(unsigned side, volume_number volume);
     void choose_good_data();
@@ -130,6 +133,7 @@ private:
     world world_;
     run_options given_;
     observer seen_;
+    error_judge errors_{world_};
     run_result result_;
     std::uint64_t hot_sector_ = 0;
     std::optional<unsigned> promoting_;

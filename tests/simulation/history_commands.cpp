@@ -182,7 +182,11 @@ void history::invalidate_remote(unsigned side, volume_number volume) {
 // Not of the only data that are good: whoever outdates those gives them up.
 void history::outdate(unsigned side, volume_number volume) {
     if (seen_.has_all(1 - side)) {
-        ask([&](replica::on_outcome done) { at(side).machine().outdate(volume, std::move(done)); });
+        at(side).machine().outdate(volume, [this, side](const replica::outcome& ended) {
+            if (ended.ok) {
+                seen_.now_devalued(side);
+            }
+        });
     }
 }
 

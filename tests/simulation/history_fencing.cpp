@@ -19,6 +19,13 @@ bool history::helper_called(unsigned side, const replica::helper_call& call) {
             });
         return true;
     }
+    if (call.reason == "own-disk" && !seen_.has_all(1 - side) && !seen_.holds_all(1 - side)) {
+        world_.events.after(millisecond,
+                            [this, side, incarnation = at(side).incarnation(), id = call.id] {
+                                at(side).answer_helper(incarnation, id, 6);
+                            });
+        return true;
+    }
     if (call.name == "fence-disk" && call.reason != "own-disk") {
         seen_.now_fenced(1 - side); // the answer is that its disk does not count
     }

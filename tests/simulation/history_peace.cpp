@@ -50,39 +50,43 @@ void history::wake_up() {
     const auto connected = [this] { return seen_.connected(0) && seen_.connected(1); };
     if (!world_.run_until(connected, 10 * second) && going_on()) {
         settle_split_brain();
+        if (world_.net.dialect.version_max < 91) {
+            // Old versions can't correct the end of an interrupted resync: the way out is an
+            // upgrade.
+            world_.net.dialect = {};
+            connect(0);
+            connect(1);
+        }
         world_.run_until(connected, 10 * second);
     }
 }
 
-// Each went its own way, or does not go on without the other: decided by hand. The one that has
-// less gives up its part.
+unsigned history::better_side() {
+    const auto rank = [this](unsigned side) {
+        return std::pair(seen_.holds_all(side), seen_.has_all(side));
+    };
+    return rank(0) >= rank(1) ? 0 : 1;
+}
+
+// The administrator discards data only if a node reports a split brain, and keeps the better side.
 void history::settle_split_brain() {
-    for (unsigned side = 0; side < 2; ++side) {
-        if (at(side).state().suspended()) {
-            seen_.overruled();
-            ask([&](replica::on_outcome done) { at(side).machine().resume_io(std::move(done)); });
-        }
+    bool is_split = std::ranges::any_of(world_.nodes, [](const auto& each) {
+        return each->state().connection == connection::standalone &&
+               each->status().peers[only_peer].parted == replica::parting::split_brain;
+    });
+    for (volume_number number = 0; number < settings_.node.volumes; ++number) {
+        is_split |= are_unrelated(number);
     }
-    if (world_.net.dialect.version_max < 91) {
-        // Old versions can't correct the end of an interrupted resync: the way out is an upgrade.
-        world_.net.dialect = {};
-        for (unsigned side = 0; side < 2; ++side) {
-            connect(side);
-        }
-    }
-    // Who crashed as source of a resync has marks that the other, who went on, can't tell from
-    // writes: in doubt that is a split brain. And a Secondary that heard of its Primary's detach
-    // has a generation of its own, as has the Primary, if the link was lost before both knew it.
-    const bool may_split = seen_.was_overruled() || seen_.fell_as_primary(0) ||
-                           seen_.fell_as_primary(1) || seen_.left_marks(0) || seen_.left_marks(1) ||
-                           seen_.kept_for_peer(0) || seen_.kept_for_peer(1);
-    if (!may_split) {
+    if (!is_split) {
         return;
     }
-    const unsigned victim = seen_.has_all(0) ? 1 : 0;
-    const bool doubtful = !seen_.has_all(1 - victim) || seen_.has_all(victim);
+    if (!seen_.explains_split_brain()) {
+        world_.fail_with("a split brain without a cause that doc/guarantees.md lists");
+        return;
+    }
+    const unsigned victim = 1 - better_side();
     world_.run([&](replica::on_outcome done) { at(victim).machine().secondary(std::move(done)); });
-    if (doubtful) {
+    if (seen_.was_overruled() && !seen_.holds_all(1 - victim)) {
         seen_.all_is_doubtful(); // what has ended before the demotion, too
     }
     for (unsigned side = 0; side < 2; ++side) {
@@ -159,8 +163,24 @@ void history::choose_good_data() {
             world_.run(
                 [&](replica::on_outcome done) { each->machine().secondary(std::move(done)); });
         }
+        // A demoted node accepts its own disk again.
+        attach(0, number);
+        attach(1, number);
+        if (a.disk == state::disk::diskless || b.disk == state::disk::diskless ||
+            (!seen_.linked() && std::max(a.disk, b.disk) > state::disk::inconsistent)) {
+            return;
+        }
         const bool is_first_good =
-            is_blank(0, number) != is_blank(1, number) ? is_blank(1, number) : seen_.has_all(0);
+            is_blank(0, number) != is_blank(1, number) ? is_blank(1, number) : better_side() == 0;
+        for (unsigned side = 0; side < 2; ++side) {
+            const bool was_needless = at(side).state(number).disk > state::disk::inconsistent &&
+                                      seen_.is_intact(side) && seen_.has_all(side) &&
+                                      seen_.holds_all(side) && !seen_.was_overruled();
+            if (was_needless) {
+                world_.fail_with(
+                    "a promotion must be forced although an intact disk has all writes");
+            }
+        }
         force(is_first_good ? 0 : 1);
         return;
     }
@@ -170,14 +190,6 @@ void history::choose_good_data() {
 // one's, or is connected to it: it is attached alone, and its changes are given up; unless only it
 // has all.
 void history::give_up_refused_disk() {
-    // Who is in doubt looks at the data.
-    const auto holds_all = [this](unsigned side) {
-        bool all = true;
-        for (volume_number number = 0; number < settings_.node.volumes; ++number) {
-            all &= world_.missing_on(side, number).empty();
-        }
-        return all;
-    };
     for (unsigned side = 0; side < 2 && going_on(); ++side) {
         bool refused = false;
         for (volume_number number = 0; number < settings_.node.volumes; ++number) {
@@ -189,7 +201,10 @@ void history::give_up_refused_disk() {
         world_.run(
             [&](replica::on_outcome done) { at(side).machine().secondary(std::move(done)); });
         const bool is_better = (seen_.has_all(side) && !seen_.has_all(1 - side)) ||
-                               (holds_all(side) && !holds_all(1 - side));
+                               (seen_.holds_all(side) && !seen_.holds_all(1 - side));
+        if (!seen_.explains_split_brain()) {
+            world_.fail_with("a disk is refused without a cause that doc/guarantees.md lists");
+        }
         const unsigned victim = is_better ? 1 - side : side;
         world_.disconnect(1 - side);
         world_.disconnect(side);
@@ -220,6 +235,20 @@ void history::demote_who_refuses() {
     }
 }
 
+// A forced reconnect would hide a state change that hangs.
+void history::check_reconnect_is_needed() {
+    bool has_cause = !world_.net.dialect.marked || world_.net.dialect.version_max < 101;
+    for (volume_number number = 0; number < settings_.node.volumes; ++number) {
+        for (const auto& each : world_.nodes) {
+            has_cause |= each->state(number).disk == state::disk::diskless ||
+                         each->state(number).connection == connection::standalone;
+        }
+    }
+    if (!has_cause) {
+        world_.fail_with("the nodes do not get in sync without a forced reconnect");
+    }
+}
+
 void history::make_peace() {
     auto& net = world_.net;
     net.faults.cut = false;
@@ -235,6 +264,7 @@ void history::make_peace() {
     peace_ = true;
     for (int round = 0; round < 6 && !settled() && going_on(); ++round) {
         if (round == 3) {
+            check_reconnect_is_needed();
             // A disk that is refused while they are connected is attached first, and what an old
             // version can't do takes an upgrade.
             net.dialect = net.dialect.is_numbered() ? net.dialect : network_dialect{};
@@ -250,8 +280,10 @@ void history::make_peace() {
         }
         world_.run_until([this] { return settled(); }, 5 * second);
         choose_good_data();
-        if (!world_.run_until([this] { return settled(); }, 60 * second) && round > 3) {
-            give_up_refused_disk();
+        if (!world_.run_until([this] { return settled(); }, 60 * second) && round > 0) {
+            if (round > 3) {
+                give_up_refused_disk();
+            }
             demote_who_refuses();
             world_.run_until([this] { return settled(); }, 60 * second);
         }

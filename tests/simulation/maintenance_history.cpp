@@ -4,6 +4,7 @@
 
 #include "kernel/replica/timers.hpp"
 #include "mesh_world.hpp"
+#include "metadata_dump.hpp"
 #include "random_run.hpp"
 
 namespace lockstep::simulation {
@@ -15,7 +16,9 @@ using replica::on_outcome;
 using replica::outcome;
 using replica::seconds;
 
-constexpr std::uint64_t extents = 5;
+// The activity log has one or two slots. Only small devices get the steps that cause a full resync.
+constexpr std::uint64_t small_extents = 4;
+constexpr std::uint64_t large_extents = 40;
 constexpr std::uint64_t used_blocks = 64; // at the start of each extent
 
 mesh_settings maintenance_settings(const run_options& options) {
@@ -29,8 +32,9 @@ mesh_settings maintenance_settings(const run_options& options) {
     node_settings& each = made.each;
     each.resource.quorum = options.mesh ? options::node_count::majority : options::node_count::off;
     each.resource.on_no_quorum = options::on_no_data::io_error;
-    each.device_sectors = extents * format::al_extent_sectors;
-    each.log_slots_max = 2;
+    const bool is_small = random.percent(50);
+    each.device_sectors = (is_small ? small_extents : large_extents) * format::al_extent_sectors;
+    each.log_slots_max = is_small ? 1 : 2;
     each.disk.rs_discard_granularity = 1U << 20U;
     return made;
 }
@@ -42,21 +46,24 @@ public:
 
     run_result run(std::uint32_t steps) {
         using step = void (maintenance_history::*)(unsigned);
-        constexpr std::array<std::pair<const char*, step>, 6> kinds{{
+        constexpr std::array<std::pair<const char*, step>, 8> kinds{{
+            {"rejoin", &maintenance_history::remove_and_add_host},
             {"restore", &maintenance_history::restore_snapshot},
             {"replace", &maintenance_history::replace_disk},
+            {"dump", &maintenance_history::restore_metadata},
             {"corrupt", &maintenance_history::corrupt_and_scrub},
             {"hang", &maintenance_history::hang_disk},
             {"restart", &maintenance_history::stop},
             {"switch", &maintenance_history::switch_over},
         }};
+        const std::size_t first_kind = extents_ == large_extents ? 3 : size() == 2 ? 1 : 0;
         adjust_all();
         run_for(seconds(1));
         require([&](const on_outcome& done) { engine(0).new_current_uuid(0, true, done); });
         run_for(seconds(1));
         promote(below(size()));
         for (auto left = steps != 0 ? steps : 4; left > 0 && failure().empty(); --left) {
-            const auto& [name, act] = kinds.at(random.below(kinds.size()));
+            const auto& [name, act] = kinds.at(random.between(first_kind, kinds.size() - 1));
             const unsigned id = below(settings.disks);
             work(random.below(seconds(1)));
             say(fmt::format("== {} {}", name, id));
@@ -100,7 +107,7 @@ private:
              --left) {
             const operation kind = kinds.at(random.below(kinds.size()));
             submit(primary_, 0, kind,
-                   random.below(extents) * format::al_extent_sectors +
+                   random.below(extents_) * format::al_extent_sectors +
                        8 * random.between(1, used_blocks),
                    8, kind == operation::write && random.percent(30));
         }
@@ -156,8 +163,71 @@ private:
         create_metadata(nodes[id]->metadata_at(0));
     }
 
+    // The other engines may stop too, so that only the metadata tell which disk is behind.
+    void restore_metadata(unsigned id) {
+        stop(id);
+        const bool all_stop = random.percent(50);
+        if (all_stop) {
+            submit(primary_, 0, operation::write, 8, 8, true);
+            run_until([this] { return nodes[primary_]->requests_open() == 0; }, seconds(60));
+            work(0);
+        }
+        for (const auto& each : nodes) {
+            if (all_stop && each->alive()) {
+                each->kill();
+            }
+            if (!each->alive() && each->side() < settings.disks && random.percent(80) &&
+                !dump_and_restore(each->metadata_at(0))) {
+                fail("dump-md or restore-md has failed");
+            }
+        }
+        if (all_stop) {
+            adjust_all();
+            await_sync();
+            promote(below(size()));
+        }
+    }
+
+    // A dead host is removed, and added as a new one. If a majority is left, another is down then.
+    void remove_and_add_host(unsigned id) {
+        if (settings.clients != 0 && random.percent(50)) {
+            id = size() - 1;
+        }
+        stop(id);
+        unconfigured = {id};
+        on_each_running_node([&](unsigned each) {
+            require([&](const on_outcome& done) { peer(each, id).disconnect(true, done); });
+            peer(each, id).remove();
+            require([&](const on_outcome& done) { engine(each).forget_peer(id, done); });
+        });
+        await_sync();
+        if (const unsigned down = other_than(id); size() > 3 && down != primary_) {
+            say(fmt::format("== {} is down", down));
+            stop(down);
+        }
+        unconfigured.clear();
+        has_new_host = true;
+        disk_of(id).restore(empty_);
+        adjust(id);
+        on_each_running_node([this](unsigned each) { adjust(each); });
+        adjust_all();
+        work(seconds(1));
+        await_sync();
+        has_new_host = false;
+    }
+
+    void on_each_running_node(const std::function<void(unsigned)>& act) {
+        for (unsigned turn = 0, first = below(size()); turn < size(); ++turn) {
+            if (const unsigned id = (first + turn) % size(); nodes[id]->alive()) {
+                say(fmt::format("== reconfigure {}", id));
+                act(id);
+                work(random.below(milliseconds(800)));
+            }
+        }
+    }
+
     void corrupt_and_scrub(unsigned id) {
-        const std::uint64_t sector = random.below(extents) * format::al_extent_sectors;
+        const std::uint64_t sector = random.below(extents_) * format::al_extent_sectors;
         submit(primary_, 0, operation::write, sector, 8, true);
         run_for(seconds(1));
         disk_of(id).write_now(sector * sector_bytes, std::vector(sector_bytes, std::byte{7}));
@@ -185,6 +255,16 @@ private:
         disk_of(id).unhang();
     }
 
+    void await_sync() {
+        for (unsigned calm = 0, turn = 0; calm < 4 && failure().empty(); ++turn) {
+            run_for(milliseconds(500));
+            calm = is_in_sync() && nodes[primary_]->requests_open() == 0 ? calm + 1 : 0;
+            if (turn == 200) {
+                fail("the nodes do not get in sync" + describe());
+            }
+        }
+    }
+
     // The resync of a Secondary may be interrupted once.
     void recover(unsigned id) {
         adjust_all();
@@ -194,13 +274,7 @@ private:
             random.percent(50) ? stop(id) : between(id, primary_).break_connection();
             adjust_all();
         }
-        for (unsigned calm = 0, turn = 0; calm < 4 && failure().empty(); ++turn) {
-            run_for(milliseconds(500));
-            calm = is_in_sync() && nodes[primary_]->requests_open() == 0 ? calm + 1 : 0;
-            if (turn == 200) {
-                fail("the nodes do not get in sync" + describe());
-            }
-        }
+        await_sync();
         if (errors != 0) {
             fail("a request has failed" + describe());
         }
@@ -208,6 +282,7 @@ private:
     }
 
     disk::image empty_ = disk_of(0).snapshot();
+    std::uint64_t extents_ = settings.each.device_sectors / format::al_extent_sectors;
     unsigned primary_ = 0;
     run_result result_;
 };

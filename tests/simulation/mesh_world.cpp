@@ -1,5 +1,7 @@
 #include "mesh_world.hpp"
 
+#include <cstring>
+
 #include <fmt/format.h>
 
 #include "kernel/replica/timers.hpp"
@@ -36,6 +38,7 @@ mesh_world::mesh_world(std::uint64_t seed, const mesh_settings& given)
         made.on_changed = [this, id] {
             ++changes;
             note_promotion(id);
+            excuse_lost_caches();
         };
         made.on_abandoned = [this](const client_request& lost) {
             if (lost.tag != 0) {
@@ -157,12 +160,71 @@ void mesh_world::note_promotion(unsigned id) {
     }
     promoted_last_ = id;
     completed_at_promotion_ = completed;
-    for (model& each : models) {
-        if (unflushed_is_doubtful_) {
-            each.forget_unflushed();
-            each.doubt_open(true);
+    unserved_.clear();
+    for (volume_number volume = 0; volume < models.size() && unflushed_is_doubtful_; ++volume) {
+        unserved_.insert(volume);
+    }
+}
+
+// A new Primary may start from a crashed disk only if it reaches no disk that has kept its cache.
+void mesh_world::excuse_lost_caches() {
+    drop_lost_holders();
+    std::erase_if(unserved_, [this](volume_number volume) {
+        if (nodes[*promoted_last_]->alive() && reaches_holder(*promoted_last_, volume)) {
+            return false;
+        }
+        models[volume].forget_unflushed();
+        models[volume].doubt_open(true);
+        return true;
+    });
+}
+
+void mesh_world::note_holders(unsigned writer, volume_number volume) {
+    const auto sees_peer = [&](unsigned id, unsigned other) {
+        return engine(id).find_peer(other) &&
+               peer(id, other).state_of(volume).connection >= connection::connected;
+    };
+    auto& known = holders_[volume];
+    if (writer == promoted_last_) {
+        unserved_.erase(volume);
+    }
+    for (unsigned id = 0; id < settings.disks; ++id) {
+        const bool is_synchronous = settings.distant_protocol == options::protocol::c ||
+                                    (id != settings.disks - 1 && writer != settings.disks - 1);
+        if (nodes[id]->alive() && nodes[id]->state(volume).disk == state::disk::up_to_date &&
+            (id == writer ||
+             (is_synchronous && sees_peer(id, writer) && sees_peer(writer, id) &&
+              peer(writer, id).state_of(volume).peer_disk == state::disk::up_to_date))) {
+            known[id] = nodes[id]->incarnation();
+        } else {
+            known.erase(id);
         }
     }
+}
+
+// A sync target is lost together with any holder, because that may have been its source.
+void mesh_world::drop_lost_holders() {
+    for (auto& [volume, known] : holders_) {
+        const auto is_below = [this, volume = volume](state::disk least) {
+            return [this, volume, least](const auto& each) {
+                const node& holder = *nodes[each.first];
+                return !holder.alive() || holder.incarnation() != each.second ||
+                       holder.state(volume).disk < least;
+            };
+        };
+        if (std::ranges::any_of(known, is_below(state::disk::inconsistent))) {
+            std::erase_if(known, is_below(state::disk::outdated));
+        }
+    }
+}
+
+bool mesh_world::reaches_holder(unsigned id, volume_number volume) {
+    drop_lost_holders();
+    return std::ranges::any_of(holders_[volume], [&](const auto& each) {
+        return each.first == id ||
+               (engine(id).find_peer(each.first) &&
+                peer(id, each.first).state_of(volume).connection >= connection::connected);
+    });
 }
 
 void mesh_world::cut_off(unsigned id, bool is_cut) {
@@ -218,6 +280,7 @@ void mesh_world::ended(unsigned id, const client_request& request, model::moment
                                                   : known.abandon(request.tag);
         if (error == 0) {
             check_others_cannot_go_on(id, io.volume);
+            note_holders(id, io.volume);
         }
         if (error == 0 && on_written) {
             on_written(id);
@@ -244,7 +307,8 @@ void mesh_world::check_others_cannot_go_on(unsigned writer, volume_number volume
             peer(writer, id).state_of(volume).connection < connection::wf_report_params &&
             peer(id, writer).state_of(volume).connection < connection::wf_report_params) {
             ++apart;
-            one_is_good |= nodes[id]->state(volume).disk == state::disk::up_to_date;
+            one_is_good |= nodes[id]->state(volume).disk == state::disk::up_to_date &&
+                           (!has_new_host || nodes[id]->status().volumes[volume].has_quorum);
         }
     }
     if (one_is_good && apart * 2 > settings.disks) {
@@ -317,7 +381,8 @@ void mesh_world::compare_good_disks() {
                 continue;
             }
             for (const std::uint64_t block : blocks) {
-                if (content(one, volume, block) != content(other, volume, block)) {
+                if (std::memcmp(content(one, volume, block).data(),
+                                content(other, volume, block).data(), format::block_bytes) != 0) {
                     fail(fmt::format("the nodes {} and {} are UpToDate, and differ in volume {} "
                                      "from sector {} on",
                                      one, other, volume, block * 8));
@@ -331,7 +396,8 @@ void mesh_world::settle() {
     compare_good_disks();
     const unsigned first = (*std::ranges::find_if(nodes, &node::alive))->side();
     for (volume_number volume = 0; volume < settings.each.volumes; ++volume) {
-        if (unflushed_is_doubtful_ && !(promoted_last_ && is_primary(*promoted_last_))) {
+        if (unflushed_is_doubtful_ && !(promoted_last_ && is_primary(*promoted_last_)) &&
+            !reaches_holder(first, volume)) {
             models[volume].forget_unflushed();
         }
         for (const std::uint64_t block : touched_blocks(volume)) {
@@ -346,6 +412,7 @@ void mesh_world::settle() {
         }
     }
     lost_caches_ = 0;
+    unserved_.clear();
     unflushed_is_doubtful_ = false;
 }
 

@@ -47,6 +47,7 @@ public:
     std::uint64_t changes = 0;                   // of any state
     std::function<void(unsigned id)> on_written; // a write is acknowledged
     std::set<unsigned> unconfigured;             // nodes that adjust() leaves out
+    bool has_new_host = false;                   // which must not vote yet
 
     unsigned size() const { return settings.disks + settings.clients; }
     network& between(unsigned one, unsigned other) {
@@ -96,6 +97,10 @@ public:
 private:
     void ended(unsigned id, const client_request& request, model::moment issued, int error);
     void note_promotion(unsigned id);
+    void note_holders(unsigned writer, volume_number volume);
+    void drop_lost_holders();
+    void excuse_lost_caches();
+    bool reaches_holder(unsigned id, volume_number volume);
     void check_others_cannot_go_on(unsigned writer, volume_number volume);
     std::vector<std::byte> content(unsigned id, volume_number volume, std::uint64_t block);
     std::vector<std::uint64_t> touched_blocks(volume_number volume) const;
@@ -106,6 +111,10 @@ private:
     std::uint64_t completed_at_promotion_ = 0;
     unsigned primaries_ = 0;
     unsigned lost_caches_ = 0;
+    std::set<volume_number> unserved_; // since a promotion that followed a crash
+    // By volume, the nodes that got its last acknowledged write, and have kept engine and disk
+    // since.
+    std::map<volume_number, std::map<unsigned, std::uint64_t>> holders_; // with their incarnations
     bool unflushed_is_doubtful_ = false;
 };
 

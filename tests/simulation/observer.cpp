@@ -31,13 +31,29 @@ bool observer::left_marks(unsigned side) const {
     for (volume_number number = 0; number < settings_.node.volumes; ++number) {
         const auto stored = read_superblock(at(side).metadata_at(number));
         // Nodes with numbers can't tell each other that a disk has only failed to store an end.
-        const bool may_have_failed = settings_.dialect.is_numbered() && settings_.disk_errors;
+        const bool may_have_failed = settings_.dialect.is_numbered() && errors_[side] != 0;
         if ((fell_[side] || may_have_failed) && stored.uuids.bitmap != 0 &&
             stored.uuids.bitmap != stored.unbroken_sync) {
             return true;
         }
     }
     return false;
+}
+
+// The marks that a crash leaves cannot be told from writes. And a Secondary that heard of its
+// Primary's detach has its own generation, as has the Primary if the link was lost at that moment.
+bool observer::explains_split_brain() const {
+    return overruled_ || lost_only_disk_ || left_marks(0) || left_marks(1) || kept_for_peer_[0] ||
+           kept_for_peer_[1];
+}
+
+bool observer::holds_all(unsigned side) const {
+    for (volume_number number = 0; number < settings_.node.volumes; ++number) {
+        if (!world_.missing_on(side, number).empty()) {
+            return false;
+        }
+    }
+    return true;
 }
 
 bool observer::in_sync(unsigned side) const {
@@ -202,6 +218,12 @@ void observer::look() {
         judge_promotion(side); // by what was known before it
     }
     for (unsigned side = 0; side < 2; ++side) {
+        for (volume_number number = 0; number < settings_.node.volumes; ++number) {
+            has_stayed_[side] &=
+                !fell_[side] && at(side).alive() &&
+                at(side).state(number).disk >=
+                    (is_target(side) ? state::disk::inconsistent : state::disk::consistent);
+        }
         look_at_crashed_primary(side);
         look_at_full_sync(side);
         kept_for_peer_[side] |= keeps_for_peer(side);
@@ -220,7 +242,8 @@ void observer::look() {
             at(side).alive() && at(side).state().connection >= connection::wf_report_params;
         if ((goes_on_alone(other) && !has_caught_up) || misses_writes(side)) {
             stale_[side] = true;
-        } else if (has_caught_up || (reaches_good_peer(other) && is_linked)) {
+        } else if (has_caught_up || (reaches_good_peer(other) && is_linked &&
+                                     (!stale_[side] || has_own_data(other) || holds_all(side)))) {
             stale_[side] = false;
         }
     }
@@ -232,10 +255,12 @@ void observer::look() {
         crashed_ = {};
         fenced_ = {};
         fell_ = {};
-        fell_as_primary_ = {};
         kept_for_peer_ = {};
         flushed_elsewhere_ = {};
         overruled_ = false;
+        lost_only_disk_ = false;
+        damaged_ = {};
+        has_stayed_ = {true, true};
     }
     look_for_errors();
 }
@@ -299,7 +324,8 @@ void observer::judge_promotion(unsigned side) {
             world_.models[number].forget_unsettled();
         }
     }
-    if (forced_[side] && (!reaches_good_data(side) || would_use_old_data(side))) {
+    if (forced_[side] &&
+        ((!reaches_good_data(side) && !missing_writes(side).empty()) || would_use_old_data(side))) {
         all_is_doubtful(); // it may have lost the peer since that was asked for
     }
     if (overruled_ || reaches_good_data(side)) {
@@ -357,8 +383,12 @@ void observer::look_at_crashed_primary(unsigned side) {
     if (!crashed_[side] || !is_base) {
         return;
     }
+    // Between Lockstep nodes, a Secondary that has stayed up with its disks must be the source.
+    const bool survivor_counts = settings_.dialect.marked &&
+                                 settings_.node.net.protocol == options::protocol::c &&
+                                 has_stayed_[other] && is_intact(other) && has_all(other);
     for (auto& each : world_.models) {
-        if (!excluded_[side]) {
+        if (!excluded_[side] && !survivor_counts) {
             each.forget_unflushed();
         }
     }
@@ -419,9 +449,10 @@ void observer::look_for_errors() {
 }
 
 void observer::now_without_disk(unsigned side) {
+    damaged_[side] = true;
     const unsigned other = 1 - side;
     if (!at(other).alive() || !has_all(other) || !own_disks_good(other)) {
-        overruled_ = true;
+        lost_only_disk_ = true;
         for (auto& each : world_.models) {
             each.forget_unflushed();
             each.doubt_open(settings_.node.net.protocol == options::protocol::c);
@@ -467,7 +498,6 @@ void observer::crashes(unsigned side) {
     }
     crashed_primary_[side] = is_primary(side) || stored_as_primary(side);
     fell_[side] = true;
-    fell_as_primary_[side] |= crashed_primary_[side];
     // The last word survives in the cache of the other node, if that has all of it; else only what
     // was flushed.
     for (auto& each : world_.models) {

@@ -24,6 +24,8 @@ public:
     bool has_all(unsigned side, volume_number volume) const {
         return has_all(side) && !flushed_elsewhere_[side].contains(volume);
     }
+    // The same, judged by the content of its disks.
+    bool holds_all(unsigned side) const;
     // Of no use before it has been resynced, for a reason that its own states do not tell.
     void now_stale(unsigned side) { stale_[side] = true; }
     // The node loses power; looked at before it does.
@@ -46,14 +48,13 @@ public:
     void now_forced(unsigned side, bool forced) { forced_[side] = forced; }
     bool own_disks_good(unsigned side) const;
     bool was_overruled() const { return overruled_; }
-    // It crashed as Primary: what it had marked meanwhile looks like writes of its own.
-    bool fell_as_primary(unsigned side) const { return fell_as_primary_[side]; }
+    bool explains_split_brain() const;
+    // No error and no command has devalued its disks since the nodes were last in sync.
+    bool is_intact(unsigned side) const { return !damaged_[side]; }
+    void now_devalued(unsigned side) { damaged_[side] = true; }
     // Its engine died since the two were in sync, and its disk has a base for what is marked there:
     // whether that was written, or asked for by a command, nobody can tell.
     bool left_marks(unsigned side) const;
-    // As Secondary it took its data for the only ones, because its peer, a Primary, has (or asked
-    // for leave to have) no disk: a generation of its own, which the peer may never hear of.
-    bool kept_for_peer(unsigned side) const { return kept_for_peer_[side]; }
     // Both were Primary since they last were apart.
     bool were_both_primary() const { return were_both_primary_; }
     // Some of what was acknowledged may be lost, and rightly so (an error of the only good disk).
@@ -102,7 +103,7 @@ private:
     std::array<bool, 2> crashed_{};
     std::array<bool, 2> crashed_primary_{}; // and nobody was promoted since
     std::array<bool, 2> fell_{};
-    std::array<bool, 2> fell_as_primary_{};
+    // As Secondary it made a generation, because its Primary had no disk.
     std::array<bool, 2> kept_for_peer_{};
     std::array<bool, 2> fenced_{};
     std::array<bool, 2> excluded_{};
@@ -115,6 +116,9 @@ private:
     std::array<std::map<volume_number, std::uint64_t>, 2> moving_;
     std::array<std::map<volume_number, bool>, 2> flushes_here_; // a Primary with a good disk
     bool overruled_ = false;
+    bool lost_only_disk_ = false;
+    std::array<bool, 2> damaged_{};
+    std::array<bool, 2> has_stayed_{}; // up, attached and not Outdated since both were in sync
     bool were_both_primary_ = false;
     std::array<bool, 2> forced_{};
 };

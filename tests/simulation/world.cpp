@@ -116,6 +116,19 @@ void world::run_for(instant time) {
 
 // --- clients ---
 
+void world::submit(unsigned side, std::unique_ptr<client_request> request) {
+    if (on_failed) {
+        request->done = [this, side, submitted = events.now(),
+                         done = std::move(request->done)](client_request& ended, int error) {
+            done(ended, error);
+            if (error == EIO) {
+                on_failed(side, ended.io, submitted);
+            }
+        };
+    }
+    nodes[side]->submit(std::move(request));
+}
+
 void world::data_command(unsigned side, volume_number volume, operation op, std::uint64_t first,
                          std::uint64_t sectors, bool fua) {
     node& on = *nodes[side];
@@ -162,7 +175,7 @@ void world::data_command(unsigned side, volume_number volume, operation op, std:
             abandon(side, volume, ended.tag);
         }
     };
-    on.submit(std::move(request));
+    submit(side, std::move(request));
 }
 
 void world::write(unsigned side, volume_number volume, std::uint64_t first, std::uint64_t sectors,
@@ -195,7 +208,7 @@ void world::read(unsigned side, volume_number volume, std::uint64_t first, std::
     request->done = [this, side, issued](client_request& ended, int error) {
         read_done(side, ended, issued, error);
     };
-    on.submit(std::move(request));
+    submit(side, std::move(request));
 }
 
 void world::read_done(unsigned side, client_request& request, model::moment issued, int error) {
@@ -238,7 +251,7 @@ void world::flush(unsigned side, volume_number volume) {
             ++flushes_failed;
         }
     };
-    nodes[side]->submit(std::move(request));
+    submit(side, std::move(request));
 }
 
 bool world::quiet() const {

@@ -38,6 +38,7 @@ public:
     std::function<void()> on_event;
     // A client heard that what it has written is safe.
     std::function<void(unsigned side, const client_request&)> on_acknowledged;
+    std::function<void(unsigned side, const replica::io_request&, instant submitted)> on_failed;
 
     // Runs until the condition holds; false if virtual time ran out (or nothing can happen).
     bool run_until(const std::function<bool()>& condition, instant limit = 120 * second);
@@ -80,6 +81,7 @@ public:
     std::string describe(unsigned side) const;
 
 private:
+    void submit(unsigned side, std::unique_ptr<client_request> request);
     // False if nothing happens until `end`, which it is then.
     bool run_next(instant end);
     void after_event();

@@ -104,7 +104,7 @@ prepare_histories() {
     test_packages=libgoogle-perftools-dev prepare_packages test || return # a quicker malloc
     if [ ! -e build/histories/profiled ]; then
         build_options=-DCMAKE_CXX_FLAGS=-fprofile-generate prepare_build histories simulate || return
-        for kind in '1500 --cluster' '200 --growing' '100 --edges' 400; do
+        for kind in '500 --cluster' '1000 --swarm' 100 '200 --mesh' '200 --mesh --maintenance'; do
             # shellcheck disable=SC2086 # one word, or two
             build/histories/tests/simulation/simulate --seed 100000 --count $kind --failures 300 >/dev/null
         done

@@ -235,7 +235,8 @@ void cluster_history::settle_split_brain() {
     const node_set& good = cluster_.record().in_sync;
     const bool both_failed =
         engine(1).data_disk(0).errors() > 0 && engine(2).data_disk(0).errors() > 0;
-    if (!settings_.pair.disk_errors || good.empty() || (good.size() > 1 && !both_failed)) {
+    const bool one_failed = engine(1).data_disk(0).errors() + engine(2).data_disk(0).errors() > 0;
+    if (!one_failed || good.empty() || (good.size() > 1 && !both_failed)) {
         cluster_.engines.fail_with("a split brain that no error of a disk explains");
         return;
     }
