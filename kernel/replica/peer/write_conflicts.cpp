@@ -74,7 +74,7 @@ bool write_conflicts::writes_over(const app_request& write) {
     bool found = false;
     write.target->in_flight.for_each_overlap(
         write.sector, write.sectors(),
-        [&](const interval_set::node& node) { found |= node.owner == nullptr; });
+        [&](const interval_set::node& node) { found |= node.owner == nullptr && node.tag == 0; });
     return found;
 }
 

@@ -11,6 +11,9 @@ namespace lockstep::replica::scrub {
 namespace {
 
 constexpr unsigned silence_seconds_max = 10;
+// A write that was admitted before the lock must not take it for a peer's write and yield to it.
+// That write would keep its slot in the activity log, for which the lock may be waiting.
+constexpr std::uint8_t lock_tag = 2;
 constexpr int code_interrupted = 129;
 
 std::uint64_t differences(const wire::scrub_reply& one, const wire::scrub_reply& other) {
@@ -53,6 +56,7 @@ job::job(volume& target, const task& what, on_scrubbed done)
     totals_.disks = static_cast<std::uint32_t>(copies_.size());
     for (chunk& each : chunks_) {
         each.replies.resize(copies_.size());
+        each.lock.tag = lock_tag;
     }
     deadline_.arm(all_.now() + seconds(silence_seconds_max));
 }
