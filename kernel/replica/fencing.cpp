@@ -345,6 +345,7 @@ void fencing::overruled() {
     }
     for (const subject each : all_subjects) {
         if (of(each) == standing::open) {
+            change_condition(each); // a late refusal must not undo the administrator's decision
             of(each) = standing::excused;
         }
     }
