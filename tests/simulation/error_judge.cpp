@@ -40,8 +40,11 @@ void error_judge::request_failed(unsigned side, const replica::io_request& reque
                                  instant submitted) {
     look();
     const volume_number volume = request.volume;
+    // The volumes share their epochs, so the loss may be that of another volume.
     if (request.op == replica::io_request::operation::flush &&
-        may_have_lost_writes_[{side, volume}]) {
+        std::ranges::any_of(may_have_lost_writes_, [side](const auto& each) {
+            return each.first.first == side && each.second;
+        })) {
         return;
     }
     for (const unsigned owner : {0U, 1U}) {

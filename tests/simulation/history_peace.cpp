@@ -133,6 +133,9 @@ void history::create_anew(unsigned side, volume_number volume) {
 
 void history::help(unsigned side) {
     auto& machine = at(side).machine();
+    if (at(side).state().suspended_fencing && !seen_.connected(side)) {
+        seen_.overruled();
+    }
     ask([&](replica::on_outcome done) { machine.resume_io(std::move(done)); });
     for (volume_number number = 0; number < settings_.node.volumes && going_on(); ++number) {
         ask([&](replica::on_outcome done) {

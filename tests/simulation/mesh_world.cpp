@@ -205,15 +205,20 @@ void mesh_world::note_holders(unsigned writer, volume_number volume) {
 // A sync target is lost together with any holder, because that may have been its source.
 void mesh_world::drop_lost_holders() {
     for (auto& [volume, known] : holders_) {
-        const auto is_below = [this, volume = volume](state::disk least) {
-            return [this, volume, least](const auto& each) {
-                const node& holder = *nodes[each.first];
-                return !holder.alive() || holder.incarnation() != each.second ||
-                       holder.state(volume).disk < least;
-            };
+        const auto is_lost = [this, volume = volume](const auto& each) {
+            const node& holder = *nodes[each.first];
+            return !holder.alive() || holder.incarnation() != each.second ||
+                   holder.state(volume).disk < state::disk::inconsistent;
         };
-        if (std::ranges::any_of(known, is_below(state::disk::inconsistent))) {
-            std::erase_if(known, is_below(state::disk::outdated));
+        const auto is_target = [this, volume = volume](const auto& each) {
+            const replica::volume_status now = nodes[each.first]->status().volumes[volume];
+            return now.state.disk == state::disk::inconsistent ||
+                   std::ranges::any_of(now.at, [](const auto& there) {
+                       return there.state.connection == connection::starting_sync_t;
+                   });
+        };
+        if (std::erase_if(known, is_lost) != 0) {
+            std::erase_if(known, is_target);
         }
     }
 }
