@@ -117,7 +117,8 @@ def presets(programs: Programs) -> set[str]:
 
 def target_exists(programs: Programs, name: str) -> bool:
     """As a target of CMake, or a test that is made by lockstep_test()."""
-    found = programs.run("git", "grep", "-lE", rf"\(({name})[ )]|\({name}$", "--", "*CMakeLists.txt")
+    found = programs.run("grep", "-rqE", "--include=CMakeLists.txt", "--exclude-dir=build",
+                         rf"\(({name})[ )]|\({name}$", programs.tree)
     return found.returncode == 0
 
 
