@@ -47,7 +47,7 @@ RULES = [
      "if (page >= bits.pages() || bits.page_stored(page)) {",
      "if (true) {"),
     ("the disk is flushed before cleared bits are stored",
-     "kernel/replica/disk/local_disk.cpp", 897, ["--story", "resync"],
+     "kernel/replica/disk/local_disk.cpp", 2584, ["--story", "resync", "--swarm"],
      "return owner_.options.md_flushes && bits.page_cleared_at(page) > flushed_clears_;",
      "return owner_.options.md_flushes && page == bitmap::none;"),
     ("the bitmap is stored before the metadata stops saying Primary",
