@@ -202,13 +202,22 @@ void mesh_world::note_holders(unsigned writer, volume_number volume) {
     }
 }
 
+static bool was_outdated_by_disconnect(const node& holder, volume_number volume) {
+    return holder.state(volume).disk == state::disk::outdated &&
+           std::ranges::any_of(holder.status().peers, [](const auto& each) {
+               return each.connection <= connection::disconnecting ||
+                      each.connection == connection::tear_down;
+           });
+}
+
 // A sync target is lost together with any holder, because that may have been its source.
 void mesh_world::drop_lost_holders() {
     for (auto& [volume, known] : holders_) {
         const auto is_lost = [this, volume = volume](const auto& each) {
             const node& holder = *nodes[each.first];
             return !holder.alive() || holder.incarnation() != each.second ||
-                   holder.state(volume).disk < state::disk::inconsistent;
+                   holder.state(volume).disk < state::disk::inconsistent ||
+                   was_outdated_by_disconnect(holder, volume);
         };
         const auto is_target = [this, volume = volume](const auto& each) {
             const replica::volume_status now = nodes[each.first]->status().volumes[volume];
