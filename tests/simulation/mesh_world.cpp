@@ -210,7 +210,8 @@ static bool was_outdated_by_disconnect(const node& holder, volume_number volume)
            });
 }
 
-// A sync target is lost together with any holder, because that may have been its source.
+// Unflushed writes are promised only while a node in sync keeps its cache. An Outdated disk or a
+// sync target is therefore lost together with any holder, which may have been its source.
 void mesh_world::drop_lost_holders() {
     for (auto& [volume, known] : holders_) {
         const auto is_lost = [this, volume = volume](const auto& each) {
@@ -219,15 +220,15 @@ void mesh_world::drop_lost_holders() {
                    holder.state(volume).disk < state::disk::inconsistent ||
                    was_outdated_by_disconnect(holder, volume);
         };
-        const auto is_target = [this, volume = volume](const auto& each) {
+        const auto is_behind = [this, volume = volume](const auto& each) {
             const replica::volume_status now = nodes[each.first]->status().volumes[volume];
-            return now.state.disk == state::disk::inconsistent ||
+            return now.state.disk <= state::disk::outdated ||
                    std::ranges::any_of(now.at, [](const auto& there) {
                        return there.state.connection == connection::starting_sync_t;
                    });
         };
         if (std::erase_if(known, is_lost) != 0) {
-            std::erase_if(known, is_target);
+            std::erase_if(known, is_behind);
         }
     }
 }
