@@ -301,11 +301,13 @@ void fencing::end_superseded() {
 }
 
 void fencing::write_refused(volume& target) {
-    if (target.options.fencing != options::fencing::resource_and_stonith ||
-        all_.common.role != role::primary || !own_is_good(target) || !peer_is_good(target)) {
+    if (all_.common.role != role::primary || !own_is_good(target) || !peer_is_good(target)) {
         return;
     }
     target.at_peer.has_refused = true;
+    if (target.options.fencing != options::fencing::resource_and_stonith) {
+        return;
+    }
     disk_lost(subject::peer_disk, "write-refused");
     if (of(subject::peer_disk) == standing::excused) {
         go_on_from_refused_writes();

@@ -15,15 +15,18 @@ namespace lockstep::replica {
 
 using state::disk;
 
-// Of what this disk has no other copy is as new: Inconsistent, it would be overwritten with older
-// data when the peer comes. What could not be written the peer must not have either.
+// The only current copy stays UpToDate, or the next resync would overwrite it with the peer's older
+// data. A peer that has refused a write is behind, even before its STATE reports that.
 static bool is_newest_copy(const volume& target, disk_management::failed_operation what) {
     const peer_volume& peer = target.at_peer;
     const bool is_frozen = target.state.suspended_fencing || target.state.suspended_no_data;
     const bool peer_may_have_all = is_frozen && !peer.lacks_completed;
+    const bool peer_is_behind =
+        peer.has_refused ||
+        (peer.state.peer_disk != disk::up_to_date &&
+         (what == disk_management::failed_operation::read || !sends_data(peer.state)));
     return target.state.disk == disk::up_to_date && !peer_may_have_all &&
-           target.disk->generation().bitmap != 0 && peer.state.peer_disk != disk::up_to_date &&
-           (what == disk_management::failed_operation::read || !sends_data(peer.state));
+           target.disk->generation().bitmap != 0 && peer_is_behind;
 }
 
 static void report_detached(volume& target) {
