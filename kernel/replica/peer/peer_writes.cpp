@@ -307,6 +307,9 @@ void peer_writes::take_extents(peer_request& write) {
 }
 
 void peer_writes::log_committed(volume& target) {
+    if (target.failing_handler) {
+        return; // The awaited generation may not be stored. disk_given_up() refuses these writes.
+    }
     const std::uint64_t committed = target.disk->log->committed();
     intrusive_list<peer_request, in_waiting> waiting;
     waiting.append(target.peer_waiting_log);
