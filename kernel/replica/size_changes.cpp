@@ -236,6 +236,14 @@ void size_changes::agree_with_peer(peer_volume& target, const wire::sizes& sizes
                               "the size changes while bitmaps of the old one are exchanged");
         return;
     }
+    // The target may have ended this resync already, and would wait for one of the new part.
+    if (is_sync_source(target.state.connection) && target.run.was_asked &&
+        target.state.peer_role != role::primary) {
+        end_move(target.own);
+        all_.states.drop_link(connection::network_failure,
+                              "the size changes during a resync: reconnecting to restart it");
+        return;
+    }
     if (state::is_verify(target.state.connection)) {
         end_move(target.own);
         all_.states.drop_link(connection::network_failure,
