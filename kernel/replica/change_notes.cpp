@@ -107,7 +107,7 @@ void note_lost_disk(volume& target, const state::volume_state& before,
         return;
     }
     // A Primary holds on to the generation that it has presented; a Secondary takes the peer's.
-    const bool went_on = before.role != role::primary && before.disk == disk::up_to_date &&
+    const bool went_on = before.role != role::primary && before.disk >= disk::consistent &&
                          target.disk->generation().bitmap != 0 && !target.at_peer.is_idle();
     target.at_peer.is_out_for_lost_disk = (before.peer_disk == disk::outdated || went_on) &&
                                           before.connection < connection::connected &&
