@@ -104,6 +104,16 @@ bool sees_all_disks_at_rest(const volume& target) {
     return missing == 0 && nodes_with_bitmaps(target) != 0;
 }
 
+// The neighbour has kept the unflushed writes that this disk may have lost in a crash. It is
+// Inconsistent only until it has reconciled with a node that this one cannot reach.
+bool reconciles_elsewhere(const volume& target, const report& said) {
+    return target.mesh.position < state::position_origin &&
+           said.position >= state::position_origin && (said.source & ~own_bit(target)) != 0 &&
+           !any_neighbour(target, [&said](const peer_volume& there, const report&) {
+               return bit_of(there) == said.source;
+           });
+}
+
 disk worth_of(const volume& target) {
     const bool is_out = is_left_out(target);
     bool is_behind = false;
@@ -116,6 +126,7 @@ disk worth_of(const volume& target) {
         }
         const kinship found = kinship_of(said, target.mesh);
         is_behind |= found == kinship::newer;
+        may_lack_some |= found == kinship::same && reconciles_elsewhere(target, said);
         may_lack_some |=
             found == kinship::diverged && is_complete(said) && victim_of(there) == victim::self;
         if (found == kinship::same && is_complete(said)) {
