@@ -123,6 +123,9 @@ private:
     static const std::array<trouble, 19> troubles;
 
     bool has_quorum() const { return settings.each.resource.quorum != options::node_count::off; }
+    bool relies_on_fencing() const {
+        return !has_quorum() && settings.fencing == options::fencing::resource_and_stonith;
+    }
     bool has_distant_node() const { return settings.distant_protocol != options::protocol::c; }
     unsigned any_node() { return static_cast<unsigned>(random.below(size())); }
     volume_number any_volume() {
@@ -236,8 +239,8 @@ private:
     }
 
     void try_promotion(unsigned id) {
-        // Without a quorum it is the administrator who keeps the nodes from going apart. And who
-        // decides to do without what a distant node has missed.
+        // Only quorum makes a promotion safe after several faults (doc/replicas.md, "Fencing").
+        // The administrator decides whether to do without what a distant node has missed.
         if (has_quorum() && !has_distant_node() && constraint_.permits(id)) {
             say(fmt::format("== primary {}", id));
             engine(id).primary(false, counted(id));
@@ -314,7 +317,7 @@ private:
     // From peace: the others go on by themselves, with all that was acknowledged.
     void lose_primary_under_load() {
         const options::resource_options& given = settings.each.resource;
-        if (given.quorum != options::node_count::majority ||
+        if ((given.quorum != options::node_count::majority && !relies_on_fencing()) ||
             (settings.disks < 3 && given.quorum_minimum_redundancy != options::node_count::off)) {
             return;
         }
