@@ -11,6 +11,7 @@
 #include "daemon/log.hpp"
 #include "daemon/loop/timer.hpp"
 #include "daemon/node_daemon.hpp"
+#include "kernel/base/process_protection.hpp"
 
 namespace {
 
@@ -128,6 +129,9 @@ int main(int argc, char** argv) {
     if (const auto opened = daemon::open_log(log); !opened) {
         fmt::print(stderr, "lockstepd: {}\n", opened.error().text());
         return 1;
+    }
+    for (const std::string& missing : protect_process()) {
+        daemon::log_notice(missing);
     }
     const int code = run(settings);
     daemon::close_log();

@@ -85,8 +85,11 @@ int main(int count, char** arguments) {
                             "lockstep-engine --help shows the usage", 162});
     }
     leave_caller();
-    engine::process process(std::move(*settings));
     owned_fd to_keeper = inherited_keeper();
+    if (!to_keeper.valid()) {
+        ::close_range(STDERR_FILENO + 1, ~0U, 0); // the caller's locks and pipes
+    }
+    engine::process process(std::move(*settings));
     if (auto started =
             to_keeper.valid() ? process.start_as_successor(std::move(to_keeper)) : process.start();
         !started) {

@@ -14,6 +14,7 @@
 #include <utility>
 
 #include "kernel/base/check.hpp"
+#include "kernel/base/process_protection.hpp"
 #include "kernel/device/keeper_jobs.hpp"
 #include "kernel/device/ublk_control.hpp"
 #include "kernel/device/ublk_jobs.hpp"
@@ -238,7 +239,7 @@ result<> process::start_rooms() {
              "the keeper has died: handlers do not run, devices can be neither "
              "made nor removed; restart this engine when you can");
     });
-    for (const std::string& missing : host::protect_process()) {
+    for (const std::string& missing : protect_process()) {
         note(log_severity::warning, missing);
     }
     ask_for_cpu_latency();

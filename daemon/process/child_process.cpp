@@ -1,4 +1,5 @@
 #include "daemon/process/child_process.hpp"
+#include "kernel/base/process_protection.hpp"
 
 #include <fcntl.h>
 #include <signal.h>
@@ -84,10 +85,13 @@ int open_input(const std::string& text, owned_descriptor& input) {
     return text.empty() || ::lseek(input.get(), 0, SEEK_SET) == 0 ? 0 : errno;
 }
 
-// With LC_ALL=C: what it says is for logs, and read by programs. `added` takes the place of what
-// has its name.
-std::vector<std::string> environment_with(std::vector<std::string> added) {
-    added.emplace_back("LC_ALL=C");
+// The daemon parses what its tools print, so they get LC_ALL=C. No child may talk to systemd in the
+// daemon's name.
+std::vector<std::string> environment_for(const program& what) {
+    std::vector<std::string> added = what.environment;
+    if (!what.is_service) {
+        added.emplace_back("LC_ALL=C");
+    }
     std::vector<std::string> all = added;
     for (char** each = environ; *each != nullptr; ++each) {
         const std::string_view present(*each);
@@ -95,7 +99,7 @@ std::vector<std::string> environment_with(std::vector<std::string> added) {
         const bool replaced = std::any_of(added.begin(), added.end(), [&](const auto& other) {
             return std::string_view(other).substr(0, name.size()) == name;
         });
-        if (!replaced) {
+        if (!replaced && name != "NOTIFY_SOCKET=" && !name.starts_with("WATCHDOG_")) {
             all.emplace_back(present);
         }
     }
@@ -120,6 +124,7 @@ int spawn(const program& what, int input, int output, int complaints, pid_t& pid
     ::posix_spawn_file_actions_adddup2(&actions, input, STDIN_FILENO);
     ::posix_spawn_file_actions_adddup2(&actions, output, STDOUT_FILENO);
     ::posix_spawn_file_actions_adddup2(&actions, complaints, STDERR_FILENO);
+    ::posix_spawn_file_actions_addclosefrom_np(&actions, STDERR_FILENO + 1);
     posix_spawnattr_t attributes;
     ::posix_spawnattr_init(&attributes);
     sigset_t signals;
@@ -131,7 +136,11 @@ int spawn(const program& what, int input, int output, int complaints, pid_t& pid
     ::posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF |
                                                 POSIX_SPAWN_SETPGROUP);
     std::vector<std::string> words = what.words;
-    std::vector<std::string> environment = environment_with(what.environment);
+    std::vector<std::string> environment = environment_for(what);
+    std::optional<unprotected_children> for_service;
+    if (what.is_service) {
+        for_service.emplace();
+    }
     const int code = ::posix_spawnp(&pid, words[0].c_str(), &actions, &attributes,
                                     pointers(words).data(), pointers(environment).data());
     ::posix_spawn_file_actions_destroy(&actions);

@@ -21,6 +21,7 @@ struct program {
     std::string input;                    // what it reads from its standard input
     std::vector<std::string> environment; // NAME=VALUE, besides what the daemon has
     std::chrono::milliseconds limit{};    // then it is killed; 0: never
+    bool is_service = false; // it gets the system's locale, and no protection from the OOM killer
 };
 
 struct child_end {

@@ -149,6 +149,7 @@ std::string missing_agent(const agent_step& agent) {
 daemon::program program_for(const service_step& step, verb what, bool is_probe,
                             const collective_unit& unit) {
     daemon::program made;
+    made.is_service = true;
     made.limit = limit_of(step, what);
     if (const auto* const mount = std::get_if<mount_step>(&step.what)) {
         made.words = words_for(*mount);

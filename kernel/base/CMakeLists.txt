@@ -1,3 +1,3 @@
 lockstep_room(kernel/base
-  SOURCES check.cpp error.cpp crc32c.cpp crc_t10dif.cpp lookalike.cpp text_file.cpp
+  SOURCES check.cpp error.cpp crc32c.cpp crc_t10dif.cpp lookalike.cpp process_protection.cpp text_file.cpp
   LIBRARIES tl::expected)

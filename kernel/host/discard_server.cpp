@@ -11,6 +11,7 @@
 #include <cerrno>
 #include <cstdint>
 
+#include "kernel/base/process_protection.hpp"
 #include "kernel/host/backing_disk.hpp"
 #include "kernel/host/keeper_operations.hpp"
 
@@ -49,6 +50,7 @@ int discard(int disk, const discard_range& range) {
 } // namespace
 
 void discard_server_operation(keeper_job& job) {
+    protect_process();
     const int disk = job.fd(0);
     const int engine = job.fd(1);
     discard_range range;

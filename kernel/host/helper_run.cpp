@@ -12,10 +12,12 @@
 #include <cerrno>
 #include <cstring>
 #include <fstream>
+#include <optional>
 #include <sstream>
 #include <string>
 #include <vector>
 
+#include "kernel/base/process_protection.hpp"
 #include "kernel/host/keeper_operations.hpp"
 
 namespace lockstep::host {
@@ -135,6 +137,10 @@ void run_helper_operation(keeper_job& job) {
         job.add_value("3"); // the disk is known to be gone: go on, as DRBD does
         job.add_value("");
         return;
+    }
+    std::optional<unprotected_children> unless_writes_wait;
+    if (!job.argument(1).starts_with("fence-")) {
+        unless_writes_wait.emplace();
     }
     pid_t pid = -1;
     const int error = start(job, output.writing.get(), pid);

@@ -14,6 +14,7 @@
 #include <utility>
 
 #include "kernel/base/check.hpp"
+#include "kernel/base/process_protection.hpp"
 #include "kernel/host/keeper_message.hpp"
 #include "kernel/host/keeper_operations.hpp"
 #include "kernel/host/keeper_process.hpp"
@@ -86,6 +87,7 @@ void name_process(const char* kind) {
                                         : std::vector<int>{socket, log});
     detach_standard_streams();
     name_process("lockstep-keeper");
+    protect_process(); // the engine logs what is not permitted
     std::vector<keeper_operation> all(host_operations().begin(), host_operations().end());
     all.insert(all.end(), operations.begin(), operations.end());
     keeper_process_settings process;

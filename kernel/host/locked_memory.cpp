@@ -1,26 +1,16 @@
 #include "kernel/host/locked_memory.hpp"
 
-#include <fcntl.h>
 #include <sys/mman.h>
-#include <sys/prctl.h>
-#include <unistd.h>
 
 #include <cerrno>
 #include <cstring>
 #include <utility>
-
-#include "kernel/base/owned_fd.hpp"
 
 namespace lockstep::host {
 
 namespace {
 
 constexpr std::size_t huge_page = 2U << 20;
-constexpr int set_io_flusher = 57; // PR_SET_IO_FLUSHER, Linux 5.6
-
-std::string sentence(const std::string& what) {
-    return what + ": " + std::strerror(errno);
-}
 
 } // namespace
 
@@ -59,23 +49,6 @@ memory_arena::~memory_arena() {
     if (memory_ != nullptr) {
         ::munmap(memory_, size_);
     }
-}
-
-std::vector<std::string> protect_process() {
-    std::vector<std::string> missing;
-    // Pages are locked as they are touched: what is never used costs nothing.
-    if (::mlockall(MCL_CURRENT | MCL_FUTURE | MCL_ONFAULT) != 0) {
-        missing.push_back(sentence("memory is not locked (ulimit -l, or CAP_IPC_LOCK)"));
-    }
-    if (::prctl(set_io_flusher, 1, 0, 0, 0) != 0) {
-        missing.push_back(
-            sentence("memory allocations may wait for I/O (no CAP_SYS_RESOURCE, or Linux < 5.6)"));
-    }
-    const owned_fd file(::open("/proc/self/oom_score_adj", O_WRONLY | O_CLOEXEC));
-    if (!file.valid() || ::write(file.get(), "-1000", 5) != 5) {
-        missing.push_back(sentence("the OOM killer may choose this process"));
-    }
-    return missing;
 }
 
 } // namespace lockstep::host

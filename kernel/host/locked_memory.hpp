@@ -2,8 +2,6 @@
 #pragma once
 
 #include <cstddef>
-#include <string>
-#include <vector>
 
 #include "kernel/base/bytes.hpp"
 #include "kernel/base/error.hpp"
@@ -26,10 +24,5 @@ private:
     std::byte* memory_ = nullptr;
     std::size_t size_ = 0;
 };
-
-// What a process on the write-out path of the kernel needs, so that it can never wait for memory
-// that only it could free: all memory locked, allocations that do not wait for I/O, not chosen by
-// the OOM killer. Each is left out where it is not permitted; the sentences returned say which.
-std::vector<std::string> protect_process();
 
 } // namespace lockstep::host
