@@ -310,8 +310,9 @@ result<> process::start_front_ends() {
     control::surroundings& around = *this;
     replica_target_ =
         std::make_unique<control::resource_target>(*resource_, around, [this] { changed(); });
-    target_ = std::make_unique<target>(*loop_, *replica_target_, *resource_, *volumes_,
-                                       log_->recent(), [this] { apply_cpu_mask(); });
+    target_ =
+        std::make_unique<target>(*loop_, *replica_target_, *resource_, *volumes_, log_->recent(),
+                                 ports_->helpers(), *keeper_, [this] { apply_cpu_mask(); });
     return {};
 }
 
@@ -326,6 +327,7 @@ void process::ask_for_cpu_latency() {
 }
 
 void process::start_server(owned_fd listening, bool is_successor) {
+    runtime_.mark_started(settings_.resource, true);
     control::hello greeting;
     greeting.protocol = control::protocol_version;
     greeting.program = "lockstep-engine " LOCKSTEP_VERSION;
@@ -432,6 +434,7 @@ bool process::wait_until(const std::function<bool()>& condition, host::instant l
 // The replies are still sent; then everything that is pending ends, or the process ends without
 // waiting for it: what is left then is the keeper's.
 void process::shut_down() {
+    runtime_.mark_started(settings_.resource, false);
     may_have_successor_ = false;
     recovery_note_.keep({});
     server_->close(linger_ms);

@@ -13,6 +13,7 @@ using control::request;
 namespace {
 
 constexpr host::instant polite_down_max = 2 * host::second;
+constexpr host::instant keeper_silence_max = 8 * host::second;
 
 reply in_use(const std::string& who) {
     reply out;
@@ -31,6 +32,13 @@ control::snapshot target::look() const {
     control::snapshot seen = inner_.look();
     for (const auto& each : log_.lines()) {
         seen.log.push_back({each.time_us, std::string(each.text())});
+    }
+    keeper_.probe();
+    if (keeper_.is_gone()) {
+        seen.keeper_fault = "has died";
+    } else {
+        seen.keeper_pid = static_cast<std::uint32_t>(keeper_.pid());
+        seen.keeper_fault = keeper_.silent_for() > keeper_silence_max ? "does not answer" : "";
     }
     return seen;
 }
@@ -53,6 +61,10 @@ void target::execute(const request& what, on_reply done) {
         inner_.execute(what, [this, minor = what.minor, done = std::move(done)](const reply& end) {
             resizes_.finish(minor, end, done);
         });
+        break;
+    case command::restart_fence_handlers:
+        helpers_.restart_unlimited();
+        done({});
         break;
     case command::resource_options:
         inner_.execute(what, [this, done = std::move(done)](reply end) {

@@ -22,6 +22,7 @@
 #include "kernel/engine_resizes.hpp"
 #include "kernel/engine_volumes.hpp"
 #include "kernel/host/event_loop.hpp"
+#include "kernel/host/helper_calls.hpp"
 #include "kernel/host/recent_log.hpp"
 
 namespace lockstep::engine {
@@ -29,9 +30,11 @@ namespace lockstep::engine {
 class target final : public control::target {
 public:
     target(host::event_loop& loop, control::target& inner, const replica::resource& resource,
-           volumes& volumes, const host::recent_log& log, std::function<void()> options_changed)
+           volumes& volumes, const host::recent_log& log, host::helper_calls& helpers,
+           host::keeper& keeper, std::function<void()> options_changed)
         : loop_(loop), inner_(inner), volumes_(volumes), resizes_(loop, resource, volumes),
-          log_(log), options_changed_(std::move(options_changed)) {}
+          log_(log), helpers_(helpers), keeper_(keeper),
+          options_changed_(std::move(options_changed)) {}
     ~target() override {
         loop_.clear_timer(patience_);
         loop_.remove(demotion_);
@@ -71,6 +74,8 @@ private:
     volumes& volumes_;
     resizes resizes_;
     const host::recent_log& log_;
+    host::helper_calls& helpers_;
+    host::keeper& keeper_;
     std::function<void()> options_changed_;
     bool busy_ = false;
     std::deque<std::function<void()>> waiting_;

@@ -26,6 +26,7 @@ void clear_away(const control::runtime_directory& where, const std::string& reso
         where.unlink_minor(minor, resource);
     }
     where.remove(resource);
+    where.mark_started(resource, false);
 }
 
 int down_one(const session& now, const std::string& resource) {
@@ -108,6 +109,9 @@ int run_down(const session& now) {
     int worst = exit_ok;
     for (const std::string& resource : now.nodes.names()) {
         worst = std::max(worst, down_one(now, resource));
+    }
+    for (const std::string& resource : now.nodes.where().started()) {
+        worst = worst == exit_ok ? down_one(now, resource) : worst; // engines that have died
     }
     return worst;
 }

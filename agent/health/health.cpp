@@ -261,9 +261,26 @@ health of_mesh(const snapshot& of) {
 
 } // namespace
 
+bool is_hung(const volume_snapshot& volume) {
+    return volume.state.disk > disk::diskless && volume.disk_silent_ms >= 8000;
+}
+
 health health_of(const snapshot& of) {
     if (of.volumes.empty()) {
         return {urgency::at_once, "The resource has no volume. Run drbdadm up."};
+    }
+    if (!of.keeper_fault.empty()) {
+        return {
+            urgency::at_once,
+            fmt::format("The engine's keeper process {}, so handlers and role changes fail. "
+                        "Stop the users of the device, kill lockstep-engine, and run drbdadm up.",
+                        of.keeper_fault)};
+    }
+    if (any_volume(of, is_hung)) {
+        return {urgency::at_once,
+                fmt::format("I/O hangs on this node, because {} does not answer. If a peer is "
+                            "UpToDate, run drbdadm detach --force.",
+                            names_of(of, is_hung))};
     }
     if (of.is_mesh) {
         return of_mesh(of);

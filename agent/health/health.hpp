@@ -23,5 +23,7 @@ struct health {
 };
 
 health health_of(const control::snapshot& resource);
+// Its disk has requests, and has completed none for eight seconds.
+bool is_hung(const control::volume_snapshot& volume);
 
 } // namespace lockstep

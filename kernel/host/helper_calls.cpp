@@ -79,30 +79,64 @@ void helper_calls::run(const replica::helper_call& call, const helper_facts& fac
         const auto environment = helper_environment(settings_, call, facts);
         job.arguments.insert(job.arguments.end(), environment.begin(), environment.end());
     }
-    const auto when_done = [this, id = call.id, shown,
-                            ended = std::move(ended)](const keeper_answer& got) {
-        unlimited_.erase(id);
-        if (got.error == ETIMEDOUT) {
-            log_(log_level::error, shown + " took too long and was killed; it counts as broken");
-            ended(helper_timed_out);
-            return;
+    start({call.id, std::move(job), shown, std::move(ended)}, call.unlimited);
+}
+
+// drbdadm exits with 20 if it cannot start the handler; a shell adds 128 to a fatal signal.
+static bool was_interrupted(const keeper_answer& got, int exit_code) {
+    return got.ok() ? exit_code == 20 || exit_code > 128 ||
+                          (got.values.size() >= 2 && !got.values[1].empty())
+                    : got.error != EPIPE;
+}
+
+void helper_calls::start(const invocation& what, bool is_unlimited) {
+    const std::uint64_t number = keeper_.call(what.job, [this, what](const keeper_answer& got) {
+        const int exit_code = exit_code_of(got, what.shown);
+        if (unlimited_.erase(what.id) != 0 && was_interrupted(got, exit_code)) {
+            retry(what);
+        } else {
+            what.ended(exit_code);
         }
-        if (!got.ok() || got.values.size() < 2) {
-            log_(log_level::error, shown + " could not be run: " + got.sentence);
-            ended(0);
-            return;
-        }
-        if (!got.values[1].empty()) {
-            log_(log_level::warning, shown + ": " + got.values[1] + "; it counts as exit code 0");
-        }
-        const std::string& code = got.values[0];
-        int value = 0;
-        std::from_chars(code.data(), code.data() + code.size(), value);
-        ended(value);
-    };
-    const std::uint64_t number = keeper_.call(std::move(job), when_done);
-    if (call.unlimited) {
-        unlimited_.emplace(call.id, number);
+    });
+    if (is_unlimited) {
+        unlimited_[what.id] = number;
+    }
+}
+
+void helper_calls::retry(const invocation& what) {
+    log_(log_level::warning, what.shown + " ended without an answer; it is called again");
+    unlimited_[what.id] =
+        keeper_.call({"pause", {}, {}, 0}, [this, what](const keeper_answer& got) {
+            // Without the pause, which an older keeper lacks, the retries would spin.
+            if (unlimited_.erase(what.id) != 0 && (got.ok() || got.error == ECANCELED)) {
+                start(what, true);
+            } else {
+                what.ended(0);
+            }
+        });
+}
+
+int helper_calls::exit_code_of(const keeper_answer& got, const std::string& shown) const {
+    if (got.error == ETIMEDOUT) {
+        log_(log_level::error, shown + " took too long and was killed; it counts as broken");
+        return helper_timed_out;
+    }
+    if (!got.ok() || got.values.size() < 2) {
+        log_(log_level::error, shown + " could not be run: " + got.sentence);
+        return 0;
+    }
+    if (!got.values[1].empty()) {
+        log_(log_level::warning, shown + ": " + got.values[1] + "; it counts as exit code 0");
+    }
+    const std::string& code = got.values[0];
+    int value = 0;
+    std::from_chars(code.data(), code.data() + code.size(), value);
+    return value;
+}
+
+void helper_calls::restart_unlimited() {
+    for (const auto& [id, number] : unlimited_) {
+        keeper_.cancel(number);
     }
 }
 

@@ -62,12 +62,26 @@ public:
         : keeper_(keeper), settings_(std::move(settings)), log_(std::move(log)) {}
 
     // `ended` is called later, exactly once; exit_code as DRBD counts it: 0 also for a handler that
-    // was killed by a signal, is missing, or disabled.
+    // was killed by a signal, is missing, or disabled. A handler without a time limit holds up all
+    // I/O, so it is called again after a second if it was killed or could not be started.
     void run(const replica::helper_call& call, const helper_facts& facts, on_ended ended);
     // The time limit of handlers begins now for a call that was made without.
     void limit(std::uint64_t id);
+    // Kills the handlers without a time limit, and calls them again.
+    void restart_unlimited();
 
 private:
+    struct invocation {
+        std::uint64_t id = 0;
+        keeper_call job;
+        std::string shown;
+        on_ended ended;
+    };
+
+    void start(const invocation& what, bool is_unlimited);
+    void retry(const invocation& what);
+    int exit_code_of(const keeper_answer& got, const std::string& shown) const;
+
     keeper& keeper_;
     helper_settings settings_;
     on_log log_;

@@ -11,6 +11,7 @@
 #include <csignal>
 #include <deque>
 #include <map>
+#include <optional>
 #include <utility>
 
 #include "kernel/base/check.hpp"
@@ -113,6 +114,8 @@ struct keeper::state {
     std::map<std::uint64_t, on_answer> pending;
     bool gone = false;
     bool stopping = false;
+    std::optional<instant> probed_at;
+    instant next_probe = 0;
     std::function<void()> told_gone;
     std::deque<keeper_message> refusals; // calls that could not even be sent
 
@@ -258,6 +261,22 @@ void keeper::stop() {
 
 pid_t keeper::pid() const {
     return state_->pid;
+}
+
+void keeper::probe() {
+    if (!state_->probed_at && state_->loop->now() >= state_->next_probe) {
+        state_->next_probe = state_->loop->now() + second;
+        state_->probed_at = state_->loop->now();
+        call({"nothing", {}, {}, 0}, [this](const keeper_answer&) { state_->probed_at.reset(); });
+    }
+}
+
+instant keeper::silent_for() const {
+    return state_->probed_at ? state_->loop->now() - *state_->probed_at : 0;
+}
+
+bool keeper::is_gone() const {
+    return state_->gone;
 }
 
 int keeper::log_socket() const {

@@ -88,6 +88,10 @@ public:
     void stop();
 
     pid_t pid() const;
+    // Sends a probe, at most one a second and unless one is unanswered.
+    void probe();
+    instant silent_for() const;
+    bool is_gone() const;
     // Where log_queue writes to; owned by the keeper object.
     int log_socket() const;
 

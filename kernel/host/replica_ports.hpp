@@ -59,6 +59,7 @@ public:
     // No more events. The link is closed; disks are left to end by themselves.
     void disconnect();
 
+    helper_calls& helpers() { return helpers_; }
     volume_disks& disks() { return disks_; }
     peer_link& wire(replica::peer_id peer);
     // After disconnect(): runs the loop until the kernel holds nothing of the links.

@@ -40,7 +40,7 @@ struct command_row {
     std::uint32_t fields;
 };
 
-constexpr std::array<command_row, 37> rows = {{
+constexpr std::array<command_row, 38> rows = {{
     {command::status, "status", none},
     {command::events, "events", none},
     {command::new_minor, "new-minor", minor_field | volume_field | detach_field},
@@ -71,6 +71,7 @@ constexpr std::array<command_row, 37> rows = {{
     {command::outdate_peer, "outdate-peer", none},
     {command::restart_engine, "restart-engine", none},
     {command::scrub, "scrub", minor_field | verify_fields},
+    {command::restart_fence_handlers, "restart-fence-handlers", none},
     {command::set_node_id, "set-node-id", node_field | settings_field},
     {command::new_peer, "new-peer", peer_field | settings_field},
     {command::del_peer, "del-peer", peer_field | force_field},

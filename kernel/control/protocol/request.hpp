@@ -43,10 +43,11 @@ enum class command : std::uint8_t {
     outdate,
     verify,
     new_current_uuid,
-    check_peer,     // not in drbd-utils
-    outdate_peer,   // the same
-    restart_engine, // the same; answered only if it is refused
-    scrub,          // not in drbd-utils; answered when the range has been compared
+    check_peer,             // not in drbd-utils
+    outdate_peer,           // the same
+    restart_engine,         // the same; answered only if it is refused
+    scrub,                  // not in drbd-utils; answered when the range has been compared
+    restart_fence_handlers, // not in drbd-utils; those for which frozen I/O waits
     // Of DRBD 9, where nodes have numbers: all but the first need that one before them.
     set_node_id,
     new_peer,

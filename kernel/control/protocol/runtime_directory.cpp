@@ -201,15 +201,37 @@ std::optional<std::string> runtime_directory::resource_of_minor(std::uint32_t mi
     return decode_name(slash == std::string::npos ? *target : target->substr(slash + 1));
 }
 
-std::vector<std::string> runtime_directory::resources() const {
+static std::vector<std::string> resources_in(const std::string& directory) {
     std::vector<std::string> found;
-    for (const std::string& file : file_names(root_ + "/resources")) {
+    for (const std::string& file : file_names(directory)) {
         if (const std::optional<std::string> name = decode_name(file)) {
             found.push_back(*name);
         }
     }
     std::sort(found.begin(), found.end());
     return found;
+}
+
+void runtime_directory::mark_started(std::string_view resource, bool is_started) const {
+    const std::string directory = root_ + "/started/";
+    if (is_started) {
+        ::mkdir(directory.c_str(), 0700);
+        ::mknod((directory + encode_name(resource)).c_str(), S_IFREG | 0600, 0);
+    } else {
+        ::unlink((directory + encode_name(resource)).c_str());
+    }
+}
+
+bool runtime_directory::is_started(std::string_view resource) const {
+    return ::access((root_ + "/started/" + encode_name(resource)).c_str(), F_OK) == 0;
+}
+
+std::vector<std::string> runtime_directory::started() const {
+    return resources_in(root_ + "/started");
+}
+
+std::vector<std::string> runtime_directory::resources() const {
+    return resources_in(root_ + "/resources");
 }
 
 std::vector<std::uint32_t> runtime_directory::minors() const {

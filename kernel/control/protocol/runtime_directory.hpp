@@ -2,6 +2,7 @@
 //
 //   resources/NAME/control   the engine's socket, mode 0600
 //   minors/N                 symbolic link to ../resources/NAME
+//   started/NAME             exists until an orderly stop: without an engine it shows a crash
 //
 // NAME is the resource's name with every byte but letters, digits, '-', '_', and '.' after the
 // first place written as %XX, so that no name can leave the directory. The links are a hint: a
@@ -45,6 +46,9 @@ public:
 
     // Names of all resources that have a directory, sorted. A missing directory is no resources.
     std::vector<std::string> resources() const;
+    void mark_started(std::string_view resource, bool is_started) const;
+    bool is_started(std::string_view resource) const;
+    std::vector<std::string> started() const;
     // All minors that have a link, sorted.
     std::vector<std::uint32_t> minors() const;
 

@@ -143,6 +143,8 @@ struct snapshot {
     bool peer_was_met = false;
     std::uint32_t peer_read_lease_ms = 0; // of the last peer's, if one was met
     std::string link_waits_for;           // why the peer can't reach this node, in words
+    std::uint32_t keeper_pid = 0;         // 0: it has died, or the engine is too old to tell
+    std::string keeper_fault;             // in words; empty while it answers
     std::vector<volume_snapshot> volumes; // by volume number
     std::vector<log_line> log;            // its last errors, warnings and notices, the oldest first
 

@@ -78,7 +78,8 @@ constexpr auto resource_table = std::make_tuple(
     named{"read-lease-ms", &snapshot::read_lease_ms},
     named{"peer-was-met", &snapshot::peer_was_met},
     named{"peer-read-lease-ms", &snapshot::peer_read_lease_ms},
-    named{"link-waiting-for", &snapshot::link_waits_for});
+    named{"link-waiting-for", &snapshot::link_waits_for},
+    named{"keeper-pid", &snapshot::keeper_pid}, named{"keeper-fault", &snapshot::keeper_fault});
 
 constexpr auto peer_table = std::make_tuple(named{"name", &numbered_peer::name},
                                             named{"local-address", &numbered_peer::local_address},
