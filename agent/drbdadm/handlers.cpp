@@ -7,6 +7,7 @@
 #include <cstdlib>
 #include <fstream>
 #include <iterator>
+#include <sstream>
 #include <unistd.h>
 
 #include <fmt/format.h>
@@ -90,9 +91,9 @@ bool knows_reasons(const std::string& command) {
         return true;
     }
     const std::string program = find_program(handler_program(command));
-    std::ifstream file(program, std::ios::binary);
-    const std::string content{std::istreambuf_iterator<char>(file), {}};
-    return content.find(variable) != std::string::npos;
+    std::ostringstream content; // unlike an iterator, this does not throw for a directory
+    content << std::ifstream(program, std::ios::binary).rdbuf();
+    return content.str().find(variable) != std::string::npos;
 }
 
 // The engine ends what takes too long, and all that was started by it.

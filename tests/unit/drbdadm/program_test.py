@@ -280,6 +280,8 @@ def a_disk_is_asked_about_only_if_the_handler_knows_reasons(bench):
     bench.env["OUT"] = os.path.join(bench.path, "shot")
     equal(bench.run("fence-disk", "r0").returncode, 3)
     assert not os.path.exists(bench.env["OUT"])
+    bench.configure('handlers { fence-peer "if true; then exit 7; fi"; }')
+    equal(bench.run("fence-disk", "r0").returncode, 3)
     bench.configure('handlers { fence-peer "echo $DRBD_FENCE_REASON; exit 4"; }')
     done = bench.run("fence-disk", "r0")
     equal((done.returncode, done.stdout), (4, "own-disk\n"))
