@@ -33,6 +33,7 @@ public:
     fuse_channel& operator=(const fuse_channel&) = delete;
 
     void grow(std::uint64_t size_bytes) { session_.grow(size_bytes); }
+    void skip_flushes(bool skipped) { session_.skip_flushes(skipped); }
     // Ends the connection: whoever still waits for an answer gets an I/O error as soon as the
     // descriptor is closed, in the next turn of the loop.
     void close();

@@ -180,10 +180,12 @@ void fuse_session::dispatch(const fuse_in_header& header, std::size_t size) {
     case FUSE_READ:
         return read(header, size);
     case FUSE_WRITE:
+        skips_flushes_ = false;
         return write(header, size);
     case FUSE_FSYNC:
-        return flush(header);
+        return skips_flushes_ ? reply(header.unique, 0) : flush(header);
     case FUSE_FALLOCATE:
+        skips_flushes_ = false;
         return allocate_range(header, size);
     case FUSE_FORGET:
     case FUSE_BATCH_FORGET:

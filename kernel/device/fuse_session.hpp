@@ -57,6 +57,9 @@ public:
     void received(std::size_t size);
 
     void grow(std::uint64_t size_bytes) { properties_.size_bytes = size_bytes; }
+    // The loop driver flushes a file when it takes it. Nothing was written through it yet, so a
+    // promotion need not wait for every peer's disk. The first write ends this too.
+    void skip_flushes(bool skipped) { skips_flushes_ = skipped; }
     // False: this kernel would not send open requests again to another engine.
     bool prepare_for_successor();
     // Of that one, in place of the kernel's first messages: asks for them.
@@ -122,6 +125,7 @@ private:
     bool initialized_ = false;
     bool kernel_resends_ = false;
     bool stalled_ = false; // receive_targets() had none to give
+    bool skips_flushes_ = false;
     bool ended_ = false;
     bool queued_ = false; // waiter_ waits in the pool
     replica::buffer_pool::waiter waiter_;

@@ -85,13 +85,16 @@ private:
     }
 
     void attach(const on_done& done) {
-        around_.call(
-            "device-attach",
-            {around_.settings.device_directory, minor_, label_,
-             std::to_string(properties_.logical_block_bytes), properties_.read_only ? "1" : "0",
-             properties_.can_discard ? "1" : "0"},
-            [done](const auto& answer) { done(result_of(answer, "cannot make the loop device")); },
-            {mount_.get()});
+        channel_->skip_flushes(true);
+        around_.call("device-attach",
+                     {around_.settings.device_directory, minor_, label_,
+                      std::to_string(properties_.logical_block_bytes),
+                      properties_.read_only ? "1" : "0", properties_.can_discard ? "1" : "0"},
+                     [this, done](const auto& answer) {
+                         channel_->skip_flushes(false);
+                         done(result_of(answer, "cannot make the loop device"));
+                     },
+                     {mount_.get()});
     }
 
     // By losetup -d, or FUSE has ended the connection. Its number can be another's any moment.
