@@ -46,6 +46,7 @@ std::array<std::byte, first_packet_bytes> make_first_packet(channel which) {
 void link_setup::begin(const link_timing& timing) {
     end();
     timing_ = timing;
+    began_ = world_.now();
     timing_.may_hurry &= world_.now() >= hurry_from_;
     resolve_conflicts_ = false;
     have_crossed_ = false;
@@ -143,6 +144,11 @@ void link_setup::attempt_failed(int error) {
         world_.log(log_level::info, text.data());
     }
     wait();
+    // A switch that restarts must not cost a whole connect-int, for which writes may be suspended.
+    if ((error == EHOSTUNREACH || error == ENETUNREACH) &&
+        world_.now() < began_ + timing_.connect_interval) {
+        world_.set_timer(500 * millisecond);
+    }
 }
 
 void link_setup::accepted(socket_id socket) {

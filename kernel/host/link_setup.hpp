@@ -139,6 +139,7 @@ private:
     bool have_crossed_ = false;
     instant checked_for_ = 0; // when the timer expires
     instant hurry_from_ = 0;
+    instant began_ = 0;
     int told_error_ = 0; // the reason for failed attempts that was logged last
     rate_limit complaints_;
 };
