@@ -23,11 +23,15 @@ bool is_unconfirmed(const volume& target, const state::volume_state& before,
     const bool is_compared = is_connected && after.peer_disk > disk::inconsistent;
     const bool may_be_behind =
         worth_before(target, before) == disk::consistent ||
-        (before.connection < connection::connected && before.peer_disk > disk::outdated);
+        ((before.connection < connection::connected || before.disk == disk::negotiating) &&
+         before.peer_disk > disk::outdated);
+    // A Primary whose disk is just failing has not compared ours with its generation yet.
+    const bool is_used_by_peer =
+        after.peer_role == role::primary && after.peer_disk != disk::failed;
     return (target.is_unconfirmed ||
             (may_be_behind && is_connected && after.peer_disk < disk::inconsistent)) &&
            after.disk == disk::up_to_date && !is_compared && after.role != role::primary &&
-           after.peer_role != role::primary;
+           !is_used_by_peer;
 }
 
 void note_own_disk(volume& target, const state::volume_state& before,

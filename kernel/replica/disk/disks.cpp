@@ -20,7 +20,9 @@ using state::disk;
 static bool is_newest_copy(const volume& target, disk_management::failed_operation what) {
     const peer_volume& peer = target.at_peer;
     const bool is_frozen = target.state.suspended_fencing || target.state.suspended_no_data;
-    const bool peer_may_have_all = is_frozen && !peer.lacks_completed;
+    // A second Primary writes to this disk even while our own I/O is frozen.
+    const bool peer_may_have_all =
+        is_frozen && !peer.lacks_completed && peer.state.peer_role != state::role::primary;
     const bool peer_is_behind =
         peer.has_refused ||
         (peer.state.peer_disk != disk::up_to_date &&
