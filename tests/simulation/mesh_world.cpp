@@ -130,6 +130,12 @@ void mesh_world::adjust(unsigned id, unsigned hosts) {
         }
     }
     unflushed_is_doubtful_ |= (lost_caches_ >> id & 1U) != 0;
+    // Until a new Primary has served a request, a crash counts as one before its promotion.
+    for (volume_number volume = 0; volume < models.size() && unflushed_is_doubtful_ &&
+                                   promoted_last_ && completed_at_promotion_ == completed;
+         ++volume) {
+        unserved_.insert(volume);
+    }
     // A Primary without a disk that has served nothing yet may still take this disk.
     if (unflushed_is_doubtful_ && promoted_last_ >= settings.disks &&
         completed_at_promotion_ == completed) {
