@@ -32,6 +32,9 @@ replica_ports::replica_ports(const parts& use, port_hooks& hooks)
                [this](replica::log_level level, const std::string& text) { log(level, text); }),
       disks_(use.loop, use.companion, use.claims, use.disks,
              [this](replica::disk_request& request, int error) {
+                 if (error != 0) {
+                     ++disk_errors_[request.volume];
+                 }
                  if (resource_ != nullptr) {
                      resource_->disk_done(request, error);
                  }

@@ -59,6 +59,7 @@ public:
     // No more events. The link is closed; disks are left to end by themselves.
     void disconnect();
 
+    std::uint64_t disk_errors(replica::volume_number volume) { return disk_errors_[volume]; }
     helper_calls& helpers() { return helpers_; }
     volume_disks& disks() { return disks_; }
     peer_link& wire(replica::peer_id peer);
@@ -107,6 +108,7 @@ private:
     port_hooks& hooks_;
     replica::resource* resource_ = nullptr;
     helper_calls helpers_;
+    std::map<replica::volume_number, std::uint64_t> disk_errors_;
     volume_disks disks_;
     std::map<replica::peer_id, replica_link> links_;
     resync_marks marks_;

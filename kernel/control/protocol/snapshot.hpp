@@ -84,6 +84,7 @@ struct volume_snapshot {
     progress_snapshot progress;
     std::uint64_t disk_silent_ms = 0; // the disk was asked for something and does not answer
     std::string waiting_for;          // why something waits, in words
+    std::uint64_t disk_errors = 0;    // failed requests since the engine started
 
     bool operator==(const volume_snapshot&) const = default;
 };

@@ -63,6 +63,7 @@ constexpr auto volume_table = std::make_tuple(
     named{"al-suspended", &volume_snapshot::al_suspended},
     named{"congested", &volume_snapshot::congested},
     named{"disk-silent-ms", &volume_snapshot::disk_silent_ms},
+    named{"disk-errors", &volume_snapshot::disk_errors},
     named{"waiting-for", &volume_snapshot::waiting_for});
 
 constexpr auto resource_table = std::make_tuple(
