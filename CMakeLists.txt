@@ -56,7 +56,7 @@ set(LOCKSTEP_ROOMS
     daemon/loop daemon/process
     daemon/cib daemon/corosync daemon/engines daemon/fencing daemon/promoter
     daemon/store daemon/control daemon/handlers daemon/fence_handlers daemon/scores
-    daemon/resources daemon/outlook agent/monitoring
+    daemon/resources daemon/address daemon/supervision daemon/probes daemon/outlook agent/monitoring
     daemon/cman daemon/doctor daemon/setup
     daemon
     ocf conf doc/man)

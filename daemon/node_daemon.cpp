@@ -77,6 +77,9 @@ result<> node_daemon::begin() {
     commands.minor_of = [this](const std::string& resource) {
         return events_ ? events_->minor_of(resource) : std::nullopt;
     };
+    commands.primary_peer_of = [this](const std::string& resource) {
+        return events_->primary_peer_of(resource);
+    };
     commands_ = std::make_unique<engines::engine_commands>(loop_, commands);
     handlers_ = std::make_unique<missing_handlers>(
         loop_, settings_.drbdadm,
@@ -92,6 +95,7 @@ result<> node_daemon::begin() {
     if (auto served = serve_resources(); !served) {
         return served;
     }
+    start_supervision();
     auto server = control_server::open(loop_, *this);
     if (!server) {
         return tl::unexpected(server.error());
@@ -150,6 +154,10 @@ void node_daemon::committed(const std::string& resource) {
                                record->moving ? ", to be moved" : ""));
     }
     defer([this, resource] {
+        if (const auto* const record = arbiter_->book().committed_resource(resource);
+            record != nullptr && (!record->held || record->removed)) {
+            set_maintenance(resource, false);
+        }
         resources_->committed(resource);
         constraints_->look();
         scores_->look();
@@ -216,31 +224,53 @@ void node_daemon::problem(const std::string& what) {
 // --- corosync ---
 
 void node_daemon::configured(const node_set& members) {
-    std::string names;
-    for (const node_id each : members) {
-        names += " " + cluster_.name_of(each);
-    }
-    log_notice(fmt::format("the daemons of nodes{} are online", names));
-    look_at_devices();
-    resources_->configured(members);
-    arbiter_->configured(members);
-    look_at_all();
+    responsive_->configured(members);
 }
 
 void node_daemon::alone() {
     log_error(
         "corosync is not running, or this daemon is not in its group: no failover is possible");
-    resources_->configured({});
-    arbiter_->alone();
+    responsive_->configured({});
+}
+
+void node_daemon::members_changed(const node_set& members) {
+    for (const node_id each : responsive_->silent()) {
+        log_error(fmt::format("the daemon of node {} did not answer, and is excluded until it does",
+                              cluster_.name_of(each)));
+    }
+    std::string names;
+    for (const node_id each : members) {
+        names += " " + cluster_.name_of(each);
+    }
+    if (!members.empty()) {
+        log_notice(fmt::format("the daemons of nodes{} are online", names));
+    }
+    look_at_devices();
+    supervisor_->group_changed(members);
+    resources_->configured(members);
+    members.empty() ? arbiter_->alone() : arbiter_->configured(members);
     look_at_all();
 }
 
 void node_daemon::delivered(node_id from, const_byte_span bytes) {
+    const auto ignore = [&](const error& why) {
+        log_error(
+            fmt::format("a message of node {} is ignored: {}", cluster_.name_of(from), why.text()));
+    };
+    responsive_->heard(from);
+    if (const std::string_view text(reinterpret_cast<const char*>(bytes.data()), bytes.size());
+        text.starts_with('{')) {
+        const auto read = supervision::decode_message(text);
+        read ? supervision_delivered(from, *read) : ignore(read.error());
+        return;
+    }
     const auto read = arbiter::decode_message(bytes);
     if (!read) {
-        log_error(fmt::format("a message of node {} is ignored: {}", cluster_.name_of(from),
-                              read.error().text()));
+        ignore(read.error());
         return;
+    }
+    if (const auto* const first = std::get_if<arbiter::present>(&*read)) {
+        responsive_->announced(from, first->newest);
     }
     if (const auto* const said = std::get_if<arbiter::report>(&*read)) {
         resources_->received(from, *said);
@@ -261,6 +291,7 @@ void node_daemon::delivered(node_id from, const_byte_span bytes) {
 void node_daemon::membership(const std::optional<corosync::membership_view>& now_is) {
     const node_set nodes = now_is ? now_is->nodes : node_set{};
     fencer_->members(nodes);
+    supervisor_->corosync_changed(nodes);
     if (now_is) {
         node_set lost = std::exchange(seen_in_corosync_, nodes);
         lost.erase_if([&nodes](node_id each) { return nodes.contains(each); });

@@ -25,11 +25,13 @@
 #include "daemon/fencing/fencer.hpp"
 #include "daemon/loop/timer.hpp"
 #include "daemon/missing_handlers.hpp"
+#include "daemon/node_supervisor.hpp"
 #include "daemon/pacemaker_follower.hpp"
 #include "daemon/resource_table.hpp"
 #include "daemon/resources/local_resources.hpp"
 #include "daemon/service_manager.hpp"
 #include "daemon/store/state_directory.hpp"
+#include "daemon/supervision/failover_timer.hpp"
 
 namespace lockstep::daemon {
 
@@ -129,8 +131,24 @@ private:
 
     // Fencing.
     result<> find_devices(const std::vector<settings::statement>& document);
+    node_set fenceable_nodes() const;
     void look_at_devices();
     void fenced(node_id node, const fencing::outcome& how);
+
+    // Supervision.
+    void start_supervision();
+    void members_changed(const node_set& members);
+    bool group_supervises() const;
+    void send(const supervision::message& what);
+    bool send_if_understood(const supervision::message& what);
+    void supervision_delivered(node_id from, const supervision::message& what);
+    void save_notes();
+    void note_failover(const supervision::failover& done);
+    void time_failovers();
+    void set_maintenance(const std::string& resource, bool is_on);
+    bool can_order(client_number who, node_id node); // refuses the request if not
+    void begin_maintenance(client_number who, const std::string& resource);
+    void order_standby(client_number who, node_id node, bool standby);
 
     // Pacemaker.
     void follow_with_pacemaker();
@@ -147,6 +165,8 @@ private:
     const arbiter::resource_record* record_for(client_number who, const std::string& resource);
     void evict(client_number who, const std::string& resource, std::optional<node_id> to);
     void set_leaving(client_number who, verb how);
+    result<> set_leaving(verb how);
+    void judge_force(client_number who, const local_resource& resource);
     void fence_asked(client_number who, const request& what);
     void fence_node(client_number who, node_id node);
     void explain_to(client_number who, const std::string& resource);
@@ -185,13 +205,19 @@ private:
     std::unique_ptr<fencing::fencer> fencer_;
     std::unique_ptr<local_resources> resources_;
     std::unique_ptr<corosync::process_group> group_;
-    std::unique_ptr<corosync::membership> corosync_; // for the status only
+    std::unique_ptr<corosync::membership> corosync_;
     std::unique_ptr<engines::event_stream> events_;
     std::unique_ptr<missing_handlers> handlers_;
     std::unique_ptr<pacemaker_follower> constraints_;
     std::unique_ptr<pacemaker_follower> scores_;
     std::chrono::milliseconds score_delay_{};
     std::unique_ptr<control_server> server_;
+    std::string watchdog_;
+    supervision::kept_notes notes_;
+    loop_timer save_notes_{loop_, [this] { save_notes(); }};
+    std::map<std::string, supervision::failover_timer> failovers_;
+    std::unique_ptr<supervision::responsive_group> responsive_;
+    std::unique_ptr<node_supervisor> supervisor_;
     service_manager manager_;
 };
 

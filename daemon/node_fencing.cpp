@@ -44,10 +44,21 @@ result<> node_daemon::find_devices(const std::vector<settings::statement>& docum
     return {};
 }
 
+node_set node_daemon::fenceable_nodes() const {
+    node_set all;
+    for (const corosync::cluster_node& each : cluster_.nodes) {
+        if (fencer_->has_device(each.id)) {
+            all.insert(each.id);
+        }
+    }
+    return all;
+}
+
 // Pacemaker's devices come and go.
 void node_daemon::look_at_devices() {
+    const node_set fenceable = fenceable_nodes();
     for (const auto& [name, resource] : resources_->all()) {
-        resource->configure_device(fencer_->has_device(resource->terms().arbitration.peer));
+        resource->configure_devices(fenceable);
     }
 }
 

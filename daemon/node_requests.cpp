@@ -37,6 +37,9 @@ bool is_of_record(verb what) {
     case verb::evict:
     case verb::hold:
     case verb::release:
+    case verb::maintenance:
+    case verb::force_majority:
+    case verb::may_force:
         return true;
     default:
         return false;
@@ -63,10 +66,21 @@ void node_daemon::asked(client_number who, const request& what) {
     }
     switch (what.what) {
     case verb::status:
-        server_->reply(who,
-                       {0, status_text({cluster_, *resources_, corosync_->now(), fencer_->facts(),
-                                        [this](const std::string& name) { return known_of(name); },
-                                        reports_on(events_->lost_disks())})});
+        server_->reply(
+            who,
+            {0, status_text({cluster_, *resources_, corosync_->now(), fencer_->facts(),
+                             [this](const std::string& name) { return known_of(name); },
+                             reports_on(events_->lost_disks()), *supervisor_, notes_.history})});
+        return;
+    case verb::history:
+        server_->reply(who, {0, history_text(notes_.history)});
+        return;
+    case verb::maintenance:
+        begin_maintenance(who, what.resource);
+        return;
+    case verb::node_standby:
+    case verb::node_online:
+        order_standby(who, *node, what.what == verb::node_standby);
         return;
     case verb::log:
         server_->reply(who, {0, log_text()});
@@ -79,6 +93,7 @@ void node_daemon::asked(client_number who, const request& what) {
         }
         return;
     case verb::init:
+    case verb::force_majority:
     case verb::add_node:
     case verb::remove_node:
         change_cluster(who, what, node);
@@ -93,6 +108,7 @@ void node_daemon::asked(client_number who, const request& what) {
     case verb::standby:
     case verb::online:
     case verb::leave:
+    case verb::rejoin:
         set_leaving(who, what.what);
         return;
     default:
@@ -156,6 +172,9 @@ void node_daemon::ask_resource(client_number who, const request& what,
     case verb::explain:
         explain_to(who, what.resource);
         return;
+    case verb::may_force:
+        judge_force(who, *resource);
+        return;
     case verb::look:
         // What its engine says of itself counts, not who asks.
         if (resource->engine()) {
@@ -188,6 +207,17 @@ void node_daemon::refuse(asker who, const std::string& why) {
 void node_daemon::change_cluster(client_number who, const request& what,
                                  std::optional<node_id> node) {
     arbiter::ledger& book = arbiter_->book();
+    if (what.what == verb::force_majority) {
+        if (!book.force_majority()) {
+            refuse(who, "this command needs a running corosync, and a cluster that has lost its "
+                        "majority: with a majority, run lockstep remove-node");
+            return;
+        }
+        log_error(
+            "the administrator has removed the absent voters by force; all resources are on hold");
+        wait_for(who, [this] { return arbiter_->book().committed_cluster() != nullptr; });
+        return;
+    }
     if (what.what == verb::init) {
         if (!book.found_cluster(random_identity(), what.votes)) {
             refuse(who, "there is a record already on this or another online node: run lockstep "
@@ -337,25 +367,61 @@ void node_daemon::move(client_number who, const std::string& resource, node_id t
 // Its resources go to others, or end; then the peers are left in good order: who outdates itself is
 // neither missed nor fenced. Standby is a person's wish, and outlives this daemon; a node that
 // leaves is about to be switched off, and is what it was before when it is back.
-void node_daemon::set_leaving(client_number who, verb how) {
-    if (how != verb::leave) {
-        if (const auto kept = store_.keep_standby(how == verb::standby); !kept) {
-            refuse(who, kept.error().text());
-            return;
+result<> node_daemon::set_leaving(verb how) {
+    if (how == verb::standby || how == verb::online) {
+        if (auto kept = store_.keep_standby(how == verb::standby); !kept) {
+            return kept;
         }
+    }
+    if (how == verb::rejoin) {
+        how = store_.standby().value_or(true) ? verb::standby : verb::online;
     }
     log_notice(how == verb::online ? "this node runs resources again"
                                    : "this node runs no resources from now on");
     resources_->leave(how == verb::online    ? departure::none
                       : how == verb::standby ? departure::standby
                                              : departure::leaves);
-    if (how == verb::online) {
+    supervisor_->publish();
+    return {};
+}
+
+void node_daemon::set_leaving(client_number who, verb how) {
+    if (const auto set = set_leaving(how); !set) {
+        refuse(who, set.error().text());
+        return;
+    }
+    if (how == verb::online || how == verb::rejoin) {
         server_->reply(who, {});
         return;
     }
     wait_for(who, [this, how] {
         return how == verb::leave ? resources_->has_left() : resources_->is_free();
     });
+}
+
+// The arbiter would demote the node again, and its new generation would be a split brain.
+void node_daemon::judge_force(client_number who, const local_resource& resource) {
+    const auto* const record = resource.record();
+    std::string refusal;
+    if (record == nullptr || record->in_sync.empty() || resource.is_serving() ||
+        resource.terms().two_primaries) {
+        server_->reply(who, {});
+        return;
+    }
+    if (record->primary && record->primary != cluster_.self &&
+        arbiter_->book().members().contains(*record->primary)) {
+        refusal = fmt::format("{0} is Primary of {1}, so lockstepd would demote this node again. "
+                              "To move the resource, run lockstep evict {1}",
+                              cluster_.name_of(*record->primary), resource.name());
+    } else if (resource.is_mesh() ? record->primary && record->primary != cluster_.self &&
+                                        resource.engine() && resource.engine()->lacks_quorum
+                                  : !record->in_sync.contains(cluster_.self)) {
+        refusal = fmt::format(
+            "this node may lack acknowledged writes, so lockstepd would demote it again. To give "
+            "them up, first run lockstep remove {0} and lockstep create {0} --in-sync {1}",
+            resource.name(), cluster_.name_of(cluster_.self));
+    }
+    server_->reply(who, {refusal.empty() ? 0 : code_not_current, refusal});
 }
 
 known_of_resource node_daemon::known_of(const std::string& resource) const {

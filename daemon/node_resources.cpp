@@ -33,6 +33,7 @@ public:
         chain_.start(service_chain::instant::clock::now() + later);
     }
     void stop() override { chain_.stop(); }
+    void pause() override { chain_.pause(); }
     promoter::chain_facts facts() const override { return chain_.facts(); }
 
 private:
@@ -77,6 +78,7 @@ result<> node_daemon::serve_resources() {
         return found;
     }
     score_delay_ = read->score_delay();
+    watchdog_ = read->watchdog();
     if (!configured->unusable.empty()) {
         log_error(fmt::format("{}: resources with errors stay as they were\n{}",
                               settings_.config_file, configured->errors));
@@ -114,6 +116,7 @@ void node_daemon::serve(const configured_resource& configured, const resource_po
     terms.arbitration.lease = settings_.lease_ms * millisecond;
     terms.arbitration.outdate_limit = settings_.outdate_limit_ms * millisecond;
     terms.arbitration.fencing_device = is_pair && fencer_->has_device(*peer);
+    terms.arbitration.fenceable = fenceable_nodes();
     terms.arbitration.link_dropped = dropped;
     terms.arbitration.automatic = policy.by == promotion::self;
     terms.arbitration.peer_boots_within = settings_.boot_limit_ms * millisecond;
@@ -123,6 +126,11 @@ void node_daemon::serve(const configured_resource& configured, const resource_po
     }
     terms.has_disk = configured.has_disk;
     terms.policy = policy;
+    for (promoter::service_step& each : terms.policy.services) {
+        if (each.address) {
+            each.address->is_leased = configured.protects && !configured.two_primaries;
+        }
+    }
     terms.protects = configured.protects;
     terms.two_primaries = configured.two_primaries;
     resources_->serve(std::move(terms));
@@ -198,6 +206,7 @@ void node_daemon::look_at_all() {
 
 void node_daemon::command(const std::string& resource, arbiter::engine_command what) {
     defer([this, resource, what] { resources_->obey(resource, what); });
+    changed();
 }
 
 void node_daemon::run(const std::string& resource, engines::command what,
@@ -249,6 +258,7 @@ void node_daemon::changed() {
         defer([this] {
             telling_ = false;
             tell();
+            time_failovers();
             constraints_->look();
             scores_->look();
             look_at_waiting();

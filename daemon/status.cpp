@@ -97,6 +97,12 @@ json resource_of(const status_sources& from, const std::string& name) {
     if (known.record != nullptr) {
         entry["record"] = record_of(*known.record);
     }
+    if (known.record == nullptr && known.is_recorded) {
+        entry["last-record"] =
+            record_of(from.resources.node().arbiter.book().state().resources.at(name));
+    }
+    entry["maintenance"] =
+        from.supervisor.health().at(from.cluster.self).maintenance.contains(name);
     const auto found = from.resources.all().find(name);
     if (found == from.resources.all().end()) {
         return entry;
@@ -125,10 +131,13 @@ json resource_of(const status_sources& from, const std::string& name) {
 json cluster_nodes(const status_sources& from, const arbiter::cluster_record& record) {
     json all = json::array();
     for (const auto& [node, votes] : record.nodes) {
-        all.push_back({{"id", node},
-                       {"name", from.cluster.name_of(node)},
-                       {"votes", votes},
-                       {"here", from.resources.node().arbiter.book().members().contains(node)}});
+        const auto health = from.supervisor.health().find(node);
+        all.push_back(
+            {{"id", node},
+             {"standby", health != from.supervisor.health().end() && health->second.standby},
+             {"name", from.cluster.name_of(node)},
+             {"votes", votes},
+             {"here", from.resources.node().arbiter.book().members().contains(node)}});
     }
     return all;
 }
@@ -158,7 +167,37 @@ json fencing_of(const fencing::fencing_facts& facts) {
     return all;
 }
 
+json faults_of(const status_sources& from) {
+    json all = json::array();
+    for (const auto& [node, what] : from.supervisor.faults()) {
+        all.emplace_back(object{{"node", from.cluster.name_of(node)},
+                                {"part", what.part},
+                                {"resource", what.resource},
+                                {"text", what.text}});
+    }
+    return all;
+}
+
+json history_of(const std::deque<supervision::failover>& history) {
+    json all = json::array();
+    for (const supervision::failover& each : history) {
+        all.emplace_back(object{{"time-ms", each.time_ms},
+                                {"resource", each.resource},
+                                {"from", each.from},
+                                {"to", each.to},
+                                {"cause", each.cause},
+                                {"takeover-ms", each.takeover_ms},
+                                {"promotion-ms", each.promotion_ms},
+                                {"services-ms", each.services_ms}});
+    }
+    return all;
+}
+
 } // namespace
+
+std::string history_text(const std::deque<supervision::failover>& history) {
+    return history_of(history).dump(-1, ' ', false, json::error_handler_t::replace);
+}
 
 std::string status_text(const status_sources& from) {
     arbiter::ledger& book = from.resources.node().arbiter.book();
@@ -176,7 +215,11 @@ std::string status_text(const status_sources& from) {
     text["fencing"] = fencing_of(from.fencing);
     if (const auto* const record = book.committed_cluster()) {
         text["nodes"] = cluster_nodes(from, *record);
+    } else {
+        text["last-nodes"] = cluster_nodes(from, book.state().cluster);
     }
+    text["faults"] = faults_of(from);
+    text["history"] = history_of(from.history);
     std::set<std::string> names;
     for (const auto& [name, record] : book.state().resources) {
         if (!record.removed) {

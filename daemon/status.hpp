@@ -12,6 +12,7 @@
 #include "daemon/corosync/membership.hpp"
 #include "daemon/disk_report.hpp"
 #include "daemon/fencing/facts.hpp"
+#include "daemon/node_supervisor.hpp"
 #include "daemon/resources/local_resources.hpp"
 
 namespace lockstep::daemon {
@@ -23,8 +24,11 @@ struct status_sources {
     fencing::fencing_facts fencing;
     std::function<known_of_resource(const std::string& resource)> known_of;
     std::vector<disk_report> lost_disks; // of this node
+    const node_supervisor& supervisor;
+    const std::deque<supervision::failover>& history;
 };
 
 std::string status_text(const status_sources& from);
+std::string history_text(const std::deque<supervision::failover>& history);
 
 } // namespace lockstep::daemon

@@ -13,6 +13,7 @@
 
 #include "agent/drbdmeta/last_disks.hpp"
 #include "agent/drbdmeta/minor.hpp"
+#include "agent/drbdsetup/forced_promotion.hpp"
 #include "agent/drbdsetup/messages.hpp"
 #include "agent/drbdsetup/query_commands.hpp"
 
@@ -203,6 +204,10 @@ int change::try_to_begin() {
     result<client_pointer> engine = engine_of(now_);
     if (!engine) {
         return now_.refuse(engine.error());
+    }
+    if (what_.what == control::command::primary && what_.force &&
+        daemon_refuses_force((*engine)->engine().resource)) {
+        return exit_state;
     }
     if (const result<> sent = (*engine)->put(what_); !sent) {
         return now_.refuse(sent.error());

@@ -210,9 +210,7 @@ void arbiter::fenced(node_id node, bool done) {
 
 void arbiter::tell_fenced(node_id node, bool done) {
     for (auto& [name, each] : seats_) {
-        if (each->pair) {
-            each->pair->fenced(node, done);
-        }
+        each->resource->fenced(node, done);
     }
 }
 

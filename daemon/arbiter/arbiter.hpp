@@ -77,6 +77,7 @@ public:
     ledger& book() { return book_; }
     const role_arbiter* resource(const std::string& name) const;
     bool is_off(node_id node) const { return off_.contains(node); } // for certain
+    const node_set& fenced_nodes() const { return off_; }
 
 private:
     struct seat;

@@ -463,6 +463,30 @@ bool ledger::found_cluster(std::uint64_t incarnation, std::uint32_t votes) {
     return true;
 }
 
+bool ledger::force_majority() {
+    // If old voters return after all, this view outranks those that they formed meanwhile.
+    constexpr std::uint64_t views_skipped = 1 << 20;
+    if (phase_ != phase::minority || state_.cluster.incarnation == 0) {
+        return false;
+    }
+    can_form(state_.cluster.incarnation);
+    state_ = best_;
+    state_.promised = next_view_ + views_skipped;
+    state_.votes = true;
+    state_.cluster.before.clear();
+    state_.cluster.nodes.erase_if(
+        [this](const auto& each) { return !who_.voters.contains(each.first); });
+    state_.cluster.nodes[self_] = std::max(state_.cluster.nodes[self_], 1U);
+    state_.cluster.at = {state_.promised, state_.cluster.at.counter + 1};
+    for (auto& [name, record] : state_.resources) {
+        record.held = !record.removed;
+        record.at = {state_.promised, record.at.counter + 1};
+    }
+    founded_ = true;
+    save();
+    return true;
+}
+
 void ledger::say_off(node_id node) {
     if (phase_ != phase::alone && !members_.contains(node)) {
         ports_.broadcast(excuse{node});

@@ -61,6 +61,9 @@ public:
 
     // Makes a cluster of this node alone, if it has no record and knows of none.
     bool found_cluster(std::uint64_t incarnation, std::uint32_t votes);
+    // The administrator declares the absent voters gone for good. The records of the members may
+    // be stale, so all resources are put on hold. False unless the members are a minority.
+    bool force_majority();
     // Sends a proposal upon the present version. False: nothing can be changed now.
     bool propose(const std::string& resource, const change& what);
     bool propose_cluster(const change& what);

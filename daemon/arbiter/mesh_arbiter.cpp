@@ -1,11 +1,15 @@
 #include "daemon/arbiter/mesh_arbiter.hpp"
 
 #include <algorithm>
+#include <bit>
 #include <utility>
 
 namespace lockstep::arbiter {
 
 constexpr instant mesh_command_again_after = 1'000'000'000;
+constexpr instant tie_breakers_lead = 600'000'000;
+constexpr instant isolation_time = 6'000'000'000;
+constexpr instant isolate_again_after = 30'000'000'000;
 
 // The loss of the quorum and the demotion may be heard of together. Every demotion leaves the disk
 // Consistent for a moment.
@@ -23,7 +27,7 @@ void mesh_arbiter::engine(const engine_facts& now) {
     if (!is_same || engine_->primary != now.primary) {
         // One without a quorum may have demoted itself; and the daemon before this one may have
         // told it to.
-        const bool is_unexplained = is_same && !may_have_given_way(*engine_, now) &&
+        const bool is_unexplained = is_same && !commanded_ && !may_have_given_way(*engine_, now) &&
                                     !is_before(demoting_until_) &&
                                     !is_before(now.started + 2 * mesh_command_again_after);
         const bool was_asked = std::exchange(asked_to_step_down_, false);
@@ -58,6 +62,14 @@ void mesh_arbiter::promoted(bool done) {
         promoting_until_ = ports_.now() + settings_.outdate_limit;
     }
     look();
+}
+
+// The engines' quorum protects the data, so the takeover goes on if the device has failed.
+void mesh_arbiter::fenced(node_id node, bool /*done*/) {
+    if (fencing_ == node) {
+        fencing_tried_ = std::exchange(fencing_, std::nullopt);
+        look();
+    }
 }
 
 void mesh_arbiter::timer() {
@@ -106,7 +118,7 @@ void mesh_arbiter::look() {
     waits_for_ = next_step();
     instant next = never;
     for (const instant each : {promoting_until_, demoting_until_, linking_until_, refused_until_,
-                               joined_until_, predecessors_until_}) {
+                               joined_until_, predecessors_until_, isolate_at_}) {
         next = is_before(each) ? std::min(next, each) : next;
     }
     ports_.set_timer(next);
@@ -117,6 +129,9 @@ role_arbiter::reason mesh_arbiter::next_step() {
         return reason::no_engine;
     }
     keep_links();
+    if (fencing_tried_ && ports_.members().contains(*fencing_tried_)) {
+        fencing_tried_.reset();
+    }
     const resource_record* const record = ports_.record();
     if (record == nullptr || proposed_) {
         return record == nullptr ? reason::no_majority : reason::commit;
@@ -124,6 +139,11 @@ role_arbiter::reason mesh_arbiter::next_step() {
     const bool holds = record->primary == settings_.self;
     if (!record->removed && (engine_->superseded || (record->primary && !holds))) {
         abandon();
+    }
+    isolate_unreachable_primary();
+    if (!fencing_ && !engine_->primary && obstacle(*record) == reason::fencing) {
+        fencing_ = record->primary;
+        ports_.fence(*fencing_);
     }
     for (const std::optional<change>& due : {change_of_set(*record), change_of_primary(*record)}) {
         if (due && changed(*record, *due, {settings_.self, ports_.members()})) {
@@ -173,6 +193,34 @@ void mesh_arbiter::keep_links() {
     }
 }
 
+// Tie-breakers go first: with their votes the Primary would continue, and outdate the other disks.
+void mesh_arbiter::isolate_unreachable_primary() {
+    const bool keeps_quorum =
+        std::cmp_greater(2 * std::popcount(engine_->mesh.connected), settings_.mesh.size() + 1);
+    if (!settings_.primary_is_unreachable) {
+        isolate_at_ = never;
+    } else if (isolate_at_ == never) {
+        const bool is_first =
+            !engine_->up_to_date || std::ranges::all_of(settings_.mesh, &mesh_host::has_disk);
+        isolate_at_ = ports_.now() + (is_first ? 0 : tie_breakers_lead);
+    }
+    if (!is_before(isolate_at_) && engine_->peer_primary && keeps_quorum) {
+        isolate_at_ = ports_.now() + isolate_again_after;
+        linking_until_ = ports_.now() + isolation_time;
+        has_parted_ = true;
+        ports_.keep_dropped(true);
+        ports_.command(engine_command::isolate_primary);
+    }
+}
+
+// A former Primary whose engine is connected has only lost its daemon.
+bool mesh_arbiter::must_fence_primary(const resource_record& record) const {
+    return std::ranges::any_of(settings_.mesh, [&](const mesh_host& each) {
+        return each.node == record.primary && each.node != fencing_tried_ &&
+               settings_.fenceable.contains(each.node) && (engine_->mesh.connected & each.bit) == 0;
+    });
+}
+
 void mesh_arbiter::demote_with_errors() {
     if (!is_before(demoting_until_)) {
         demoting_until_ = never;
@@ -202,6 +250,9 @@ role_arbiter::reason mesh_arbiter::obstacle(const resource_record& record) const
     }
     if (!engine_->up_to_date) {
         return reason::disk;
+    }
+    if (must_fence_primary(record)) {
+        return reason::fencing;
     }
     return is_before(refused_until_) ? reason::promotion : reason::nothing;
 }

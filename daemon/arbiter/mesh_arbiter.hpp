@@ -20,6 +20,7 @@ public:
     void view_moved() override;
     void judged(bool accepted) override;
     void promoted(bool done) override;
+    void fenced(node_id node, bool done) override;
     void timer() override;
     void want_primary(bool wanted, bool by_hand) override;
     void steps_down(bool begun) override;
@@ -39,6 +40,8 @@ private:
     void look();
     reason next_step();
     void keep_links();
+    void isolate_unreachable_primary();
+    bool must_fence_primary(const resource_record& record) const;
     void demote_with_errors();
     reason obstacle(const resource_record& record) const;
     std::optional<change> change_of_set(const resource_record& record) const;
@@ -63,6 +66,9 @@ private:
     instant linking_until_ = 0;
     instant joined_until_ = 0;  // a Primary that is out of our sight may know better
     instant refused_until_ = 0; // a promotion has failed: another node may claim meanwhile
+    instant isolate_at_ = never;
+    std::optional<node_id> fencing_;
+    std::optional<node_id> fencing_tried_; // since that node was last a member
     reason waits_for_ = reason::no_engine;
 };
 

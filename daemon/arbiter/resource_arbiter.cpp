@@ -25,7 +25,8 @@ void resource_arbiter::engine(const engine_facts& now) {
     if (!same || now.primary) {
         demoted_by_hand_ = false;
     } else if (engine_->primary && !demoting_) {
-        demoted_by_hand_ = settings_.automatic;
+        // An engine that cannot create its device ends the promotion by demoting itself.
+        demoted_by_hand_ = settings_.automatic && !commanded_;
     }
     if (!engine_ || engine_->primary != now.primary || engine_->started != now.started ||
         !now.running) {

@@ -39,7 +39,7 @@ public:
     // The engine's disk is outdated, as engine() has said meanwhile; or that could not be done. To
     // each command.
     void outdated(bool done);
-    void fenced(node_id node, bool done);
+    void fenced(node_id node, bool done) override;
     void promoted(bool done) override;
     void timer() override;
     // The engine has heard that its peer is out, or did not hear it.
@@ -61,7 +61,7 @@ public:
     void part(bool wanted) override;
     void configure(const resource_settings& settings) override;
     // Something is asked for that only a majority can give.
-    bool wants_majority() const { return wanted_ || questions_.about_peer(); }
+    bool wants_majority() const;
 
     // --- what is known ---
 
@@ -90,6 +90,7 @@ private:
     bool waits_for_disk_of_peer(const resource_record& record);
     void answer_engine(const resource_record& record);
     void become_primary(const resource_record& record);
+    bool defers_to_peer() const;
     bool is_without_the_peer() const;
     bool has_data() const;
     void follow_peer_that_is_off(const resource_record& record);

@@ -103,6 +103,10 @@ struct resource_settings {
     // a promotion that nobody asked for by hand.
     instant peer_boots_within = 0;
     std::vector<mesh_host> mesh{}; // in the place of `peer`
+    node_set fenceable{};          // the hosts of a mesh that have a fencing device
+    // The cluster network has lost the record's primary, and another node could replace it. The
+    // majority then takes over although the replication link still shows that Primary.
+    bool primary_is_unreachable = false;
 
     // By then the engine has carried out what it was told.
     instant command_limit() const { return 30 * outdate_limit; }
@@ -127,6 +131,7 @@ enum class engine_command : std::uint8_t {
     promote,
     promote_alone,      // the record is without the peer; an engine that can't be told so asks
     demote_with_errors, // whoever waits for a write gets an error
+    isolate_primary,    // in a mesh: drops the link to the peer that is Primary
 };
 
 class resource_ports {

@@ -18,7 +18,7 @@ resource_arbiter::reason resource_arbiter::obstacle(const resource_record& recor
         return reason::other_primary;
     }
     // Its daemon may be gone from the group while it is well.
-    if (engine_->connected && engine_->peer_primary) {
+    if (defers_to_peer()) {
         return reason::link_shows_primary;
     }
     if (!record.in_sync.contains(settings_.self)) {
@@ -29,6 +29,19 @@ resource_arbiter::reason resource_arbiter::obstacle(const resource_record& recor
         return reason::disk;
     }
     return has_data() ? reason::nothing : is_without_the_peer() ? reason::peer_data : reason::disk;
+}
+
+// A suspended Primary needs it even if its fence-peer handler hangs before it has asked.
+bool resource_arbiter::wants_majority() const {
+    const bool is_suspended = settings_.automatic && engine_ && engine_->primary &&
+                              engine_->up_to_date && !engine_->connected &&
+                              engine_->suspended == "fencing";
+    return (wanted_ && !defers_to_peer()) || questions_.about_peer() || is_suspended;
+}
+
+bool resource_arbiter::defers_to_peer() const {
+    return engine_ && engine_->connected && engine_->peer_primary &&
+           !settings_.primary_is_unreachable;
 }
 
 // This node has been off, and has what was flushed. What was only acknowledged it may have lost

@@ -18,6 +18,7 @@ public:
     // Our last proposal is void, or is the record now, which is not committed yet.
     virtual void judged(bool accepted) = 0;
     virtual void promoted(bool done) = 0;
+    virtual void fenced(node_id node, bool done) = 0;
     virtual void timer() = 0;
     // This node is to be primary, as the placement says or, `by_hand`, a person; or is not any
     // more.

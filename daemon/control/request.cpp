@@ -21,18 +21,35 @@ struct verb_entry {
     bool needs_node;
 };
 
-constexpr std::array<verb_entry, 21> verbs = {{
-    {verb::status, "status", false, false},        {verb::log, "log", false, false},
-    {verb::reload, "reload", false, false},        {verb::init, "init", false, false},
-    {verb::add_node, "add-node", false, true},     {verb::remove_node, "remove-node", false, true},
-    {verb::fence, "fence", false, true},           {verb::standby, "standby", false, false},
-    {verb::online, "online", false, false},        {verb::leave, "leave", false, false},
-    {verb::create, "create", true, false},         {verb::remove, "remove", true, false},
-    {verb::promote, "promote", true, false},       {verb::demote, "demote", true, false},
-    {verb::evict, "evict", true, false},           {verb::hold, "hold", true, false},
-    {verb::release, "release", true, false},       {verb::explain, "explain", true, false},
-    {verb::fence_peer, "fence-peer", true, false}, {verb::look, "look", true, false},
+constexpr std::array<verb_entry, 28> verbs = {{
+    {verb::status, "status", false, false},
+    {verb::log, "log", false, false},
+    {verb::reload, "reload", false, false},
+    {verb::init, "init", false, false},
+    {verb::add_node, "add-node", false, true},
+    {verb::remove_node, "remove-node", false, true},
+    {verb::fence, "fence", false, true},
+    {verb::standby, "standby", false, false},
+    {verb::online, "online", false, false},
+    {verb::leave, "leave", false, false},
+    {verb::create, "create", true, false},
+    {verb::remove, "remove", true, false},
+    {verb::promote, "promote", true, false},
+    {verb::demote, "demote", true, false},
+    {verb::evict, "evict", true, false},
+    {verb::hold, "hold", true, false},
+    {verb::release, "release", true, false},
+    {verb::explain, "explain", true, false},
+    {verb::fence_peer, "fence-peer", true, false},
+    {verb::look, "look", true, false},
     {verb::current, "current", true, false},
+    {verb::history, "history", false, false},
+    {verb::maintenance, "maintenance", true, false},
+    {verb::rejoin, "rejoin", false, false},
+    {verb::force_majority, "force-majority", false, false},
+    {verb::may_force, "may-force", true, false},
+    {verb::node_standby, "node-standby", false, true},
+    {verb::node_online, "node-online", false, true},
 }};
 
 const verb_entry& entry_of(verb what) {

@@ -20,26 +20,33 @@ constexpr std::size_t short_text_bytes_max = 8 << 10;
 
 enum class verb : std::uint8_t {
     status,
-    log,         // what the daemon has said lately
-    reload,      // the configuration
-    init,        // a cluster of this node
-    add_node,    // to those that keep the record
-    remove_node, // from them
-    fence,       // a node; with a resource: for a handler of it, which needs quorum
-    standby,     // this node runs nothing
-    online,      // or may again
-    leave,       // and is about to go, with its replicas
-    create,      // a resource's record; `node`: the one whose disk is in sync
-    remove,      // it
-    promote,     // this node is to be primary
-    demote,      // or not any more
-    evict,       // its primary moves; `node`: to there
-    hold,        // nothing is promoted by itself
-    release,     // or again
-    explain,     // why it is primary here, or is not
-    fence_peer,  // the engine has lost its peer, and waits
-    look,        // an engine's handler says that something has changed
-    current,     // whether this node has all acknowledged writes, by the record
+    log,            // what the daemon has said lately
+    reload,         // the configuration
+    init,           // a cluster of this node
+    add_node,       // to those that keep the record
+    remove_node,    // from them
+    fence,          // a node; with a resource: for a handler of it, which needs quorum
+    standby,        // this node runs nothing
+    online,         // or may again
+    leave,          // and is about to go, with its replicas
+    create,         // a resource's record; `node`: the one whose disk is in sync
+    remove,         // it
+    promote,        // this node is to be primary
+    demote,         // or not any more
+    evict,          // its primary moves; `node`: to there
+    hold,           // nothing is promoted by itself
+    release,        // or again
+    explain,        // why it is primary here, or is not
+    fence_peer,     // the engine has lost its peer, and waits
+    look,           // an engine's handler says that something has changed
+    current,        // whether this node has all acknowledged writes, by the record
+    history,        // of failovers
+    maintenance,    // a hold that also stops monitors and restarts
+    rejoin,         // ends a leave, but not a standby
+    force_majority, // the absent voters are gone for good
+    may_force,      // whether a forced promotion would last; else code_not_current
+    node_standby,   // as standby and online, for `node`: an older daemon would ignore that field
+    node_online,
 };
 
 // The answer to current if not. 0: it is, or there is no record.

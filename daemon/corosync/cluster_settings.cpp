@@ -50,6 +50,11 @@ public:
         }
         return found;
     }
+    std::optional<std::uint16_t> port(const std::string& key) const {
+        std::uint16_t found = 0;
+        return cmap_get_uint16(handle_, key.c_str(), &found) == CS_OK ? std::optional(found)
+                                                                      : std::nullopt;
+    }
     // Corosync keeps these as bytes.
     bool flag(const std::string& key) {
         std::uint8_t found = 0;
@@ -210,6 +215,7 @@ result<cluster_settings> read_cluster_settings() {
     const auto consensus = map.number("runtime.config.totem.consensus");
     out.detection =
         out.token + (consensus ? std::chrono::milliseconds(*consensus) : out.token * 12 / 10);
+    out.port = map.port("totem.interface.0.mcastport").value_or(out.port);
     out.quorum = read_quorum(map);
     if (!map.failure().empty()) {
         return fail("can't read corosync's settings", map.failure(),

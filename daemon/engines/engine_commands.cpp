@@ -28,6 +28,9 @@ constexpr std::chrono::seconds together_limit{5};
 
 std::vector<std::string> words_for(command what) {
     switch (what) {
+    case command::adjust:
+        return {"adjust"};
+    case command::isolate_primary:
     case command::drop_link:
         return {"disconnect", "--force"};
     case command::disconnect:
@@ -119,7 +122,9 @@ void engine_commands::queue::begin() {
     ended_ = std::move(waiting_.front().second);
     waiting_.pop_front();
     tries_ = 0;
-    if (const auto known = object()) {
+    if (what_ == command::isolate_primary && !settings_.primary_peer_of(resource_)) {
+        finish({0, false, {}});
+    } else if (const auto known = object()) {
         of_.gather(what_, {this, *known});
     } else {
         start();
@@ -137,6 +142,12 @@ std::optional<std::string> engine_commands::queue::object() const {
 }
 
 std::vector<std::string> engine_commands::queue::words() {
+    if (what_ == command::isolate_primary) {
+        without_drbdadm_ = false;
+        return words_of_drbdsetup(
+            settings_.drbdsetup, what_,
+            {resource_, std::to_string(*settings_.primary_peer_of(resource_))});
+    }
     const auto direct = tries_ == 0 || is_for_drbdsetup(what_) ? object() : std::nullopt;
     without_drbdadm_ = direct.has_value() && !is_for_drbdsetup(what_);
     if (direct) {

@@ -33,6 +33,8 @@ enum class command : std::uint8_t {
     demote_with_errors,
     check_peer,   // at once, not after ping-int; the in-kernel DRBD has no such command, and fails
     outdate_peer, // it is out, and not there; the same
+    isolate_primary, // drops the link to the peer that is Primary
+    adjust,          // starts the engine, if there is none
 };
 
 struct command_end {
@@ -51,6 +53,8 @@ struct command_settings {
     // role without drbdadm, which reads the whole configuration for each command. None: drbdadm
     // does it, as it does where drbdsetup wants something else than a minor (DRBD 9).
     std::function<std::optional<std::uint32_t>(const std::string&)> minor_of = nullptr;
+    // The node-id of the peer that is Primary.
+    std::function<std::optional<std::uint32_t>(const std::string&)> primary_peer_of = nullptr;
 };
 
 class engine_commands {

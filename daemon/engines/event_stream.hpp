@@ -49,6 +49,10 @@ public:
         return view_.minor_of(resource);
     }
 
+    std::optional<std::uint32_t> primary_peer_of(const std::string& resource) const {
+        return view_.primary_peer_of(resource);
+    }
+
     // The same; none: not all is told yet.
     std::optional<std::map<std::string, std::uint32_t>> promotion_scores() const {
         return view_.is_complete() ? std::optional(view_.promotion_scores()) : std::nullopt;

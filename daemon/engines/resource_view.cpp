@@ -347,6 +347,17 @@ std::optional<std::uint32_t> resource_view::minor_of(const std::string& resource
                : std::nullopt;
 }
 
+std::optional<std::uint32_t> resource_view::primary_peer_of(const std::string& resource) const {
+    if (const auto found = engines_.find(resource); found != engines_.end()) {
+        for (const auto& [number, other] : found->second.peers) {
+            if (other.primary) {
+                return number;
+            }
+        }
+    }
+    return std::nullopt;
+}
+
 std::map<std::string, std::uint32_t> resource_view::promotion_scores() const {
     std::map<std::string, std::uint32_t> all;
     for (const auto& [name, known_engine] : engines_) {

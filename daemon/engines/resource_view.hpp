@@ -38,6 +38,7 @@ public:
     bool is_complete() const { return !begun_; } // the stream has said all that exists
     // Of its only volume; none: there is no such engine, or it has more of them, or none.
     std::optional<std::uint32_t> minor_of(const std::string& resource) const;
+    std::optional<std::uint32_t> primary_peer_of(const std::string& resource) const;
     // How good a promotion would be, by resource; 0: it is not possible. Without engines that do
     // not say, as DRBD 8.4 in the kernel.
     std::map<std::string, std::uint32_t> promotion_scores() const;

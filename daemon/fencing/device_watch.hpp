@@ -29,6 +29,12 @@ public:
 
     // While a device is needed it is left alone.
     void pause(bool still);
+    // Unless a check is under way.
+    void check_now() {
+        if (later_.is_set()) {
+            later_.set({});
+        }
+    }
     // None: not known (yet).
     const agent_metadata* metadata(const std::string& agent) const;
     const std::vector<device_facts>& facts() const { return facts_; }

@@ -169,7 +169,7 @@ void fencer::parts::begin(node_id node) {
 void fencer::parts::begin_pacemaker(node_id node) {
     const auto since_joined =
         std::chrono::duration_cast<std::chrono::seconds>(clock::now() - joined);
-    calls.note(fmt::format("node {} is fenced by Pacemaker", names.at(node)));
+    calls.note(fmt::format("asking Pacemaker to fence node {}", names.at(node)));
     cluster_manager->fence(
         names.at(node), settings.action, settings.limit, std::min(since_joined, fresh_max),
         [this, node](pacemaker::answer is, const std::string& text) {
@@ -197,7 +197,7 @@ void fencer::parts::begin_own(node_id node) {
         over(node);
         return;
     }
-    calls.note(fmt::format("node {} is fenced, as {} says", fenced->name, settings.source));
+    calls.note(fmt::format("fencing node {}, as {} says", fenced->name, settings.source));
     devices.pause(true);
     node_fencing::hooks to;
     to.metadata = [this](const std::string& agent) { return devices.metadata(agent); };
@@ -288,6 +288,10 @@ fencer::fencer(qb_loop_t* loop, plan settings, std::map<node_id, std::string> na
                                      std::move(stonith_client))) {}
 
 fencer::~fencer() = default;
+
+void fencer::check_devices_now() {
+    parts_->devices.check_now();
+}
 
 bool fencer::has_device(node_id node) const {
     return parts_->has_device(node);

@@ -57,6 +57,7 @@ public:
     // and a fencing of it that had not begun is given up.
     void members(const node_set& now);
 
+    void check_devices_now();
     fencing_facts facts() const;
 
 private:

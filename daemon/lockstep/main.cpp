@@ -16,6 +16,7 @@
 #include "daemon/control/client.hpp"
 #include "daemon/lockstep/handler_commands.hpp"
 #include "daemon/lockstep/status_view.hpp"
+#include "daemon/outlook/cluster_status.hpp"
 
 namespace {
 
@@ -65,6 +66,7 @@ int run(const request& what, const options& how) {
     }
     const auto text = how.as_json                  ? result<std::string>(said->text + "\n")
                       : what.what == verb::explain ? daemon::explanation_for_people(said->text)
+                      : what.what == verb::history ? daemon::history_for_people(said->text)
                       : what.what == verb::log
                           ? daemon::log_for_people(said->text)
                           : daemon::status_for_people(said->text, ::isatty(STDOUT_FILENO) != 0);
@@ -136,9 +138,21 @@ int main(int argc, char** argv) try {
     with_resource(evict)->required();
     with_node(evict, "--to");
     with_resource(command(verb::hold, "turns automatic promotion off"))->required();
-    with_resource(command(verb::release, "ends a hold"))->required();
-    command(verb::standby, "moves all resources away from this node");
-    command(verb::online, "ends standby");
+    with_resource(
+        command(verb::maintenance, "sets a hold, and stops monitoring and restarting the services"))
+        ->required();
+    with_resource(command(verb::release, "ends a hold, or maintenance"))->required();
+    with_json(command(verb::history, "lists the last failovers with their causes and durations"));
+    with_node(command(verb::standby, "moves all resources away from a node; by default this one"));
+    with_node(command(verb::online, "ends standby"));
+    command(verb::rejoin, "ends a leave, but keeps a standby");
+    command(verb::force_majority, "removes all offline voters without a majority")
+        ->add_flag("--others-are-off")
+        ->description("confirms that they are off, and will not return with their state")
+        ->required();
+    with_resource(
+        command(verb::may_force, "checks whether lockstepd would accept a forced promotion"))
+        ->required();
     command(verb::leave, "enters standby and disconnects the replicas, before a shutdown");
     with_node(command(verb::fence, "switches a node off"))->required();
     command(verb::reload, "reads drbd.conf and lockstep.conf again");
@@ -169,6 +183,9 @@ int main(int argc, char** argv) try {
     CLI11_PARSE(program, argc, argv);
     if (setup != nullptr) {
         return run_setup(*setup);
+    }
+    if (!what.node.empty() && (what.what == verb::standby || what.what == verb::online)) {
+        what.what = what.what == verb::standby ? verb::node_standby : verb::node_online;
     }
     return handlers.is_given() ? handlers.run() : run(what, how);
 } catch (const std::exception& problem) {

@@ -21,13 +21,19 @@ std::string text(const json& from, const char* key) {
     return from.at(key).get<std::string>();
 }
 
+json voters_of(const json& all) {
+    return all.value("nodes", all.value("last-nodes", json::array()));
+}
+
 std::string head(const json& all) {
     std::string nodes;
-    for (const json& each : all.value("nodes", json::array())) {
+    for (const json& each : voters_of(all)) {
         const auto votes = each.at("votes").get<std::uint32_t>();
         nodes += fmt::format("  {}{}{}\n", text(each, "name"),
                              votes == 1 ? "" : fmt::format(", {} votes", votes),
-                             each.at("here").get<bool>() ? "" : ": its daemon is offline");
+                             !each.at("here").get<bool>()   ? ": its daemon is offline"
+                             : each.value("standby", false) ? ": on standby"
+                                                            : "");
     }
     return fmt::format("{}: {}{}\n", text(all, "name"),
                        all.at("majority").get<bool>() ? "a majority is here"
@@ -38,7 +44,7 @@ std::string head(const json& all) {
 
 node_names names_of(const json& all) {
     node_names names;
-    for (const json& each : all.value("nodes", json::array())) {
+    for (const json& each : voters_of(all)) {
         names[each.at("id").get<std::uint32_t>()] = text(each, "name");
     }
     return names;
@@ -82,7 +88,10 @@ std::string step_lines(const json& entry) {
     for (const json& each : entry.value("services", json::array())) {
         const std::string problem = text(each, "problem");
         all += fmt::format("    {}: {}{}\n", text(each, "name"), text(each, "state"),
-                           problem.empty() ? "" : "; " + problem);
+                           problem.empty()
+                               ? ""
+                               : (text(each, "state") == "running" ? "; last failure: " : "; ") +
+                                     problem);
     }
     return all;
 }
@@ -98,17 +107,32 @@ std::string broken_devices(const json& fencing) {
     return lines;
 }
 
+std::string fault_lines(const json& all, const std::string& resource) {
+    std::string lines;
+    for (const json& each : all.value("faults", json::array())) {
+        if (text(each, "resource") == resource) {
+            lines += fmt::format("  {} fault on {}: {}\n", text(each, "part"), text(each, "node"),
+                                 text(each, "text"));
+        }
+    }
+    return lines;
+}
+
 std::string text_of_status(const json& all, const std::map<std::string, std::string>& sentences) {
     const node_names names = names_of(all);
-    std::string out = head(all) + broken_devices(all.at("fencing"));
+    std::string out = head(all) + broken_devices(all.at("fencing")) + fault_lines(all, "");
     for (const json& entry : all.at("resources")) {
         out += fmt::format("{}:\n", text(entry, "name"));
         out += entry.contains("record") ? record_line(entry.at("record"), names)
-                                        : "  no record of it is committed\n";
+               : entry.contains("last-record")
+                   ? "  last known," + record_line(entry.at("last-record"), names).substr(1)
+                   : "  no record of it is committed\n";
         for (const json& each : entry.at("nodes")) {
-            out += node_line(each);
+            out += node_line(each) +
+                   (text(each, "name") == text(all, "name") ? step_lines(entry) : "");
         }
-        out += step_lines(entry);
+        out += entry.value("maintenance", false) ? "  in maintenance\n" : "";
+        out += fault_lines(all, text(entry, "name"));
         for (const json& disk : entry.value("failed-disks", json::array())) {
             out += fmt::format("  here: {}\n", text(disk, "explanation"));
         }

@@ -2,7 +2,10 @@
 
 #include <algorithm>
 
+#include <fmt/chrono.h>
 #include <nlohmann/json.hpp>
+
+#include "kernel/base/local_time.hpp"
 
 namespace lockstep::daemon {
 
@@ -36,6 +39,8 @@ cluster_status::resource resource_of(const json& from) {
     resource.promotion = from.value("promotion", "");
     resource.protects = from.value("protects", true);
     resource.recorded = from.contains("record");
+    resource.was_recorded = resource.recorded || from.contains("last-record");
+    resource.maintenance = from.value("maintenance", false);
     if (from.contains("has-all-hosts")) {
         resource.has_all_hosts = from.at("has-all-hosts").get<bool>();
     }
@@ -52,9 +57,21 @@ cluster_status::resource resource_of(const json& from) {
             std::count(in_sync.begin(), in_sync.end(), each.at("id").get<std::uint32_t>()) != 0;
         resource.replicas.push_back({each.at("name").get<std::string>(), is("primary"),
                                      on_record && is("up-to-date"), is("connected"), is("able"),
-                                     each.value("trouble", "")});
+                                     each.value("trouble", ""), each.value("services", "none")});
     }
     return resource;
+}
+
+std::string failover_line(const json& from) {
+    constexpr double last_second = 253'402'214'400; // of the year 9999
+    const auto seconds = [&from](const char* key) { return from.at(key).get<double>() / 1000; };
+    return fmt::format(
+        "{:%Y-%m-%d %H:%M:%S} {} moved from {} to {}: {} (takeover {:.1f} s, promotion {:.1f} s, "
+        "services {:.1f} s)",
+        local_time(static_cast<std::time_t>(std::clamp(seconds("time-ms"), 0.0, last_second))),
+        from.value("resource", ""), from.value("from", ""), from.value("to", ""),
+        from.value("cause", ""), seconds("takeover-ms"), seconds("promotion-ms"),
+        seconds("services-ms"));
 }
 
 cluster_status cluster_of(const json& from) {
@@ -68,12 +85,20 @@ cluster_status cluster_of(const json& from) {
         status.devices.push_back(
             {each.at("name").get<std::string>(), each.at("health").get<std::string>() == "broken"});
     }
-    if (from.contains("nodes")) {
-        for (const json& each : from.at("nodes")) {
+    for (const json& each : from.value("faults", json::array())) {
+        status.faults.push_back(
+            {each.at("node"), each.at("part"), each.at("resource"), each.at("text")});
+    }
+    for (const json& each : from.value("history", json::array())) {
+        status.history.push_back(failover_line(each));
+    }
+    if (const char* const key = from.contains("nodes") ? "nodes" : "last-nodes";
+        from.contains(key)) {
+        for (const json& each : from.at(key)) {
             const auto name = each.at("name").get<std::string>();
-            status.voters.push_back({name, each.at("votes").get<std::uint32_t>(),
-                                     each.at("here").get<bool>(),
-                                     can_be_fenced(name, from.at("fencing"), status)});
+            status.voters.push_back(
+                {name, each.at("votes").get<std::uint32_t>(), each.at("here").get<bool>(),
+                 can_be_fenced(name, from.at("fencing"), status), each.value("standby", false)});
         }
     }
     for (const json& each : from.at("resources")) {
@@ -90,6 +115,19 @@ result<cluster_status> parse_cluster_status(std::string_view text) {
     }
     try {
         return cluster_of(json::parse(text));
+    } catch (const json::exception& wrong) {
+        return fail(wrong.what(), "answer of lockstepd",
+                    "check that lockstep and lockstepd have the same version");
+    }
+}
+
+result<std::string> history_for_people(std::string_view text) {
+    try {
+        std::string lines;
+        for (const json& each : json::parse(text)) {
+            lines += failover_line(each) + "\n";
+        }
+        return lines.empty() ? "This node has seen no failover.\n" : lines;
     } catch (const json::exception& wrong) {
         return fail(wrong.what(), "answer of lockstepd",
                     "check that lockstep and lockstepd have the same version");

@@ -18,6 +18,7 @@ struct cluster_status {
         std::uint32_t votes = 1;
         bool here = false;
         bool can_be_fenced = false;
+        bool standby = false;
     };
     struct fencing_device {
         std::string name;
@@ -30,6 +31,7 @@ struct cluster_status {
         bool connected = false;
         bool able = false;
         std::string trouble{};
+        std::string services = "none";
     };
     struct resource {
         std::string name;
@@ -40,6 +42,14 @@ struct cluster_status {
         bool protects = true; // one Primary, protocol C, fencing resource-and-stonith
         std::vector<replica> replicas;
         std::optional<bool> has_all_hosts{}; // of a mesh that this node belongs to
+        bool maintenance = false;
+        bool was_recorded = false; // also without a majority
+    };
+    struct fault {
+        std::string node;
+        std::string part;
+        std::string resource; // empty: it concerns the whole node
+        std::string text;
     };
 
     std::string self;
@@ -50,11 +60,15 @@ struct cluster_status {
     std::vector<voter> voters;
     std::vector<fencing_device> devices;
     std::vector<resource> resources;
+    std::vector<fault> faults{};
+    std::vector<std::string> history{}; // a line for each failover, the oldest first
 };
 
 // A resource takes about a kibibyte.
 constexpr std::size_t cluster_status_bytes_max = std::size_t{32} << 20;
 
 result<cluster_status> parse_cluster_status(std::string_view text);
+// From what `lockstep history --json` prints.
+result<std::string> history_for_people(std::string_view text);
 
 } // namespace lockstep::daemon

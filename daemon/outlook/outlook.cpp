@@ -42,6 +42,17 @@ std::optional<outlook> short_of_votes(const cluster_status& cluster, const std::
                                : "Start lockstepd on " + away->name)};
 }
 
+// The count of votes covers absent nodes. Only two nodes depend on their fencing devices.
+bool endangers(const cluster_status::fault& fault, const cluster_status& cluster,
+               const std::string& resource) {
+    const bool is_absent = std::ranges::any_of(
+        cluster.voters, [&](const auto& each) { return each.name == fault.node && !each.here; });
+    if (fault.part == "fencing-device") {
+        return cluster.voters.size() == 2;
+    }
+    return fault.resource.empty() ? !is_absent : fault.resource == resource;
+}
+
 outlook with_two_copies(const cluster_status& cluster, const cluster_status::resource& resource,
                         const replica& primary, const replica& other) {
     if (!resource.has_all_hosts.value_or(
@@ -85,6 +96,17 @@ outlook with_two_copies(const cluster_status& cluster, const cluster_status::res
                     fmt::format("Not safe: on {}, {}.", called(cluster, each.node), each.trouble)};
         }
     }
+    for (const cluster_status::fault& each : cluster.faults) {
+        if (endangers(each, cluster, resource.name)) {
+            return {false,
+                    fmt::format("Not safe: on {}, {}.", called(cluster, each.node), each.text)};
+        }
+    }
+    if (resource.maintenance) {
+        return {false, fmt::format("In maintenance: nothing is monitored, restarted or moved until "
+                                   "lockstep release {}.",
+                                   resource.name)};
+    }
     if (resource.held) {
         return {false, fmt::format(
                            "On hold: {}, {} would have the data, and wait for lockstep release {}.",
@@ -125,7 +147,8 @@ outlook outlook_of(const cluster_status& cluster, const cluster_status::resource
     const auto other = std::find_if(all.begin(), all.end(), [&](const replica& each) {
         return &each != &*primary && each.current && each.connected;
     });
-    if (primary->current && other != all.end()) {
+    const auto is_current = [](const replica& each) { return each.current && each.connected; };
+    if (other != all.end() && (primary->current || std::ranges::count_if(all, is_current) > 1)) {
         return with_two_copies(cluster, resource, *primary, *other);
     }
     if (!primary->current && other == all.end()) {

@@ -1,6 +1,6 @@
 lockstep_room(daemon/promoter
   SOURCES collective_unit.cpp mounted.cpp program_slot.cpp service_chain.cpp service_settings.cpp step_program.cpp
-          step_runner.cpp step_sequence.cpp
-  DEPENDS kernel/base daemon/settings daemon/loop daemon/process
+          step_runner.cpp step_sequence.cpp address_guard.cpp unit_watch.cpp
+  DEPENDS kernel/base kernel/control/protocol daemon/settings daemon/loop daemon/process
   LIBRARIES tl::expected
   PRIVATE fmt::fmt)

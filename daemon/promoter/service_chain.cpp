@@ -27,6 +27,10 @@ service_chain::service_chain(qb_loop_t* loop, std::vector<service_step> steps, h
         step_runner::hooks runner_hooks;
         runner_hooks.ended = [this, at](verb what, const step_end& how) { ended(at, what, how); };
         runner_hooks.said = calls_.said;
+        runner_hooks.may_have_failed = [this, at] {
+            sequence_.monitor_now(at);
+            next_.set({});
+        };
         runners_.push_back(
             std::make_unique<step_runner>(loop, steps_[at], std::move(runner_hooks)));
     }

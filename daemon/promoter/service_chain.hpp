@@ -59,6 +59,8 @@ public:
     // seconds for each that can't be killed); a start under way is killed. Where I/O is frozen a
     // mount can't be stopped: once the device fails what is frozen, another stop() can.
     void stop();
+    // Neither monitors nor changes the services until the next start() or stop().
+    void pause() { sequence_.pause(); }
 
     chain_facts facts() const;
 

@@ -210,6 +210,7 @@ result<> read_address(const statement& of, const std::string& resource, service_
     std::string instance = resource + "-" + address;
     std::replace(instance.begin(), instance.end(), ':', '.');
     step.name = "address " + address;
+    step.address = service_address{resource, address, prefix, of.words[2]};
     step.after_settling = true;
     step.stop_limit = std::min(step.stop_limit, address_stop_limit);
     step.what = agent_step{

@@ -12,6 +12,7 @@
 #pragma once
 
 #include <chrono>
+#include <optional>
 #include <span>
 #include <string>
 #include <utility>
@@ -58,6 +59,23 @@ struct command_step {
     bool operator==(const command_step&) const = default;
 };
 
+// An `address` step, which is otherwise a call of the agent IPaddr2.
+struct service_address {
+    std::string resource;
+    std::string address;
+    unsigned prefix = 0;
+    std::string interface;
+    bool is_leased = false; // see address_guard.hpp
+
+    bool operator==(const service_address&) const = default;
+};
+
+constexpr std::chrono::seconds address_lifetime{3};
+constexpr std::chrono::milliseconds address_renewed_within{250};
+// After the engine last proved that it may serve. The kernel may remove an address a second late.
+constexpr std::chrono::milliseconds address_expires_within =
+    address_renewed_within + address_lifetime + std::chrono::seconds(1);
+
 // A program that reached its limit is killed, and has this long to end.
 constexpr std::chrono::seconds killed_within{2};
 
@@ -73,6 +91,7 @@ struct service_step {
     // Others reach the resource by it: it waits until nobody is served by the former primary.
     bool after_settling = false;
     bool kill_users = true; // of a mount that is busy when it is to be stopped
+    std::optional<service_address> address{};
 
     bool operator==(const service_step&) const = default;
 };

@@ -27,11 +27,25 @@ constexpr std::chrono::seconds answers_within{10}; // systemd, of what it knows
 } // namespace
 
 step_runner::step_runner(qb_loop_t* loop, const service_step& step, hooks calls)
-    : step_(step), calls_(std::move(calls)), slot_(loop), try_again_(loop, [this] { unmount(); }) {}
+    : step_(step), calls_(std::move(calls)), slot_(loop),
+      main_processes_(loop, calls_.may_have_failed), try_again_(loop, [this] { unmount(); }) {
+    if (step.address) {
+        guard_.emplace(loop, *step.address, calls_.said);
+    }
+}
 
 void step_runner::run(verb what, bool is_probe) {
     what_ = what;
     try_again_.cancel();
+    if (what == verb::stop) {
+        main_processes_.stop();
+        if (guard_) {
+            guard_->stop();
+        }
+    } else if (what == verb::look && guard_ && guard_->is_running()) {
+        tell({kind::done, {}}); // the address is absent only while the engine may not serve
+        return;
+    }
     if (const auto* const mount = std::get_if<mount_step>(&step_.what)) {
         switch (what) {
         case verb::look:
@@ -89,6 +103,13 @@ void step_runner::run_program(bool is_probe) {
 }
 
 void step_runner::tell(const step_end& how) {
+    if (how.how == kind::done && what_ != verb::stop) {
+        if (const auto* const unit = std::get_if<unit_step>(&step_.what)) {
+            main_processes_.watch(unit_.members.empty() ? std::vector{unit->unit} : unit_.members);
+        } else if (guard_) {
+            guard_->keep_running();
+        }
+    }
     calls_.ended(what_, how);
 }
 

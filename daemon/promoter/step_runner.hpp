@@ -7,11 +7,13 @@
 #include <vector>
 
 #include "daemon/loop/timer.hpp"
+#include "daemon/promoter/address_guard.hpp"
 #include "daemon/promoter/collective_unit.hpp"
 #include "daemon/promoter/mounted.hpp"
 #include "daemon/promoter/program_slot.hpp"
 #include "daemon/promoter/service_settings.hpp"
 #include "daemon/promoter/step_sequence.hpp"
+#include "daemon/promoter/unit_watch.hpp"
 
 namespace lockstep::promoter {
 
@@ -21,6 +23,7 @@ public:
         // Possibly before run() returns.
         std::function<void(verb, const step_end&)> ended;
         std::function<void(const std::string&)> said; // for the log
+        std::function<void()> may_have_failed;        // the next monitor should not wait
     };
 
     // `step` outlives it.
@@ -49,6 +52,8 @@ private:
     verb what_ = verb::look;
     program_slot slot_;
     collective_unit unit_; // if the step is one
+    unit_watch main_processes_;
+    std::optional<address_guard> guard_;
 
     // Of a mount that is busy.
     std::chrono::steady_clock::time_point stop_until_;

@@ -93,6 +93,16 @@ void step_sequence::stop() {
     failure_.reset();
 }
 
+void step_sequence::pause() {
+    goal_ = goal::none;
+    failure_.reset();
+    for (entry& each : steps_) {
+        if (!is_moving(each.known.state)) {
+            each.known.state = step_state::unknown;
+        }
+    }
+}
+
 void step_sequence::ended(std::size_t step, verb what, const step_end& how, instant now) {
     entry& step_entry = steps_.at(step);
     const step_state before = step_entry.known.state;

@@ -94,6 +94,9 @@ public:
     // What is asked for. `not_before`: for the steps after settling, and those after them.
     void start(instant not_before);
     void stop();
+    // The administrator may start or stop anything meanwhile.
+    void pause();
+    void monitor_now(std::size_t step) { steps_.at(step).look_at = {}; }
     // What was ordered has ended, or was given up.
     void ended(std::size_t step, verb what, const step_end& how, instant now);
 

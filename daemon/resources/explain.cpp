@@ -25,7 +25,7 @@ constexpr std::array<line, causes> lines = {{
      "start corosync and lockstepd on the others"},
     {"other-primary", "another node is primary", "lockstep evict, or lockstep demote there"},
     {"link-shows-primary", "the peer is Primary, as the replication link shows",
-     "start lockstepd there, or demote it there"},
+     "start corosync and lockstepd there, or demote it there"},
     {"not-in-sync", "this node's data may lack acknowledged writes",
      "connect this node to an UpToDate node, and let it resync"},
     {"disk", "a disk of this node is not UpToDate", "drbdadm attach, and let it resync"},
@@ -88,12 +88,16 @@ std::string votes(const known_of_resource& known) {
     if (known.cluster == nullptr || known.cluster->nodes.empty()) {
         return "no record of a cluster is known: lockstep init, once, on one node";
     }
+    arbiter::node_set offline;
     for (const auto& [node, count] : known.cluster->nodes) {
+        if (!known.members.contains(node)) {
+            offline.insert(node);
+        }
         all += count;
         here += known.members.contains(node) ? count : 0;
     }
-    return fmt::format("daemons online: {}, with {} of {} votes", names(known, known.members), here,
-                       all);
+    return fmt::format("daemons online: {}, with {} of {} votes; offline: {}",
+                       names(known, known.members), here, all, names(known, offline));
 }
 
 std::string record(const known_of_resource& known) {
@@ -271,8 +275,9 @@ cause cause_of(const known_of_resource& known) {
 explanation explain(const known_of_resource& known) {
     const cause why = cause_of(known);
     const line& text = lines.at(static_cast<std::size_t>(why));
+    const bool lacks_corosync = why == cause::no_majority && known.members.empty();
     return {std::string(text.word), std::string(text.why), evidence(known, why),
-            std::string(text.remedy)};
+            std::string(lacks_corosync ? "start corosync on this node" : text.remedy)};
 }
 
 } // namespace lockstep::daemon

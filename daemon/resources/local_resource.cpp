@@ -6,6 +6,9 @@
 
 #include <fmt/format.h>
 
+#include "daemon/resources/address_wait.hpp"
+#include "daemon/resources/engine_orders.hpp"
+
 namespace lockstep::daemon {
 
 namespace {
@@ -28,12 +31,8 @@ constexpr instant outdated_seen_within = second;
 constexpr instant reconciled_within = 3 * second;
 // Of a node that leaves. Longer than any lease; the machine may be about to lose its power.
 constexpr instant taken_over_within = 10 * second;
-
-struct obedience {
-    engines::command command;
-    std::string_view words;
-    std::string_view reason;
-};
+constexpr instant preferred_starts_within = 10 * second;
+constexpr unsigned promotions_tried = 3;
 
 const char* why_promoting(const placement::local_situation& now) {
     if (now.asked_to_promote || now.chosen.because == placement::rule::moved) {
@@ -50,35 +49,6 @@ const char* why_promoting(const placement::local_situation& now) {
     default:
         return "promoting this node, because the record names it as Primary";
     }
-}
-
-obedience meaning_of(arbiter::engine_command what) {
-    switch (what) {
-    case arbiter::engine_command::drop_link:
-        return {engines::command::drop_link, "drop the link",
-                "the peer's place in the record is about to change"};
-    case arbiter::engine_command::disconnect:
-        return {engines::command::disconnect, "disconnect", "this node is leaving"};
-    case arbiter::engine_command::connect:
-        return {engines::command::connect, "connect", "the record permits the connection again"};
-    case arbiter::engine_command::check_peer:
-        return {engines::command::check_peer, "ping its peer", "the peer may have failed"};
-    case arbiter::engine_command::outdate:
-        return {engines::command::outdate, "outdate the disk",
-                "the peer continues without this disk"};
-    case arbiter::engine_command::outdate_peer:
-        return {engines::command::outdate_peer, "mark its peer as Outdated",
-                "the record no longer lists the peer as in sync"};
-    case arbiter::engine_command::promote:
-        return {engines::command::promote, "promote", "this node was chosen as Primary"};
-    case arbiter::engine_command::promote_alone:
-        return {engines::command::promote_alone, "promote",
-                "this node was chosen as Primary, and the peer is excluded"};
-    case arbiter::engine_command::demote_with_errors:
-        break;
-    }
-    return {engines::command::demote_with_errors, "demote and fail pending I/O",
-            "this node may no longer be Primary"};
 }
 
 report::service_state told_state(chain_state is) {
@@ -98,10 +68,6 @@ report::service_state told_state(chain_state is) {
         break;
     }
     return report::service_state::failed;
-}
-
-bool may_serve(report::service_state is) {
-    return is != report::service_state::none && is != report::service_state::stopped;
 }
 
 } // namespace
@@ -136,8 +102,9 @@ void local_resource::configure(resource_terms terms) {
     look();
 }
 
-void local_resource::configure_device(bool is_there) {
-    if (std::exchange(terms_.arbitration.fencing_device, is_there) != is_there) {
+void local_resource::configure_devices(const node_set& fenceable) {
+    if (std::exchange(terms_.arbitration.fenceable, fenceable) != fenceable) {
+        terms_.arbitration.fencing_device = fenceable.contains(terms_.arbitration.peer);
         node_.arbiter.serve(terms_.arbitration);
     }
 }
@@ -210,7 +177,7 @@ bool local_resource::is_able() const {
     const bool has_data =
         engine_ && (engine_->primary || engine_->up_to_date || reconciled_by_ != never ||
                     (resource != nullptr && resource->may_follow_peer()));
-    return has_data && engine_->running && !engine_->lacks_quorum && trouble_.empty() &&
+    return has_data && engine_->running && !engine_->lacks_quorum && trouble().empty() &&
            node_.leaving == departure::none;
 }
 
@@ -250,7 +217,10 @@ report::entry local_resource::report() const {
     entry.rank = static_cast<std::uint32_t>(place - preferred.begin());
     entry.services = terms_.policy.services.empty() ? report::service_state::none
                                                     : told_state(services_->facts().state);
-    entry.trouble = trouble_;
+    if (probed_.maintenance && duty_.serve && entry.services != report::service_state::none) {
+        entry.services = report::service_state::running; // for all that other nodes may assume
+    }
+    entry.trouble = trouble();
     if (entry.able && engine_->has_differences) {
         entry.trouble = "some blocks differ from a peer's; run lockstep scrub on the Primary";
     }
@@ -267,6 +237,10 @@ void local_resource::engine(const arbiter::engine_facts& now) {
     if (is_mesh() && engine_ && engine_->up_to_date && !now.up_to_date) {
         wake_at(reconciled_by_, node_.ports.now() + reconciled_within);
     }
+    if (now.primary && !is_serving()) {
+        promoted_at_ = node_.ports.now();
+    }
+    has_seen_primary_ |= now.primary || now.peer_primary;
     engine_ = now;
     if (is_mesh()) {
         // Any peer will do.
@@ -274,6 +248,15 @@ void local_resource::engine(const arbiter::engine_facts& now) {
         engine_->peer_up_to_date = now.mesh.up_to_date != 0;
     }
     look();
+}
+
+void local_resource::probed(const probed_facts& now) {
+    if (now.maintenance != probed_.maintenance) {
+        serving_.reset();
+    }
+    if (std::exchange(probed_, now) != now) {
+        look();
+    }
 }
 
 void local_resource::run(engines::command what, engines::engine_commands::on_end ended) {
@@ -286,7 +269,13 @@ void local_resource::run(engines::command what, engines::engine_commands::on_end
 }
 
 void local_resource::obey(arbiter::engine_command what) {
-    const obedience obeys = meaning_of(what);
+    // drbdadm would write to the detached disk, and all later commands would wait behind it.
+    if (what == arbiter::engine_command::outdate && probed_.disk_hangs && engine_ &&
+        !engine_->up_to_date && !engine_->maybe_up_to_date) {
+        node_.arbiter.outdated(name(), false);
+        return;
+    }
+    const engine_order obeys = meaning_of(what);
     node_.ports.note(fmt::format("resource {}: the engine is told to {}, because {}", name(),
                                  obeys.words, obeys.reason));
     run(obeys.command, [this, what](const engines::command_end& how) { obeyed(what, how); });
@@ -303,11 +292,18 @@ void local_resource::obeyed(arbiter::engine_command what, const engines::command
     case arbiter::engine_command::promote:
     case arbiter::engine_command::promote_alone:
         if (how.good()) {
+            failed_promotions_ = 0;
             node_.arbiter.promoted(name(), true);
             look();
-        } else {
-            wake_at(promote_again_at_, again_at);
+            return;
         }
+        wake_at(promote_again_at_, again_at);
+        if (++failed_promotions_ % promotions_tried == 0 && is_automatic()) {
+            troubles_ = 0; // a retry disturbs nobody, and this may be the only eligible node
+            try_again_later(fmt::format("the engine was not promoted: {}", how.complaint));
+        }
+        return;
+    case arbiter::engine_command::isolate_primary:
         return;
     case arbiter::engine_command::demote_with_errors:
         if (how.good()) {
@@ -350,7 +346,7 @@ void local_resource::wake_at(instant& alarm, instant when) {
 
 instant local_resource::wakes() const {
     return std::min({again_at_, patient_until_, successor_late_at_, promote_again_at_,
-                     demote_again_at_, outdated_by_, reconciled_by_});
+                     demote_again_at_, outdated_by_, reconciled_by_, hesitation_alarm_});
 }
 
 void local_resource::timer() {
@@ -376,6 +372,7 @@ void local_resource::timer() {
     successor_is_late_ |= is_due(successor_late_at_);
     is_due(patient_until_);
     is_due(reconciled_by_);
+    is_due(hesitation_alarm_);
     look();
 }
 
@@ -400,12 +397,51 @@ placement::local_situation local_resource::situation() const {
     return now;
 }
 
+void local_resource::note_unreachable_primary() {
+    const auto* const recorded = last_record();
+    const bool is_unreachable = recorded != nullptr && recorded->primary &&
+                                probed_.unreachable.contains(*recorded->primary) &&
+                                chosen().because == placement::rule::best;
+    if (std::exchange(terms_.arbitration.primary_is_unreachable, is_unreachable) !=
+        is_unreachable) {
+        node_.arbiter.serve(terms_.arbitration);
+    }
+}
+
+// Two decisions must hold for a while before this node acts on them. Nodes lose and regain the
+// quorum at slightly different times, and after a total outage they do not all start together.
+placement::duty local_resource::with_patience(placement::duty due,
+                                              const placement::local_situation& now) {
+    const auto& prefer = terms_.policy.prefer;
+    const auto* const recorded = last_record();
+    // Once the quorum is back, the choice lags until this node's own report has been delivered.
+    const bool has_regained_it = hesitant_until_ != never && is_able();
+    const bool may_regain_quorum =
+        now.engine_primary && (engine_->lacks_quorum || has_regained_it) && !now.asked_to_demote &&
+        now.chosen.because == placement::rule::failed;
+    const bool awaits_preferred =
+        due.want_primary && !has_seen_primary_ && !now.asked_to_promote && !prefer.empty() &&
+        prefer.front() != node_.name && now.chosen.because != placement::rule::moved &&
+        recorded != nullptr && recorded->preferred != node_.self && recorded->in_sync.size() > 1;
+    if (!may_regain_quorum && !awaits_preferred) {
+        hesitant_until_ = never;
+        return due;
+    }
+    if (hesitant_until_ == never) {
+        hesitant_until_ =
+            node_.ports.now() + (awaits_preferred ? preferred_starts_within : majority_patience);
+        wake_at(hesitation_alarm_, hesitant_until_);
+    }
+    return node_.ports.now() < hesitant_until_ ? placement::duty{.serve = duty_.serve} : due;
+}
+
 void local_resource::look() {
     if (!engine_) {
         return; // nothing was heard of it yet
     }
+    note_unreachable_primary();
     const placement::local_situation now = situation();
-    const placement::duty next = placement::duty_of(now);
+    const placement::duty next = with_patience(placement::duty_of(now), now);
     if (next.want_primary != duty_.want_primary) {
         node_.ports.note(fmt::format("resource {}: {}", name(),
                                      next.want_primary ? why_promoting(now)
@@ -415,6 +451,10 @@ void local_resource::look() {
     }
     duty_ = next;
     serve(next.serve);
+    if (next.serve || is_free()) {
+        has_served_ = next.serve;
+        escalated_ = escalation::none;
+    }
     if (!next.demote && std::exchange(could_not_step_down_, false)) {
         trouble_.clear(); // it may stay what it is
         again_at_ = never;
@@ -427,7 +467,7 @@ void local_resource::look() {
     if (node_.majority_lost && now.majority) {
         wake_at(patient_until_, *node_.majority_lost + majority_patience);
     } else if (!now.majority && !now.engine_connected && now.engine_primary &&
-               terms_.policy.fail_without_quorum) {
+               (terms_.policy.fail_without_quorum || (engine_->superseded && is_automatic()))) {
         node_.arbiter.abandon(name());
     }
     if (node_.leaving == departure::leaves && is_free()) {
@@ -454,7 +494,9 @@ void local_resource::serve(bool wanted) {
     }
     serving_ = wanted;
     serving_from_ = from;
-    if (wanted) {
+    if (wanted && probed_.maintenance) {
+        services_->pause();
+    } else if (wanted) {
         services_->start(from);
     } else {
         services_->stop();
@@ -467,30 +509,12 @@ std::chrono::nanoseconds local_resource::settling_time() const {
            promoter::reachable_after_stop(terms_.policy.services);
 }
 
-// When steps that others reach the resource by may run here. They may still reach it on another
-// node: until its daemon says that nothing runs there any more, or, if it can't be heard, until it
-// must have stopped by itself.
 arbiter::instant local_resource::settled_at() const {
-    for (const auto& [node, reported] : node_.reports.of(name())) {
-        if (node != node_.self && may_serve(reported.services)) {
-            return never;
-        }
-    }
-    const auto settling = static_cast<instant>(settling_time().count());
-    if (is_mesh()) {
-        const bool all_heard =
-            std::ranges::all_of(terms_.arbitration.mesh, [this](const arbiter::mesh_host& each) {
-                return !each.has_disk || (engine_->mesh.connected & each.bit) != 0 ||
-                       is_heard(each.node);
-            });
-        return all_heard ? 0 : std::max(engine_->mesh.unsettled, engine_->started) + settling;
-    }
-    const bool heard = engine_->connected || is_heard(terms_.arbitration.peer);
-    return heard ? 0 : std::max(engine_->separated, engine_->started) + settling;
-}
-
-bool local_resource::is_heard(node_id other) const {
-    return node_.arbiter.book().members().contains(other) || node_.arbiter.is_off(other);
+    node_set accounted_for = node_.arbiter.book().members();
+    accounted_for.insert(node_.arbiter.fenced_nodes().begin(), node_.arbiter.fenced_nodes().end());
+    return address_is_free_at({terms_.arbitration, *engine_, node_.reports.of(name()),
+                               accounted_for, probed_.leased_addresses, promoted_at_,
+                               static_cast<instant>(settling_time().count())});
 }
 
 void local_resource::services_run() {
@@ -503,10 +527,14 @@ void local_resource::services_stopped() {
 }
 
 void local_resource::services_failed(const promoter::chain_failure& how) {
+    const bool was_to_run = duty_.serve;
     const char* const what = how.during == promoter::verb::start  ? "could not be started"
                              : how.during == promoter::verb::stop ? "could not be stopped"
                                                                   : "has failed";
     try_again_later(fmt::format("{} {}: {}", how.step, what, how.reason));
+    if (how.during == promoter::verb::stop && !was_to_run) {
+        escalate();
+    }
 }
 
 void local_resource::try_again_later(const std::string& because) {
@@ -544,11 +572,41 @@ void local_resource::stepped_down(const engines::command_end& how) {
         return;
     }
     node_.arbiter.steps_down(name(), false);
+    const bool was_asked = !demoting_.empty();
     for (const asker who : std::exchange(demoting_, {})) {
         node_.ports.refuse(who, how.complaint);
     }
     could_not_step_down_ = true;
     try_again_later(fmt::format("the engine was not demoted: {}", how.complaint));
+    // Without services, whoever has the device open is its rightful user.
+    if (!was_asked && !terms_.policy.services.empty()) {
+        escalate();
+    }
+}
+
+void local_resource::escalate() {
+    if (!is_automatic() || !has_served_ || duty_.serve || !demoting_.empty() ||
+        probed_.maintenance ||
+        !std::ranges::all_of(terms_.policy.services, &promoter::service_step::kill_users)) {
+        return;
+    }
+    if (!engine_->primary) {
+        escalated_ = escalation::fencing;
+    } else if (!duty_.demote) {
+        escalated_ = escalation::watchdog;
+    } else {
+        escalated_ = escalation::forced_demotion;
+        node_.ports.problem(fmt::format("resource {}: the engine is demoted by force, so that "
+                                        "another node can take over",
+                                        name()));
+        node_.arbiter.steps_down(name(), true);
+        run(engines::command::demote_with_errors, [this](const engines::command_end& how) {
+            node_.arbiter.demoted(name());
+            escalated_ = how.good() ? escalated_ : escalation::kill_engine;
+            serving_.reset(); // a stop that waited for the device can succeed now
+            look();
+        });
+    }
 }
 
 // --- what people want ---

@@ -48,6 +48,26 @@ struct resource_terms {
     bool has_disk = true;
 };
 
+// What the probes of this node, and the reports of the others, have found.
+struct probed_facts {
+    std::string obstacle; // why the resource should not run here; empty: it may
+    bool maintenance = false;
+    node_set unreachable; // on the cluster network, for longer than a short disturbance
+    node_set leased_addresses;
+    bool disk_hangs = false; // also after it was detached for that
+
+    bool operator==(const probed_facts&) const = default;
+};
+
+// How far a failed stop or demotion has escalated. The supervisor carries out the last three.
+enum class escalation : std::uint8_t {
+    none,
+    forced_demotion,
+    kill_engine,
+    watchdog, // this node has no majority that could fence it
+    fencing,
+};
+
 // A majority that is lost for less than this is not missed by services: a view is formed anew
 // whenever a daemon comes or goes, and corosync may be restarted.
 constexpr arbiter::instant majority_patience = 5'000'000'000;
@@ -61,12 +81,12 @@ public:
 
     // Services that run go on as they are, and are the new ones when they are started next.
     void configure(resource_terms terms);
-    // Its peer can be turned off by a device, or can't any more.
-    void configure_device(bool is_there);
+    void configure_devices(const node_set& fenceable);
 
     // --- what happens ---
 
     void engine(const arbiter::engine_facts& now);
+    void probed(const probed_facts& now);
     // What the arbiter wants of the engine.
     void obey(arbiter::engine_command what);
     void services_run();
@@ -99,25 +119,33 @@ public:
     bool is_serving() const { return engine_ && engine_->primary; }
     bool is_free() const;  // neither primary nor serving: the node may go
     bool has_left() const; // nor is it connected
+    const arbiter::resource_record* record() const;
+    bool is_automatic() const;
+    bool is_free_of_services() const;
     placement::choice chosen() const;
     promoter::chain_facts services() const { return services_->facts(); }
-    const std::string& trouble() const { return trouble_; }
+    const std::string& trouble() const {
+        return probed_.obstacle.empty() ? trouble_ : probed_.obstacle;
+    }
+    const std::string& failure() const { return trouble_; } // of the services, or of a role change
+    bool is_in_maintenance() const { return probed_.maintenance; }
+    bool must_step_down() const { return duty_.demote; }
+    escalation escalated() const { return escalated_; }
     arbiter::report::entry report() const;
     // From the loss of the link until nobody is served by a former primary that nobody has fenced.
     std::chrono::nanoseconds settling_time() const;
     arbiter::instant wakes() const;
 
 private:
-    const arbiter::resource_record* record() const;
     const arbiter::resource_record* last_record() const;
     placement::local_situation situation() const;
-    bool is_automatic() const;
     bool is_able() const;
     void make_services();
     void serve(bool wanted);
-    bool is_free_of_services() const;
     arbiter::instant settled_at() const;
-    bool is_heard(node_id other) const;
+    void note_unreachable_primary();
+    placement::duty with_patience(placement::duty due, const placement::local_situation& now);
+    void escalate();
     void step_down();
     void stepped_down(const engines::command_end& how);
     void run(engines::command what, engines::engine_commands::on_end ended);
@@ -144,6 +172,14 @@ private:
     std::string trouble_;            // why it can't run here for now
     unsigned troubles_ = 0;
     arbiter::instant running_since_ = 0; // the services; 0: they do not run
+    probed_facts probed_;
+    escalation escalated_ = escalation::none;
+    bool has_served_ = false;       // since the services were last stopped
+    bool has_seen_primary_ = false; // on any node, since this daemon started
+    unsigned failed_promotions_ = 0;
+    arbiter::instant promoted_at_ = 0;
+    arbiter::instant hesitant_until_ = arbiter::never; // see with_patience()
+    arbiter::instant hesitation_alarm_ = arbiter::never;
 
     // --- when something is due ---
 

@@ -133,7 +133,7 @@ void local_resources::leave(departure how) {
     for (const auto& [name, resource] : all_) {
         if (how == departure::leaves) {
             resource->depart();
-        } else if (how == departure::none) {
+        } else {
             resource->stay();
         }
     }

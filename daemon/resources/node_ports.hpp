@@ -25,6 +25,8 @@ public:
     // What others reach the resource by waits until then; never: until this is called again.
     virtual void start(arbiter::instant not_before) = 0;
     virtual void stop() = 0;
+    // Neither monitors nor changes them until the next start() or stop().
+    virtual void pause() = 0;
     virtual promoter::chain_facts facts() const = 0;
 };
 

@@ -13,8 +13,8 @@ namespace {
 
 using settings::statement;
 
-constexpr std::array<std::string_view, 6> words = {"promotion",    "prefer",   "move-back",
-                                                   "on-no-quorum", "services", "score-delay"};
+constexpr std::array<std::string_view, 7> words = {
+    "promotion", "prefer", "move-back", "on-no-quorum", "services", "score-delay", "watchdog"};
 constexpr std::uint64_t score_delay_s_max = 3600;
 constexpr std::array<std::string_view, 4> sections = {"common", "resource", "fencing", "handlers"};
 
@@ -34,6 +34,10 @@ result<Value> one_of(const statement& of,
         all += fmt::format("{}{}", all.empty() ? "" : ", ", word);
     }
     return fail(fmt::format("'{}' is one of {}, not '{}'", of.name(), all, *value), of.where);
+}
+
+bool is_for_node(const statement& of) {
+    return of.name() == "score-delay" || of.name() == "watchdog";
 }
 
 result<> take(const statement& of, const std::string& resource, resource_policy& into) {
@@ -69,8 +73,9 @@ result<> take(const statement& of, const std::string& resource, resource_policy&
     if (of.name() == "services" && !resource.empty()) {
         return keep(promoter::parse_services(of, resource), into.services);
     }
-    if (of.name() == "score-delay") {
-        return fail("'score-delay' applies to all resources", of.where, "write it into common");
+    if (is_for_node(of)) {
+        return fail(fmt::format("'{}' applies to all resources", of.name()), of.where,
+                    "write it into common");
     }
     return settings::unknown_word(of, words);
 }
@@ -84,7 +89,7 @@ result<> take_all(const statement& of, const std::string& resource, resource_pol
         if (each.name() == "handlers") {
             continue;
         }
-        if (each.name() == "score-delay" && resource.empty()) {
+        if (is_for_node(each) && resource.empty()) {
             continue; // of all together
         }
         if (auto taken = take(each, resource, into); !taken) {
@@ -98,14 +103,22 @@ result<> take_all(const statement& of, const std::string& resource, resource_pol
     return {};
 }
 
-result<> take_score_delay(const statement& common, std::chrono::seconds& into) {
+result<> take_node_settings(const statement& common, std::chrono::seconds& score_delay,
+                            std::string& watchdog) {
     for (const statement& each : common.block) {
+        if (each.name() == "watchdog") {
+            watchdog = settings::value_of(each).value_or("");
+            if (!watchdog.starts_with('/')) {
+                return fail("'watchdog' names one device with its whole path", each.where,
+                            "write: watchdog /dev/watchdog;");
+            }
+        }
         if (each.name() == "score-delay") {
             const auto seconds = settings::number_of(each, 0, score_delay_s_max);
             if (!seconds) {
                 return tl::unexpected(seconds.error());
             }
-            into = std::chrono::seconds(*seconds);
+            score_delay = std::chrono::seconds(*seconds);
         }
     }
     return {};
@@ -120,7 +133,7 @@ result<policies> policies::read(const std::vector<settings::statement>& document
             if (auto taken = take_all(each, {}, all.common_); !taken) {
                 return tl::unexpected(taken.error());
             }
-            if (auto taken = take_score_delay(each, all.score_delay_); !taken) {
+            if (auto taken = take_node_settings(each, all.score_delay_, all.watchdog_); !taken) {
                 return tl::unexpected(taken.error());
             }
         }

@@ -38,6 +38,7 @@ public:
     const resource_policy& of(const std::string& resource) const;
     // How long a promotion score may take to settle, before Pacemaker hears of it.
     std::chrono::seconds score_delay() const { return score_delay_; }
+    const std::string& watchdog() const { return watchdog_; } // the device; empty: none
 
     // Sections that are not about resources are others' to read.
     static result<policies> read(const std::vector<settings::statement>& document);
@@ -45,6 +46,7 @@ public:
 private:
     resource_policy common_;
     std::chrono::seconds score_delay_{5};
+    std::string watchdog_;
     std::map<std::string, resource_policy> resources_;
 };
 

@@ -24,6 +24,7 @@ constexpr std::size_t dropped_bytes_max = 2 << 20;
 constexpr const char* remedy_of_state =
     "move the file away: this node then gets its state back from the others, and votes when a "
     "majority of them has been seen";
+constexpr std::size_t notes_bytes_max = 1 << 20;
 constexpr std::size_t standby_bytes_max = 16;
 constexpr const char* remedy_of_dropped = "remove the file";
 constexpr const char* remedy_of_standby =
@@ -57,7 +58,8 @@ state_directory::state_directory(std::string path, owned_fd directory, owned_fd 
     : path_(std::move(path)), directory_(std::move(directory)), lock_(std::move(lock)),
       state_(state_in(directory_.get(), path_)),
       dropped_(directory_.get(), path_, dropped_name, dropped_bytes_max, remedy_of_dropped),
-      standby_(directory_.get(), path_, standby_name, standby_bytes_max, remedy_of_standby) {}
+      standby_(directory_.get(), path_, standby_name, standby_bytes_max, remedy_of_standby),
+      notes_(directory_.get(), path_, "notes", notes_bytes_max, "remove the file") {}
 
 result<state_directory> state_directory::open(const std::string& path) {
     if (::mkdir(path.c_str(), 0700) != 0 && errno != EEXIST) {
@@ -165,6 +167,18 @@ result<> state_directory::keep_standby(bool standby) {
     }
     const std::string_view word = standby ? word_of_standby : word_of_online;
     return standby_.save(std::as_bytes(std::span(word.data(), word.size())));
+}
+
+result<std::string> state_directory::notes() const {
+    return notes_.load().map([](const auto& content) {
+        return content
+                   ? std::string(reinterpret_cast<const char*>(content->data()), content->size())
+                   : std::string();
+    });
+}
+
+result<> state_directory::keep_notes(const std::string& text) {
+    return notes_.save(std::as_bytes(std::span(text)));
 }
 
 } // namespace lockstep::daemon

@@ -39,6 +39,10 @@ public:
     result<bool> standby() const;
     result<> keep_standby(bool standby);
 
+    // The history of failovers and the maintenance marks; empty if there are none.
+    result<std::string> notes() const;
+    result<> keep_notes(const std::string& text);
+
     const std::string& path() const { return path_; }
 
 private:
@@ -50,6 +54,7 @@ private:
     kept_file state_;
     kept_file dropped_;
     kept_file standby_;
+    kept_file notes_;
 };
 
 } // namespace lockstep::daemon

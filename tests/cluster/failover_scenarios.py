@@ -62,8 +62,8 @@ def a_daemon_is_killed_while_frozen_writes_wait_for_it(it):
     """The next one is asked again."""
     primary = it.primary
     it.forbid("has an error")
-    it.cut(CLUSTER, primary)
-    it.expect(members(primary))
+    it.cut(CLUSTER, it.voter)
+    it.expect(members(it.voter))
     it.power_off(it.secondary)
     asks = "grep -q qb-request /proc/$(pidof -s lockstep)/maps"
     until(lambda: primary.try_run("bash", "-c", asks).returncode == 0, "fence-peer asks the daemon")
@@ -129,10 +129,11 @@ def the_replication_link_is_cut(it):
 
 
 def corosync_is_cut_off_from_the_primary(it):
-    """It is alive, as the link shows, and the secondary has all that it writes."""
-    it.forbid(writes(it.secondary), "has an error", "is told to")
-    it.cut(CLUSTER, it.primary)
-    it.expect(members(it.secondary, it.voter), members(it.primary))
+    """Its clients are probably cut off too, so the majority takes over although the link works."""
+    primary, secondary = it.primary, it.secondary
+    it.cut(CLUSTER, primary)
+    it.expect(record(secondary, secondary), writes(secondary))
+    it.forbid(writes(primary))
     it.goes_on()
 
 
@@ -166,9 +167,10 @@ def the_replication_link_loses_one_direction(it):
 
 def nobody_hears_the_primary(it):
     """What it hears itself changes nothing."""
-    it.forbid(writes(it.secondary), "has an error")
-    it.lose(CLUSTER, it.primary, it.nodes)
-    it.expect(members(it.secondary, it.voter))
+    primary, secondary = it.primary, it.secondary
+    it.lose(CLUSTER, primary, it.nodes)
+    it.expect(record(secondary, secondary), writes(secondary))
+    it.forbid(writes(primary))
     it.goes_on()
 
 
@@ -228,7 +230,7 @@ def commands_by_hand_break_nothing_while_something_is_broken(it):
     broken = {
         "the replication link": lambda: it.cut(REPLICATION, it.secondary),
         "corosync at the secondary": lambda: it.cut(CLUSTER, it.secondary),
-        "corosync at the primary": lambda: it.cut(CLUSTER, it.primary),
+        "corosync at the primary": lambda: it.kill(it.primary, "corosync"),
         "the voter": lambda: it.power_off(it.voter),
     }
     for name, fails in broken.items():

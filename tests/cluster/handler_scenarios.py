@@ -188,7 +188,8 @@ def a_handler_that_crashes_or_is_missing_leaves_io_frozen(pair):
                          ("mv /tmp/handler /tmp/elsewhere", "mv /tmp/elsewhere /tmp/handler")):
         pair.alpha.shell(f"{broken}; : > {LOG}")
         pair.beta.link(False)
-        until(lambda: "fence-peer helper broken" in pair.alpha.run("cat", LOG), "the end", 20)
+        words = "it is called again" if "dies" in broken else "fence-peer helper broken"
+        until(lambda: words in pair.alpha.run("cat", LOG), words, 20)
         expect(pair.frozen(), "not frozen any more")
         ended(pair.alpha.try_run("drbdadm", "resume-io", "r0"), 0)
         expect(not pair.frozen(), "resume-io has no effect")

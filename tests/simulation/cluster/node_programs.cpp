@@ -17,6 +17,9 @@ constexpr instant ask_again_after = second;
 
 std::string_view name_of(command what) {
     switch (what) {
+    case command::isolate_primary:
+    case command::adjust:
+        std::abort(); // the arbiter of a pair gives neither
     case command::drop_link:
         return "disconnect --force";
     case command::disconnect:
@@ -108,6 +111,9 @@ void node_programs::carry_out(std::uint64_t number, command what) {
 void node_programs::tell_engine(command what, replica::on_outcome ended) {
     replica::resource& machine = engine().machine();
     switch (what) {
+    case command::isolate_primary:
+    case command::adjust:
+        std::abort(); // the arbiter of a pair gives neither
     case command::drop_link:
     case command::disconnect:
         machine.peer(only_peer).disconnect(what == command::drop_link, std::move(ended));

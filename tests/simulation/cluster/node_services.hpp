@@ -31,6 +31,7 @@ public:
 
     void start(arbiter::instant not_before) override;
     void stop() override;
+    void pause() override { ++*asked_; }
     promoter::chain_facts facts() const override;
 
 private:

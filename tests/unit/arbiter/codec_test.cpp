@@ -122,8 +122,8 @@ void an_error_says_what_is_wrong(void**) {
     refused(bad, "wrong magic number");
     refused(encode(message(present{1})), "wrong magic number");
     bad = good;
-    written(bad, 5, 3);
-    refused(bad, "format 3, this version knows 1 to 2");
+    written(bad, 5, 4);
+    refused(bad, "format 4, this version knows 1 to 3");
     bad = good;
     written(bad, 20, 0xFF);
     refused(bad, "checksum does not match");

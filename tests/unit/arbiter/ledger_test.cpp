@@ -365,6 +365,26 @@ void what_is_committed_is_one_history_whatever_happens(void**) {
     assert_true(commits > (last - first + 1) * 20);
 }
 
+void a_minority_can_be_declared_the_new_cluster(void**) {
+    group nodes(4, 5);
+    found(nodes);
+    assert_false(nodes.at(1).book->force_majority());
+    for (const node_id each : {3, 4, 5}) {
+        nodes.crash(each);
+    }
+    nodes.settle();
+    assert_false(all_open(nodes));
+    assert_true(nodes.at(2).book->force_majority());
+    while (nodes.step()) {
+        // No majority has made this change, which the group notices.
+        assert_true(nodes.fault().empty() || nodes.fault().ends_with("are two histories"));
+        nodes.forgive();
+    }
+    assert_true(all_open(nodes));
+    assert_int_equal(nodes.at(1).book->state().cluster.nodes.size(), 2);
+    assert_true(data_of(nodes, 1).held);
+}
+
 } // namespace
 
 int main() {
@@ -381,6 +401,7 @@ int main() {
         cmocka_unit_test(nodes_of_another_cluster_have_no_say),
         cmocka_unit_test(a_store_that_failed_is_tried_again),
         cmocka_unit_test(what_is_committed_is_one_history_whatever_happens),
+        cmocka_unit_test(a_minority_can_be_declared_the_new_cluster),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 
 #include "unit/arbiter/world.hpp"
+#include <cstdlib>
 
 namespace lockstep::arbiter::test {
 
@@ -186,6 +187,8 @@ void world::obey(node_id node) {
     const engine_command what = its.commands.front();
     its.commands.pop_front();
     switch (what) {
+    case engine_command::isolate_primary:
+        std::abort(); // only a mesh gives that order
     case engine_command::drop_link:
         its.barred = its.running;
         its.unsaid = true;

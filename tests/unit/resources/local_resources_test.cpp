@@ -26,6 +26,7 @@ struct resource_services final : daemon::services {
         state = not_before == arbiter::never ? chain_state::waiting : chain_state::starting;
     }
     void stop() override { state = chain_state::stopping; }
+    void pause() override { state = chain_state::unknown; }
     promoter::chain_facts facts() const override {
         promoter::chain_facts all;
         all.state = state;

@@ -1,0 +1,292 @@
+#include "daemon/node_supervisor.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "daemon/log.hpp"
+#include "daemon/promoter/address_guard.hpp"
+
+namespace lockstep::daemon {
+
+namespace {
+
+using supervision::node_health;
+
+constexpr arbiter::instant tick_interval = supervision::heartbeat_interval / 2;
+constexpr std::size_t ticks_per_round = 4;
+// With many resources a round takes longer, so that probing costs a bounded share of a CPU.
+constexpr std::size_t engines_per_tick = 25;
+// This follows corosync's own detection.
+constexpr arbiter::instant unreachable_after = 4 * tick_interval;
+// By then a lost node or a hung engine is known, if that is why a connection has ended.
+constexpr arbiter::instant link_blamed_after = 6 * supervision::second;
+// A corosync that starts has its port for some seconds before it is a member.
+constexpr arbiter::instant unreachable_after_answer = 10 * supervision::second;
+
+bool has_only_leased_addresses(const local_resource& resource) {
+    return std::ranges::all_of(
+        resource.terms().policy.services, [](const promoter::service_step& each) {
+            return !each.after_settling || (each.address && promoter::has_lease(*each.address));
+        });
+}
+
+void log_changes(const node_health& before, const node_health& after) {
+    for (const supervision::fault& each : after.faults) {
+        if (std::ranges::count(before.faults, each) == 0) {
+            log_error(fmt::format("{}{} fault: {}",
+                                  each.resource.empty() ? "" : "resource " + each.resource + ": ",
+                                  each.part, each.text));
+        }
+    }
+    if (after.faults.empty() && !before.faults.empty()) {
+        log_notice("this node has no more faults");
+    }
+}
+
+} // namespace
+
+node_supervisor::node_supervisor(qb_loop_t* loop, parts use)
+    : loop_(loop), use_(std::move(use)), directory_(loop, use_.state_directory),
+      tick_(loop, [this] { tick(); }) {
+    for (const corosync::cluster_node& each : use_.cluster.nodes) {
+        if (each.id != use_.cluster.self) {
+            others_.emplace(each.id, other_node{{each.address, use_.cluster.port}});
+        }
+    }
+    publish();
+    tick_.set(std::chrono::nanoseconds(tick_interval));
+}
+
+// A member may have returned with another version, or after it was fenced.
+void node_supervisor::group_changed(const node_set& members) {
+    for (auto& [id, health] : health_) {
+        if (id != node().self && members.contains(id) &&
+            !node().arbiter.book().members().contains(id)) {
+            health = {};
+        }
+    }
+    is_told_ = false;
+}
+
+void node_supervisor::corosync_changed(const node_set& nodes) {
+    in_corosync_ = nodes;
+    probe_absent_nodes();
+}
+
+void node_supervisor::received(node_id from, const node_health& what) {
+    if (from != node().self) {
+        health_[from] = what;
+    }
+    node().ports.changed();
+}
+
+void node_supervisor::tick() {
+    tick_.set(std::chrono::nanoseconds(tick_interval));
+    if (++ticks_ % 2 == 0) {
+        use_.group.beat();
+    }
+    probe_absent_nodes();
+    const std::size_t round = std::max(ticks_per_round, watches_.size() / engines_per_tick);
+    if (ticks_ % round == 0) {
+        for (auto& [name, watch] : watches_) {
+            watch.ask(round * tick_interval);
+        }
+    } else if (ticks_ % round == 1) {
+        examine_resources();
+        examine_node();
+        time_replication_faults();
+        publish();
+    } else if (!is_told_) {
+        is_told_ = use_.broadcast(health_.at(node().self));
+    }
+}
+
+// Without a majority, only an answer of a fencing device shows that our own network works. A
+// fencing request of an isolated node would arrive when its network returns, and hit a healthy
+// Primary.
+bool node_supervisor::may_be_isolated_itself(std::time_t since) const {
+    if (node().arbiter.book().open()) {
+        return false;
+    }
+    const auto devices = use_.fencer().facts().devices;
+    return std::ranges::none_of(devices, [since](const fencing::device_facts& each) {
+        return each.is == fencing::device_facts::health::good && each.monitored >= since;
+    });
+}
+
+void node_supervisor::probe_absent_nodes() {
+    const arbiter::instant now = node().ports.now();
+    node_set unreachable;
+    for (auto& [id, other] : others_) {
+        if (in_corosync_.empty() || in_corosync_.contains(id)) {
+            other.probe.stop();
+            other.unreachable_at = arbiter::never;
+        } else if (other.probe.poll()) {
+            other.unreachable_at = now + unreachable_after_answer;
+            other.answers_until = now + 2 * unreachable_after;
+        } else if (other.unreachable_at == arbiter::never) {
+            other.unreachable_at = now + unreachable_after;
+            other.lost_at = std::time(nullptr);
+            use_.fencer().check_devices_now();
+        } else if (may_be_isolated_itself(other.lost_at)) {
+            other.unreachable_at = std::max(other.unreachable_at, now + 3 * tick_interval);
+        } else if (now >= other.unreachable_at) {
+            unreachable.insert(id);
+        }
+    }
+    if (std::exchange(unreachable_, unreachable) != unreachable) {
+        publish();
+    }
+}
+
+bool node_supervisor::disk_hangs_elsewhere(const std::string& resource) const {
+    return std::ranges::any_of(health_, [&](const auto& entry) {
+        return entry.first != node().self &&
+               node().arbiter.book().members().contains(entry.first) &&
+               std::ranges::any_of(entry.second.faults, [&](const supervision::fault& each) {
+                   return each.part == "disk" && each.resource == resource &&
+                          each.text.ends_with(supervision::hung_disk_words);
+               });
+    });
+}
+
+void node_supervisor::examine_resources() {
+    std::erase_if(watches_,
+                  [this](const auto& each) { return !use_.resources.all().contains(each.first); });
+    bool wants_reload = false;
+    for (const auto& [name, resource] : use_.resources.all()) {
+        probes::resource_watch& watch =
+            watches_.try_emplace(name, loop_, name, use_.drbdadm, node().ports).first->second;
+        watch.examine(*resource, {.fence_handler_waits = use_.fence_handler_waits(name),
+                                  .peer_disk_hangs = disk_hangs_elsewhere(name)});
+        wants_reload |= watch.take_reload_request();
+        if (resource->escalated() >= escalation::watchdog && watchdog_.starve()) {
+            log_error(fmt::format("resource {}: the watchdog resets this node, because the "
+                                  "services cannot be stopped",
+                                  name));
+        }
+    }
+    if (wants_reload) {
+        log_notice("reading the configuration again, because an engine's differs from it");
+        use_.reload();
+    }
+}
+
+void node_supervisor::examine_node() {
+    const arbiter::ledger& book = node().arbiter.book();
+    node_faults_.clear();
+    if (const std::string& fault = directory_.poll(node().ports.now()); !fault.empty()) {
+        node_faults_.push_back({"system-disk", "", fault + ", so the node cannot vote"});
+    }
+    if (in_corosync_.empty() || use_.group.corosync_is_stalled()) {
+        node_faults_.push_back({"corosync", "",
+                                in_corosync_.empty() ? "corosync does not run"
+                                                     : "corosync does not deliver messages"});
+    }
+    for (const fencing::device_facts& each : use_.fencer().facts().devices) {
+        if (each.is == decltype(each.is)::broken) {
+            node_faults_.push_back(
+                {"fencing-device", "",
+                 fmt::format("the device {} does not work from this node", each.name)});
+        }
+    }
+    if (const auto fed = watchdog_.feed(use_.watchdog); !fed) {
+        node_faults_.push_back({"watchdog", "", fed.error().text()});
+    }
+    for (auto& [id, health] : health_) {
+        const auto executor = std::ranges::find_if(
+            book.members(), [victim = id](node_id each) { return each != victim; });
+        if (health.needs_fencing && book.open() && book.members().contains(id) &&
+            executor != book.members().end() && *executor == node().self) {
+            health.needs_fencing = false;
+            use_.fence_if_possible(id);
+        }
+    }
+}
+
+node_health node_supervisor::own_health() const {
+    node_health own;
+    own.standby = use_.resources.is_leaving();
+    own.maintenance = use_.maintenance;
+    own.faults = node_faults_;
+    if (crash_loop_.is_suspected()) {
+        own.faults.push_back(
+            {"lockstepd", "", "the previous lockstepd died within seconds of its start"});
+    }
+    for (const auto& [name, watch] : watches_) {
+        own.faults.insert(own.faults.end(), watch.found().faults.begin(),
+                          watch.found().faults.end());
+    }
+    for (const auto& [name, resource] : use_.resources.all()) {
+        own.needs_fencing |= resource->escalated() == escalation::fencing;
+        if (resource->terms().has_disk) {
+            own.settings[name] = supervision::digest_of(resource->terms());
+        }
+        if (auto peers = supervision::unconnected_peers(*resource); !peers.empty()) {
+            own.unconnected[name] = std::move(peers);
+        }
+        if (has_only_leased_addresses(*resource)) {
+            own.leased_addresses.insert(name);
+        }
+    }
+    return own;
+}
+
+void node_supervisor::publish() {
+    for (const auto& [name, resource] : use_.resources.all()) {
+        const auto watch = watches_.find(name);
+        probed_facts facts{watch != watches_.end() ? watch->second.found().obstacle : "",
+                           use_.maintenance.contains(name),
+                           unreachable_,
+                           {},
+                           watch != watches_.end() && watch->second.found().disk_hangs};
+        for (const auto& [id, health] : health_) {
+            if (health.leased_addresses.contains(name)) {
+                facts.leased_addresses.insert(id);
+            }
+        }
+        resource->probed(facts);
+    }
+    node_health& own = health_[node().self];
+    const node_health before = std::exchange(own, own_health());
+    if (before != own || !is_told_) {
+        log_changes(before, own);
+        is_told_ = use_.broadcast(own);
+    }
+}
+
+void node_supervisor::time_replication_faults() {
+    auto before = std::exchange(disconnected_since_, {});
+    for (const supervision::node_fault& each : suspected_faults()) {
+        if (each.what.part == "replication") {
+            disconnected_since_.insert(
+                *before.try_emplace({each.node, each.what.resource}, node().ports.now()).first);
+        }
+    }
+}
+
+std::vector<supervision::node_fault> node_supervisor::faults() const {
+    auto all = suspected_faults();
+    std::erase_if(all, [this](const supervision::node_fault& each) {
+        const auto since = disconnected_since_.find({each.node, each.what.resource});
+        return each.what.part == "replication" &&
+               (since == disconnected_since_.end() ||
+                node().ports.now() < since->second + link_blamed_after);
+    });
+    return all;
+}
+
+std::vector<supervision::node_fault> node_supervisor::suspected_faults() const {
+    node_set reachable;
+    for (const auto& [id, other] : others_) {
+        if (node().ports.now() < other.answers_until) {
+            reachable.insert(id);
+        }
+    }
+    return supervision::cluster_faults(
+        {node(), health_, in_corosync_, use_.group.silent(), reachable});
+}
+
+} // namespace lockstep::daemon

@@ -1,0 +1,90 @@
+// Runs the probes of this node, exchanges their results with the other daemons, and passes them to
+// the resources.
+#pragma once
+
+#include <ctime>
+#include <functional>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "daemon/corosync/cluster_settings.hpp"
+#include "daemon/fencing/facts.hpp"
+#include "daemon/fencing/fencer.hpp"
+#include "daemon/probes/crash_loop.hpp"
+#include "daemon/probes/directory_probe.hpp"
+#include "daemon/probes/network_probe.hpp"
+#include "daemon/probes/resource_watch.hpp"
+#include "daemon/probes/watchdog.hpp"
+#include "daemon/resources/local_resources.hpp"
+#include "daemon/supervision/cluster_faults.hpp"
+#include "daemon/supervision/responsive_group.hpp"
+
+namespace lockstep::daemon {
+
+class node_supervisor {
+public:
+    struct parts {
+        const corosync::cluster_settings& cluster;
+        local_resources& resources;
+        supervision::responsive_group& group;
+        const std::set<std::string>& maintenance;
+        const std::string& watchdog;
+        std::string state_directory;
+        std::string drbdadm;
+        std::function<bool(const supervision::message&)> broadcast; // false: not possible now
+        std::function<bool(const std::string&)> fence_handler_waits;
+        std::function<void(node_id)> fence_if_possible;
+        std::function<void()> reload;
+        std::function<fencing::fencer&()> fencer; // a reload replaces it
+    };
+
+    node_supervisor(qb_loop_t* loop, parts use);
+
+    void group_changed(const node_set& members);
+    void corosync_changed(const node_set& nodes);
+    void received(node_id from, const supervision::node_health& what);
+    // Passes on what has changed, without waiting for the next probes.
+    void publish();
+
+    std::vector<supervision::node_fault> faults() const;
+    // The last report of each node, also of those that have left.
+    const std::map<node_id, supervision::node_health>& health() const { return health_; }
+
+private:
+    struct other_node {
+        probes::host_probe probe;
+        arbiter::instant unreachable_at = arbiter::never;
+        arbiter::instant answers_until = 0;
+        std::time_t lost_at = 0;
+    };
+
+    void tick();
+    void probe_absent_nodes();
+    bool may_be_isolated_itself(std::time_t since) const;
+    std::vector<supervision::node_fault> suspected_faults() const;
+    void time_replication_faults();
+    void examine_resources();
+    void examine_node();
+    supervision::node_health own_health() const;
+    bool disk_hangs_elsewhere(const std::string& resource) const;
+    const node_situation& node() const { return use_.resources.node(); }
+
+    qb_loop_t* const loop_;
+    const parts use_;
+    std::map<std::string, probes::resource_watch> watches_;
+    std::map<node_id, other_node> others_;
+    probes::directory_probe directory_;
+    probes::crash_loop crash_loop_;
+    probes::watchdog watchdog_;
+    std::vector<supervision::fault> node_faults_;
+    std::map<std::pair<node_id, std::string>, arbiter::instant> disconnected_since_;
+    node_set in_corosync_;
+    node_set unreachable_;
+    std::map<node_id, supervision::node_health> health_;
+    bool is_told_ = false; // the group knows our health
+    std::uint64_t ticks_ = 0;
+    loop_timer tick_;
+};
+
+} // namespace lockstep::daemon

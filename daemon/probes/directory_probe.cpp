@@ -1,0 +1,35 @@
+#include "daemon/probes/directory_probe.hpp"
+
+namespace lockstep::probes {
+
+constexpr arbiter::instant probe_interval = 5 * supervision::second;
+
+// The file is removed, because its own block would hide that the disk is full.
+constexpr const char* probe_script = R"(trap 'rm -f "$1" 2>/dev/null' EXIT
+    dd if=/dev/zero of="$1" bs=4096 count=1 conv=fdatasync status=none)";
+
+const std::string& directory_probe::poll(arbiter::instant now) {
+    if (now < started_ + probe_interval) {
+        return fault_;
+    }
+    if (std::exchange(is_writing_, true)) {
+        return fault_ = "writes to " + path_ + " hang";
+    }
+    started_ = now;
+    writer_.run({{"/bin/sh", "-c", probe_script, "probe", path_ + "/probe"},
+                 {},
+                 {},
+                 std::chrono::hours(24)},
+                [this](const promoter::program_slot::program_end& end) {
+                    is_writing_ = false;
+                    // Any other end, such as a failed fork, says nothing about the disk.
+                    if (end.how.exit_code == 0) {
+                        fault_.clear();
+                    } else if (end.how.exit_code == 1) {
+                        fault_ = "lockstepd cannot write to " + path_ + " (" + end.how.text() + ")";
+                    }
+                });
+    return fault_;
+}
+
+} // namespace lockstep::probes

@@ -1,0 +1,27 @@
+// Whether a directory takes durable writes. A child process writes, because the disk may hang.
+#pragma once
+
+#include <string>
+#include <utility>
+
+#include "daemon/promoter/program_slot.hpp"
+#include "daemon/supervision/messages.hpp"
+
+namespace lockstep::probes {
+
+class directory_probe {
+public:
+    directory_probe(qb_loop_t* loop, std::string path) : path_(std::move(path)), writer_(loop) {}
+
+    // Returns what is wrong, or an empty text.
+    const std::string& poll(arbiter::instant now);
+
+private:
+    std::string path_;
+    promoter::program_slot writer_;
+    bool is_writing_ = false;
+    arbiter::instant started_ = 0;
+    std::string fault_;
+};
+
+} // namespace lockstep::probes

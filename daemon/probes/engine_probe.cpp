@@ -1,0 +1,98 @@
+#include "daemon/probes/engine_probe.hpp"
+
+#include <sys/socket.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include <csignal>
+#include <fstream>
+#include <utility>
+
+namespace lockstep::probes {
+
+// The name guards against a process ID that was reused.
+static owned_fd open_process(std::int64_t pid, std::string_view expected_name) {
+    owned_fd process(static_cast<int>(::syscall(SYS_pidfd_open, static_cast<pid_t>(pid), 0)));
+    std::string name;
+    std::ifstream("/proc/" + std::to_string(pid) + "/comm") >> name;
+    return name == expected_name ? std::move(process) : owned_fd();
+}
+
+static void kill_process(const owned_fd& process) {
+    if (process.valid()) {
+        ::syscall(SYS_pidfd_send_signal, process.get(), SIGKILL, nullptr, 0);
+    }
+}
+
+engine_probe::engine_probe(qb_loop_t* loop, std::string resource)
+    : resource_(std::move(resource)), watch_(loop, [this](int) { read(); }) {}
+
+void engine_probe::ask(arbiter::instant interval) {
+    if (client_ == nullptr) {
+        connect();
+    }
+    if (client_ != nullptr && std::exchange(owes_answer_, true)) {
+        sample_.silent_for += interval;
+    } else {
+        send({});
+    }
+}
+
+// The credentials name the first engine at this socket. A successor is known only by its greeting,
+// and so is not killed while it recovers.
+void engine_probe::connect() {
+    auto begun = drbdsetup::engine_client::begin(runtime_, resource_, drbdsetup::now_ms());
+    sample_.has_died = !begun && begun.error().code == drbdsetup::error_no_engine &&
+                       runtime_.is_started(resource_);
+    if (begun && watch_.start((*begun)->descriptor())) {
+        client_ = std::move(*begun);
+        ucred listener = {};
+        socklen_t size = sizeof listener;
+        ::getsockopt(client_->descriptor(), SOL_SOCKET, SO_PEERCRED, &listener, &size);
+        process_ = open_process(listener.pid, "lockstep-engine");
+    }
+}
+
+void engine_probe::disconnect() {
+    watch_.stop();
+    client_.reset();
+    process_.reset();
+    owes_answer_ = false;
+    sample_ = {};
+}
+
+void engine_probe::read() {
+    auto message = client_->take_available();
+    for (; message && *message; message = client_->take_arrived()) {
+        if (const auto* const greeting = std::get_if<control::hello>(&**message)) {
+            process_ = open_process(greeting->pid, "lockstep-engine");
+        } else if (auto* const answer = std::get_if<control::reply>(&**message);
+                   answer != nullptr && answer->state) {
+            sample_ = {std::move(answer->state)};
+            owes_answer_ = false;
+        }
+    }
+    if (!message) {
+        disconnect();
+    }
+}
+
+void engine_probe::send(const control::request& what) {
+    control::request numbered = what;
+    numbered.id = 1;
+    if (client_ != nullptr && !client_->send(numbered)) {
+        disconnect();
+    }
+}
+
+void engine_probe::kill_engine() const {
+    kill_process(process_);
+}
+
+void engine_probe::kill_keeper() const {
+    if (sample_.state) {
+        kill_process(open_process(sample_.state->keeper_pid, "lockstep-keeper"));
+    }
+}
+
+} // namespace lockstep::probes

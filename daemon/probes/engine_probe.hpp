@@ -1,0 +1,41 @@
+// Asks one Lockstep engine for its state, without ever waiting for it. The in-kernel DRBD has no
+// such socket, and gives an empty sample.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "agent/drbdsetup/engine_client.hpp"
+#include "daemon/loop/descriptor.hpp"
+#include "daemon/supervision/engine_supervisor.hpp"
+#include "kernel/base/owned_fd.hpp"
+
+namespace lockstep::probes {
+
+class engine_probe {
+public:
+    engine_probe(qb_loop_t* loop, std::string resource);
+
+    // Silence is the sum of these intervals, so that it does not grow while this daemon hangs.
+    void ask(arbiter::instant interval);
+    const supervision::engine_sample& sample() const { return sample_; }
+
+    void send(const control::request& what);
+    void kill_engine() const;
+    void kill_keeper() const;
+
+private:
+    void connect();
+    void disconnect();
+    void read();
+
+    const std::string resource_;
+    const control::runtime_directory runtime_;
+    std::unique_ptr<drbdsetup::engine_client> client_;
+    daemon::loop_watch watch_;
+    owned_fd process_; // a pidfd
+    bool owes_answer_ = false;
+    supervision::engine_sample sample_;
+};
+
+} // namespace lockstep::probes

@@ -1,0 +1,155 @@
+#include "daemon/probes/resource_watch.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "daemon/probes/network_probe.hpp"
+
+namespace lockstep::probes {
+
+using action = supervision::remedy::action;
+
+constexpr arbiter::instant carrier_patience = 2900 * supervision::millisecond;
+// `drbdadm up` and `adjust` take several steps.
+constexpr unsigned mismatches_before_reload = 2;
+
+resource_watch::resource_watch(qb_loop_t* loop, const std::string& resource, std::string drbdadm,
+                               daemon::node_ports& ports)
+    : resource_(resource), drbdadm_(std::move(drbdadm)), ports_(ports), engine_(loop, resource),
+      supervisor_(resource), attach_(loop) {}
+
+void resource_watch::examine(const daemon::local_resource& resource,
+                             supervision::engine_context context) {
+    context.is_managed = resource.is_automatic() && !resource.is_in_maintenance();
+    context.services_are_stopped = resource.is_free_of_services();
+    context.must_step_down = resource.must_step_down();
+    context.forced_demotion_failed = resource.escalated() == daemon::escalation::kill_engine;
+    context.disk_is_being_probed = is_attaching_;
+    found_ = supervisor_.examine(engine_.sample(), context, ports_.now());
+    examine_interfaces(resource);
+    examine_settings(resource);
+    if (!resource.failure().empty()) {
+        found_.faults.push_back(
+            {resource.failure().starts_with("the engine") ? "engine" : "service", resource_,
+             resource.failure()});
+    } else {
+        for (const promoter::step_facts& each : resource.services().steps) {
+            if (resource.is_primary() && !each.problem.empty() &&
+                each.state != promoter::step_state::running && !resource.is_in_maintenance()) {
+                found_.faults.push_back(
+                    {"service", resource_, each.name + " has failed: " + each.problem});
+            }
+        }
+    }
+    for (const supervision::remedy& each : found_.remedies) {
+        ports_.problem(fmt::format("resource {}: {}", resource_, each.reason));
+        apply(each);
+    }
+}
+
+void resource_watch::examine_interfaces(const daemon::local_resource& resource) {
+    const auto& steps = resource.terms().policy.services;
+    const auto lost = std::ranges::find_if(steps, [&](const promoter::service_step& each) {
+        return each.address && resource.terms().has_disk && !has_carrier(each.address->interface);
+    });
+    carrier_lost_ = lost == steps.end() ? arbiter::never : std::min(carrier_lost_, ports_.now());
+    if (lost != steps.end() && ports_.now() >= carrier_lost_ + carrier_patience) {
+        found_.obstacle = fmt::format("the interface {} of the service address has no link",
+                                      lost->address->interface);
+        found_.faults.push_back({"client-network", resource_, found_.obstacle});
+    }
+}
+
+static bool has_quorum_option(const control::snapshot& state) {
+    return state.numbered && std::ranges::any_of(state.numbered->settings, [](const auto& each) {
+               return each.name == "quorum" && each.value != "off";
+           });
+}
+
+static std::string mismatch_of(const control::snapshot& state,
+                               const daemon::resource_terms& terms) {
+    const std::size_t peers = std::max<std::size_t>(terms.arbitration.mesh.size(), 1);
+    if (state.views().size() != peers) {
+        return fmt::format("the engine has {} hosts, but drbd.conf has {}",
+                           state.views().size() + 1, peers + 1);
+    }
+    const bool is_synchronous =
+        std::ranges::all_of(state.views(), [](const control::snapshot* view) {
+            return !view->has_net || view->net.protocol == options::protocol::c;
+        });
+    const bool is_exclusive =
+        state.is_mesh ? has_quorum_option(state)
+                      : state.numbered || std::ranges::all_of(state.volumes, [](const auto& each) {
+                            return !each.attached ||
+                                   each.disk.fencing == options::fencing::resource_and_stonith;
+                        });
+    return terms.protects && !(is_synchronous && is_exclusive)
+               ? "the engine runs without the protocol, fencing or quorum that drbd.conf sets"
+               : "";
+}
+
+void resource_watch::examine_settings(const daemon::local_resource& resource) {
+    const auto& state = engine_.sample().state;
+    const std::string mismatch = state ? mismatch_of(*state, resource.terms()) : "";
+    mismatches_ = mismatch.empty() ? 0 : mismatches_ + 1;
+    wants_reload_ |= mismatches_ == mismatches_before_reload;
+    if (mismatches_ > mismatches_before_reload) {
+        found_.faults.push_back(
+            {"configuration", resource_, mismatch + ": run drbdadm adjust and lockstep reload"});
+    }
+}
+
+void resource_watch::apply(const supervision::remedy& what) {
+    control::request request;
+    switch (what.what) {
+    case action::kill_engine:
+        return engine_.kill_engine();
+    case action::kill_keeper:
+        return engine_.kill_keeper();
+    case action::start_engine:
+        return ports_.run(resource_, engines::command::adjust,
+                          [&ports = ports_, name = resource_](const engines::command_end& how) {
+                              if (!how.good()) {
+                                  ports.problem(
+                                      fmt::format("resource {}: drbdadm adjust has failed: {}",
+                                                  name, how.complaint));
+                              }
+                          });
+    case action::attach_disk:
+        return attach_when_readable(what.volume);
+    case action::detach_disk:
+        // Not through the command queue, where an earlier command may wait for this disk.
+        request.what = control::command::detach;
+        request.minor = what.volume.minor;
+        request.force = true;
+        return engine_.send(request);
+    case action::restart_fence_handler:
+        request.what = control::command::restart_fence_handlers;
+        return engine_.send(request);
+    }
+}
+
+// An attach to a hung disk would hold the lock of the minor, and so block role changes.
+void resource_watch::attach_when_readable(const control::volume_snapshot& volume) {
+    constexpr const char* script = R"(for disk in "$1" "$2"; do
+        dd if="$disk" of=/dev/null iflag=direct bs=4096 count=1 status=none || exit
+    done; exec "$3" attach "$4")";
+    is_attaching_ = true;
+    attach_.run({{"/bin/sh", "-c", script, "attach", volume.backing_device,
+                  volume.meta_index == "internal" ? volume.backing_device : volume.meta_device,
+                  drbdadm_, fmt::format("{}/{}", resource_, volume.volume)},
+                 {},
+                 {},
+                 std::chrono::hours(24)},
+                [this](const promoter::program_slot::program_end& end) {
+                    is_attaching_ = false;
+                    if (end.how.exit_code != 0) {
+                        ports_.problem(fmt::format("resource {}: the disk was not attached: {}",
+                                                   resource_, end.how.text()));
+                    }
+                });
+}
+
+} // namespace lockstep::probes

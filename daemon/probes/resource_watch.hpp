@@ -1,0 +1,47 @@
+// Probes the parts of one resource on this node, and applies the remedies that its supervisor
+// decides.
+#pragma once
+
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "daemon/probes/engine_probe.hpp"
+#include "daemon/promoter/program_slot.hpp"
+#include "daemon/resources/local_resource.hpp"
+
+namespace lockstep::probes {
+
+class resource_watch {
+public:
+    resource_watch(qb_loop_t* loop, const std::string& resource, std::string drbdadm,
+                   daemon::node_ports& ports);
+
+    void ask(arbiter::instant interval) { engine_.ask(interval); }
+    // `context` brings what the resource does not know.
+    void examine(const daemon::local_resource& resource, supervision::engine_context context);
+
+    const supervision::diagnosis& found() const { return found_; }
+    // True once after the engine's hosts or guarantees have come to differ from the daemon's.
+    bool take_reload_request() { return std::exchange(wants_reload_, false); }
+
+private:
+    void examine_interfaces(const daemon::local_resource& resource);
+    void examine_settings(const daemon::local_resource& resource);
+    void apply(const supervision::remedy& what);
+    void attach_when_readable(const control::volume_snapshot& volume);
+
+    const std::string resource_;
+    const std::string drbdadm_;
+    daemon::node_ports& ports_;
+    engine_probe engine_;
+    supervision::engine_supervisor supervisor_;
+    supervision::diagnosis found_;
+    promoter::program_slot attach_;
+    bool is_attaching_ = false;
+    arbiter::instant carrier_lost_ = arbiter::never;
+    unsigned mismatches_ = 0; // examinations in a row
+    bool wants_reload_ = false;
+};
+
+} // namespace lockstep::probes

@@ -1,0 +1,82 @@
+#include "daemon/promoter/address_guard.hpp"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <csignal>
+#include <filesystem>
+#include <utility>
+
+#include "kernel/base/owned_fd.hpp"
+#include "kernel/control/protocol/runtime_directory.hpp"
+
+namespace lockstep::promoter {
+
+constexpr std::chrono::milliseconds guard_check_interval{500};
+constexpr std::chrono::seconds guard_stalled_after{4};
+constexpr std::chrono::seconds guard_starts_within{10};
+
+bool has_lease(const service_address& address) {
+    return address.is_leased && control::runtime_directory().is_started(address.resource);
+}
+
+address_guard::address_guard(qb_loop_t* loop, const service_address& address,
+                             std::function<void(const std::string&)> log)
+    : address_(address), log_(std::move(log)),
+      lock_file_(control::runtime_directory().root() + "/address-" + address.address),
+      starter_(loop), check_(loop, [this] { keep_running(); }) {}
+
+pid_t address_guard::pid() const {
+    const owned_fd file(::open(lock_file_.c_str(), O_RDONLY | O_CLOEXEC));
+    struct flock holder = {};
+    holder.l_type = F_WRLCK;
+    return ::fcntl(file.get(), F_GETLK, &holder) == 0 && holder.l_type != F_UNLCK ? holder.l_pid
+                                                                                  : 0;
+}
+
+bool address_guard::is_stalled() const {
+    const owned_fd file(::open(lock_file_.c_str(), O_RDONLY | O_CLOEXEC));
+    std::chrono::steady_clock::time_point last_round;
+    return ::read(file.get(), &last_round, sizeof last_round) == sizeof last_round &&
+           std::chrono::steady_clock::now() - last_round > guard_stalled_after;
+}
+
+void address_guard::kill() const {
+    if (const pid_t holder = pid(); holder > 0) {
+        ::kill(holder, SIGKILL);
+    }
+}
+
+void address_guard::keep_running() {
+    if (!has_lease(address_)) {
+        return;
+    }
+    if (is_running()) {
+        check_.set(guard_check_interval);
+        return;
+    }
+    kill();
+    check_.cancel();
+    std::error_code ignored;
+    const auto daemon = std::filesystem::read_symlink("/proc/self/exe", ignored);
+    starter_.run(
+        {{daemon.parent_path().parent_path() / "lib/lockstep/lockstep-address", lock_file_,
+          address_.resource, address_.address, std::to_string(address_.prefix), address_.interface},
+         {},
+         {},
+         guard_starts_within},
+        [this](const program_slot::program_end& end) {
+            if (end.how.exit_code != 0) {
+                log_("address " + address_.address + " has no lease: " + end.how.text());
+            }
+            check_.set(end.how.exit_code == 0 ? guard_check_interval : guard_starts_within);
+        });
+}
+
+void address_guard::stop() {
+    check_.cancel();
+    starter_.cancel();
+    kill();
+}
+
+} // namespace lockstep::promoter

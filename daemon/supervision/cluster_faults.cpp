@@ -1,0 +1,105 @@
+#include "daemon/supervision/cluster_faults.hpp"
+
+#include <algorithm>
+#include <span>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include "kernel/base/crc32c.hpp"
+
+namespace lockstep::supervision {
+
+static fault why_absent(node_id node, const cluster_evidence& seen) {
+    if (seen.in_corosync.contains(node)) {
+        return {"lockstepd", "",
+                seen.silent.contains(node) ? "lockstepd does not answer, so the node does not vote"
+                                           : "lockstepd does not run"};
+    }
+    return seen.reachable.contains(node)
+               ? fault{"corosync", "", "the node answers, but its corosync is no member"}
+               : fault{"node", "", "the node is off, or the cluster network does not reach it"};
+}
+
+static void add_replication_faults(const std::string& resource, const cluster_evidence& seen,
+                                   std::vector<node_fault>& all) {
+    node_set working;
+    for (const auto& [node, said] : seen.node.reports.of(resource)) {
+        const bool is_faulty = std::ranges::any_of(all, [&, id = node](const node_fault& each) {
+            return each.node == id && each.what.part == "engine" && each.what.resource == resource;
+        });
+        if (said.running && !is_faulty) {
+            working.insert(node);
+        }
+    }
+    const auto has_peer = [&](node_id each) {
+        return working.contains(each) && seen.node.reports.of(resource).at(each).connected;
+    };
+    for (const node_id each : working) {
+        const auto health = seen.health.find(each);
+        if (working.size() > 1 && !has_peer(each)) {
+            all.push_back({each, {"replication", resource, "the engine is connected to no peer"}});
+        } else if (health != seen.health.end() && health->second.unconnected.contains(resource) &&
+                   std::ranges::any_of(health->second.unconnected.at(resource), has_peer)) {
+            // The Primary does not use a link between Secondaries, but a takeover needs it.
+            all.push_back(
+                {each, {"replication", resource, "the link to one of its peers is down"}});
+        }
+    }
+}
+
+std::vector<node_fault> cluster_faults(const cluster_evidence& seen) {
+    const arbiter::ledger& book = seen.node.arbiter.book();
+    const node_health& own = seen.health.at(seen.node.self);
+    std::vector<node_fault> all;
+    for (const auto& [node, health] : seen.health) {
+        if (node != seen.node.self && !book.members().contains(node)) {
+            continue;
+        }
+        for (const fault& each : health.faults) {
+            all.push_back({node, each});
+        }
+        for (const auto& [resource, digest] : health.settings) {
+            if (const auto ours = own.settings.find(resource);
+                ours != own.settings.end() && ours->second != digest) {
+                all.push_back(
+                    {node,
+                     {"configuration", resource,
+                      fmt::format("the hosts, services or placement differ from those on {}: "
+                                  "compare drbd.conf and lockstep.conf, and run lockstep reload",
+                                  seen.node.name)}});
+            }
+        }
+    }
+    for (const auto& [node, votes] : book.state().cluster.nodes) {
+        if (!book.members().empty() && !book.members().contains(node)) {
+            all.push_back({node, why_absent(node, seen)});
+        }
+    }
+    for (const auto& [resource, record] : book.state().resources) {
+        add_replication_faults(resource, seen, all);
+    }
+    return all;
+}
+
+std::set<node_id> unconnected_peers(const daemon::local_resource& mesh) {
+    std::set<node_id> all;
+    for (const arbiter::mesh_host& each : mesh.terms().arbitration.mesh) {
+        if (mesh.engine() && (mesh.engine()->mesh.connected & each.bit) == 0) {
+            all.insert(each.node);
+        }
+    }
+    return all;
+}
+
+std::uint32_t digest_of(const daemon::resource_terms& terms) {
+    std::string text = fmt::format("{} {} {} {} {}", terms.arbitration.mesh.size(), terms.protects,
+                                   static_cast<int>(terms.policy.by), terms.policy.move_back,
+                                   fmt::join(terms.policy.prefer, " "));
+    for (const promoter::service_step& each : terms.policy.services) {
+        text += "\n" + each.name;
+    }
+    return crc32c(std::as_bytes(std::span(text)));
+}
+
+} // namespace lockstep::supervision

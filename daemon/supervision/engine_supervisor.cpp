@@ -1,0 +1,200 @@
+#include "daemon/supervision/engine_supervisor.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "agent/health/health.hpp"
+
+namespace lockstep::supervision {
+
+namespace {
+
+using action = remedy::action;
+using control::snapshot;
+using control::volume_snapshot;
+
+constexpr instant stall_min = 2 * second;
+constexpr instant stall_remembered_for = 10 * second;
+constexpr instant silence_reported_after = 3 * second;
+constexpr instant silence_killed_after = 8 * second;
+constexpr std::uint64_t disk_dropped_after_ms = 30'000;
+constexpr instant backoff_forgotten_after = 600 * second;
+constexpr instant errors_transient_for = 70 * second;
+constexpr instant errors_forgiven_every = 3600 * second;
+constexpr unsigned doublings_max = 6;
+
+bool has_good_peer(const snapshot& state, const volume_snapshot& volume) {
+    return std::ranges::any_of(state.views(), [&](const snapshot* view) {
+        return std::ranges::any_of(view->volumes, [&](const volume_snapshot& each) {
+            return each.volume == volume.volume && each.state.peer_disk == state::disk::up_to_date;
+        });
+    });
+}
+
+// Neither its data nor its vote keeps a Primary running.
+bool is_dispensable(const snapshot& state) {
+    const auto views = state.views();
+    const auto is_connected = [](const snapshot* view) {
+        return view->peer_role != state::role::unknown;
+    };
+    return std::ranges::none_of(
+               views,
+               [](const snapshot* view) { return view->peer_role == state::role::primary; }) ||
+           (std::ranges::all_of(views, is_connected) &&
+            std::ranges::all_of(state.volumes,
+                                [&](const auto& each) { return has_good_peer(state, each); }));
+}
+
+} // namespace
+
+bool backoff::is_due(bool holds, instant now) {
+    if (!holds) {
+        due_at_ = arbiter::never;
+    } else if (due_at_ == arbiter::never) {
+        times_ = now - last_due_ > backoff_forgotten_after ? 0 : times_;
+        due_at_ = now + (first_ << std::min(times_, doublings_max));
+    }
+    if (now < due_at_) {
+        return false;
+    }
+    ++times_;
+    last_due_ = now;
+    due_at_ = arbiter::never;
+    return true;
+}
+
+diagnosis engine_supervisor::examine(const engine_sample& sample, const engine_context& context,
+                                     instant now) {
+    diagnosis found;
+    if (restart_.is_due(sample.has_died && context.is_managed && context.services_are_stopped,
+                        now)) {
+        found.remedies.push_back(
+            {action::start_engine, "starting the engine, because it has died"});
+    }
+    if (sample.has_died) {
+        found.faults.push_back({"engine", resource_, "the engine has died"});
+    } else if (sample.silent_for >= silence_reported_after) {
+        found.faults.push_back(
+            {"engine", resource_, "the engine does not answer, so its state may be stale"});
+        if (context.is_managed && sample.silent_for >= silence_killed_after) {
+            found.remedies.push_back(
+                {action::kill_engine,
+                 fmt::format("killing the engine, because it has not answered for {} s",
+                             sample.silent_for / second)});
+        }
+    }
+    if (sample.has_died || sample.silent_for >= stall_min) {
+        distrusted_until_ = sample.has_died ? 0 : now + stall_remembered_for;
+    }
+    if (!sample.state || !found.faults.empty()) {
+        return found;
+    }
+    if (now < distrusted_until_) {
+        found.faults.push_back(
+            {"engine", resource_, "the engine has stalled within the last 10 s"});
+    }
+    const snapshot& state = *sample.state;
+    if (context.forced_demotion_failed && state.role == state::role::primary) {
+        found.remedies.push_back(
+            {action::kill_engine, "killing the engine, because the forced demotion has failed"});
+    }
+    examine_keeper(state, context, found);
+    for (const volume_snapshot& each : state.volumes) {
+        examine_disk(state, each, context, now, found);
+    }
+    const bool waits_in_vain = context.is_managed && !state.is_mesh && state.suspended_fencing &&
+                               state.role == state::role::primary && !context.fence_handler_waits;
+    fence_handler_is_stuck_ &= waits_in_vain;
+    if (fence_handler_.is_due(waits_in_vain, now)) {
+        fence_handler_is_stuck_ = true;
+        found.remedies.push_back({action::restart_fence_handler,
+                                  "restarting the fence-peer handler, because writes wait for it"});
+    }
+    if (fence_handler_is_stuck_) {
+        found.faults.push_back(
+            {"fence-handler", resource_,
+             "writes wait for the fence-peer handler, which does not ask lockstepd"});
+    }
+    return found;
+}
+
+// Only the keeper knows how to remove the devices, so it is replaced together with its engine.
+void engine_supervisor::examine_keeper(const snapshot& state, const engine_context& context,
+                                       diagnosis& found) const {
+    if (state.keeper_fault.empty()) {
+        return;
+    }
+    found.obstacle = "the engine's keeper " + state.keeper_fault;
+    found.faults.push_back({"keeper", resource_, found.obstacle});
+    const bool is_unused =
+        state.role == state::role::primary ? context.must_step_down : is_dispensable(state);
+    if (context.is_managed && context.services_are_stopped && is_unused) {
+        if (state.keeper_pid != 0) {
+            found.remedies.push_back(
+                {action::kill_keeper, "killing the keeper, because it does not answer"});
+        }
+        found.remedies.push_back(
+            {action::kill_engine, "killing the engine, to restart it with a new keeper"});
+    }
+}
+
+// A disk that keeps returning errors, or that a person has detached, stays detached.
+void engine_supervisor::examine_detached(watched_disk& disk, const volume_snapshot& volume,
+                                         const engine_context& context, instant now) {
+    if (!disk.attached || disk.has_hung) {
+        return;
+    }
+    const bool has_failed =
+        std::exchange(disk.attached->disk_errors, volume.disk_errors) < volume.disk_errors;
+    if (has_failed && context.is_managed && now >= disk.errors_forgiven_from &&
+        disk.attached->disk.on_io_error == options::on_io_error::detach) {
+        disk.attach_until = now + errors_transient_for;
+        disk.errors_forgiven_from = now + errors_forgiven_every;
+    }
+}
+
+void engine_supervisor::examine_disk(const snapshot& state, const volume_snapshot& volume,
+                                     const engine_context& context, instant now, diagnosis& found) {
+    watched_disk& disk = disks_[volume.volume];
+    const bool is_detached = volume.state.disk <= state::disk::failed && !volume.client;
+    const bool was_detached = std::exchange(disk.was_detached, is_detached);
+    if (is_hung(volume)) {
+        found.faults.push_back(
+            {"disk", resource_,
+             fmt::format("the disk {} {}", volume.backing_device, hung_disk_words)});
+        if (volume.disk_silent_ms >= disk_dropped_after_ms && volume.disk.disk_timeout_ds == 0 &&
+            has_good_peer(state, volume) && !context.peer_disk_hangs) {
+            disk.attached = volume;
+            disk.has_hung = true;
+            disk.attach_until = arbiter::never;
+            found.remedies.push_back(
+                {action::detach_disk,
+                 fmt::format("detaching the disk {}, because it has not answered for {} s",
+                             volume.backing_device, volume.disk_silent_ms / 1000),
+                 volume});
+        }
+    } else if (is_detached && (was_detached || disk.has_hung)) {
+        examine_detached(disk, volume, context, now);
+        found.faults.push_back(
+            {"disk", resource_,
+             disk.has_hung ? fmt::format("the disk {} hung, and is detached until it answers",
+                                         disk.attached->backing_device)
+                           : fmt::format("the disk of volume {} is detached", volume.volume)});
+    } else if (volume.state.disk >= state::disk::inconsistent) {
+        disk.attached = volume;
+        disk.has_hung = false;
+        disk.attach_until = 0;
+    }
+    found.disk_hangs |= disk.has_hung;
+    if (disk.attach.is_due(is_detached && now < disk.attach_until && !context.disk_is_being_probed,
+                           now)) {
+        found.remedies.push_back({action::attach_disk,
+                                  fmt::format("attaching the disk {} as soon as it answers",
+                                              disk.attached->backing_device),
+                                  *disk.attached});
+    }
+}
+
+} // namespace lockstep::supervision

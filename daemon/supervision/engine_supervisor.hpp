@@ -1,0 +1,107 @@
+// The deadlines of one engine and its parts, and what is done when they pass. Sans I/O.
+//
+//   part           fault                reported   remedy
+//   engine         does not answer      2 s        killed after 8 s
+//   engine         has died             at once    started again, with backoff
+//   keeper         dead or hung         by engine  the services move, then the engine is killed
+//   disk           does not answer      8 s        detached after 30 s; attached when it answers
+//   disk           has returned errors  at once    attach is tried for a minute, once an hour
+//   fence handler  does not ask us      5 s        started again, with backoff
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "daemon/supervision/messages.hpp"
+#include "kernel/control/protocol/snapshot.hpp"
+
+namespace lockstep::supervision {
+
+struct engine_sample {
+    std::optional<control::snapshot> state; // the last answer of an engine that runs
+    instant silent_for = 0;
+    bool has_died = false;
+};
+
+struct engine_context {
+    bool is_managed = false; // lockstepd places the resource, and it is not in maintenance
+    bool services_are_stopped = false;
+    bool must_step_down = false;
+    bool forced_demotion_failed = false;
+    bool fence_handler_waits = false; // for an answer of this daemon
+    bool peer_disk_hangs = false;
+    bool disk_is_being_probed = false; // by an earlier attach_disk
+};
+
+struct remedy {
+    enum class action : std::uint8_t {
+        kill_engine,
+        kill_keeper,
+        start_engine,
+        detach_disk,
+        attach_disk,
+        restart_fence_handler
+    };
+    action what;
+    std::string reason; // a sentence for the log
+    control::volume_snapshot volume{};
+};
+
+struct diagnosis {
+    std::vector<fault> faults;
+    std::string obstacle; // why this node should not be Primary
+    std::vector<remedy> remedies;
+    bool disk_hangs = false;
+};
+
+constexpr std::string_view hung_disk_words = "does not answer";
+
+// A condition that must last for some time. Each time that it has, the next wait is twice as long.
+class backoff {
+public:
+    explicit backoff(instant first) : first_(first) {}
+    bool is_due(bool holds, instant now);
+
+private:
+    instant first_;
+    unsigned times_ = 0;
+    instant due_at_ = arbiter::never;
+    instant last_due_ = 0;
+};
+
+class engine_supervisor {
+public:
+    explicit engine_supervisor(std::string resource) : resource_(std::move(resource)) {}
+
+    diagnosis examine(const engine_sample& sample, const engine_context& context, instant now);
+
+private:
+    struct watched_disk {
+        std::optional<control::volume_snapshot> attached; // as it last was
+        bool was_detached = false; // `drbdadm up` and `down` pass through that state
+        bool has_hung = false;
+        instant attach_until = 0;
+        instant errors_forgiven_from = 0;
+        backoff attach{2 * second};
+    };
+
+    void examine_keeper(const control::snapshot& state, const engine_context& context,
+                        diagnosis& found) const;
+    void examine_disk(const control::snapshot& state, const control::volume_snapshot& volume,
+                      const engine_context& context, instant now, diagnosis& found);
+
+    static void examine_detached(watched_disk& disk, const control::volume_snapshot& volume,
+                                 const engine_context& context, instant now);
+
+    std::string resource_;
+    backoff restart_{2 * second};
+    backoff fence_handler_{5 * second};
+    instant distrusted_until_ = 0; // an engine that stalls repeatedly may fail a takeover
+    bool fence_handler_is_stuck_ = false;
+    std::map<std::uint32_t, watched_disk> disks_; // by volume
+};
+
+} // namespace lockstep::supervision

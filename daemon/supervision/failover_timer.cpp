@@ -1,0 +1,73 @@
+#include "daemon/supervision/failover_timer.hpp"
+
+#include <algorithm>
+
+namespace lockstep::supervision {
+
+static bool serves(const arbiter::report::entry& said) {
+    using service_state = arbiter::report::service_state;
+    return said.primary &&
+           (said.services == service_state::running || said.services == service_state::none);
+}
+
+void failover_timer::note_cause(const daemon::local_resource& resource,
+                                const daemon::node_situation& node) {
+    const auto& reports = node.reports.of(resource.name());
+    const auto found = reports.find(*from_);
+    if (node.arbiter.is_off(*from_)) {
+        cause_ = "the node was lost, and was fenced";
+    } else if (!cause_.empty()) {
+        return;
+    } else if (found == reports.end()) {
+        cause_ = "the node was lost";
+    } else if (resource.chosen().because == placement::rule::moved) {
+        cause_ = "the administrator moved it";
+    } else if (resource.chosen().because == placement::rule::back) {
+        cause_ = "the preferred node is eligible again";
+    } else if (const auto& said = found->second; !said.able) {
+        cause_ = !said.trouble.empty() ? said.trouble
+                 : !said.running       ? "the engine died or hung"
+                 : !said.connected     ? "the node lost its replication links"
+                                       : "the node went on standby, or lost its quorum";
+    }
+}
+
+std::optional<failover>
+failover_timer::observe(const daemon::local_resource& resource, const daemon::node_situation& node,
+                        const std::function<std::string(node_id)>& name_of) {
+    for (const auto& [id, said] : node.reports.of(resource.name())) {
+        if (id != node.self && serves(said) && said.able && resource.engine() &&
+            resource.engine()->peer_primary) {
+            *this = {};
+            from_ = id;
+            return std::nullopt;
+        }
+    }
+    if (!from_) {
+        return std::nullopt;
+    }
+    const instant now = node.ports.now();
+    noticed_ = std::min(noticed_, now);
+    note_cause(resource, node);
+    if (resource.is_serving() || node.arbiter.resource(resource.name())->is_promoting()) {
+        promoting_ = std::min(promoting_, now);
+    }
+    if (resource.is_promoted()) {
+        promoted_ = std::min(promoted_, now);
+    }
+    if (!serves(resource.report())) {
+        return std::nullopt;
+    }
+    const failover done{0,
+                        resource.name(),
+                        name_of(*from_),
+                        name_of(node.self),
+                        cause_.empty() ? "the node was demoted" : cause_,
+                        (promoting_ - noticed_) / millisecond,
+                        (promoted_ - promoting_) / millisecond,
+                        (now - promoted_) / millisecond};
+    *this = {};
+    return done;
+}
+
+} // namespace lockstep::supervision

@@ -1,0 +1,30 @@
+// Times the phases in which this node takes a resource over from another. Sans I/O.
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <string>
+
+#include "daemon/resources/local_resource.hpp"
+#include "daemon/supervision/messages.hpp"
+
+namespace lockstep::supervision {
+
+class failover_timer {
+public:
+    // After each change. Returns the failover, without its time, once the services run here.
+    std::optional<failover> observe(const daemon::local_resource& resource,
+                                    const daemon::node_situation& node,
+                                    const std::function<std::string(node_id)>& name_of);
+
+private:
+    void note_cause(const daemon::local_resource& resource, const daemon::node_situation& node);
+
+    std::optional<node_id> from_;
+    std::string cause_;
+    instant noticed_ = arbiter::never;
+    instant promoting_ = arbiter::never;
+    instant promoted_ = arbiter::never;
+};
+
+} // namespace lockstep::supervision

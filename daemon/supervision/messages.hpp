@@ -1,0 +1,90 @@
+// What the daemons tell each other about their health, as JSON objects. They are sent only to
+// groups that know arbiter::codec_format_of_supervision. Unknown fields are ignored.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <set>
+#include <string>
+#include <string_view>
+#include <variant>
+#include <vector>
+
+#include "daemon/arbiter/resource_ports.hpp"
+#include "kernel/base/error.hpp"
+
+namespace lockstep::supervision {
+
+using arbiter::instant;
+using arbiter::node_id;
+using arbiter::node_set;
+
+constexpr instant millisecond = 1'000'000;
+constexpr instant second = 1000 * millisecond;
+
+struct fault {
+    std::string part;     // one of the words that lockstep(8) lists
+    std::string resource; // empty: it concerns the whole node
+    std::string text;
+
+    bool operator==(const fault&) const = default;
+};
+
+struct heartbeat {};
+
+// That member does not answer.
+struct exclusion {
+    node_id node = 0;
+};
+
+struct node_health {
+    bool standby = false;
+    bool needs_fencing = false; // it cannot stop its services
+    std::vector<fault> faults;
+    std::set<std::string> maintenance;
+    std::set<std::string> leased_addresses; // resources whose addresses expire by themselves
+    std::map<std::string, std::set<node_id>> unconnected; // the peers that each mesh lacks here
+    std::map<std::string, std::uint32_t> settings; // digests of what must be equal on all nodes
+
+    bool operator==(const node_health&) const = default;
+};
+
+struct standby_order {
+    node_id node = 0;
+    bool standby = false;
+};
+
+// It lasts until the hold of the resource ends.
+struct maintenance_order {
+    std::string resource;
+};
+
+struct failover {
+    std::int64_t time_ms = 0; // since 1970, when the services ran again
+    std::string resource;
+    std::string from;
+    std::string to;
+    std::string cause;
+    std::uint64_t takeover_ms = 0; // from the first sign until the old node was stopped or excluded
+    std::uint64_t promotion_ms = 0;
+    std::uint64_t services_ms = 0;
+};
+
+using message =
+    std::variant<heartbeat, exclusion, node_health, standby_order, maintenance_order, failover>;
+
+// What a daemon keeps across restarts, besides the record.
+struct kept_notes {
+    std::set<std::string> maintenance;
+    std::deque<failover> history;
+};
+
+constexpr std::size_t text_bytes_max = 1 << 20;
+
+std::string encode(const message& what);
+result<message> decode_message(std::string_view text);
+std::string encode(const kept_notes& what);
+result<kept_notes> decode_notes(std::string_view text);
+
+} // namespace lockstep::supervision

@@ -1,0 +1,1 @@
+lockstep_fuzz(supervision_messages_fuzz SOURCES messages_fuzz.cpp DEPENDS daemon/supervision)

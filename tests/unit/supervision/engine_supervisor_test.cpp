@@ -1,0 +1,98 @@
+// When a remedy is applied, and when it must not be.
+#include "daemon/supervision/engine_supervisor.hpp"
+
+#include <algorithm>
+
+#include "unit/cmocka.hpp"
+
+namespace {
+
+using namespace lockstep;
+using namespace lockstep::supervision;
+
+using action = remedy::action;
+
+struct watched {
+    watched() {
+        sample.state.emplace().volumes.emplace_back();
+        volume().state.disk = volume().state.peer_disk = state::disk::up_to_date;
+        assert_true(supervisor.examine(sample, context, now).faults.empty());
+    }
+
+    control::volume_snapshot& volume() { return sample.state->volumes.front(); }
+
+    long count(action what, unsigned seconds) {
+        long all = 0;
+        for (; seconds > 0; --seconds) {
+            all += std::ranges::count(supervisor.examine(sample, context, now += second).remedies,
+                                      what, &remedy::what);
+        }
+        return all;
+    }
+
+    engine_supervisor supervisor{"r0"};
+    engine_sample sample;
+    engine_context context{.is_managed = true};
+    instant now = second;
+};
+
+void a_silent_engine_is_killed_only_if_lockstepd_manages_it(void**) {
+    watched it;
+    it.sample.silent_for = 7 * second;
+    assert_int_equal(it.count(action::kill_engine, 1), 0);
+    it.sample.silent_for = 8 * second;
+    assert_int_equal(it.count(action::kill_engine, 1), 1);
+    it.context.is_managed = false;
+    assert_int_equal(it.count(action::kill_engine, 1), 0);
+}
+
+void a_dead_engine_is_restarted_after_its_services_have_stopped(void**) {
+    watched it;
+    it.sample = {std::nullopt, 0, true};
+    assert_int_equal(it.count(action::start_engine, 60), 0);
+    it.context.services_are_stopped = true;
+    assert_int_equal(it.count(action::start_engine, 3), 1);
+    assert_int_equal(it.count(action::start_engine, 60), 3);
+}
+
+void the_last_good_disk_is_never_detached(void**) {
+    watched it;
+    it.volume().disk_silent_ms = 30'000;
+    it.context.peer_disk_hangs = true;
+    assert_int_equal(it.count(action::detach_disk, 1), 0);
+    it.context.peer_disk_hangs = false;
+    it.volume().state.peer_disk = state::disk::inconsistent;
+    assert_int_equal(it.count(action::detach_disk, 1), 0);
+    it.volume().state.peer_disk = state::disk::up_to_date;
+    assert_int_equal(it.count(action::detach_disk, 1), 1);
+}
+
+void a_disk_that_a_person_detached_stays_detached(void**) {
+    watched it;
+    it.volume().state.disk = state::disk::diskless;
+    assert_int_equal(it.count(action::attach_disk, 600), 0);
+}
+
+void a_disk_that_keeps_failing_is_given_up(void**) {
+    watched it;
+    for (const long attempts : {5, 0}) {
+        it.volume().state.disk = state::disk::diskless;
+        ++it.volume().disk_errors;
+        assert_int_equal(it.count(action::attach_disk, 600), attempts);
+        it.volume().state.disk = state::disk::up_to_date;
+        assert_int_equal(it.count(action::attach_disk, 1), 0);
+    }
+}
+
+} // namespace
+
+int main() {
+    const CMUnitTest tests[] = {
+        cmocka_unit_test(a_silent_engine_is_killed_only_if_lockstepd_manages_it),
+        cmocka_unit_test(a_dead_engine_is_restarted_after_its_services_have_stopped),
+        cmocka_unit_test(the_last_good_disk_is_never_detached),
+        cmocka_unit_test(a_disk_that_a_person_detached_stays_detached),
+        cmocka_unit_test(a_disk_that_keeps_failing_is_given_up),
+    };
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
+}
