@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <array>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -13,6 +14,7 @@
 
 #include "agent/drbdsetup/engines.hpp"
 #include "agent/health/health.hpp"
+#include "agent/monitoring/cluster_watch.hpp"
 
 namespace {
 
@@ -84,7 +86,71 @@ std::uint64_t out_of_sync_kib(const control::snapshot& resource, unsigned minor)
     return most;
 }
 
+bool wants_all(const wishes& by) {
+    return by.devices.empty() || contains(by.devices, "all");
+}
+
+// Resources that should run, but have no engine. `found` has the names and minors of the others.
+words missing_engines(const wishes& by, const control::runtime_directory& where,
+                      const words& found) {
+    words all;
+    for (const std::string& each : wants_all(by) ? where.started() : by.devices) {
+        if (!contains(found, each) &&
+            (where.is_started(each) || std::ranges::any_of(by.devices, [&](const auto& other) {
+                 return contains(found, other);
+             }))) {
+            all.push_back(each +
+                          (where.is_started(each) ? ": its engine has died." : " is not up."));
+        }
+    }
+    return all;
+}
+
+// The engines' states, which the options can overrule, already rate disks and links.
+int add_cluster_faults(const wishes& by, const words& checked, words& problems) {
+    monitoring::cluster_watch daemon;
+    daemon.ask();
+    const auto cluster = daemon.answer().value_or(daemon::cluster_status{});
+    int worst = 0;
+    for (const auto& each : cluster.faults) {
+        if (each.resource.empty() || wants_all(by) || contains(checked, each.resource)) {
+            std::string line = fmt::format("{} fault on {}: {}.", each.part, each.node, each.text);
+            std::ranges::replace_if(
+                line, [](char letter) { return letter == '|' || letter == '\n'; }, ' ');
+            problems.push_back(std::move(line));
+            const bool is_overruled =
+                !by.fine.empty() && contains({"disk", "replication", "node"}, each.part);
+            worst = std::max(worst, each.part == "service" ? 2 : is_overruled ? 0 : 1);
+        }
+    }
+    return worst;
+}
+
+// Command lines for the classic plug-in also name states of DRBD 0.7 and 8.0.
+std::optional<std::string> unknown_state(const wishes& by) {
+    words known = {"Unconfigured", "SyncingAll", "SyncingQuick", "SyncPaused"};
+    for (std::uint8_t each = 0; each <= static_cast<std::uint8_t>(state::connection::behind);
+         ++each) {
+        known.emplace_back(state::name(state::connection{each}));
+        known.emplace_back(state::name(state::disk{each}));
+        known.emplace_back(state::name(state::role{each}));
+    }
+    for (const words* list : {&by.fine, &by.warnings, &by.critical}) {
+        for (const std::string& each : *list) {
+            if (!contains(known, each)) {
+                return each;
+            }
+        }
+    }
+    return std::nullopt;
+}
+
 int check(const wishes& by) {
+    if (const auto word = unknown_state(by)) {
+        fmt::print("DRBD UNKNOWN: {} is no state; spell it as /proc/drbd does, as in StandAlone\n",
+                   *word);
+        return unknown;
+    }
     const control::runtime_directory where;
     if (where.forbidden()) {
         fmt::print("DRBD UNKNOWN: only root may look into {}\n", where.root());
@@ -93,8 +159,10 @@ int check(const wishes& by) {
     int worst = 0;
     words problems;
     words numbers;
-    std::size_t count = 0;
+    words found;
+    words checked;
     for (const drbdsetup::sighting& each : drbdsetup::engines(where).look_at_all()) {
+        found.push_back(each.resource);
         if (!each.state) {
             worst = std::max(worst, 2);
             problems.push_back(fmt::format("{}: its engine does not answer", each.resource));
@@ -103,7 +171,7 @@ int check(const wishes& by) {
         if (!is_asked_for(by, *each.state)) {
             continue;
         }
-        ++count;
+        checked.push_back(each.resource);
         const health judged = health_of(*each.state);
         const int level = level_of(by, *each.state, judged.how);
         worst = std::max(worst, level);
@@ -112,14 +180,21 @@ int check(const wishes& by) {
                                            state::name(each.state->role), judged.sentence));
         }
         for (const control::volume_snapshot& volume : each.state->volumes) {
+            found.push_back(std::to_string(volume.minor));
             numbers.push_back(fmt::format("drbd{}_oos={}KB", volume.minor,
                                           out_of_sync_kib(*each.state, volume.minor)));
         }
     }
+    for (std::string& each : missing_engines(by, where, found)) {
+        worst = 2;
+        problems.push_back(std::move(each));
+    }
+    const std::size_t count = checked.size();
     if (count == 0 && problems.empty()) {
         fmt::print("DRBD UNKNOWN: no such resource runs here\n");
         return unknown;
     }
+    worst = std::max(worst, add_cluster_faults(by, checked, problems));
     const std::string text =
         problems.empty() ? fmt::format("{} {}", count, count == 1 ? "resource" : "resources")
                          : fmt::format("{}", fmt::join(problems, " "));

@@ -39,8 +39,9 @@ public:
     }
 
     std::string page_state() {
+        cluster_.ask();
         observer_.look(now_);
-        return monitoring::page_state(now_);
+        return monitoring::page_state(now_, cluster_.answer());
     }
 
 private:
@@ -154,6 +155,11 @@ int main(int argc, char** argv) {
     program.add_flag("--once", once, "prints the metrics once and exits");
     CLI11_PARSE(program, argc, argv);
     std::signal(SIGPIPE, SIG_IGN);
+    if (const lockstep::control::runtime_directory engines; engines.forbidden()) {
+        fmt::print(stderr, "lockstep-exporter: only root may read {}: run it as root\n",
+                   engines.root());
+        return 1;
+    }
     if (once) {
         fmt::print("{}", this_node().metrics());
         return 0;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <cstdint>
+#include <set>
 #include <unordered_map>
 
 #include <fmt/format.h>
@@ -193,8 +194,26 @@ void add_cluster(metrics& to, const daemon::cluster_status& from) {
                 "Whether the last check of the fencing device failed", label("device", each.name),
                 each.broken);
     }
+    std::set<std::string> faults;
+    for (const auto& each : from.faults) {
+        faults.insert(fmt::format("{},{},{}", label("node", each.node), label("part", each.part),
+                                  label("name", each.resource)));
+    }
+    for (const std::string& each : faults) {
+        to.flag("lockstep_cluster_fault", "Present while a part of a node is faulty", each, true);
+    }
     for (const auto& each : from.resources) {
-        if (each.recorded) {
+        const auto any_is = [&each](auto test) {
+            return std::ranges::any_of(each.replicas, test,
+                                       &daemon::cluster_status::replica::services);
+        };
+        if (!each.maintenance && any_is([](const std::string& state) { return state != "none"; })) {
+            to.flag("lockstep_cluster_services_running",
+                    "Whether all services of the resource run on an online node",
+                    label("name", each.name),
+                    any_is([](const std::string& state) { return state == "running"; }));
+        }
+        if (each.recorded || each.was_recorded) {
             to.flag("lockstep_cluster_resource_safe",
                     "Whether the resource would survive the loss of its Primary",
                     label("name", each.name), daemon::outlook_of(from, each).safe);

@@ -4,6 +4,7 @@
 
 #include "agent/drbdmon/peers.hpp"
 #include "agent/health/health.hpp"
+#include "daemon/outlook/outlook.hpp"
 
 namespace lockstep::monitoring {
 
@@ -43,10 +44,50 @@ json resource_for_page(const std::string& name, std::string_view role, const hea
     return entry;
 }
 
+json cluster_for_page(const daemon::cluster_status& cluster) {
+    json all = {{"majority", cluster.majority},
+                {"history", cluster.history},
+                {"nodes", json::array()},
+                {"resources", json::array()}};
+    for (const auto& each : cluster.voters) {
+        json faults = json::array();
+        for (const auto& fault : cluster.faults) {
+            if (fault.node == each.name) {
+                faults.push_back(fault.part + ": " + fault.text);
+            }
+        }
+        all["nodes"].push_back({{"name", each.name},
+                                {"votes", each.votes},
+                                {"online", each.here},
+                                {"standby", each.standby},
+                                {"faults", faults}});
+    }
+    for (const auto& each : cluster.resources) {
+        json replicas = json::array();
+        for (const auto& replica : each.replicas) {
+            replicas.push_back({{"node", replica.node},
+                                {"primary", replica.primary},
+                                {"inSync", replica.current},
+                                {"connected", replica.connected},
+                                {"services", replica.services}});
+        }
+        const daemon::outlook judged = daemon::outlook_of(cluster, each);
+        all["resources"].push_back({{"name", each.name},
+                                    {"safe", judged.safe},
+                                    {"sentence", judged.sentence},
+                                    {"replicas", replicas}});
+    }
+    return all;
+}
+
 } // namespace
 
-std::string page_state(const drbdmon::scene& now) {
+std::string page_state(const drbdmon::scene& now,
+                       const std::optional<daemon::cluster_status>& cluster) {
     json all = {{"node", now.node}, {"time", now.time}, {"changes", now.changes}};
+    if (cluster) {
+        all["cluster"] = cluster_for_page(*cluster);
+    }
     json& resources = all["resources"] = json::array();
     for (const std::string& each : now.silent) {
         resources.push_back(

@@ -50,3 +50,15 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "fencing device {{ $labels.device }} does not work: lockstep status on {{ $labels.instance }} says why"
+      - alert: ClusterServicesDown
+        expr: lockstep_cluster_services_running == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "the services of {{ $labels.name }} do not run: lockstep status on {{ $labels.instance }} says why"
+      - alert: ClusterPartFaulty
+        expr: max by (node, part, name) (lockstep_cluster_fault) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.part }} fault on {{ $labels.node }}: lockstep status describes it"

@@ -4,6 +4,10 @@
 /** @typedef {{minor: number, connection: string, disk: string, peerDisk: string, writtenKib: number,
  *             peer?: string, waitsFor?: string, sync?: Sync}} Volume */
 /** @typedef {{name: string, role: string, urgency: number, sentence: string, volumes: Volume[]}} Resource */
+/** @typedef {{name: string, votes: number, online: boolean, standby: boolean, faults: string[]}} Voter */
+/** @typedef {{node: string, primary: boolean, inSync: boolean, connected: boolean, services: string}} Replica */
+/** @typedef {{majority: boolean, nodes: Voter[], history: string[],
+ *             resources: {name: string, safe: boolean, sentence: string, replicas: Replica[]}[]}} Cluster */
 
 const URGENCIES = ["safe", "not protected", "needs somebody"];
 const GRAPH_SECONDS = 120;
@@ -49,6 +53,34 @@ function showResources(resources) {
   while (list.children.length > resources.length) list.lastChild.remove();
 }
 
+/** @type {(heads: string[], rows: string[][]) => HTMLElement} */
+function table(heads, rows) {
+  const row = (tag, cells) => element("tr", ...cells.map(each => element(tag, each)));
+  return element("table", row("th", heads), ...rows.map(each => row("td", each)));
+}
+
+/** @type {(cluster?: Cluster) => void} */
+function showCluster(cluster) {
+  const place = document.getElementById("cluster");
+  const shown = JSON.stringify(cluster ?? null);
+  if (place.dataset.shown === shown) return;
+  place.dataset.shown = shown;
+  place.replaceChildren();
+  if (!cluster) return;
+  place.append(element("h2", cluster.majority ? "Cluster" : "Cluster: no majority"),
+    table(["node", "votes", "state", "faults"], cluster.nodes.map(each => [
+      each.name, `${each.votes}`, !each.online ? "offline" : each.standby ? "standby" : "online", each.faults.join("; ")])));
+  for (const {name, sentence, replicas} of cluster.resources) {
+    place.append(element("h2", `Failover of ${name}`), element("p", sentence),
+      table(["node", "role", "link", "in sync", "services"], replicas.map(each => [
+        each.node, each.primary ? "Primary" : "Secondary", each.connected ? "connected" : "not connected",
+        each.inSync ? "yes" : "no", each.services])));
+  }
+  if (cluster.history.length) {
+    place.append(element("h2", "Last failovers"), ...cluster.history.slice(-10).reverse().map(each => element("p", each)));
+  }
+}
+
 /** @type {(volumes: Volume[]) => void} */
 function showGraph(volumes) {
   const at = performance.now() / 1000;
@@ -68,8 +100,13 @@ function showGraph(volumes) {
   say("scale", `2 min, up to ${top} MiB/s`);
 }
 
-/** @type {(state: {node: string, time: string, changes: string[], resources: Resource[]}) => void} */
-function show({node, time, changes, resources}) {
+/** @type {(state: {node: string, time: string, changes: string[], resources: Resource[], cluster?: Cluster}) => void} */
+function show({node, time, changes, resources, cluster}) {
+  const endangered = new Map(cluster?.resources.filter(each => !each.safe).map(each => [each.name, each.sentence]));
+  for (const each of resources) {
+    if (each.urgency === 0 && endangered.has(each.name)) Object.assign(each, {urgency: 1, sentence: endangered.get(each.name)});
+  }
+  showCluster(cluster);
   const counts = URGENCIES.map((word, at) => [word, resources.filter(each => each.urgency === at).length])
     .filter(([, count]) => count).reverse().map(each => each.join(": ")).join(", ") || "no resource is up";
   document.title = `${node}: ${counts}`;
