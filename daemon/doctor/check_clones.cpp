@@ -225,6 +225,16 @@ private:
             return;
         }
         for (const cib::cluster_node& node : pacemaker_.nodes) {
+            for (const cib::location& each : pacemaker_.locations) {
+                if (with_disk.contains(&node) && bans(each, node.name) &&
+                    !is_promoted_role(each.role)) {
+                    into_.warning(place(each.id),
+                                  fmt::format("the constraint keeps resource {} off {}, so that "
+                                              "replica is not updated",
+                                              name_, node.name),
+                                  "crm configure delete " + each.id);
+                }
+            }
             if (!with_disk.contains(&node) && !is_kept_from(node.name)) {
                 into_.error(
                     place(clone_->id),
@@ -237,12 +247,14 @@ private:
         }
     }
 
+    bool bans(const cib::location& constraint, const std::string& node) const {
+        return (constraint.resource == clone_->id || constraint.resource == its_.id) &&
+               forbids(constraint, node);
+    }
+
     bool is_kept_from(const std::string& node) const {
         return std::any_of(pacemaker_.locations.begin(), pacemaker_.locations.end(),
-                           [&](const cib::location& each) {
-                               return (each.resource == clone_->id || each.resource == its_.id) &&
-                                      forbids(each, node);
-                           });
+                           [&](const cib::location& each) { return bans(each, node); });
     }
 
     // Who else promotes it.

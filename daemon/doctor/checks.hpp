@@ -25,6 +25,8 @@ void check_users(const setup& all, findings& into);
 void check_files(const setup& all, findings& into);
 // Services that are named so that nobody can see whether they run.
 void check_units(const setup& all, findings& into);
+// Options that the engine of a mesh refuses.
+void check_mesh_options(const setup& all, findings& into);
 
 // All of them.
 void examine(const setup& all, findings& into);

@@ -30,6 +30,12 @@ struct idle_unit {
     bool by_pacemaker = false; // else lockstepd, which looks at the members itself
 };
 
+// A service that the cluster starts, and that systemd starts at boot as well.
+struct boot_unit {
+    std::string where;
+    std::string unit;
+};
+
 struct setup {
     std::string host;                            // uname -n
     config::document drbd;                       // resolved for that host
@@ -44,6 +50,8 @@ struct setup {
     std::vector<std::string> missing_programs;   // of handlers and fencing: a sentence each
     std::vector<file_on_disk> files;             // whose content root acts on
     std::vector<idle_unit> idle_units;
+    std::vector<boot_unit> boot_units;
+    bool drbd_service_is_disabled = false;
 };
 
 // Who decides where a resource is primary.

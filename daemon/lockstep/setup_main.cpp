@@ -2,6 +2,7 @@
 // what it reads needs libraries that the engines' handlers should not wait for.
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <filesystem>
@@ -14,6 +15,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "agent/monitoring/cluster_watch.hpp"
 #include "daemon/cman/conversion.hpp"
 #include "daemon/doctor/checks.hpp"
 #include "daemon/doctor/report.hpp"
@@ -21,6 +23,7 @@
 #include "daemon/lockstep/setup_command.hpp"
 #include "daemon/lockstep/this_pacemaker.hpp"
 #include "daemon/lockstep/this_setup.hpp"
+#include "daemon/outlook/outlook.hpp"
 #include "daemon/setup/interview.hpp"
 
 namespace {
@@ -67,10 +70,26 @@ void add_doctor(CLI::App& program, doctor_options& into) {
         ->capture_default_str();
 }
 
+// This is no finding: the exit code and the counts are about the configuration.
+void print_cluster_health() {
+    monitoring::cluster_watch watch;
+    watch.ask();
+    const auto cluster = watch.answer();
+    if (cluster &&
+        (!cluster->faults.empty() || std::ranges::any_of(cluster->resources, [&](const auto& each) {
+            return each.was_recorded && !daemon::outlook_of(*cluster, each).safe;
+        }))) {
+        fmt::print("The running cluster is not healthy: see lockstep status.\n");
+    }
+}
+
 int run_doctor(const doctor_options& how) {
     doctor::findings found;
     const doctor::setup all = daemon::read_setup(how.host, how.files, found);
     doctor::examine(all, found);
+    if (!how.as_json) {
+        print_cluster_health();
+    }
     fmt::print("{}", how.as_json ? doctor::json_of(all, found) : doctor::text_of(all, found));
     return doctor::exit_code_of(found);
 }

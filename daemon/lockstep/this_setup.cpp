@@ -223,8 +223,25 @@ private:
         note_file(made_.devices.source.empty() ? from_.lockstep : made_.devices.source, has_secret);
     }
 
+    static std::string systemctl(std::vector<std::string> words) {
+        words.insert(words.begin(), "systemctl");
+        const auto told = run_to_end({words, {}, {}, std::chrono::seconds(10)});
+        return told.good() ? told.output : "";
+    }
+
+    // "is-enabled" misses the units that a generator or another unit pulls in.
+    static bool starts_at_boot(const std::string& unit) {
+        return systemctl({"list-dependencies", "--reverse", "--all", "--plain", "--", unit})
+                   .find(" multi-user.target\n") != std::string::npos;
+    }
+
     // What systemd says of the units that are named as services.
     void note_units() {
+        made_.drbd_service_is_disabled =
+            std::filesystem::exists("/run/systemd/system") && !starts_at_boot("drbd") &&
+            std::ranges::any_of(made_.by_lockstepd, [](const std::string& resource) {
+                return !starts_at_boot("drbd@" + resource);
+            });
         for (const auto& each : made_.drbd.resources) {
             for (const promoter::service_step& step : policies_.of(each->name).services) {
                 if (const auto* const unit = std::get_if<promoter::unit_step>(&step.what)) {
@@ -246,6 +263,9 @@ private:
         constexpr std::chrono::seconds answers_within{10};
         const auto told = run_to_end({promoter::question_about(name), {}, {}, answers_within});
         const auto collective = promoter::parse_collective_unit(told.output);
+        if (starts_at_boot(name)) {
+            made_.boot_units.push_back({where, name});
+        }
         if (collective.runs_nothing) {
             made_.idle_units.push_back(
                 {where, name, promoter::members_text(collective), by_pacemaker});

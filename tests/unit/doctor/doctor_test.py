@@ -127,6 +127,8 @@ WRONG = [
      'class="ocf" provider="pacemaker" type="Dummy"', "error", "there is no fence device"),
     ("pacemaker", "<rsc_colocation [^>]*>", "", "error", "data", "not promoted",
      "crm configure colocation service-with-ms_r0 inf: service ms_r0:Promoted"),
+    ("pacemaker", "<constraints>", '<constraints><rsc_location id="ban" rsc="ms_r0" score="-INFINITY" node="beta"/>',
+     "warning", "keeps resource r0 off beta", "crm configure delete ban"),
     ("pacemaker", "<rsc_order [^>]*>", "", "error", "may start before ms_r0 is promoted"),
     ("pacemaker", '(<rsc_order [^>]*kind=)"Mandatory"', r'\1"Optional"', "error",
      "may start before ms_r0 is promoted"),
