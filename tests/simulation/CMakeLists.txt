@@ -142,6 +142,9 @@ set_tests_properties(simulation_numbered simulation_numbered_swarm simulation_nu
 # Three to five replicas.
 lockstep_seeds(simulation_mesh_histories 2000 --mesh)
 lockstep_seeds(simulation_mesh_cluster 500 --mesh --cluster)
+lockstep_seeds(simulation_partial 500 --partial)
+lockstep_seeds(simulation_mesh_partial 350 --mesh --partial)
+set_tests_properties(simulation_partial simulation_mesh_partial PROPERTIES LABELS simulation TIMEOUT 300)
 lockstep_seeds(simulation_mesh_varied 1000 --mesh --varied)
 lockstep_seeds(simulation_mesh_dense 500 --mesh --dense)
 lockstep_seeds(simulation_mixed_histories 1500 --mesh --mixed)

@@ -284,6 +284,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--cluster", action="store_true", help="with the daemons of 3 to 5 nodes")
+    parser.add_argument("--partial", action="store_true", help="one part of a cluster at a time fails or hangs")
     parser.add_argument("--wide", action="store_true", help="the activity log covers a tenth")
     parser.add_argument("--growing", action="store_true", help="the disks become larger")
     parser.add_argument("--commands", action="store_true",
@@ -324,7 +325,7 @@ def main() -> int:
     if options.once_failed:
         return once_failed(runner, options.jobs)
     kinds = ("cluster", "wide", "growing", "commands", "recovering", "v09", "edges", "dense", "congested",
-             "foreign", "numbered", "swarm", "mesh", "varied", "mixed", "maintenance")
+             "foreign", "numbered", "swarm", "mesh", "varied", "mixed", "maintenance", "partial")
     kind = [f"--{name}" for name in kinds if getattr(options, name)]
     return run(options, kind, runner)
 

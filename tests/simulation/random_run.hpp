@@ -15,6 +15,7 @@ struct run_options {
     bool mesh = false;
     bool varied = false; // of a mesh
     bool maintenance = false;
+    bool partial = false;
     bool mixed = false; // likewise
     // Not left to chance: a device that the activity log covers a tenth of; devices that grow;
     // sequences of commands; engines that are replaced under their clients; how each round ends.
@@ -54,5 +55,7 @@ run_result run_mesh(const run_options& options);
 run_result run_mesh_cluster(const run_options& options);
 // Only the seed, `mesh`, `steps` and `verbose` have a meaning there.
 run_result run_maintenance(const run_options& options);
+// Only the seed, `mesh` and `verbose` have a meaning there.
+run_result run_partial_failures(const run_options& options);
 
 } // namespace lockstep::simulation

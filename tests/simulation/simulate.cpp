@@ -49,7 +49,8 @@ void say_seed(int signal) {
 
 // What repeats one of them.
 std::string command_of(const run_options& options, const std::string& program, bool cluster) {
-    const std::array<std::pair<bool, std::string_view>, 18> flags = {{
+    const std::array<std::pair<bool, std::string_view>, 19> flags = {{
+        {options.partial, "--partial"},
         {options.maintenance, "--maintenance"},
         {options.mesh, "--mesh"},
         {options.varied, "--varied"},
@@ -117,6 +118,9 @@ int main(int argc, char** argv) try {
         ->excludes("--cluster");
     app.add_flag("--maintenance", options.maintenance, "disks are restored, replaced and scrubbed")
         ->excludes("--cluster", "--varied", "--mixed");
+    app.add_flag("--partial", options.partial,
+                 "a cluster in which one part at a time fails or hangs")
+        ->excludes("--cluster", "--varied", "--mixed", "--maintenance");
     app.add_option("--seed", seed, "first seed, or `random`");
     app.add_option("--count", count, "seeds to run; without --seconds 1");
     app.add_option("--seconds", seconds, "stop after so much time, however many seeds are left");
@@ -177,7 +181,9 @@ int main(int argc, char** argv) try {
         setitimer(ITIMER_PROF, &time_max, nullptr);
         const auto run = options.mesh ? (cluster ? run_mesh_cluster : run_mesh)
                                       : (cluster ? run_cluster : run_random);
-        const auto result = options.maintenance ? run_maintenance(options) : run(options);
+        const auto result = options.maintenance ? run_maintenance(options)
+                            : options.partial   ? run_partial_failures(options)
+                                                : run(options);
         ++all.runs;
         all.requests += result.requests;
         all.crashes += result.crashes;

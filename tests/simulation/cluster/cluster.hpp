@@ -48,6 +48,10 @@ public:
     // The same, and the next one goes on with its requests, if it can.
     void replace_engine(node_id id);
     void kill_daemon(node_id id, bool with_state = true);
+    void hang_daemon(node_id id, bool hangs) {
+        daemons_.pause(id, hangs);
+        at(id).pause(hangs);
+    }
     void power_off(node_id id, bool with_state = true);
     void power_on(node_id id); // boots, and all of it starts
     // Nothing happens on the node for so long, its clock apart.

@@ -68,6 +68,7 @@ public:
     // `lockstep standby`, `leave`, `online`
     void leave(daemon::departure how);
     bool is_leaving() const { return resources_ && resources_->is_leaving(); }
+    daemon::local_resources* resources() { return resources_.get(); } // null: it does not run
     // Of a daemon that runs.
     daemon::explanation explain() const;
 

@@ -15,16 +15,23 @@ mesh_daemon::mesh_daemon(mesh_world& in, arbiter::test::member& member, mesh_mac
         if (other != id_) {
             terms.arbitration.mesh.push_back(
                 {other + 1, 1U << other, other < world_.settings.disks});
+            if (machine.fence) {
+                terms.arbitration.fenceable.insert(other + 1);
+            }
         }
     }
     terms.policy.by = daemon::promotion::self;
     terms.policy.services.emplace_back().what = promoter::unit_step{"clients"};
     terms.protects = true;
+    terms.has_disk = id_ < world_.settings.disks;
     resources_.serve(terms);
     configured(member_.id(), member_.book->members());
 }
 
 void mesh_daemon::turn() {
+    if (member_.paused) {
+        return;
+    }
     if (world_.random.percent(60)) {
         read_engine();
     }
@@ -124,6 +131,9 @@ void mesh_daemon::carry_out_orders() {
         return;
     }
     const node& engine = *world_.nodes[id_];
+    if (engine.awake_at() > now()) {
+        return;
+    }
     if (!under_way_ && engine.alive()) {
         under_way_ = std::make_shared<progress>(progress{engine.incarnation()});
         tell_engine(orders_.front().first);
@@ -167,6 +177,10 @@ void mesh_daemon::tell_engine(engines::command what) {
             world_.connect(id_, other);
         } else if (what == engines::command::disconnect) {
             world_.peer(id_, other).disconnect(false, counted());
+        } else if (what == engines::command::isolate_primary) {
+            if (world_.is_primary(other)) {
+                world_.peer(id_, other).disconnect(true, counted());
+            }
         } else {
             world_.fail("a command that is for a pair");
         }

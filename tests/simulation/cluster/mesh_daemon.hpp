@@ -18,6 +18,8 @@ namespace lockstep::simulation {
 struct mesh_machine {
     service_programs services;
     bool link_dropped = false;
+    // Returns whether the node is off. Empty: there is no fencing device.
+    std::function<bool(unsigned id)> fence;
 };
 
 class mesh_daemon final : daemon::node_ports, arbiter::test::surroundings {
@@ -60,7 +62,10 @@ private:
         world_.fail("an answer that nobody has asked for");
     }
     void keep_dropped(node_id, bool dropped) override { machine_.link_dropped = dropped; }
-    void fence(node_id, node_id) override { world_.fail("a mesh fences nobody"); }
+    void fence(node_id, node_id which) override {
+        due_.emplace_back(
+            [this, which] { member_.mind->fenced(which, machine_.fence(which - 1)); });
+    }
     void set_timer(node_id, instant when) override { arbiter_wakes_ = when; }
     void committed(node_id, const arbiter::resource_record&) override {
         due_.emplace_back([this] { resources_.committed(resource); });

@@ -1,0 +1,128 @@
+#include "simulated_probes.hpp"
+
+#include "daemon/outlook/outlook.hpp"
+#include "daemon/supervision/cluster_faults.hpp"
+#include "kernel/control/binding/resource_target.hpp"
+
+namespace lockstep::simulation {
+
+daemon::local_resource* simulated_probes::resource_on(unsigned id) {
+    return bed_.lockstepd(id) != nullptr ? bed_.lockstepd(id)->find("data") : nullptr;
+}
+
+void simulated_probes::run() {
+    std::set<unsigned> isolated;
+    arbiter::node_set unreachable;
+    for (unsigned id = 0; id < bed_.members(); ++id) {
+        const node_faults& its = injected[id];
+        if (age(its.is_cut_off) > 0 || age(its.corosync_is_stopped) > 0 ||
+            age(its.daemon_hangs) > 5 * second) {
+            isolated.insert(id);
+        }
+        if (age(its.is_cut_off) > 4 * second) {
+            unreachable.insert(id + 1);
+        }
+    }
+    if (std::exchange(isolated_, isolated) != isolated) {
+        bed_.isolate(isolated);
+    }
+    for (unsigned id = 0; id < bed_.members(); ++id) {
+        if (resource_on(id) == nullptr) {
+            supervisors_.erase(id);
+        } else if (injected[id].daemon_hangs == arbiter::never) {
+            examine(id, isolated.contains(id) ? arbiter::node_set{} : unreachable);
+        }
+    }
+}
+
+supervision::engine_sample simulated_probes::sample(unsigned id) {
+    node& engine = *bed_.host(id);
+    if (!engine.alive()) {
+        return {std::nullopt, 0, true};
+    }
+    const replica::resource_status status = engine.status();
+    control::snapshot state = control::to_snapshot(status, {}, {}, {});
+    for (unsigned other = 0; other < bed_.members() && status.peers.values.size() > 1; ++other) {
+        if (const auto peer = engine.machine().find_peer(other); peer && *peer != only_peer) {
+            state.further.push_back(control::to_snapshot(status, {}, {}, {}, *peer));
+        }
+    }
+    state.keeper_fault = injected[id].keeper_is_dead ? "has died" : "";
+    control::volume_snapshot& volume = state.volumes.front();
+    volume.client = engine.settings().is_client;
+    volume.disk_errors = engine.data_disk(0).errors();
+    volume.disk_silent_ms =
+        engine.data_disk(0).under_way() > 0 ? age(injected[id].disk_hangs) / millisecond : 0;
+    return {std::move(state), age(injected[id].engine_hangs)};
+}
+
+void simulated_probes::examine(unsigned id, const arbiter::node_set& unreachable) {
+    daemon::local_resource& resource = *resource_on(id);
+    const supervision::diagnosis found =
+        supervisors_.try_emplace(id, "data")
+            .first->second.examine(
+                sample(id),
+                {.is_managed = true,
+                 .services_are_stopped = resource.is_free_of_services(),
+                 .must_step_down = resource.must_step_down(),
+                 .fence_handler_waits = true,
+                 .disk_is_being_probed = bed_.host(id)->data_disk(0).faults.hung},
+                bed_.now());
+    health_[id + 1].faults = found.faults;
+    health_[id + 1].unconnected["data"] = supervision::unconnected_peers(resource);
+    resource.probed({found.obstacle, false, unreachable, {1, 2, 3, 4, 5}, found.disk_hangs});
+    for (const supervision::remedy& each : found.remedies) {
+        bed_.lockstepd(id)->node().ports.note(each.reason);
+        apply(id, each);
+    }
+}
+
+void simulated_probes::apply(unsigned id, const supervision::remedy& what) {
+    using action = supervision::remedy::action;
+    node& engine = *bed_.host(id);
+    if (what.what == action::kill_engine) {
+        injected[id].engine_hangs = arbiter::never;
+        injected[id].keeper_is_dead = false;
+        bed_.set_engine(id, false);
+    } else if (what.what == action::start_engine) {
+        bed_.set_engine(id, true);
+    } else if (what.what == action::detach_disk) {
+        engine.machine().detach(0, true, [](const replica::outcome&) {});
+    } else if (what.what == action::attach_disk && !engine.data_disk(0).faults.dead) {
+        engine.attach(0, [](const replica::outcome&) {});
+    }
+}
+
+bool simulated_probes::says_safe(unsigned id) {
+    if (bed_.lockstepd(id) == nullptr || injected[id].daemon_hangs != arbiter::never) {
+        return false;
+    }
+    const daemon::node_situation& here = bed_.lockstepd(id)->node();
+    const arbiter::ledger& book = here.arbiter.book();
+    const auto* const record = book.committed_resource("data");
+    daemon::cluster_status cluster;
+    health_.try_emplace(here.self);
+    cluster.self = std::to_string(here.self);
+    cluster.majority = book.open();
+    for (const auto& [voter, votes] : book.state().cluster.nodes) {
+        cluster.voters.push_back({std::to_string(voter), votes, book.members().contains(voter)});
+    }
+    for (const auto& [where, what] :
+         supervision::cluster_faults({here, health_, book.members(), {}, {}})) {
+        cluster.faults.push_back({std::to_string(where), what.part, what.resource, what.text});
+    }
+    daemon::cluster_status::resource resource{
+        "data", record != nullptr, record != nullptr && record->held, "self", true, {}};
+    for (const auto& [host, said] : here.reports.of("data")) {
+        resource.replicas.push_back(
+            {std::to_string(host), said.primary,
+             said.up_to_date && record != nullptr && record->in_sync.contains(host), said.connected,
+             said.able, said.trouble});
+    }
+    if (const auto* const local = resource_on(id); local != nullptr && local->is_mesh()) {
+        resource.has_all_hosts = local->has_all_hosts();
+    }
+    return daemon::outlook_of(cluster, resource).safe;
+}
+
+} // namespace lockstep::simulation

@@ -1,0 +1,47 @@
+// The probes of all daemons of a testbed. They feed the shipped engine_supervisor, cluster_faults
+// and outlook, and apply the remedies. Heartbeats are modelled by their deadline.
+#pragma once
+
+#include <map>
+#include <set>
+#include <vector>
+
+#include "daemon/supervision/engine_supervisor.hpp"
+#include "testbed.hpp"
+
+namespace lockstep::simulation {
+
+// Since when each part of a node has been faulty.
+struct node_faults {
+    instant engine_hangs = arbiter::never;
+    instant disk_hangs = arbiter::never;
+    instant daemon_hangs = arbiter::never;
+    instant corosync_is_stopped = arbiter::never;
+    instant is_cut_off = arbiter::never; // from the cluster network
+    bool keeper_is_dead = false;
+};
+
+class simulated_probes {
+public:
+    explicit simulated_probes(testbed& bed) : injected(bed.members()), bed_(bed) {}
+
+    // A few times a second.
+    void run();
+    bool says_safe(unsigned id);
+    daemon::local_resource* resource_on(unsigned id);
+
+    std::vector<node_faults> injected;
+
+private:
+    instant age(instant since) const { return since == arbiter::never ? 0 : bed_.now() - since; }
+    supervision::engine_sample sample(unsigned id);
+    void examine(unsigned id, const arbiter::node_set& unreachable);
+    void apply(unsigned id, const supervision::remedy& what);
+
+    testbed& bed_;
+    std::map<unsigned, supervision::engine_supervisor> supervisors_;
+    std::map<arbiter::node_id, supervision::node_health> health_;
+    std::set<unsigned> isolated_;
+};
+
+} // namespace lockstep::simulation
