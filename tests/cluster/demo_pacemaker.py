@@ -7,7 +7,7 @@ import time
 
 from demo_cluster import ADDRESS, DISK, HERE, HOST, LINKS, RESOURCE, Orders, make_filesystem
 from demo_steps import say, show, show_each
-from nodes import until
+from nodes import Failed, until
 from pacemaker_nodes import PacemakerCluster
 from pacemaker_scenarios import lines_for_crm
 from pair import expect
@@ -78,6 +78,9 @@ class PacemakerStory:
                            and view.runs_on("r0") == {"alpha", "beta"},
                            f"the service runs on {node.name}", 90)
         until(lambda: node.state()[2] == "UpToDate/UpToDate", "both disks are in sync", 90)
+        # Only then is a failover promised.
+        until(lambda: "in sync: alpha beta" in node.run("lockstep", "status"), "the record lists both disks", 90)
+        until(self.cluster.is_idle, "Pacemaker has finished", 90)
 
     # --- the story ---
 
@@ -134,7 +137,12 @@ class PacemakerStory:
         with self.cluster.slow_to_boot(primary):
             self.cluster.switch.pull_plug(primary)
             say("it is off, and has told nobody")
-            self.orders.wait_for(survivor)
+            try:
+                self.orders.wait_for(survivor)
+            except Failed as late:
+                view = self.cluster.view()
+                raise Failed(f"no takeover; fenced: {[name for _, name, _ in self.cluster.switch.done]}; {view}; "
+                             f"{view and view.failures}; {survivor.state()}") from late
         began, ended = self.orders.pause(pulled)
         fenced = self.cluster.switch.done
         expect(fenced == [("reboot", primary.name, "pacemaker")], f"it was fenced once: {fenced}")
