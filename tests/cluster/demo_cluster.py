@@ -131,8 +131,8 @@ class Orders:
 
 class ClusterStory:
     hints = (f"Try on gamma: customer {ADDRESS}, which prints each order as it is confirmed.\n"
-             "Meanwhile, on beta: lockstep status, lockstep explain r0, lockstep log, lockstep evict\n"
-             "r0; or lockstep fence alpha, which switches it off and on again.")
+             "Meanwhile, on alpha: lockstep status, lockstep explain r0, lockstep log, lockstep evict\n"
+             "r0; or lockstep fence beta, which switches it off and on again.")
 
     def __init__(self, stage):
         self.cluster = CorosyncCluster("demo", stage, ("alpha", "beta", "gamma"), real_time=True)
@@ -190,6 +190,7 @@ class ClusterStory:
         self.kill_the_primary(steps)
         self.let_it_return(steps)
         self.move_it_back(steps)
+        self.hang_the_engine(steps)
 
     def form_the_cluster(self, steps):
         alpha, beta, gamma = self.cluster.nodes
@@ -285,6 +286,21 @@ class ClusterStory:
         self.orders.check(steps, "after the move")
         self.wait_for(alpha)
         show(alpha, "lockstep", "status")
+
+    def hang_the_engine(self, steps):
+        alpha, beta, _ = self.cluster.nodes
+        steps.step("a partial failure: alpha stays online, but its engine hangs")
+        hung = time.time()
+        show(alpha, "pkill", "-STOP", "-x", "lockstep-engine")
+        until(lambda: self.status(beta)["faults"], "status names the fault")
+        show(beta, "lockstep", "status")
+        self.orders.wait_for(beta, hung)
+        began, ended = self.orders.pause(hung)
+        say(f"lockstepd killed that engine, and beta took over. The customer waited {ended - began:.2f} s")
+        self.orders.check(steps, "after the engine hung")
+        self.wait_for(beta)
+        show(beta, "lockstep", "history")
+        steps.proof("alpha's engine was restarted and resynced without an administrator")
 
     # --- afterwards ---
 
