@@ -13,6 +13,17 @@ foreach(story IN ITEMS cluster pair three pacemaker)
   set_tests_properties(demo_${story} PROPERTIES LABELS cluster TIMEOUT 300 RESOURCE_LOCK demo)
 endforeach()
 lockstep_label(failover demo_cluster demo_three demo_pacemaker)
+# `./check long` runs the whole matrix.
+add_test(NAME fault_matrix
+         COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/matrix_scenarios.py ${CMAKE_BINARY_DIR}/stage
+                 pair/primary/engine/hangs tiebreaker/primary/client-network/dies pair/voter/system-disk/full)
+set_tests_properties(fault_matrix PROPERTIES LABELS cluster TIMEOUT 300 RESOURCE_LOCK demo)
+lockstep_label(failover fault_matrix)
+foreach(topology IN ITEMS pair fenced_pair tiebreaker three fenced_three)
+  add_test(NAME supervision_${topology} COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/supervision_scenarios.py
+                                                ${CMAKE_BINARY_DIR}/stage ${topology})
+  set_tests_properties(supervision_${topology} PROPERTIES LABELS cluster TIMEOUT 900)
+endforeach()
 add_test(NAME pair
          COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/pair_scenarios.py ${CMAKE_BINARY_DIR}/stage)
 set_tests_properties(pair PROPERTIES LABELS cluster TIMEOUT 400)

@@ -397,6 +397,9 @@ class Cluster:
         run("ip", "-n", self.hub, "link", "set", "lo", "up")
         return self
 
+    def in_hub(self, *words, **options):
+        return run("ip", "netns", "exec", self.hub, *words, **options)
+
     def take_name(self):
         """It is ours while this is open, here or in the guard: the guard of one that was killed may
         still clear up. An abstract address, since that leaves nothing behind."""

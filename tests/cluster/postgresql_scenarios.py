@@ -6,16 +6,25 @@
 import contextlib
 import sys
 
+import matrix_faults as faults
 from boot_scenarios import Booted
 from booted_nodes import BootedCluster
+from corosync_nodes import Lines
 from manual_scenarios import blocks
 from nodes import main, resource_text, run_scenarios, until
-from pair import same
+from pair import ended, expect, same
+
+DATABASE = "postgresql://client:test@192.0.2.10/postgres?connect_timeout=2"
+# Prints each acknowledged commit, until its input ends.
+CLIENT = f"""for ((id = 100; ; id++)); do
+    timeout 3 psql '{DATABASE}' -c "insert into orders values ($id)" &>/dev/null </dev/null && echo $id
+    read -t 0.3; (($? > 128)) || exit 0
+done"""
 
 
 @contextlib.contextmanager
 def booted(layers):
-    with BootedCluster("postgresql", layers, ("alpha", "beta", "gamma")) as cluster:
+    with BootedCluster("postgresql", layers, ("alpha", "beta", "gamma"), networks=2) as cluster:
         for node in cluster.nodes[:2]:
             node.add_disk("sdb1", 256 << 20)
         yield Booted(cluster)
@@ -50,7 +59,7 @@ def follow(it, heading, path):
 
 
 def query(it, sql):
-    return it.gamma.try_run("psql", "postgresql://client:test@192.0.2.10/postgres?connect_timeout=2", "-Atc", sql).stdout
+    return it.gamma.try_run("psql", DATABASE, "-Atc", sql).stdout
 
 
 def serves_orders(it, count):
@@ -90,11 +99,61 @@ def the_database_moves_for_maintenance(it):
     it.until_in_sync(it.alpha, it.beta)
 
 
+def commits_survive_a_hung_engine_and_the_loss_of_the_client_network(it):
+    client = Lines(it.gamma.command("bash", "-c", CLIENT))
+    for fault, victim, survivor in ((faults.stopped("lockstep-engine"), it.beta, it.alpha),
+                                    (faults.unplugged(faults.CLIENT), it.alpha, it.beta)):
+        client.wait(str.isdigit, 30)
+        with fault(victim):
+            until(lambda: "192.0.2.10" in survivor.run("ip", "address"), f"{survivor.name} has the address", 90)
+            expect("192.0.2.10" not in victim.run("ip", "address"), "both nodes have the address")
+            while client.next(0):
+                pass
+            client.wait(str.isdigit, 30)
+        it.until_in_sync(survivor, survivor)
+        until(lambda: not it.status(survivor)["faults"], "the fault is over", 90)
+    client.close()
+    same(set(client.all) - set(query(it, "select id from orders").split()), set())
+
+
+def run_idle_unit(node, options):
+    node.write("/etc/systemd/system/idle.service",
+               "[Unit]\nStartLimitIntervalSec=0\n[Service]\nExecStart=/bin/sleep infinity\n"
+               "[Install]\nWantedBy=multi-user.target\n")
+    node.write("/etc/lockstep.conf", f"resource r0 {{ promotion self; services {{ unit idle.service {{ {options} }} }} }}")
+    node.shell("systemctl daemon-reload && lockstep reload")
+
+
+def crash_idle_unit(node):
+    """Returns when it runs again."""
+    def pid():
+        return int(node.run("systemctl", "show", "--value", "--property=MainPID", "idle"))
+    before = until(pid, "the unit runs")
+    node.shell(f"kill -KILL {before}")
+    until(lambda: pid() not in (0, before), "the unit runs again")
+
+
+def a_crashed_unit_is_restarted_before_its_next_monitor(it):
+    run_idle_unit(it.alpha, "monitor-interval 3600;")
+    it.alpha.run("lockstep", "evict", "r0", "--to", "alpha")
+    until(lambda: "idle.service: running" in it.alpha.run("lockstep", "status"), "the unit runs")
+    crash_idle_unit(it.alpha)
+
+
+def doctor_finds_units_that_are_wrong_at_boot(it):
+    expect("boot" not in it.alpha.run("lockstep", "doctor"), "a false finding")
+    it.alpha.shell("systemctl enable idle && systemctl disable drbd")
+    ended(it.alpha.try_run("lockstep", "doctor"), 0, "idle.service also starts at boot", "systemctl enable drbd")
+
+
 SCENARIOS = [
     the_walk_through_gives_a_database_at_the_service_address,
     the_health_check_restarts_a_database_that_hangs,
     a_commit_survives_the_power_loss_of_the_primary,
     the_database_moves_for_maintenance,
+    commits_survive_a_hung_engine_and_the_loss_of_the_client_network,
+    a_crashed_unit_is_restarted_before_its_next_monitor,
+    doctor_finds_units_that_are_wrong_at_boot,
 ]
 
 

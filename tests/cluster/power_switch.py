@@ -67,6 +67,8 @@ class PowerSwitch:
         self.cluster = cluster
         self.started = started
         self.broken = False
+        self.hung = False
+        self.unanswered = []
         self.unpowered = set()
         self.done = []
         self.socket = None
@@ -125,6 +127,9 @@ class PowerSwitch:
                 asking, _ = self.socket.accept()
             except OSError:
                 return
+            if self.hung:
+                self.unanswered.append(asking)
+                continue
             with self.at_work, asking, asking.makefile("rw") as lines:
                 words = lines.readline().split()
                 lines.write((self._answer(*words) if len(words) == 3 else "failed") + "\n")

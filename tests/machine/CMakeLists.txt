@@ -16,3 +16,7 @@ add_test(NAME machine_three
          COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/three_machines_scenarios.py ${CMAKE_BINARY_DIR}
                  ${LOCKSTEP_KEPT}/machine-images)
 set_tests_properties(machine_three PROPERTIES LABELS more_machines TIMEOUT 1800 COST 300 RESOURCE_LOCK machines)
+add_test(NAME machine_supervised
+         COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/supervised_scenarios.py ${CMAKE_BINARY_DIR}
+                 ${LOCKSTEP_KEPT}/machine-images)
+set_tests_properties(machine_supervised PROPERTIES LABELS more_machines TIMEOUT 1800 COST 300 RESOURCE_LOCK machines)
