@@ -19,8 +19,8 @@ HEADLINES = {
     "a write of 4 KiB, until it is on both disks": "protocol C, latency of randwrite 4k depth 1",
     "such writes in a second, 32 at a time": "protocol C, randwrite 4k depth 32",
     "the first sync": "first sync over loopback",
-    "a move to the other node, until it takes writes": "lockstep evict, until a write elsewhere",
-    "the death of a node, until the other takes writes": "node death, until a write elsewhere",
+    "a client's outage when the Primary loses power": "outage: power loss, pair",
+    "the same with a fencing device": "outage: power loss, fenced pair",
 }
 
 

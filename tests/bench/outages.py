@@ -1,0 +1,122 @@
+"""The outage that a client sees through the service address, under lockstepd and under Pacemaker. Each measurement has
+a new cluster of the fault matrix. Pacemaker has the shipped example, a pair with a voter and a fencing device."""
+
+import contextlib
+import os
+import statistics
+import sys
+import time
+
+sys.path.append(f"{os.path.dirname(os.path.dirname(os.path.abspath(__file__)))}/cluster")
+
+import commit_log
+import postgresql_scenarios
+from matrix_client import Client
+from matrix_cluster import DISK, TOPOLOGIES, MatrixCluster, MatrixNode
+from matrix_scenarios import DETECTION, ROWS
+from daemon_nodes import FENCING, HANDLERS
+from nodes import Failed, resource_text, run, until
+from pacemaker_nodes import PacemakerCluster, PacemakerNode
+from pacemaker_scenarios import lines_for_crm
+from package_scenarios import make_package, make_root
+
+GIVEN_UP_AFTER = 75  # seconds
+# The fault as a row of the matrix; the goals in seconds without and with a fencing device.
+FAULTS = {"power loss": ("node/dies", DETECTION + 4, DETECTION + 0.5),
+          "partition": ("node/partitioned", DETECTION + 4, DETECTION + 0.5),
+          "client network lost": ("client-network/dies", 10, 10),
+          "engine hangs": ("engine/hangs", None, 15),
+          "disk hangs": ("disk/hangs", None, 35),
+          "replication out for 2.5 s": ("replication/brief-everywhere", None, 5)}
+INJECT = {f"{each.part}/{each.fault}": each.inject for each in ROWS}
+
+
+class ManagedNode(PacemakerNode, MatrixNode):
+    pass
+
+
+@contextlib.contextmanager
+def under_lockstepd(bench, topology):
+    with MatrixCluster("outage", bench.stage, TOPOLOGIES[topology], ("alpha", "sdb1")) as cluster:
+        cluster.start()
+        yield cluster
+
+
+@contextlib.contextmanager
+def under_pacemaker(bench):
+    cluster = PacemakerCluster("outage", bench.stage, ("alpha", "beta", "gamma"), networks=2,
+                               properties={"stonith-action": "off"})
+    cluster.node_type, cluster.at_boot = ManagedNode, MatrixNode.start_daemons
+    with cluster:
+        alpha, beta, _ = cluster.nodes
+        alpha.faulty["sdb1"] = alpha.add_faulty_disk("sdb1", DISK)
+        beta.add_disk("sdb1", DISK)
+        for node in cluster.nodes:
+            node.put("etc/lockstep.conf", "common { promotion pacemaker; }")
+            node.put("etc/drbd.conf", resource_text("r0", [alpha, beta], net="ping-int 1;", disk_options=FENCING,
+                                                    handlers=HANDLERS))
+            node.put_program(commit_log.__file__, "commit_log")
+        cluster.start()
+        for node in alpha, beta:
+            node.shell("ln -s /usr/bin/commit_log /etc/init.d && drbdadm create-md r0 && drbdadm up r0")
+        alpha.shell("set -e; drbdadm wait-connect r0; drbdadm -- --clear-bitmap new-current-uuid r0; lockstep init; "
+                    "lockstep add-node beta; lockstep add-node gamma; lockstep create r0 --in-sync alpha; "
+                    "drbdadm primary r0; mkfs.ext4 -q /dev/drbd0")
+        alpha.configure(lines_for_crm().replace("/srv/data", "/srv").replace("ocf:lockstep:drbdlinks", "lsb:commit_log")
+                        + "location first service 50: alpha\n"
+                        + "location not-on-gamma service resource-discovery=never -inf: gamma\n")
+        cluster.until_runs("address", on=alpha)
+        cluster.settle()
+        yield cluster
+
+
+def outage(bench, make_cluster, inject):
+    def once():
+        with make_cluster() as cluster, Client(cluster) as client:
+            client.until_served()
+            began = time.time()
+            with inject(cluster.nodes[0]):
+                try:
+                    client.until_served(GIVEN_UP_AFTER)
+                except Failed:
+                    return GIVEN_UP_AFTER
+                return client.outage(began)
+    return statistics.median(once() for _ in range(bench.runs))
+
+
+def evict(node):
+    node.run("lockstep", "evict", "r0")
+    return contextlib.nullcontext()
+
+
+def outages(bench):
+    move = outage(bench, lambda: under_lockstepd(bench, "pair"), evict)
+    bench.row("outage: a move", move, "s", "a second", 1, None)
+    for name, (row, unfenced, fenced) in FAULTS.items():
+        goals = {"pair": unfenced, "three": unfenced, "fenced_pair": fenced, "fenced_three": fenced,
+                 "two_nodes": fenced if name == "power loss" else None}
+        for topology in filter(goals.get, goals):
+            took = outage(bench, lambda: under_lockstepd(bench, topology), INJECT[row])
+            what = f"outage: {name}, {topology.replace('_', ' ')}"
+            bench.row(what, took, "s", f"{goals[topology]:g} s + a move", goals[topology] + move, 1.0, below=True)
+            if topology == "fenced_pair":
+                theirs = outage(bench, lambda: under_pacemaker(bench), INJECT[row])
+                bench.row(what, took, "s", f"Pacemaker's {theirs:.1f} s{' or more' * (theirs == GIVEN_UP_AFTER)}",
+                          theirs, 1.0, below=True)
+
+
+def unit_crash(bench):
+    """On nodes that boot systemd, with a unit that needs no time to start."""
+    package = make_package(os.path.dirname(bench.stage))
+    cache = os.environ.get("XDG_CACHE_HOME", os.path.expanduser("~/.cache"))
+    run("dpkg-deb", "--extract", package, f"{bench.directory}/files")
+    with postgresql_scenarios.booted(f"{bench.directory}/files:{make_root(f'{cache}/lockstep/debian-root', package)}") as it:
+        postgresql_scenarios.start_empty_pair(it)
+        postgresql_scenarios.run_idle_unit(it.alpha, "restarts 1000;")
+        took = []
+        for _ in range(bench.runs):
+            until(lambda: "services running" in it.alpha.run("lockstep", "status"), "the unit runs")
+            began = time.monotonic()
+            postgresql_scenarios.crash_idle_unit(it.alpha)
+            took.append(time.monotonic() - began)
+        bench.row("outage: a systemd service crashes", statistics.median(took), "s", "a second", 1, 1.0, below=True)
