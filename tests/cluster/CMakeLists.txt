@@ -16,7 +16,7 @@ lockstep_label(failover demo_cluster demo_three demo_pacemaker)
 # `./check long` runs the whole matrix.
 add_test(NAME fault_matrix
          COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/matrix_scenarios.py ${CMAKE_BINARY_DIR}/stage
-                 pair/primary/engine/hangs tiebreaker/primary/client-network/dies pair/voter/system-disk/full)
+                 pair/primary/engine/hangs tiebreaker/primary/client-network/dies pair/voter/system-disk/dies)
 set_tests_properties(fault_matrix PROPERTIES LABELS cluster TIMEOUT 300 RESOURCE_LOCK demo)
 lockstep_label(failover fault_matrix)
 foreach(topology IN ITEMS pair fenced_pair tiebreaker three fenced_three)
