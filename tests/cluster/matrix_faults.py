@@ -5,6 +5,7 @@ import os
 import signal
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 
 import commit_log
@@ -32,13 +33,13 @@ def repeated(fault, failing, working):
             while not ended.wait(working) and node.is_up:
                 with fault(node):
                     ended.wait(failing)
-        thread = threading.Thread(target=repeat, daemon=True)
-        thread.start()
-        try:
-            yield
-        finally:
-            ended.set()
-            thread.join()
+        with ThreadPoolExecutor(1) as pool:
+            repeating = pool.submit(repeat)
+            try:
+                yield
+            finally:
+                ended.set()
+            repeating.result()  # a fault that could not be injected fails the cell
     return injected
 
 

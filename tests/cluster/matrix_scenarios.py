@@ -175,11 +175,11 @@ class Cell:
         while time.time() < began + NAMED_WITHIN * SLOWNESS:
             time.sleep(1)
             self.check_blame()
+        expect(not self.silent_monitors, f"{self.silent_monitors} did not name {self.row.named} on {self.victim.name}")
         self.client.until_served(self.limit)
         self.check_blame()
         outage = self.client.outage(began)
         expect(outage <= self.limit * SLOWNESS, f"the outage took {outage:.1f} s; its limit is {self.limit} s")
-        expect(not self.silent_monitors, f"{self.silent_monitors} did not name {self.row.named} on {self.victim.name}")
         expect(not self.is_undisturbed or len(self.client.instances()) == 1,
                f"the service was restarted or moved: {self.client.instances()}")
         return outage
