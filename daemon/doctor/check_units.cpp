@@ -8,7 +8,7 @@ void check_units(const setup& all, findings& into) {
     for (const boot_unit& each : all.boot_units) {
         into.warning(each.where,
                      fmt::format("{} also starts at boot, without its replicated data", each.unit),
-                     fmt::format("disable it, and the units that this lists: systemctl "
+                     fmt::format("disable it and any service that starts it; see systemctl "
                                  "list-dependencies --reverse {}",
                                  each.unit));
     }
