@@ -45,6 +45,11 @@ bool has_better_claim(const peer_volume& there) {
     if (has_stayed == there.own.crashed_primary) {
         return !has_stayed;
     }
+    // Both disks have all completed writes. The target is Inconsistent for a while, so a node that
+    // has stayed up must not come to depend on one that has just restarted.
+    if (has_stayed && is_lockstep(there)) {
+        return there.own.mesh.was_in_step;
+    }
     return !says(there, uuid_flag::lost_quorum) && there.bits().weight() != 0;
 }
 
