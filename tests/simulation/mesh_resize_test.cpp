@@ -186,6 +186,24 @@ void the_node_that_waits_for_it_is_a_source_meanwhile(void**) {
     it.all_equal();
 }
 
+void no_write_completes_while_a_disk_that_misses_it_is_up_to_date(void**) {
+    mesh_story it(hosts(3, 0, options::node_count::off));
+    const std::uint64_t before = it.nodes[0]->device_size(0);
+    for (auto& each : it.nodes) {
+        each->grow_device(0, it.settings.each.device_sectors + 512);
+    }
+    it.nodes[2]->data_disk(0).faults.flush_latency = replica::milliseconds(300);
+    it.engine(0).resize(0, it.nodes[0]->properties_now(0), {}, [](const auto&) {});
+    assert_true(
+        it.run_until([&] { return it.nodes[0]->device_size(0) != before; }, replica::seconds(5)));
+    std::optional<state::disk> shown;
+    it.on_written = [&](unsigned) { shown = it.peer(0, 2).state_of(0).peer_disk; };
+    assert_true(it.write(0) == fate::done);
+    assert_true(shown && *shown <= state::disk::outdated);
+    it.calm_down();
+    it.all_equal();
+}
+
 } // namespace
 
 int main() {
@@ -200,6 +218,7 @@ int main() {
         cmocka_unit_test(a_resize_on_a_dead_disk_changes_no_other),
         cmocka_unit_test(whatever_is_typed_at_whichever_moment_it_says_what_has_become_of_it),
         cmocka_unit_test(the_node_that_waits_for_it_is_a_source_meanwhile),
+        cmocka_unit_test(no_write_completes_while_a_disk_that_misses_it_is_up_to_date),
     };
     return cmocka_run_group_tests_name("simulation_mesh_resize", tests, nullptr, nullptr);
 }

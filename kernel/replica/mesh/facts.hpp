@@ -29,10 +29,11 @@ enum class service : std::uint8_t { waits, runs, fails };
 
 // Of a Primary, in one volume.
 struct office {
-    wire::roster roster;   // its position runs with the writes
-    node_mask dropped = 0; // members that have missed something since it was made
-    node_mask spared = 0;  // have left as Outdated, and so were not fenced
-    instant asked_at = 0;  // when it was last sent to somebody
+    wire::roster roster;     // its position runs with the writes
+    node_mask dropped = 0;   // members that have missed something since it was made
+    node_mask outdating = 0; // healthy disks that were dropped, until they report Outdated
+    node_mask spared = 0;    // have left as Outdated, and so were not fenced
+    instant asked_at = 0;    // when it was last sent to somebody
     unsigned generations_owed = 0;
     std::uint64_t committed = 0; // its last generation that no other Primary can replace
     std::uint64_t served = 0;    // the last generation under which requests ran

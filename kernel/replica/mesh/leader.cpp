@@ -247,14 +247,27 @@ void send_roster(volume& target) {
     });
 }
 
+// Until such a disk has stored that it is Outdated, it could be promoted after a crash of this
+// node.
+void update_outdating(volume& target, const wire::roster& next) {
+    office& ours = target.mesh.office;
+    node_mask promotable = 0;
+    each_neighbour(target, [&promotable](const peer_volume& there, const report& said) {
+        promotable |= backs_same(there.peer) && disk_of(said) > disk::outdated ? bit_of(there) : 0;
+    });
+    ours.outdating &= ~next.in_step & promotable;
+}
+
 void drop_silent_members(volume& target) {
     each_neighbour(target, [&target](peer_volume& there, const report&) {
         const options::net_options& net = there.peer.net;
-        if (backer_at(there).has_answered || net.ko_count == 0) {
+        const office& ours = target.mesh.office;
+        const bool owes_outdate = (ours.outdating & bit_of(there)) != 0 &&
+                                  ours.generations_owed == 0 && is_confirmed(target);
+        if ((backer_at(there).has_answered && !owes_outdate) || net.ko_count == 0) {
             return;
         }
-        const instant end =
-            target.mesh.office.asked_at + deciseconds(net.timeout_ds) * net.ko_count;
+        const instant end = ours.asked_at + deciseconds(net.timeout_ds) * net.ko_count;
         if (target.owner->now() >= end) {
             drop_link(there.peer, connection::timeout,
                       "its metadata were not stored within timeout x ko-count");
@@ -287,8 +300,9 @@ service service_of(const volume& target) {
     }
     const bool has_copies = wanted.quorum == options::node_count::off ||
                             is_redundant(target, ours.roster.members(), ours.roster.in_step);
-    const bool is_ready = is_confirmed(target) && ours.generations_owed == 0 && has_copies &&
-                          members_have_quorum(target) && !awaits_fencing(target);
+    const bool is_ready = is_confirmed(target) && ours.generations_owed == 0 &&
+                          ours.outdating == 0 && has_copies && members_have_quorum(target) &&
+                          !awaits_fencing(target);
     return is_ready && !(gives_up && all.common.suspended()) ? service::runs
                                                              : by(options::on_no_data::suspend_io);
 }
@@ -339,6 +353,7 @@ void lead(volume& target) {
         return;
     }
     const wire::roster next = next_roster(target);
+    update_outdating(target, next);
     if (next != ours.roster) {
         if (next.recipients != ours.roster.recipients || next.in_step != ours.roster.in_step) {
             log_replica_set(target, next);
@@ -346,6 +361,7 @@ void lead(volume& target) {
         ours.roster = next;
         ours.roster.id = random_id(all);
         ours.dropped = 0;
+        ours.asked_at = all.now();
         ours.service = service::waits;
         target.mesh.left_outdated &= ~next.recipients;
         look_again(all);

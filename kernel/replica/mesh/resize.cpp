@@ -75,6 +75,7 @@ outcome interrupted(std::string_view why) {
 void single_out(volume& target, node_mask kept) {
     office& ours = target.mesh.office;
     ++ours.roster.position;
+    ours.outdating |= ours.roster.in_step & ~kept;
     drop_member(target, ours.roster.recipients & ~kept);
     ours.generations_owed = std::max(ours.generations_owed, 1U);
 }
