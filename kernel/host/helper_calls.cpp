@@ -105,15 +105,18 @@ void helper_calls::start(const invocation& what, bool is_unlimited) {
 
 void helper_calls::retry(const invocation& what) {
     log_(log_level::warning, what.shown + " ended without an answer; it is called again");
-    unlimited_[what.id] =
-        keeper_.call({"pause", {}, {}, 0}, [this, what](const keeper_answer& got) {
-            // Without the pause, which an older keeper lacks, the retries would spin.
-            if (unlimited_.erase(what.id) != 0 && (got.ok() || got.error == ECANCELED)) {
-                start(what, true);
-            } else {
-                what.ended(0);
-            }
-        });
+    interrupted_[what.id] = {what, true};
+    loop_.clear_timer(retry_);
+    loop_.set_timer(retry_, loop_.now() + second);
+}
+
+void helper_calls::retry_due(timer& self) {
+    helper_calls& calls = static_cast<retry_timer&>(self).of;
+    while (!calls.interrupted_.empty()) {
+        const auto [what, is_awaited] =
+            std::move(calls.interrupted_.extract(calls.interrupted_.begin()).mapped());
+        is_awaited ? calls.start(what, true) : what.ended(0);
+    }
 }
 
 int helper_calls::exit_code_of(const keeper_answer& got, const std::string& shown) const {
@@ -141,6 +144,9 @@ void helper_calls::restart_unlimited() {
 }
 
 void helper_calls::limit(std::uint64_t id) {
+    if (const auto waiting = interrupted_.find(id); waiting != interrupted_.end()) {
+        waiting->second.second = false;
+    }
     const auto found = unlimited_.find(id);
     if (found == unlimited_.end()) {
         return;

@@ -58,8 +58,11 @@ public:
     using on_log = std::function<void(replica::log_level, const std::string&)>;
     using on_ended = std::function<void(int exit_code)>;
 
-    helper_calls(keeper& keeper, helper_settings settings, on_log log)
-        : keeper_(keeper), settings_(std::move(settings)), log_(std::move(log)) {}
+    helper_calls(event_loop& loop, keeper& keeper, helper_settings settings, on_log log)
+        : loop_(loop), keeper_(keeper), settings_(std::move(settings)), log_(std::move(log)) {}
+    ~helper_calls() { loop_.clear_timer(retry_); }
+    helper_calls(const helper_calls&) = delete;
+    helper_calls& operator=(const helper_calls&) = delete;
 
     // `ended` is called later, exactly once; exit_code as DRBD counts it: 0 also for a handler that
     // was killed by a signal, is missing, or disabled. A handler without a time limit holds up all
@@ -78,14 +81,24 @@ private:
         on_ended ended;
     };
 
+    struct retry_timer : timer {
+        explicit retry_timer(helper_calls& of_) : timer(retry_due), of(of_) {}
+        helper_calls& of;
+    };
+
+    static void retry_due(timer& self);
     void start(const invocation& what, bool is_unlimited);
     void retry(const invocation& what);
     int exit_code_of(const keeper_answer& got, const std::string& shown) const;
 
+    event_loop& loop_;
     keeper& keeper_;
     helper_settings settings_;
     on_log log_;
     std::map<std::uint64_t, std::uint64_t> unlimited_; // calls of the replica; the keeper's number
+    std::map<std::uint64_t, std::pair<invocation, bool>>
+        interrupted_; // true: I/O still waits for it
+    retry_timer retry_{*this};
 };
 
 } // namespace lockstep::host

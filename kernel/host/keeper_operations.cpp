@@ -1,7 +1,6 @@
 #include "kernel/host/keeper_operations.hpp"
 
 #include <errno.h> // program_invocation_name
-#include <thread>
 
 namespace lockstep::host {
 
@@ -13,11 +12,6 @@ void nothing(keeper_job& job) {
     job.add_value("");
 }
 
-// This runs in the keeper itself, because the reason for a pause may be that fork() fails.
-void pause_operation(keeper_job& /*unused*/) {
-    std::this_thread::sleep_for(std::chrono::seconds(1));
-}
-
 void outlive_shutdown_operation(keeper_job& /*unused*/) {
     outlive_shutdown();
 }
@@ -25,7 +19,6 @@ void outlive_shutdown_operation(keeper_job& /*unused*/) {
 constexpr keeper_operation operations[] = {
     {"open-disk", open_disk_operation},
     {"nothing", nothing, false, true},
-    {"pause", pause_operation, false, true},
     {"close-disk", close_disk_operation},
     {"discard-server", discard_server_operation},
     {"undo-server", undo_server_operation},
