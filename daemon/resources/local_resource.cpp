@@ -7,7 +7,6 @@
 #include <fmt/format.h>
 
 #include "daemon/resources/address_wait.hpp"
-#include "daemon/resources/engine_orders.hpp"
 
 namespace lockstep::daemon {
 
@@ -25,8 +24,6 @@ constexpr instant try_again_first = 10 * second;
 constexpr unsigned doublings_max = 6;
 // What has run for so long was well: its next failure is a first one.
 constexpr instant well_after = 600 * second;
-constexpr instant command_again_after = second;
-constexpr instant outdated_seen_within = second;
 // The survivors of a Primary compare its last writes. For so long the best place stays the best.
 constexpr instant reconciled_within = 3 * second;
 // Of a node that leaves. Longer than any lease; the machine may be about to lose its power.
@@ -73,7 +70,8 @@ report::service_state told_state(chain_state is) {
 } // namespace
 
 local_resource::local_resource(node_situation& node, resource_terms terms)
-    : node_(node), terms_(std::move(terms)) {
+    : node_(node), terms_(std::move(terms)),
+      driver_(node.arbiter, node.ports, name(), [this](const auto& how) { promotion_ended(how); }) {
     node_.arbiter.serve(terms_.arbitration);
     make_services();
 }
@@ -231,9 +229,7 @@ report::entry local_resource::report() const {
 
 void local_resource::engine(const arbiter::engine_facts& now) {
     node_.arbiter.engine(name(), now);
-    if (!now.up_to_date && std::exchange(outdated_by_, never) != never) {
-        node_.arbiter.outdated(name(), true);
-    }
+    driver_.disk_changed(now.up_to_date);
     if (is_mesh() && engine_ && engine_->up_to_date && !now.up_to_date) {
         wake_at(reconciled_by_, node_.ports.now() + reconciled_within);
     }
@@ -259,15 +255,6 @@ void local_resource::probed(const probed_facts& now) {
     }
 }
 
-void local_resource::run(engines::command what, engines::engine_commands::on_end ended) {
-    node_.ports.run(name(), what,
-                    [ended = std::move(ended), alive = std::weak_ptr(alive_)](const auto& how) {
-                        if (!alive.expired()) {
-                            ended(how);
-                        }
-                    });
-}
-
 void local_resource::obey(arbiter::engine_command what) {
     // drbdadm would write to the detached disk, and all later commands would wait behind it.
     if (what == arbiter::engine_command::outdate && probed_.disk_hangs && engine_ &&
@@ -275,67 +262,16 @@ void local_resource::obey(arbiter::engine_command what) {
         node_.arbiter.outdated(name(), false);
         return;
     }
-    const engine_order obeys = meaning_of(what);
-    node_.ports.note(fmt::format("resource {}: the engine is told to {}, because {}", name(),
-                                 obeys.words, obeys.reason));
-    run(obeys.command, [this, what](const engines::command_end& how) { obeyed(what, how); });
+    driver_.obey(what);
 }
 
-void local_resource::obeyed(arbiter::engine_command what, const engines::command_end& how) {
-    // The in-kernel DRBD can't check its peer; any other engine tells of the loss itself.
-    if (!how.good() && what != arbiter::engine_command::check_peer) {
-        node_.ports.problem(fmt::format("resource {}: the engine did not {}: {}", name(),
-                                        meaning_of(what).words, how.complaint));
-    }
-    const instant again_at = node_.ports.now() + command_again_after;
-    switch (what) {
-    case arbiter::engine_command::promote:
-    case arbiter::engine_command::promote_alone:
-        if (how.good()) {
-            failed_promotions_ = 0;
-            node_.arbiter.promoted(name(), true);
-            look();
-            return;
-        }
-        wake_at(promote_again_at_, again_at);
-        if (++failed_promotions_ % promotions_tried == 0 && is_automatic()) {
-            troubles_ = 0; // a retry disturbs nobody, and this may be the only eligible node
-            try_again_later(fmt::format("the engine was not promoted: {}", how.complaint));
-        }
-        return;
-    case arbiter::engine_command::isolate_primary:
-        return;
-    case arbiter::engine_command::demote_with_errors:
-        if (how.good()) {
-            node_.arbiter.demoted(name());
-        } else {
-            wake_at(demote_again_at_, again_at);
-        }
-        return;
-    case arbiter::engine_command::drop_link:
-    case arbiter::engine_command::disconnect:
-        node_.arbiter.link_dropped(name());
-        return;
-    case arbiter::engine_command::outdate_peer:
-        node_.arbiter.peer_noted(name());
-        return;
-    case arbiter::engine_command::check_peer:
-        node_.arbiter.peer_checked(name(), how.good());
-        return;
-    case arbiter::engine_command::outdate:
-        // The arbiter is told when the engine itself has said so. It may say nothing: the disk can
-        // be UpToDate again before that is read.
-        if (how.good() && engine_ && engine_->up_to_date) {
-            wake_at(outdated_by_, node_.ports.now() + outdated_seen_within);
-        } else {
-            node_.arbiter.outdated(name(), how.good());
-        }
-        return;
-    case arbiter::engine_command::connect:
-        if (!how.good()) {
-            node_.arbiter.connect_failed(name());
-        }
-        return;
+void local_resource::promotion_ended(const engines::command_end& how) {
+    if (how.good()) {
+        failed_promotions_ = 0;
+        look();
+    } else if (++failed_promotions_ % promotions_tried == 0 && is_automatic()) {
+        troubles_ = 0; // a retry disturbs nobody, and this may be the only eligible node
+        try_again_later(fmt::format("the engine was not promoted: {}", how.complaint));
     }
 }
 
@@ -345,25 +281,15 @@ void local_resource::wake_at(instant& alarm, instant when) {
 }
 
 instant local_resource::wakes() const {
-    return std::min({again_at_, patient_until_, successor_late_at_, promote_again_at_,
-                     demote_again_at_, outdated_by_, reconciled_by_, hesitation_alarm_});
+    return std::min({again_at_, patient_until_, successor_late_at_, driver_.wakes(), reconciled_by_,
+                     hesitation_alarm_});
 }
 
 void local_resource::timer() {
     const auto is_due = [now = node_.ports.now()](instant& alarm) {
-        const bool due = alarm <= now;
-        alarm = due ? never : alarm;
-        return due;
+        return take_if_due(alarm, now);
     };
-    if (is_due(outdated_by_)) {
-        node_.arbiter.outdated(name(), true);
-    }
-    if (is_due(promote_again_at_)) {
-        node_.arbiter.promoted(name(), false);
-    }
-    if (is_due(demote_again_at_)) {
-        node_.arbiter.steps_down(name(), false);
-    }
+    driver_.timer();
     if (is_due(again_at_)) {
         could_not_step_down_ = false;
         trouble_.clear();
@@ -562,7 +488,8 @@ void local_resource::step_down() {
     } else {
         node_.arbiter.steps_down_by_hand(name());
     }
-    run(engines::command::demote, [this](const engines::command_end& how) { stepped_down(how); });
+    driver_.run(engines::command::demote,
+                [this](const engines::command_end& how) { stepped_down(how); });
 }
 
 void local_resource::stepped_down(const engines::command_end& how) {
@@ -600,7 +527,7 @@ void local_resource::escalate() {
                                         "another node can take over",
                                         name()));
         node_.arbiter.steps_down(name(), true);
-        run(engines::command::demote_with_errors, [this](const engines::command_end& how) {
+        driver_.run(engines::command::demote_with_errors, [this](const engines::command_end& how) {
             node_.arbiter.demoted(name());
             escalated_ = how.good() ? escalated_ : escalation::kill_engine;
             serving_.reset(); // a stop that waited for the device can succeed now

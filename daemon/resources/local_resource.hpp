@@ -12,6 +12,7 @@
 #include "daemon/arbiter/arbiter.hpp"
 #include "daemon/placement/duty.hpp"
 #include "daemon/placement/reports.hpp"
+#include "daemon/resources/engine_driver.hpp"
 #include "daemon/resources/node_ports.hpp"
 #include "daemon/resources/resource_policy.hpp"
 
@@ -148,8 +149,7 @@ private:
     void escalate();
     void step_down();
     void stepped_down(const engines::command_end& how);
-    void run(engines::command what, engines::engine_commands::on_end ended);
-    void obeyed(arbiter::engine_command what, const engines::command_end& how);
+    void promotion_ended(const engines::command_end& how);
     void wake_at(arbiter::instant& alarm, arbiter::instant when);
     bool is_taken_over() const;
     void leave_peer();
@@ -157,6 +157,7 @@ private:
 
     node_situation& node_;
     resource_terms terms_;
+    engine_driver driver_;
     std::optional<arbiter::engine_facts> engine_;
     std::set<asker> promoting_;
     std::set<asker> demoting_;
@@ -186,15 +187,8 @@ private:
     arbiter::instant again_at_ = arbiter::never;      // after a trouble
     arbiter::instant patient_until_ = arbiter::never; // without a majority
     arbiter::instant successor_late_at_ = arbiter::never;
-    // A command that failed is tried again where it is wanted still: not before a while.
-    arbiter::instant promote_again_at_ = arbiter::never;
-    arbiter::instant demote_again_at_ = arbiter::never;
-    // Outdated, as the command says, and not seen yet.
-    arbiter::instant outdated_by_ = arbiter::never;
     // In a mesh: its disk has been UpToDate a moment ago.
     arbiter::instant reconciled_by_ = arbiter::never;
-
-    const std::shared_ptr<const bool> alive_ = std::make_shared<const bool>(true);
 };
 
 } // namespace lockstep::daemon
