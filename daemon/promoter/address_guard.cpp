@@ -47,14 +47,28 @@ void address_guard::kill() const {
     }
 }
 
+void address_guard::start(std::function<void(const std::string&)> started) {
+    if (!has_lease(address_) || is_running()) {
+        keep_running();
+        started({});
+    } else {
+        started_ = std::move(started);
+        launch();
+    }
+}
+
 void address_guard::keep_running() {
     if (!has_lease(address_)) {
         return;
     }
     if (is_running()) {
         check_.set(guard_check_interval);
-        return;
+    } else {
+        launch();
     }
+}
+
+void address_guard::launch() {
     kill();
     check_.cancel();
     std::error_code ignored;
@@ -66,10 +80,16 @@ void address_guard::keep_running() {
          {},
          guard_starts_within},
         [this](const program_slot::program_end& end) {
-            if (end.how.exit_code != 0) {
-                log_("address " + address_.address + " has no lease: " + end.how.text());
+            const bool runs = end.how.exit_code == 0;
+            const std::string failure = runs ? ""
+                                             : "lockstep-address cannot make " + address_.address +
+                                                   " expire: " + end.how.text();
+            check_.set(runs ? guard_check_interval : guard_starts_within);
+            if (started_) {
+                std::exchange(started_, nullptr)(failure);
+            } else if (!runs) {
+                log_(failure);
             }
-            check_.set(end.how.exit_code == 0 ? guard_check_interval : guard_starts_within);
         });
 }
 

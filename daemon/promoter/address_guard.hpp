@@ -18,12 +18,16 @@ public:
     address_guard(qb_loop_t* loop, const service_address& address,
                   std::function<void(const std::string&)> log);
 
-    // Also replaces a program that dies or hangs, until stop().
-    void keep_running();
+    // Also replaces a program that dies or hangs, until stop(). `started` gets the reason of a
+    // failure, or an empty text.
+    void start(std::function<void(const std::string&)> started);
+    void forget_caller() { started_ = nullptr; }
     void stop();
     bool is_running() const { return pid() != 0 && !is_stalled(); }
 
 private:
+    void keep_running();
+    void launch();
     pid_t pid() const;
     bool is_stalled() const;
     void kill() const;
@@ -32,6 +36,7 @@ private:
     const std::function<void(const std::string&)> log_;
     // The program locks this file, and stores the monotonic time of its last round in it.
     const std::string lock_file_;
+    std::function<void(const std::string&)> started_;
     program_slot starter_;
     daemon::loop_timer check_;
 };

@@ -37,6 +37,9 @@ step_runner::step_runner(qb_loop_t* loop, const service_step& step, hooks calls)
 void step_runner::run(verb what, bool is_probe) {
     what_ = what;
     try_again_.cancel();
+    if (guard_) {
+        guard_->forget_caller();
+    }
     if (what == verb::stop) {
         main_processes_.stop();
         if (guard_) {
@@ -107,7 +110,11 @@ void step_runner::tell(const step_end& how) {
         if (const auto* const unit = std::get_if<unit_step>(&step_.what)) {
             main_processes_.watch(unit_.members.empty() ? std::vector{unit->unit} : unit_.members);
         } else if (guard_) {
-            guard_->keep_running();
+            // The other nodes rely on the expiry, so a permanent address must not stay.
+            guard_->start([this](const std::string& failure) {
+                calls_.ended(what_, {failure.empty() ? kind::done : kind::failed, failure});
+            });
+            return;
         }
     }
     calls_.ended(what_, how);

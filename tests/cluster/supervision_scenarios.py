@@ -229,6 +229,15 @@ def doctor_finds_an_option_that_a_mesh_refuses(it, _):
     ended(it.beta.try_run("lockstep", "doctor"), 1, "refuses on-io-error pass_on")
 
 
+@scenario("pair")
+def a_node_whose_address_would_not_expire_does_not_serve(it, client):
+    it.beta.run("mount", "--bind", "/bin/false", "/usr/lib/lockstep/lockstep-address")
+    it.alpha.try_run("lockstep", "--wait", "1", "evict", "r0")
+    says(it.alpha, "lockstep-address cannot make")
+    served_by(client, it.alpha)
+    expect(not it.beta.has_address(), "beta has kept the address")
+
+
 def run():
     stage, topology = sys.argv[1:]
     return 1 if run_scenarios([each for each, where in SCENARIOS if topology in where], stage, topology) else 0
