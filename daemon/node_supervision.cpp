@@ -33,7 +33,7 @@ void node_daemon::start_supervision() {
         log_error(fmt::format("node {} cannot stop its services, {}", cluster_.name_of(node),
                               has_device ? "so it will be fenced"
                                          : "and has no fencing device: reset it"));
-        if (has_device) {
+        if (has_device && !fencing_nodes_.contains(node) && !arbiter_->is_off(node)) {
             fence(node);
         }
     };

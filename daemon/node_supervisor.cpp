@@ -24,6 +24,7 @@ constexpr arbiter::instant unreachable_after = 4 * tick_interval;
 constexpr arbiter::instant link_blamed_after = 6 * supervision::second;
 // A corosync that starts has its port for some seconds before it is a member.
 constexpr arbiter::instant unreachable_after_answer = 10 * supervision::second;
+constexpr arbiter::instant fencing_repeated_after = 15 * supervision::second;
 
 bool has_only_leased_addresses(const local_resource& resource) {
     return std::ranges::all_of(
@@ -96,6 +97,7 @@ void node_supervisor::tick() {
     } else if (ticks_ % round == 1) {
         examine_resources();
         examine_node();
+        fence_stuck_nodes();
         time_replication_faults();
         publish();
     } else if (!is_told_) {
@@ -175,7 +177,6 @@ void node_supervisor::examine_resources() {
 }
 
 void node_supervisor::examine_node() {
-    const arbiter::ledger& book = node().arbiter.book();
     node_faults_.clear();
     if (const std::string& fault = directory_.poll(node().ports.now()); !fault.empty()) {
         node_faults_.push_back({"system-disk", "", fault + ", so the node cannot vote"});
@@ -195,12 +196,17 @@ void node_supervisor::examine_node() {
     if (const auto fed = watchdog_.feed(use_.watchdog); !fed) {
         node_faults_.push_back({"watchdog", "", fed.error().text()});
     }
-    for (auto& [id, health] : health_) {
+}
+
+void node_supervisor::fence_stuck_nodes() {
+    const arbiter::ledger& book = node().arbiter.book();
+    for (const auto& [id, health] : health_) {
         const auto executor = std::ranges::find_if(
             book.members(), [victim = id](node_id each) { return each != victim; });
         if (health.needs_fencing && book.open() && book.members().contains(id) &&
-            executor != book.members().end() && *executor == node().self) {
-            health.needs_fencing = false;
+            executor != book.members().end() && *executor == node().self &&
+            node().ports.now() >= fence_again_at_[id]) {
+            fence_again_at_[id] = node().ports.now() + fencing_repeated_after;
             use_.fence_if_possible(id);
         }
     }

@@ -66,6 +66,7 @@ private:
     void time_replication_faults();
     void examine_resources();
     void examine_node();
+    void fence_stuck_nodes();
     supervision::node_health own_health() const;
     bool disk_hangs_elsewhere(const std::string& resource) const;
     const node_situation& node() const { return use_.resources.node(); }
@@ -79,6 +80,7 @@ private:
     probes::watchdog watchdog_;
     std::vector<supervision::fault> node_faults_;
     std::map<std::pair<node_id, std::string>, arbiter::instant> disconnected_since_;
+    std::map<node_id, arbiter::instant> fence_again_at_;
     node_set in_corosync_;
     node_set unreachable_;
     std::map<node_id, supervision::node_health> health_;

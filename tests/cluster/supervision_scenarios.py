@@ -11,7 +11,7 @@ import commit_log
 import matrix_faults as faults
 from browser import Browser
 from matrix_client import Client
-from matrix_cluster import TOPOLOGIES, MatrixCluster, processes_of
+from matrix_cluster import DAEMON_LOG, TOPOLOGIES, MatrixCluster, processes_of
 from nodes import main, run_scenarios, until
 from page_scenarios import start_exporter
 from pair import ended, expect, same
@@ -236,6 +236,16 @@ def a_node_whose_address_would_not_expire_does_not_serve(it, client):
     says(it.alpha, "lockstep-address cannot make")
     served_by(client, it.alpha)
     expect(not it.beta.has_address(), "beta has kept the address")
+
+
+@scenario("fenced_pair")
+def the_fencing_after_a_failed_stop_is_repeated(it, client):
+    it.alpha.run("touch", commit_log.STUCK)
+    with faults.switch_fails("broken")(it.alpha):
+        it.beta.run("lockstep", "evict", "r0")
+        until(lambda: "alpha is not fenced" in it.beta.read_file(DAEMON_LOG), "the fencing fails", 60)
+    until(lambda: not it.alpha.is_up, "alpha is fenced", 40)
+    served_by(client, it.beta)
 
 
 def run():
