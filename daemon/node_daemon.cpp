@@ -154,10 +154,7 @@ void node_daemon::committed(const std::string& resource) {
                                record->moving ? ", to be moved" : ""));
     }
     defer([this, resource] {
-        if (const auto* const record = arbiter_->book().committed_resource(resource);
-            record != nullptr && (!record->held || record->removed)) {
-            set_maintenance(resource, false);
-        }
+        follow_maintenance(resource);
         resources_->committed(resource);
         constraints_->look();
         scores_->look();

@@ -145,6 +145,7 @@ private:
     void save_notes();
     void note_failover(const supervision::failover& done);
     void time_failovers();
+    void follow_maintenance(const std::string& resource);
     void set_maintenance(const std::string& resource, bool is_on);
     bool can_order(client_number who, node_id node); // refuses the request if not
     void begin_maintenance(client_number who, const std::string& resource);

@@ -66,6 +66,9 @@ void node_daemon::supervision_delivered(node_id from, const supervision::message
     responsive_->received(from, what);
     if (const auto* const health = std::get_if<supervision::node_health>(&what)) {
         supervisor_->received(from, *health);
+        for (const std::string& each : health->maintenance) {
+            follow_maintenance(each);
+        }
     } else if (const auto* const done = std::get_if<supervision::failover>(&what);
                done != nullptr && from != cluster_.self) {
         note_failover(*done);
@@ -112,6 +115,24 @@ void node_daemon::set_maintenance(const std::string& resource, bool is_on) {
         log_notice(fmt::format("resource {}: maintenance {}", resource, is_on ? "begins" : "ends"));
         save_notes();
         supervisor_->publish();
+    }
+}
+
+// A node that was offline has missed the order.
+void node_daemon::follow_maintenance(const std::string& resource) {
+    const auto* const record = arbiter_->book().committed_resource(resource);
+    if (record == nullptr) {
+        return;
+    }
+    const auto has_order = [&](const auto& each) {
+        return arbiter_->book().members().contains(each.first) &&
+               record->primary.value_or(each.first) == each.first &&
+               each.second.maintenance.contains(resource);
+    };
+    if (!record->held || record->removed) {
+        set_maintenance(resource, false);
+    } else if (std::ranges::any_of(supervisor_->health(), has_order)) {
+        set_maintenance(resource, true);
     }
 }
 

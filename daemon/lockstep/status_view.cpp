@@ -67,14 +67,16 @@ std::string record_line(const json& record, const node_names& names) {
         record.at("moving").get<bool>() ? ", to be moved" : "");
 }
 
-std::string node_line(const json& node) {
+std::string node_line(const json& node, bool is_in_maintenance) {
     const auto said = [&](const char* key, const char* yes, const char* no) {
         return node.at(key).get<bool>() ? yes : no;
     };
     if (!node.at("running").get<bool>()) {
         return fmt::format("  {}: no engine runs\n", text(node, "name"));
     }
-    const std::string services = text(node, "services");
+    const std::string services = is_in_maintenance && text(node, "services") == "running"
+                                     ? "not monitored"
+                                     : text(node, "services");
     const std::string trouble = text(node, "trouble");
     return fmt::format(
         "  {}: {}, {}, {}{}{}\n", text(node, "name"), said("primary", "Primary", "Secondary"),
@@ -128,8 +130,11 @@ std::string text_of_status(const json& all, const std::map<std::string, std::str
                    ? "  last known," + record_line(entry.at("last-record"), names).substr(1)
                    : "  no record of it is committed\n";
         for (const json& each : entry.at("nodes")) {
-            out += node_line(each) +
-                   (text(each, "name") == text(all, "name") ? step_lines(entry) : "");
+            const bool is_in_maintenance = entry.value("maintenance", false);
+            out +=
+                node_line(each, is_in_maintenance) +
+                (text(each, "name") == text(all, "name") && !is_in_maintenance ? step_lines(entry)
+                                                                               : "");
         }
         out += entry.value("maintenance", false) ? "  in maintenance\n" : "";
         out += fault_lines(all, text(entry, "name"));

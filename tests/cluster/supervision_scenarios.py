@@ -49,7 +49,10 @@ def restart_daemon(node):
 
 @scenario("pair", "three")
 def maintenance_leaves_a_stopped_service_alone_until_the_release(it, client):
+    it.gamma.stop_daemon("lockstepd")
     it.beta.run("lockstep", "maintenance", "r0")
+    it.gamma.start_daemons()
+    says(it.gamma, "services not monitored")
     it.alpha.run("commit_log", "stop")
     restart_daemon(it.alpha)  # a new daemon checks all services at once
     says(it.alpha, "In maintenance")
