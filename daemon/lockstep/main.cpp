@@ -148,6 +148,7 @@ int main(int argc, char** argv) try {
     command(verb::rejoin, "ends a leave, but keeps a standby");
     command(verb::force_majority, "removes all offline voters without a majority")
         ->add_flag("--others-are-off")
+        ->disable_flag_override()
         ->description("confirms that they are off, and will not return with their state")
         ->required();
     with_resource(

@@ -178,6 +178,7 @@ def the_last_node_forms_a_new_majority(it, client):
     it.gamma.power_off()
     it.alpha.power_off()
     until(lambda: it.beta.status()["members"] == [2], "beta is alone")
+    expect(it.beta.try_run("lockstep", "force-majority", "--others-are-off=false").returncode, "taken as a confirmation")
     it.beta.run("lockstep", "force-majority", "--others-are-off")
     if len(it.hosts) == 3:
         it.beta.shell("sed -i 's/quorum majority/quorum off/' /etc/drbd.conf && drbdadm adjust r0")
