@@ -57,6 +57,9 @@ void process::describe_device(control::volume_snapshot& into) const {
     into.front_end = std::move(facts.front_end);
     into.device_outlives_engine = facts.outlives_engine;
     into.undo_file = ports_->disks().undo_file(static_cast<replica::volume_number>(into.volume));
+    const auto probed = ports_->disks().probe(static_cast<replica::volume_number>(into.volume));
+    into.disk_stalled_ms = probed.stalled_for / host::millisecond;
+    into.disk_unreadable = probed.is_unreadable;
     into.disk_errors = ports_->disk_errors(static_cast<replica::volume_number>(into.volume));
     into.undo_kib_max = std::uint64_t{settings_.undo_mib} * 1024;
 }

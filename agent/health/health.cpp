@@ -282,6 +282,13 @@ health health_of(const snapshot& of) {
                             "UpToDate, run drbdadm detach --force.",
                             names_of(of, is_hung))};
     }
+    const auto is_unreadable = [](const volume_snapshot& each) { return each.disk_unreadable; };
+    if (any_volume(of, is_unreadable)) {
+        return {
+            urgency::at_once,
+            fmt::format("Reads of {} fail on this node. See dmesg, and repair or replace the disk.",
+                        names_of(of, is_unreadable))};
+    }
     if (of.is_mesh) {
         return of_mesh(of);
     }

@@ -187,6 +187,11 @@ void engine_supervisor::examine_disk(const snapshot& state, const volume_snapsho
         disk.has_hung = false;
         disk.attach_until = 0;
     }
+    if (volume.disk_unreadable && !is_detached) {
+        found.faults.push_back(
+            {"disk", resource_,
+             fmt::format("the idle disk {} cannot be read", volume.backing_device)});
+    }
     found.disk_hangs |= disk.has_hung;
     if (disk.attach.is_due(is_detached && now < disk.attach_until && !context.disk_is_being_probed,
                            now)) {

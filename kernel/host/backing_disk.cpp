@@ -24,6 +24,9 @@ namespace {
 
 using means = disk_piece::means;
 
+constexpr instant probed_after = 3 * second;
+constexpr instant disk_stall_min = 250 * millisecond;
+
 bool unsupported(int error) {
     return error == EOPNOTSUPP || error == ENOSYS || error == EINVAL || error == ENODEV;
 }
@@ -113,6 +116,12 @@ void disk_queue::submit(disk_request& request, backing_disk& on) {
     operation& one = *free_;
     free_ = one.next;
     begin(one, request, on);
+}
+
+void disk_queue::probe(backing_disk& on) {
+    if (on.under_way_ == 0 && on.heard_ != 0 && loop_.now() >= on.heard_ + probed_after) {
+        submit(on.probe_, on);
+    }
 }
 
 void disk_queue::refuse(disk_request& request, refusal& how) {
@@ -367,7 +376,10 @@ void disk_queue::end(operation& one, int error) {
     free_ = &one;
     --under_way_;
     begin_waiting();
-    done_(request, error);
+    disk.has_failed_probe_ = &request == &disk.probe_ && error != 0;
+    if (&request != &disk.probe_) {
+        done_(request, error);
+    }
     disk.ended_one(loop_.now());
 }
 
@@ -378,6 +390,10 @@ backing_disk::backing_disk(owned_fd fd, disk_facts facts, owned_fd discards)
     means_.block_bytes = facts_.logical_block_bytes;
     means_.discard_unit = discards_.valid() ? facts_.discard_unit : 0;
     means_.discard_offset = facts_.discard_offset;
+    probe_.size = std::max(means_.block_bytes, 4096U);
+    probe_block_.reset(static_cast<std::byte*>(std::aligned_alloc(probe_.size, probe_.size)));
+    LOCKSTEP_CHECK(probe_block_ != nullptr);
+    probe_.memory = probe_block_.get();
     if (means_.block_bytes > 512) {
         void* const blocks = std::aligned_alloc(means_.block_bytes, merge_bytes_max);
         LOCKSTEP_CHECK(blocks != nullptr);
@@ -407,6 +423,7 @@ void backing_disk::close(on_closed closed) {
 
 void backing_disk::ended_one(instant now) {
     --under_way_;
+    stalled_ += now - heard_ >= disk_stall_min ? now - heard_ : 0;
     heard_ = now;
     if (under_way_ == 0 && closed_) {
         closed_(std::move(fd_), std::move(discards_));

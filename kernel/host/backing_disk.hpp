@@ -63,6 +63,8 @@ public:
     disk_queue& operator=(const disk_queue&) = delete;
 
     void submit(replica::disk_request& request, backing_disk& on);
+    // Reads a block of an idle disk, so that a hang or an error shows before a takeover needs it.
+    void probe(backing_disk& on);
     // End a request from the loop without a disk: with ENODEV, with EIO.
     void refuse(replica::disk_request& request) { refuse(request, missing_); }
     void fail(replica::disk_request& request) { refuse(request, failed_); }
@@ -129,6 +131,9 @@ public:
     std::uint64_t measure_bytes();
     // How long nothing has come back of what is under way; 0 if nothing is.
     instant silent_for(instant now) const { return under_way_ == 0 ? 0 : now - heard_; }
+    // The sum of all long waits for the next answer.
+    instant stalled_for() const { return stalled_; }
+    bool has_failed_probe() const { return has_failed_probe_; }
     // No more requests. `closed` gets the descriptors, of the disk and of its discards, from inside
     // this call if nothing is under way.
     void close(on_closed closed);
@@ -152,6 +157,11 @@ private:
     };
     std::unique_ptr<std::byte, released> blocks_;
     disk_queue::turn merging_;
+
+    replica::disk_request probe_;
+    std::unique_ptr<std::byte, released> probe_block_;
+    bool has_failed_probe_ = false;
+    instant stalled_ = 0;
 
     owned_fd discards_;
     disk_queue::turn discarding_;

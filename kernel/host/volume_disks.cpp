@@ -100,6 +100,20 @@ instant volume_disks::silent_for(replica::volume_number volume) const {
     return std::max(data, apart ? found->second.metadata->silent_for(loop_.now()) : 0);
 }
 
+volume_disks::probe_result volume_disks::probe(replica::volume_number volume) {
+    probe_result known;
+    if (const auto found = disks_.find(volume); found != disks_.end()) {
+        for (backing_disk* each : {found->second.data.get(), found->second.metadata.get()}) {
+            if (each != nullptr) {
+                known.stalled_for += each->stalled_for();
+                known.is_unreadable |= each->has_failed_probe();
+                queue_.probe(*each);
+            }
+        }
+    }
+    return known;
+}
+
 void volume_disks::start_undo(replica::volume_number volume, std::uint64_t id,
                               std::uint64_t sectors, const replica::bitmap& changed,
                               std::function<void(const std::string&)> warn) {

@@ -61,6 +61,12 @@ public:
 
     // How long the disk has not answered, while it was asked for something.
     instant silent_for(replica::volume_number volume) const;
+    struct probe_result {
+        instant stalled_for = 0;
+        bool is_unreadable = false;
+    };
+    // Returns what is known so far, and starts the next probe of the volume's devices.
+    probe_result probe(replica::volume_number volume);
     void submit(replica::disk_request& request);
     // Ends with EIO, as if a disk had said so.
     void fail_request(replica::disk_request& request) { queue_.fail(request); }

@@ -252,6 +252,17 @@ def the_fencing_after_a_failed_stop_is_repeated(it, client):
     served_by(client, it.beta)
 
 
+@scenario("pair", "three", faulty=("beta", "sdb1"))
+def the_faults_of_an_idle_disk_are_named(it, _):
+    it.alpha.shell("lockstep maintenance r0 && commit_log stop && fsfreeze -f /srv && fsfreeze -u /srv")
+    with faults.disk_errors("sdb1", "read")(it.beta):
+        says(it.alpha, "Not safe: on beta, the idle disk /dev/sdb1 cannot be read")
+    with faults.disk_hung("sdb1")(it.beta):
+        says(it.alpha, "disk fault on beta: the disk /dev/sdb1 does not answer")
+    it.alpha.run("lockstep", "release", "r0")
+    it.until_redundant()
+
+
 def run():
     stage, topology = sys.argv[1:]
     return 1 if run_scenarios([each for each, where in SCENARIOS if topology in where], stage, topology) else 0

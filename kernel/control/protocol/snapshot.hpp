@@ -82,9 +82,11 @@ struct volume_snapshot {
     bool al_suspended = false;
     bool congested = false; // the send buffer is full
     progress_snapshot progress;
-    std::uint64_t disk_silent_ms = 0; // the disk was asked for something and does not answer
-    std::string waiting_for;          // why something waits, in words
-    std::uint64_t disk_errors = 0;    // failed requests since the engine started
+    std::uint64_t disk_silent_ms = 0;  // the disk was asked for something and does not answer
+    std::string waiting_for;           // why something waits, in words
+    std::uint64_t disk_errors = 0;     // failed requests since the engine started
+    std::uint64_t disk_stalled_ms = 0; // the sum of its long silences since the attach
+    bool disk_unreadable = false;      // the last probe of the idle disk has failed
 
     bool operator==(const volume_snapshot&) const = default;
 };

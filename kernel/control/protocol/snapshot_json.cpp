@@ -63,6 +63,8 @@ constexpr auto volume_table = std::make_tuple(
     named{"al-suspended", &volume_snapshot::al_suspended},
     named{"congested", &volume_snapshot::congested},
     named{"disk-silent-ms", &volume_snapshot::disk_silent_ms},
+    named{"disk-stalled-ms", &volume_snapshot::disk_stalled_ms},
+    named{"disk-unreadable", &volume_snapshot::disk_unreadable},
     named{"disk-errors", &volume_snapshot::disk_errors},
     named{"waiting-for", &volume_snapshot::waiting_for});
 
