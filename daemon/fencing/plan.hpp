@@ -54,6 +54,7 @@ struct plan {
     unsigned retries = 1;                       // of all methods of a node, after the first time
     std::chrono::seconds limit{60};             // of each run of an agent
     std::chrono::seconds monitor_interval{300}; // 0: the devices are not looked at
+    bool has_explicit_interval = false;
     bool pacemaker = true; // its fencer is asked first, where it runs and has a device for the node
 
     const device* find_device(const std::string& name) const;

@@ -218,6 +218,7 @@ def run_cell(stage, name):
     transport = "knet" if row.part in ("node", "client-network", "corosync") else "udpu"  # which starts faster
     with MatrixCluster(f"matrix-{zlib.crc32(name.encode()):x}", stage, topology,
                        device and (ROLES[role], device), row.part == "fence-handler", transport=transport) as cluster:
+        cluster.default_checks = topology.nodes == 2 and (row.part, row.fault) != ("fencing-device", "hangs")
         cluster.start()
         with Client(cluster) as client:
             print(f"# outage: {Cell(cluster, client, role, row).judge():.1f} s")
