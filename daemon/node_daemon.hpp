@@ -89,6 +89,7 @@ private:
     void set_timer(arbiter::instant when) override;
     arbiter::instant now() const override;
     void problem(const std::string& what) override;
+    std::string name_of(node_id node) const override { return cluster_.name_of(node); }
 
     // node_ports; now() is the arbiter's as well, problem() is the same for all
     void run(const std::string& resource, engines::command what,

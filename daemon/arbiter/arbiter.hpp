@@ -30,6 +30,7 @@ public:
     virtual void set_timer(instant when) = 0;
     virtual instant now() const = 0;
     virtual void problem(const std::string& what) = 0;
+    virtual std::string name_of(node_id node) const { return "node " + std::to_string(node); }
 };
 
 class arbiter final : private ledger_ports {
@@ -90,6 +91,7 @@ private:
     void view_moved() override { moved_ = true; }
     void judged(std::string_view resource, bool accepted) override;
     void problem(const std::string& what) override { ports_.problem(what); }
+    std::string name_of(node_id node) const override { return ports_.name_of(node); }
 
     role_arbiter* find(const std::string& name);
     resource_arbiter* find_pair(const std::string& name);

@@ -286,7 +286,10 @@ void ledger::receive(node_id from, const acknowledged& what) {
         const record_head& record =
             each.cluster ? static_cast<const record_head&>(state_.cluster) : found->second;
         if (each.counter == record.at.counter && each.lineage != record.lineage) {
-            ports_.problem(fmt::format("node {} has another record of {} than this one", from,
+            ports_.problem(fmt::format("{} has a different record of {} under the same version, so "
+                                       "its vote is ignored. If its state file was restored or "
+                                       "copied, delete that file and restart its lockstepd",
+                                       ports_.name_of(from),
                                        each.cluster ? "the cluster" : each.resource));
             continue;
         }

@@ -37,6 +37,7 @@ public:
     virtual void judged(std::string_view resource, bool accepted) = 0;
     // Something that should not be; for the log and the status.
     virtual void problem(const std::string& what) = 0;
+    virtual std::string name_of(node_id node) const { return "node " + std::to_string(node); }
 };
 
 class ledger {

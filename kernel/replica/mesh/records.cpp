@@ -37,8 +37,8 @@ result<> assign_bitmap(peer_volume& there) {
         }
         if (std::cmp_greater_equal(index, stored.bitmaps)) {
             return fail(fmt::format("Not enough free bitmap slots: the metadata of volume {} have "
-                                    "room for {} peer(s), and none for node {}",
-                                    there.number, stored.bitmaps, there.peer.node_ids->peer),
+                                    "room for {} peer(s), and none for {}",
+                                    there.number, stored.bitmaps, there.peer.label()),
                         {},
                         "drbdadm forget-peer frees the slot of a removed node, and drbdadm "
                         "set-max-peers adds slots: see replicas.md in the manual",
