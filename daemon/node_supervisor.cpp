@@ -36,9 +36,10 @@ bool has_only_leased_addresses(const local_resource& resource) {
 void log_changes(const node_health& before, const node_health& after) {
     for (const supervision::fault& each : after.faults) {
         if (std::ranges::count(before.faults, each) == 0) {
-            log_error(fmt::format("{}{} fault: {}",
-                                  each.resource.empty() ? "" : "resource " + each.resource + ": ",
-                                  each.part, each.text));
+            log_error(fmt::format(
+                "{}{} {}: {}. {}", each.resource.empty() ? "" : "resource " + each.resource + ": ",
+                each.part, each.level == supervision::severity::failed ? "fault" : "warning",
+                each.text, each.remedy));
         }
     }
     if (after.faults.empty() && !before.faults.empty()) {
@@ -79,11 +80,14 @@ void node_supervisor::corosync_changed(const node_set& nodes) {
 void node_supervisor::received(node_id from, const node_health& what) {
     if (from != node().self) {
         health_[from] = what;
+        remember_faults();
     }
     node().ports.changed();
 }
 
 void node_supervisor::tick() {
+    const arbiter::instant now = node().ports.now();
+    speed_.note(now - std::exchange(last_tick_, now) > 3 * tick_interval);
     tick_.set(std::chrono::nanoseconds(tick_interval));
     if (++ticks_ % 2 == 0) {
         use_.group.beat();
@@ -100,6 +104,7 @@ void node_supervisor::tick() {
         fence_stuck_nodes();
         time_replication_faults();
         publish();
+        remember_faults();
     } else if (!is_told_) {
         is_told_ = use_.broadcast(health_.at(node().self));
     }
@@ -179,18 +184,31 @@ void node_supervisor::examine_resources() {
 void node_supervisor::examine_node() {
     node_faults_.clear();
     if (const std::string& fault = directory_.poll(node().ports.now()); !fault.empty()) {
-        node_faults_.push_back({"system-disk", "", fault + ", so the node cannot vote"});
+        node_faults_.push_back(
+            {"system-disk", "", fault + ", so the node cannot vote", "Check df and dmesg there"});
+    } else if (directory_.is_slow()) {
+        node_faults_.push_back(
+            {"system-disk", "",
+             "writes to " + use_.state_directory + " take seconds, which delays a failover",
+             "Check that disk and its load", supervision::severity::degraded});
+    }
+    if (speed_.is_slow()) {
+        node_faults_.push_back({"lockstepd", "",
+                                "lockstepd is slow: it often stalls for over 0.5 s",
+                                supervision::check_load, supervision::severity::degraded});
     }
     if (in_corosync_.empty() || use_.group.corosync_is_stalled()) {
-        node_faults_.push_back({"corosync", "",
-                                in_corosync_.empty() ? "corosync does not run"
-                                                     : "corosync does not deliver messages"});
+        node_faults_.push_back(
+            {"corosync", "",
+             in_corosync_.empty() ? "corosync does not run" : "corosync does not deliver messages",
+             "Run systemctl restart corosync there"});
     }
     for (const fencing::device_facts& each : use_.fencer().facts().devices) {
         if (each.is == decltype(each.is)::broken) {
             node_faults_.push_back(
                 {"fencing-device", "",
-                 fmt::format("the device {} does not work from this node", each.name)});
+                 fmt::format("the device {} does not work from this node", each.name),
+                 "Check its address and password; lockstep status there shows the error"});
         }
     }
     if (const auto fed = watchdog_.feed(use_.watchdog); !fed) {
@@ -218,8 +236,9 @@ node_health node_supervisor::own_health() const {
     own.maintenance = use_.maintenance;
     own.faults = node_faults_;
     if (crash_loop_.is_suspected()) {
-        own.faults.push_back(
-            {"lockstepd", "", "the previous lockstepd died within seconds of its start"});
+        own.faults.push_back({"lockstepd", "",
+                              "the previous lockstepd died within seconds of its start",
+                              "See journalctl -u lockstepd there"});
     }
     for (const auto& [name, watch] : watches_) {
         own.faults.insert(own.faults.end(), watch.found().faults.begin(),
@@ -274,6 +293,20 @@ void node_supervisor::time_replication_faults() {
 }
 
 std::vector<supervision::node_fault> node_supervisor::faults() const {
+    return recent_.added_to(present_faults());
+}
+
+// The nodes that are still missing while a cluster starts are not worth remembering.
+void node_supervisor::remember_faults() {
+    const auto present = present_faults();
+    has_started_ |= (present.empty() && node().arbiter.book().open()) ||
+                    ticks_ * tick_interval > 60 * supervision::second;
+    if (has_started_) {
+        recent_.note(present, node().ports.now());
+    }
+}
+
+std::vector<supervision::node_fault> node_supervisor::present_faults() const {
     auto all = suspected_faults();
     std::erase_if(all, [this](const supervision::node_fault& each) {
         const auto since = disconnected_since_.find({each.node, each.what.resource});

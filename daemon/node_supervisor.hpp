@@ -18,6 +18,7 @@
 #include "daemon/probes/watchdog.hpp"
 #include "daemon/resources/local_resources.hpp"
 #include "daemon/supervision/cluster_faults.hpp"
+#include "daemon/supervision/recent_faults.hpp"
 #include "daemon/supervision/responsive_group.hpp"
 
 namespace lockstep::daemon {
@@ -63,6 +64,8 @@ private:
     void probe_absent_nodes();
     bool may_be_isolated_itself(std::time_t since) const;
     std::vector<supervision::node_fault> suspected_faults() const;
+    std::vector<supervision::node_fault> present_faults() const;
+    void remember_faults();
     void time_replication_faults();
     void examine_resources();
     void examine_node();
@@ -85,6 +88,10 @@ private:
     node_set unreachable_;
     std::map<node_id, supervision::node_health> health_;
     bool is_told_ = false; // the group knows our health
+    supervision::recent_faults recent_;
+    bool has_started_ = false;
+    supervision::slowness speed_; // of this daemon
+    arbiter::instant last_tick_ = 0;
     std::uint64_t ticks_ = 0;
     loop_timer tick_;
 };

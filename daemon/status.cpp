@@ -167,13 +167,18 @@ json fencing_of(const fencing::fencing_facts& facts) {
     return all;
 }
 
-json faults_of(const status_sources& from) {
+json faults_of(const status_sources& from, bool warnings) {
+    using supervision::severity;
     json all = json::array();
     for (const auto& [node, what] : from.supervisor.faults()) {
-        all.emplace_back(object{{"node", from.cluster.name_of(node)},
-                                {"part", what.part},
-                                {"resource", what.resource},
-                                {"text", what.text}});
+        if (warnings == (what.level != severity::failed)) {
+            all.emplace_back(object{{"node", from.cluster.name_of(node)},
+                                    {"part", what.part},
+                                    {"resource", what.resource},
+                                    {"text", what.text},
+                                    {"remedy", what.remedy},
+                                    {"ended", what.level == severity::recovered}});
+        }
     }
     return all;
 }
@@ -218,7 +223,8 @@ std::string status_text(const status_sources& from) {
     } else {
         text["last-nodes"] = cluster_nodes(from, book.state().cluster);
     }
-    text["faults"] = faults_of(from);
+    text["faults"] = faults_of(from, false);
+    text["warnings"] = faults_of(from, true);
     text["history"] = history_of(from.history);
     std::set<std::string> names;
     for (const auto& [name, record] : book.state().resources) {

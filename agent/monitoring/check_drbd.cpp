@@ -106,22 +106,34 @@ words missing_engines(const wishes& by, const control::runtime_directory& where,
     return all;
 }
 
-// The engines' states, which the options can overrule, already rate disks and links.
+// --ok overrules a fault only by a state that this fault causes.
+bool is_accepted(const wishes& by, const std::string& part) {
+    const words states =
+        part == "disk" ? words{"Diskless", "Failed"}
+        : part == "replication" || part == "node"
+            ? words{"WFConnection", "StandAlone", "Unconnected", "DUnknown", "Outdated"}
+            : words{};
+    return std::ranges::any_of(states, [&](const auto& each) { return contains(by.fine, each); });
+}
+
 int add_cluster_faults(const wishes& by, const words& checked, words& problems) {
     monitoring::cluster_watch daemon;
     daemon.ask();
     const auto cluster = daemon.answer().value_or(daemon::cluster_status{});
     int worst = 0;
-    for (const auto& each : cluster.faults) {
+    const auto add = [&](const daemon::cluster_status::fault& each, const char* kind, int level) {
         if (each.resource.empty() || wants_all(by) || contains(checked, each.resource)) {
-            std::string line = fmt::format("{} fault on {}: {}.", each.part, each.node, each.text);
             std::ranges::replace_if(
-                line, [](char letter) { return letter == '|' || letter == '\n'; }, ' ');
-            problems.push_back(std::move(line));
-            const bool is_overruled =
-                !by.fine.empty() && contains({"disk", "replication", "node"}, each.part);
-            worst = std::max(worst, each.part == "service" ? 2 : is_overruled ? 0 : 1);
+                problems.emplace_back(each.line(kind)),
+                [](char letter) { return letter == '|' || letter == '\n'; }, ' ');
+            worst = std::max(worst, level);
         }
+    };
+    for (const auto& each : cluster.faults) {
+        add(each, "fault", each.part == "service" ? 2 : is_accepted(by, each.part) ? 0 : 1);
+    }
+    for (const auto& each : cluster.warnings) {
+        add(each, "warning", each.has_ended ? 0 : 1);
     }
     return worst;
 }

@@ -194,14 +194,19 @@ void add_cluster(metrics& to, const daemon::cluster_status& from) {
                 "Whether the last check of the fencing device failed", label("device", each.name),
                 each.broken);
     }
-    std::set<std::string> faults;
-    for (const auto& each : from.faults) {
-        faults.insert(fmt::format("{},{},{}", label("node", each.node), label("part", each.part),
-                                  label("name", each.resource)));
-    }
-    for (const std::string& each : faults) {
-        to.flag("lockstep_cluster_fault", "Present while a part of a node is faulty", each, true);
-    }
+    const auto add_parts = [&](const char* name, const char* help, const auto& faults) {
+        std::set<std::string> parts;
+        for (const auto& each : faults) {
+            parts.insert(fmt::format("{},{},{}", label("node", each.node), label("part", each.part),
+                                     label("name", each.resource)));
+        }
+        for (const std::string& each : parts) {
+            to.flag(name, help, each, true);
+        }
+    };
+    add_parts("lockstep_cluster_fault", "Present while a part of a node is faulty", from.faults);
+    add_parts("lockstep_cluster_warning",
+              "Present while a part is slow, and for a minute after its fault", from.warnings);
     for (const auto& each : from.resources) {
         const auto any_is = [&each](auto test) {
             return std::ranges::any_of(each.replicas, test,

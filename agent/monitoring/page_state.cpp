@@ -51,9 +51,11 @@ json cluster_for_page(const daemon::cluster_status& cluster) {
                 {"resources", json::array()}};
     for (const auto& each : cluster.voters) {
         json faults = json::array();
-        for (const auto& fault : cluster.faults) {
-            if (fault.node == each.name) {
-                faults.push_back(fault.part + ": " + fault.text);
+        for (const auto* list : {&cluster.faults, &cluster.warnings}) {
+            for (const auto& fault : *list) {
+                if (fault.node == each.name) {
+                    faults.push_back(fault.part + ": " + fault.text);
+                }
             }
         }
         all["nodes"].push_back({{"name", each.name},

@@ -56,6 +56,12 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "the services of {{ $labels.name }} do not run: lockstep status on {{ $labels.instance }} says why"
+      - alert: ClusterPartUnreliable
+        expr: max by (node, part, name) (lockstep_cluster_warning or lockstep_cluster_fault) == 1 and max by (node, part, name) (max_over_time(lockstep_cluster_warning[5m])) == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.part }} on {{ $labels.node }} is slow or fails repeatedly: lockstep status describes it"
       - alert: ClusterPartFaulty
         expr: max by (node, part, name) (lockstep_cluster_fault) == 1
         for: 5m

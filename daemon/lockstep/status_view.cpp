@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
+#include "daemon/outlook/cluster_status.hpp"
 #include "daemon/outlook/outlook.hpp"
 #include "kernel/base/local_time.hpp"
 
@@ -111,10 +112,14 @@ std::string broken_devices(const json& fencing) {
 
 std::string fault_lines(const json& all, const std::string& resource) {
     std::string lines;
-    for (const json& each : all.value("faults", json::array())) {
-        if (text(each, "resource") == resource) {
-            lines += fmt::format("  {} fault on {}: {}\n", text(each, "part"), text(each, "node"),
-                                 text(each, "text"));
+    for (const std::string kind : {"fault", "warning"}) {
+        for (const json& each : all.value(kind + "s", json::array())) {
+            if (text(each, "resource") == resource) {
+                const daemon::cluster_status::fault shown{text(each, "node"), text(each, "part"),
+                                                          resource, text(each, "text"),
+                                                          each.value("remedy", "")};
+                lines += "  " + shown.line(kind) + "\n";
+            }
         }
     }
     return lines;

@@ -85,9 +85,12 @@ cluster_status cluster_of(const json& from) {
         status.devices.push_back(
             {each.at("name").get<std::string>(), each.at("health").get<std::string>() == "broken"});
     }
-    for (const json& each : from.value("faults", json::array())) {
-        status.faults.push_back(
-            {each.at("node"), each.at("part"), each.at("resource"), each.at("text")});
+    for (const auto& [key, list] :
+         {std::pair{"faults", &status.faults}, {"warnings", &status.warnings}}) {
+        for (const json& each : from.value(key, json::array())) {
+            list->push_back({each.at("node"), each.at("part"), each.at("resource"), each.at("text"),
+                             each.value("remedy", ""), each.value("ended", false)});
+        }
     }
     for (const json& each : from.value("history", json::array())) {
         status.history.push_back(failover_line(each));
@@ -108,6 +111,11 @@ cluster_status cluster_of(const json& from) {
 }
 
 } // namespace
+
+std::string cluster_status::fault::line(std::string_view kind) const {
+    return fmt::format("{} {} on {}: {}.{}", part, kind, node, text,
+                       remedy.empty() ? "" : " " + remedy + ".");
+}
 
 result<cluster_status> parse_cluster_status(std::string_view text) {
     if (text.size() > cluster_status_bytes_max) {

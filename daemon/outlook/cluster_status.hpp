@@ -50,6 +50,11 @@ struct cluster_status {
         std::string part;
         std::string resource; // empty: it concerns the whole node
         std::string text;
+        std::string remedy{};
+        bool has_ended = false;
+
+        // `kind`: "fault" or "warning".
+        std::string line(std::string_view kind) const;
     };
 
     std::string self;
@@ -62,6 +67,7 @@ struct cluster_status {
     std::vector<resource> resources;
     std::vector<fault> faults{};
     std::vector<std::string> history{}; // a line for each failover, the oldest first
+    std::vector<fault> warnings{};      // slow parts, and faults that have just ended
 };
 
 // A resource takes about a kibibyte.

@@ -9,6 +9,7 @@ constexpr const char* probe_script = R"(trap 'rm -f "$1" 2>/dev/null' EXIT
     dd if=/dev/zero of="$1" bs=4096 count=1 conv=fdatasync status=none)";
 
 const std::string& directory_probe::poll(arbiter::instant now) {
+    speed_.note(is_writing_);
     if (now < started_ + probe_interval) {
         return fault_;
     }

@@ -6,6 +6,7 @@
 
 #include "daemon/promoter/program_slot.hpp"
 #include "daemon/supervision/messages.hpp"
+#include "daemon/supervision/slowness.hpp"
 
 namespace lockstep::probes {
 
@@ -15,6 +16,7 @@ public:
 
     // Returns what is wrong, or an empty text.
     const std::string& poll(arbiter::instant now);
+    bool is_slow() const { return speed_.is_slow(); }
 
 private:
     std::string path_;
@@ -22,6 +24,7 @@ private:
     bool is_writing_ = false;
     arbiter::instant started_ = 0;
     std::string fault_;
+    supervision::slowness speed_;
 };
 
 } // namespace lockstep::probes

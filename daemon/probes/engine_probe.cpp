@@ -34,6 +34,7 @@ void engine_probe::ask(arbiter::instant interval) {
     if (client_ != nullptr && std::exchange(owes_answer_, true)) {
         sample_.silent_for += interval;
     } else {
+        asked_ms_ = drbdsetup::now_ms();
         send({});
     }
 }
@@ -68,7 +69,9 @@ void engine_probe::read() {
             process_ = open_process(greeting->pid, "lockstep-engine");
         } else if (auto* const answer = std::get_if<control::reply>(&**message);
                    answer != nullptr && answer->state) {
-            sample_ = {std::move(answer->state)};
+            sample_ = {std::move(answer->state), 0, false,
+                       static_cast<arbiter::instant>(drbdsetup::now_ms() - asked_ms_) *
+                           supervision::millisecond};
             owes_answer_ = false;
         }
     }

@@ -35,6 +35,7 @@ private:
     daemon::loop_watch watch_;
     owned_fd process_; // a pidfd
     bool owes_answer_ = false;
+    std::int64_t asked_ms_ = 0;
     supervision::engine_sample sample_;
 };
 

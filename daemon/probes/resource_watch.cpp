@@ -12,6 +12,8 @@ namespace lockstep::probes {
 using action = supervision::remedy::action;
 
 constexpr arbiter::instant carrier_patience = 2900 * supervision::millisecond;
+constexpr const char* see_log =
+    "See journalctl -u lockstepd there; lockstepd tries again by itself";
 // `drbdadm up` and `adjust` take several steps.
 constexpr unsigned mismatches_before_reload = 2;
 
@@ -33,13 +35,17 @@ void resource_watch::examine(const daemon::local_resource& resource,
     if (!resource.failure().empty()) {
         found_.faults.push_back(
             {resource.failure().starts_with("the engine") ? "engine" : "service", resource_,
-             resource.failure()});
+             resource.failure(), see_log});
     } else {
         for (const promoter::step_facts& each : resource.services().steps) {
+            // A restart may begin and end between two examinations.
+            const bool was_restarted =
+                std::exchange(restarts_[each.name], each.restarts) < each.restarts;
             if (resource.is_primary() && !each.problem.empty() &&
-                each.state != promoter::step_state::running && !resource.is_in_maintenance()) {
+                (was_restarted || each.state != promoter::step_state::running) &&
+                !resource.is_in_maintenance()) {
                 found_.faults.push_back(
-                    {"service", resource_, each.name + " has failed: " + each.problem});
+                    {"service", resource_, each.name + " has failed: " + each.problem, see_log});
             }
         }
     }
@@ -58,7 +64,8 @@ void resource_watch::examine_interfaces(const daemon::local_resource& resource) 
     if (lost != steps.end() && ports_.now() >= carrier_lost_ + carrier_patience) {
         found_.obstacle = fmt::format("the interface {} of the service address has no link",
                                       lost->address->interface);
-        found_.faults.push_back({"client-network", resource_, found_.obstacle});
+        found_.faults.push_back(
+            {"client-network", resource_, found_.obstacle, "Check its cable and its switch port"});
     }
 }
 
@@ -97,7 +104,7 @@ void resource_watch::examine_settings(const daemon::local_resource& resource) {
     wants_reload_ |= mismatches_ == mismatches_before_reload;
     if (mismatches_ > mismatches_before_reload) {
         found_.faults.push_back(
-            {"configuration", resource_, mismatch + ": run drbdadm adjust and lockstep reload"});
+            {"configuration", resource_, mismatch, "Run drbdadm adjust and lockstep reload there"});
     }
 }
 

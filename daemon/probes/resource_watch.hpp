@@ -3,6 +3,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -40,7 +41,8 @@ private:
     promoter::program_slot attach_;
     bool is_attaching_ = false;
     arbiter::instant carrier_lost_ = arbiter::never;
-    unsigned mismatches_ = 0; // examinations in a row
+    unsigned mismatches_ = 0;                  // examinations in a row
+    std::map<std::string, unsigned> restarts_; // by step
     bool wants_reload_ = false;
 };
 

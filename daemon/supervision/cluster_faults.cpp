@@ -10,15 +10,21 @@
 
 namespace lockstep::supervision {
 
+constexpr const char* check_links =
+    "Check the replication network; drbdadm status there shows each link";
+
 static fault why_absent(node_id node, const cluster_evidence& seen) {
     if (seen.in_corosync.contains(node)) {
         return {"lockstepd", "",
                 seen.silent.contains(node) ? "lockstepd does not answer, so the node does not vote"
-                                           : "lockstepd does not run"};
+                                           : "lockstepd does not run",
+                "Run systemctl restart lockstepd there"};
     }
     return seen.reachable.contains(node)
-               ? fault{"corosync", "", "the node answers, but its corosync is no member"}
-               : fault{"node", "", "the node is off, or the cluster network does not reach it"};
+               ? fault{"corosync", "", "the node answers, but its corosync is no member",
+                       "Check systemctl status corosync and the firewall there"}
+               : fault{"node", "", "the node is off, or the cluster network does not reach it",
+                       "Check its power and its network"};
 }
 
 static void add_replication_faults(const std::string& resource, const cluster_evidence& seen,
@@ -26,7 +32,8 @@ static void add_replication_faults(const std::string& resource, const cluster_ev
     node_set working;
     for (const auto& [node, said] : seen.node.reports.of(resource)) {
         const bool is_faulty = std::ranges::any_of(all, [&, id = node](const node_fault& each) {
-            return each.node == id && each.what.part == "engine" && each.what.resource == resource;
+            return each.node == id && each.what.part == "engine" &&
+                   each.what.resource == resource && each.what.level == severity::failed;
         });
         if (said.running && !is_faulty) {
             working.insert(node);
@@ -38,12 +45,15 @@ static void add_replication_faults(const std::string& resource, const cluster_ev
     for (const node_id each : working) {
         const auto health = seen.health.find(each);
         if (working.size() > 1 && !has_peer(each)) {
-            all.push_back({each, {"replication", resource, "the engine is connected to no peer"}});
+            all.push_back(
+                {each,
+                 {"replication", resource, "the engine is connected to no peer", check_links}});
         } else if (health != seen.health.end() && health->second.unconnected.contains(resource) &&
                    std::ranges::any_of(health->second.unconnected.at(resource), has_peer)) {
             // The Primary does not use a link between Secondaries, but a takeover needs it.
             all.push_back(
-                {each, {"replication", resource, "the link to one of its peers is down"}});
+                {each,
+                 {"replication", resource, "the link to one of its peers is down", check_links}});
         }
     }
 }
@@ -65,9 +75,9 @@ std::vector<node_fault> cluster_faults(const cluster_evidence& seen) {
                 all.push_back(
                     {node,
                      {"configuration", resource,
-                      fmt::format("the hosts, services or placement differ from those on {}: "
-                                  "compare drbd.conf and lockstep.conf, and run lockstep reload",
-                                  seen.node.name)}});
+                      fmt::format("the hosts, services or placement differ from those on {}",
+                                  seen.node.name),
+                      "Make drbd.conf and lockstep.conf equal, and run lockstep reload"}});
             }
         }
     }

@@ -23,7 +23,11 @@ constexpr std::uint64_t disk_dropped_after_ms = 30'000;
 constexpr instant backoff_forgotten_after = 600 * second;
 constexpr instant errors_transient_for = 70 * second;
 constexpr instant errors_forgiven_every = 3600 * second;
+constexpr instant late_answer = 100 * millisecond;
+constexpr std::uint64_t late_disk_ms = 600; // between two samples
 constexpr unsigned doublings_max = 6;
+
+constexpr const char* check_disk = "Check the disk and dmesg there";
 
 bool has_good_peer(const snapshot& state, const volume_snapshot& volume) {
     return std::ranges::any_of(state.views(), [&](const snapshot* view) {
@@ -31,6 +35,13 @@ bool has_good_peer(const snapshot& state, const volume_snapshot& volume) {
             return each.volume == volume.volume && each.state.peer_disk == state::disk::up_to_date;
         });
     });
+}
+
+const char* how_to_restart(const engine_context& context) {
+    return context.is_managed
+               ? "lockstepd restarts it; if it stays so, see journalctl -u lockstepd there"
+               : "Stop the users of the device there, kill lockstep-engine if it still runs, and "
+                 "run drbdadm up";
 }
 
 // Neither its data nor its vote keeps a Primary running.
@@ -74,10 +85,12 @@ diagnosis engine_supervisor::examine(const engine_sample& sample, const engine_c
             {action::start_engine, "starting the engine, because it has died"});
     }
     if (sample.has_died) {
-        found.faults.push_back({"engine", resource_, "the engine has died"});
-    } else if (sample.silent_for >= silence_reported_after) {
         found.faults.push_back(
-            {"engine", resource_, "the engine does not answer, so its state may be stale"});
+            {"engine", resource_, "the engine has died", how_to_restart(context)});
+    } else if (sample.silent_for >= silence_reported_after) {
+        found.faults.push_back({"engine", resource_,
+                                "the engine does not answer, so its state may be stale",
+                                how_to_restart(context)});
         if (context.is_managed && sample.silent_for >= silence_killed_after) {
             found.remedies.push_back(
                 {action::kill_engine,
@@ -93,13 +106,14 @@ diagnosis engine_supervisor::examine(const engine_sample& sample, const engine_c
     }
     if (now < distrusted_until_) {
         found.faults.push_back(
-            {"engine", resource_, "the engine has stalled within the last 10 s"});
+            {"engine", resource_, "the engine has stalled within the last 10 s", check_load});
     }
     const snapshot& state = *sample.state;
     if (context.forced_demotion_failed && state.role == state::role::primary) {
         found.remedies.push_back(
             {action::kill_engine, "killing the engine, because the forced demotion has failed"});
     }
+    examine_speed(sample, found);
     examine_keeper(state, context, found);
     for (const volume_snapshot& each : state.volumes) {
         examine_disk(state, each, context, now, found);
@@ -115,9 +129,32 @@ diagnosis engine_supervisor::examine(const engine_sample& sample, const engine_c
     if (fence_handler_is_stuck_) {
         found.faults.push_back(
             {"fence-handler", resource_,
-             "writes wait for the fence-peer handler, which does not ask lockstepd"});
+             "writes wait for the fence-peer handler, which does not ask lockstepd",
+             "Check the fence-peer line of drbd.conf with lockstep doctor"});
     }
     return found;
+}
+
+void engine_supervisor::examine_speed(const engine_sample& sample, diagnosis& found) {
+    speed_.note(std::max(sample.answer_took, sample.silent_for) >= late_answer);
+    if (speed_.is_slow()) {
+        found.faults.push_back({"engine", resource_,
+                                "the engine is slow: it often takes over 0.1 s to answer",
+                                check_load, severity::degraded});
+    }
+    for (const volume_snapshot& each : sample.state->volumes) {
+        watched_disk& disk = disks_[each.volume];
+        const std::uint64_t before = std::exchange(disk.stalled_ms, each.disk_stalled_ms);
+        disk.speed.note(each.disk_stalled_ms >= before + late_disk_ms ||
+                        each.disk_silent_ms >= late_disk_ms);
+        if (disk.speed.is_slow() && each.attached && !is_hung(each)) {
+            found.faults.push_back(
+                {"disk", resource_,
+                 fmt::format("the disk {} is slow: it often takes over 0.25 s to answer",
+                             each.backing_device),
+                 check_disk, severity::degraded});
+        }
+    }
 }
 
 // Only the keeper knows how to remove the devices, so it is replaced together with its engine.
@@ -127,7 +164,7 @@ void engine_supervisor::examine_keeper(const snapshot& state, const engine_conte
         return;
     }
     found.obstacle = "the engine's keeper " + state.keeper_fault;
-    found.faults.push_back({"keeper", resource_, found.obstacle});
+    found.faults.push_back({"keeper", resource_, found.obstacle, how_to_restart(context)});
     const bool is_unused =
         state.role == state::role::primary ? context.must_step_down : is_dispensable(state);
     if (context.is_managed && context.services_are_stopped && is_unused) {
@@ -163,7 +200,7 @@ void engine_supervisor::examine_disk(const snapshot& state, const volume_snapsho
     if (is_hung(volume)) {
         found.faults.push_back(
             {"disk", resource_,
-             fmt::format("the disk {} {}", volume.backing_device, hung_disk_words)});
+             fmt::format("the disk {} {}", volume.backing_device, hung_disk_words), check_disk});
         if (volume.disk_silent_ms >= disk_dropped_after_ms && volume.disk.disk_timeout_ds == 0 &&
             has_good_peer(state, volume) && !context.peer_disk_hangs) {
             disk.attached = volume;
@@ -181,7 +218,8 @@ void engine_supervisor::examine_disk(const snapshot& state, const volume_snapsho
             {"disk", resource_,
              disk.has_hung ? fmt::format("the disk {} hung, and is detached until it answers",
                                          disk.attached->backing_device)
-                           : fmt::format("the disk of volume {} is detached", volume.volume)});
+                           : fmt::format("the disk of volume {} is detached", volume.volume),
+             disk.has_hung ? check_disk : "Repair or replace it, then run drbdadm attach there"});
     } else if (volume.state.disk >= state::disk::inconsistent) {
         disk.attached = volume;
         disk.has_hung = false;
@@ -190,7 +228,7 @@ void engine_supervisor::examine_disk(const snapshot& state, const volume_snapsho
     if (volume.disk_unreadable && !is_detached) {
         found.faults.push_back(
             {"disk", resource_,
-             fmt::format("the idle disk {} cannot be read", volume.backing_device)});
+             fmt::format("the idle disk {} cannot be read", volume.backing_device), check_disk});
     }
     found.disk_hangs |= disk.has_hung;
     if (disk.attach.is_due(is_detached && now < disk.attach_until && !context.disk_is_being_probed,

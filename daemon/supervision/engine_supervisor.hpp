@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "daemon/supervision/messages.hpp"
+#include "daemon/supervision/slowness.hpp"
 #include "kernel/control/protocol/snapshot.hpp"
 
 namespace lockstep::supervision {
@@ -24,6 +25,7 @@ struct engine_sample {
     std::optional<control::snapshot> state; // the last answer of an engine that runs
     instant silent_for = 0;
     bool has_died = false;
+    instant answer_took = 0;
 };
 
 struct engine_context {
@@ -86,8 +88,11 @@ private:
         instant attach_until = 0;
         instant errors_forgiven_from = 0;
         backoff attach{2 * second};
+        std::uint64_t stalled_ms = 0;
+        slowness speed;
     };
 
+    void examine_speed(const engine_sample& sample, diagnosis& found);
     void examine_keeper(const control::snapshot& state, const engine_context& context,
                         diagnosis& found) const;
     void examine_disk(const control::snapshot& state, const control::volume_snapshot& volume,
@@ -98,6 +103,7 @@ private:
 
     std::string resource_;
     backoff restart_{2 * second};
+    slowness speed_;
     backoff fence_handler_{5 * second};
     instant distrusted_until_ = 0; // an engine that stalls repeatedly may fail a takeover
     bool fence_handler_is_stuck_ = false;

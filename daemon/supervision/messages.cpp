@@ -8,7 +8,7 @@ namespace lockstep::supervision {
 
 using json = nlohmann::json;
 
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(fault, part, resource, text)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(fault, part, resource, text, remedy, level)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(exclusion, node)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(node_health, standby, needs_fencing, faults, maintenance,
                                    leased_addresses, unconnected, settings)

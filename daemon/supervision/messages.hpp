@@ -23,10 +23,15 @@ using arbiter::node_set;
 constexpr instant millisecond = 1'000'000;
 constexpr instant second = 1000 * millisecond;
 
+// Only a failed part makes a resource unsafe.
+enum class severity : std::uint8_t { failed, degraded, recovered };
+
 struct fault {
     std::string part;     // one of the words that lockstep(8) lists
     std::string resource; // empty: it concerns the whole node
     std::string text;
+    std::string remedy{};
+    severity level = severity::failed;
 
     bool operator==(const fault&) const = default;
 };

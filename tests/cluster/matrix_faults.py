@@ -47,8 +47,8 @@ def flapping(fault):
     return repeated(fault, 4, 3)
 
 
-def slow(hang):
-    return repeated(hang, 0.3, 0.03)
+def slow(hang, stall=0.35):
+    return repeated(hang, stall, 0.03)
 
 
 @contextmanager

@@ -6,10 +6,13 @@ A cell is named TOPOLOGY/ROLE/PART/FAULT. The patterns are those of the shell; w
 """
 
 import argparse
+import contextlib
 import fnmatch
+import functools
 import signal
 import subprocess
 import sys
+import threading
 import time
 import zlib
 from concurrent.futures import ThreadPoolExecutor
@@ -40,16 +43,18 @@ class Row:
     elsewhere: float | None
     named: tuple = ()  # the monitors must name one of these parts
     undisturbed: bool = False  # on the Primary too, the service is neither restarted nor moved
+    warned: tuple = ()  # as `named`, but the part is only slow or is repaired meanwhile, so a warning will do
 
 
 def process_rows(part, name, ends):
     """Of a daemon that the data path does not need."""
-    return [Row(part, fault, inject, 0, 0, (part,) if lasts else (), undisturbed=True) for fault, inject, lasts in (
-        ("dies", ends(name), True),
-        ("hangs", stopped(name), True),
-        ("slow", slow(stopped(name)), False),
-        ("restarts", briefly(ends(name, signal.SIGTERM)), False),
-        ("flaps", flapping(ends(name)), False))]
+    row = functools.partial(Row, part, on_primary=0, elsewhere=0, undisturbed=True)
+    seen_as = (part,) if part == "lockstepd" else ABSENT + ("lockstepd",)
+    return [row("dies", ends(name), named=(part,)),
+            row("hangs", stopped(name), named=(part,)),
+            row("slow", slow(stopped(name), 0.9), warned=(part,)) if part == "lockstepd" else row("slow", slow(stopped(name))),
+            row("restarts", briefly(ends(name, signal.SIGTERM)), warned=seen_as),
+            row("flaps", flapping(ends(name)), warned=seen_as)]
 
 
 ABSENT = ("node", "corosync")
@@ -66,7 +71,7 @@ ROWS = [
     Row("client-network", "lossy", dropped(CLIENT, percent=5), 2, 0, undisturbed=True),
     Row("client-network", "slow", faults.throttled(CLIENT), 1, 0, undisturbed=True),
     Row("client-network", "brief", briefly(dropped(CLIENT)), 3, 0, undisturbed=True),
-    Row("client-network", "flaps", flapping(unplugged(CLIENT)), 10, DETECTION),
+    Row("client-network", "flaps", flapping(unplugged(CLIENT)), 10, DETECTION, warned=ABSENT),
     Row("replication", "dies", unplugged(REPLICATION), 10, 2, ("replication",)),
     Row("replication", "sends-only", dropped(REPLICATION, sent=False), 10, 2, ("replication",)),
     Row("replication", "receives-only", dropped(REPLICATION, received=False), 10, 2, ("replication",)),
@@ -79,29 +84,29 @@ ROWS = [
     Row("disk", "dies", faults.disk_errors("sdb1", "read", "write"), 0, 0, ("disk",), undisturbed=True),
     Row("disk", "full", faults.disk_errors("sdb1", "write"), 0, 0, ("disk",), undisturbed=True),
     Row("disk", "hangs", faults.disk_hung("sdb1"), 32, 32, ("disk",), undisturbed=True),
-    Row("disk", "slow", slow(faults.disk_hung("sdb1")), 2, 2, undisturbed=True),
-    Row("disk", "brief", briefly(faults.disk_errors("sdb1", "read", "write")), 0, 0, undisturbed=True),
-    Row("disk", "flaps", flapping(faults.disk_hung("sdb1")), 4, 4, undisturbed=True),
+    Row("disk", "slow", slow(faults.disk_hung("sdb1")), 2, 2, undisturbed=True, warned=("disk",)),
+    Row("disk", "brief", briefly(faults.disk_errors("sdb1", "read", "write")), 0, 0, undisturbed=True, warned=("disk",)),
+    Row("disk", "flaps", flapping(faults.disk_hung("sdb1")), 4, 4, undisturbed=True, warned=("disk",)),
     Row("system-disk", "dies", faults.system_disk_dead, 0, 0, ("system-disk",), undisturbed=True),
     Row("system-disk", "full", faults.system_disk_full, 0, 0, ("system-disk",), undisturbed=True),
     Row("system-disk", "hangs", faults.disk_hung("sda1"), 0, 0, ("system-disk",), undisturbed=True),
-    Row("system-disk", "slow", slow(faults.disk_hung("sda1")), 0, 0, undisturbed=True),
-    Row("engine", "dies", killed("lockstep-engine"), 2, 1),
+    Row("system-disk", "slow", slow(faults.disk_hung("sda1"), 3.5), 0, 0, undisturbed=True, warned=("system-disk",)),
+    Row("engine", "dies", killed("lockstep-engine"), 2, 1, warned=("engine",)),
     Row("engine", "hangs", stopped("lockstep-engine"), 12, 3, ("engine",)),
-    Row("engine", "slow", slow(stopped("lockstep-engine")), 1, 1, undisturbed=True),
+    Row("engine", "slow", slow(stopped("lockstep-engine")), 1, 1, undisturbed=True, warned=("engine",)),
     Row("engine", "brief", briefly(stopped("lockstep-engine")), 4, 3, undisturbed=True),
-    Row("engine", "flaps", flapping(stopped("lockstep-engine")), 12, 3),
-    Row("keeper", "dies", killed("lockstep-keeper"), 3, 1),
-    Row("keeper", "hangs", stopped("lockstep-keeper"), 3, 1),
+    Row("engine", "flaps", flapping(stopped("lockstep-engine")), 12, 3, warned=("engine",)),
+    Row("keeper", "dies", killed("lockstep-keeper"), 3, 1, warned=("keeper",)),
+    Row("keeper", "hangs", stopped("lockstep-keeper"), 3, 1, warned=("keeper",)),
     Row("keeper", "brief", briefly(stopped("lockstep-keeper")), 0, 0, undisturbed=True),
     Row("fence-handler", "dies", faults.handler_fails_once("kill -KILL $$"), None, DETECTION + 1),
-    Row("fence-handler", "hangs", faults.handler_fails_once("sleep 1000"), None, DETECTION + 7),
+    Row("fence-handler", "hangs", faults.handler_fails_once("sleep 1000"), None, DETECTION + 7, warned=("fence-handler",)),
     *process_rows("lockstepd", "lockstepd", faults.daemon_ended),
     *process_rows("corosync", "corosync", faults.daemon_ended),
     Row("address-lease", "dies", killed("lockstep-address"), 0, None, undisturbed=True),
     Row("address-lease", "hangs", stopped("lockstep-address"), 2, None, undisturbed=True),
-    Row("service", "dies", killed("commit_log"), 10, None),
-    Row("service", "hangs", stopped("commit_log"), 14, None),
+    Row("service", "dies", killed("commit_log"), 10, None, warned=("service",)),
+    Row("service", "hangs", stopped("commit_log"), 14, None, warned=("service",)),
     Row("service", "brief", briefly(stopped("commit_log")), 2.5, None, undisturbed=True),
     Row("service", "broken", faults.service_broken, 11, None, ("service",)),
     Row("fencing-device", "dies", faults.switch_fails("broken"), 0, None, ("fencing-device",), undisturbed=True),
@@ -143,24 +148,28 @@ class Cell:
             self.suspects = set(cluster.names)
         self.cuts_all_links = role == "primary" and row.part in ("node", "replication", "engine")
         self.out_of_sync = [set()]
-        self.silent_monitors = {"status", "check_drbd", "metrics"} if row.named else set()
+        self.silent_monitors = {"status", "check_drbd", "metrics"} if row.named + row.warned else set()
 
-    def ask_monitors(self):
-        wanted = [(self.victim.name, part) for part in self.row.named]
-        for monitor, words, form in (("status", ("lockstep", "status"), "{1} fault on {0}"),
-                                     ("check_drbd", ("/usr/lib/drbd/check_drbd",), "{1} fault on {0}"),
-                                     ("metrics", ("lockstep-exporter", "--once"), 'fault{{node="{0}",part="{1}"')):
+    def ask_monitors(self, status):
+        wanted = [("alpha" if part == "fence-handler" else self.victim.name, part, kind)
+                  for kind, parts in (("fault", self.row.named + self.row.warned), ("warning", self.row.warned))
+                  for part in parts]
+        if not any((each["node"], each["part"], kind) in wanted
+                   for kind in ("fault", "warning") for each in status.get(kind + "s", ())):
+            return
+        for monitor, words, form in (("status", ("lockstep", "status"), "{1} {2} on {0}"),
+                                     ("check_drbd", ("/usr/lib/drbd/check_drbd",), "{1} {2} on {0}"),
+                                     ("metrics", ("lockstep-exporter", "--once"), '{2}{{node="{0}",part="{1}"')):
             if monitor in self.silent_monitors:
                 said = self.witness.ask(*words)
-                if any(form.format(*each) in said for each in wanted) and not said.startswith("DRBD OK"):
+                if any(form.format(*each) in said for each in wanted) and (self.row.warned or not said.startswith("DRBD OK")):
                     self.silent_monitors.remove(monitor)
 
     def check_blame(self):
         status = self.witness.status()
         expect(status, f"the daemon of {self.witness.name} does not answer")
         blamed = {each["node"] for each in status.get("faults", ()) if each["part"] != "fence-handler"}
-        if self.silent_monitors and blamed:
-            self.ask_monitors()
+        self.ask_monitors(status)
         in_sync = status["resources"][0].get("record", {}).get("in-sync")
         dropped_nodes = {each.name for each in self.cluster.replicas if in_sync and each.id not in in_sync}
         if self.cuts_all_links:  # each peer then needs a resync, which must be over a few seconds later
@@ -175,7 +184,7 @@ class Cell:
         while time.time() < began + NAMED_WITHIN * SLOWNESS:
             time.sleep(1)
             self.check_blame()
-        expect(not self.silent_monitors, f"{self.silent_monitors} did not name {self.row.named} on {self.victim.name}")
+        expect(not self.silent_monitors, f"{self.silent_monitors} did not name the {self.row.part} of {self.victim.name}")
         self.client.until_served(self.limit)
         self.check_blame()
         outage = self.client.outage(began)
@@ -236,11 +245,17 @@ def run():
     for each in options.patterns:
         expect(fnmatch.filter(CELLS, each), f"no cell matches {each}")
     names = [name for name in CELLS if any(fnmatch.fnmatch(name, each) for each in options.patterns)]
+    starting = threading.Semaphore(2)  # clusters are costly to start
 
     def in_own_process(name):
-        time.sleep(2 * names.index(name) if name in names[:options.jobs] else 0)  # clusters are costly to start
-        return subprocess.run([sys.executable, "-B", __file__, options.stage, "--cell", name], check=False, text=True,
-                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+        with contextlib.ExitStack() as turn:
+            turn.enter_context(starting)
+            with subprocess.Popen([sys.executable, "-B", __file__, options.stage, "--cell", name], text=True,
+                                  stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as cell:
+                output = cell.stdout.readline()  # its first note follows the start
+                turn.close()
+                output += cell.stdout.read()
+        return subprocess.CompletedProcess(name, cell.returncode, output)
     print(f"1..{len(names)}", flush=True)
     failed = 0
     with ThreadPoolExecutor(options.jobs) as pool:

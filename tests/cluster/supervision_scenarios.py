@@ -257,6 +257,7 @@ def the_faults_of_an_idle_disk_are_named(it, _):
     it.alpha.shell("lockstep maintenance r0 && commit_log stop && fsfreeze -f /srv && fsfreeze -u /srv")
     with faults.disk_errors("sdb1", "read")(it.beta):
         says(it.alpha, "Not safe: on beta, the idle disk /dev/sdb1 cannot be read")
+        ended(it.alpha.try_run("/usr/lib/drbd/check_drbd", "-o", "SyncTarget"), 1, "Check the disk and dmesg")
     with faults.disk_hung("sdb1")(it.beta):
         says(it.alpha, "disk fault on beta: the disk /dev/sdb1 does not answer")
     it.alpha.run("lockstep", "release", "r0")

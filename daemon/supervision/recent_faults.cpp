@@ -1,0 +1,34 @@
+#include "daemon/supervision/recent_faults.hpp"
+
+#include <algorithm>
+
+namespace lockstep::supervision {
+
+constexpr instant recovery_shown_for = 60 * second;
+
+void recent_faults::note(const std::vector<node_fault>& present, instant now) {
+    for (const node_fault& each : present) {
+        if (each.what.level == severity::failed) {
+            last_seen_[key_of(each)] = {each, now};
+        }
+    }
+    std::erase_if(last_seen_, [now](const auto& each) {
+        return now > each.second.second + recovery_shown_for;
+    });
+}
+
+std::vector<node_fault> recent_faults::added_to(std::vector<node_fault> present) const {
+    auto ended = last_seen_;
+    for (const node_fault& each : present) {
+        ended.erase(key_of(each));
+    }
+    for (const auto& [where, seen] : ended) {
+        fault& added = present.emplace_back(seen.first).what;
+        added.text = "this fault has ended within the last minute: " + added.text;
+        added.remedy = "If it recurs, see journalctl -u lockstepd there";
+        added.level = severity::recovered;
+    }
+    return present;
+}
+
+} // namespace lockstep::supervision
