@@ -36,6 +36,9 @@ void resource_watch::examine(const daemon::local_resource& resource,
         found_.faults.push_back(
             {resource.failure().starts_with("the engine") ? "engine" : "service", resource_,
              resource.failure(), see_log});
+    } else if (!resource.doubt().empty()) {
+        found_.faults.push_back(
+            {"service", resource_, resource.doubt(), {}, supervision::severity::degraded});
     } else {
         for (const promoter::step_facts& each : resource.services().steps) {
             // A restart may begin and end between two examinations.

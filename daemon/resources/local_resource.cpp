@@ -82,6 +82,7 @@ void local_resource::configure(resource_terms terms) {
     const bool differ = !promoter::are_same(terms.policy.services, terms_.policy.services);
     const bool was_mesh = is_mesh();
     terms_ = std::move(terms);
+    doubt_.clear();
     node_.arbiter.serve(terms_.arbitration);
     if (was_mesh != is_mesh() && engine_) {
         duty_.want_primary = false; // its arbiter is a new one
@@ -218,7 +219,7 @@ report::entry local_resource::report() const {
     if (probed_.maintenance && duty_.serve && entry.services != report::service_state::none) {
         entry.services = report::service_state::running; // for all that other nodes may assume
     }
-    entry.trouble = trouble();
+    entry.trouble = entry.able ? doubt_ : trouble();
     if (entry.able && engine_->has_differences) {
         entry.trouble = "some blocks differ from a peer's; run lockstep scrub on the Primary";
     }
@@ -444,6 +445,7 @@ arbiter::instant local_resource::settled_at() const {
 }
 
 void local_resource::services_run() {
+    doubt_.clear();
     running_since_ = node_.ports.now();
     look();
 }
@@ -457,6 +459,11 @@ void local_resource::services_failed(const promoter::chain_failure& how) {
     const char* const what = how.during == promoter::verb::start  ? "could not be started"
                              : how.during == promoter::verb::stop ? "could not be stopped"
                                                                   : "has failed";
+    if (how.during != promoter::verb::stop) {
+        doubt_ = fmt::format(
+            "{} {}, and has not run there since; correct the cause, then run lockstep reload there",
+            how.step, what);
+    }
     try_again_later(fmt::format("{} {}: {}", how.step, what, how.reason));
     if (how.during == promoter::verb::stop && !was_to_run) {
         escalate();

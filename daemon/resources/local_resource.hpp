@@ -129,6 +129,8 @@ public:
         return probed_.obstacle.empty() ? trouble_ : probed_.obstacle;
     }
     const std::string& failure() const { return trouble_; } // of the services, or of a role change
+    // The services are not known to work here, although the node is eligible again.
+    const std::string& doubt() const { return doubt_; }
     bool is_in_maintenance() const { return probed_.maintenance; }
     bool must_step_down() const { return duty_.demote; }
     escalation escalated() const { return escalated_; }
@@ -171,6 +173,7 @@ private:
     bool has_left_peer_ = false;
     bool successor_is_late_ = false; // and is not waited for
     std::string trouble_;            // why it can't run here for now
+    std::string doubt_;
     unsigned troubles_ = 0;
     arbiter::instant running_since_ = 0; // the services; 0: they do not run
     probed_facts probed_;

@@ -23,7 +23,7 @@ using arbiter::node_set;
 constexpr instant millisecond = 1'000'000;
 constexpr instant second = 1000 * millisecond;
 
-// Only a failed part makes a resource unsafe.
+// Status lists the first as faults, and the others as warnings.
 enum class severity : std::uint8_t { failed, degraded, recovered };
 
 struct fault {

@@ -194,7 +194,7 @@ class Cell:
         return outage
 
     def cut_power(self):
-        note(f"status says Safe, so {self.client.server().name} loses power")
+        note(f"{self.client.server().name} loses power")
         self.cluster.switch.pull_plug(self.client.server())
         self.client.check_safety()
 
@@ -209,6 +209,12 @@ class Cell:
                 self.cut_power()
         note("the fault is gone")
         self.cluster.power_on()
+        if self.row.fault == "broken":  # only a start shows the repair, and the node must be eligible without a person
+            until(lambda: "has not run there since" in " ".join(self.witness.status_on_terminal().split()),
+                  "the node is eligible again")
+            expect(not self.witness.says_safe(), "status relies on a service that failed its last start")
+            self.cut_power()
+            self.cluster.power_on()
         self.cluster.until_redundant()
         self.client.check_safety()
         if not was_safe:

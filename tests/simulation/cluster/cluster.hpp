@@ -52,6 +52,7 @@ public:
         daemons_.pause(id, hangs);
         at(id).pause(hangs);
     }
+    void hang_system_disk(node_id id, bool hangs) { daemons_.hang_disk(id, hangs); }
     void power_off(node_id id, bool with_state = true);
     void power_on(node_id id); // boots, and all of it starts
     // Nothing happens on the node for so long, its clock apart.

@@ -197,8 +197,11 @@ daemon_process::make_services(const std::string& /*resource*/,
     };
     return std::make_unique<node_services>(
         world_.events, world_.random, services_,
-        node_services::calls{tell(&daemon::local_resource::services_run),
-                             tell(&daemon::local_resource::services_stopped)});
+        node_services::calls{
+            tell(&daemon::local_resource::services_run),
+            tell(&daemon::local_resource::services_stopped), [this](const auto& how) {
+                at_daemon([this, how] { resources_->find(resource)->services_failed(how); });
+            }});
 }
 
 void daemon_process::wake_resources_at(arbiter::instant when) {

@@ -69,6 +69,8 @@ public:
     void leave(daemon::departure how);
     bool is_leaving() const { return resources_ && resources_->is_leaving(); }
     daemon::local_resources* resources() { return resources_.get(); } // null: it does not run
+    service_programs& services() { return services_; }
+    node_programs* programs() { return programs_ ? &*programs_ : nullptr; }
     // Of a daemon that runs.
     daemon::explanation explain() const;
 

@@ -67,8 +67,10 @@ std::unique_ptr<daemon::services>
 mesh_daemon::make_services(const std::string&, const std::vector<promoter::service_step>&) {
     return std::make_unique<node_services>(
         world_.events, world_.random, machine_.services,
-        node_services::calls{[this] { resources_.find(resource)->services_run(); },
-                             [this] { resources_.find(resource)->services_stopped(); }});
+        node_services::calls{
+            [this] { resources_.find(resource)->services_run(); },
+            [this] { resources_.find(resource)->services_stopped(); },
+            [this](const auto& how) { resources_.find(resource)->services_failed(how); }});
 }
 
 void mesh_daemon::note(const std::string& line) {

@@ -185,8 +185,18 @@ bool node_programs::handler_started(const replica::helper_call& call) {
         return false;
     }
     handlers_[call.id] = {engine().incarnation(), call.reason, call.link, std::nullopt};
-    after(50 * millisecond, [this, id = call.id] { handler_asks(id); });
+    if (std::exchange(next_handler_hangs_, false)) {
+        hung_handler_ = call.id;
+    } else {
+        after(50 * millisecond, [this, id = call.id] { handler_asks(id); });
+    }
     return true;
+}
+
+void node_programs::restart_handlers() {
+    if (const auto id = std::exchange(hung_handler_, std::nullopt)) {
+        after(second, [this, id] { handler_asks(*id); });
+    }
 }
 
 // It waits, and asks a daemon that was restarted again.

@@ -39,6 +39,9 @@ public:
     // The engine has called a handler: whether one of these does it.
     bool handler_started(const replica::helper_call& call);
     void handler_ended(std::uint64_t id);
+    void hang_next_handler(bool hangs) { next_handler_hangs_ = hangs; }
+    void restart_handlers();
+    bool has_hung_handler() const { return hung_handler_ && handlers_.contains(*hung_handler_); }
 
 private:
     struct order {
@@ -73,6 +76,8 @@ private:
 
     std::map<std::uint64_t, handler> handlers_; // by the engine's number
     std::uint64_t last_request_ = 0;
+    bool next_handler_hangs_ = false;
+    std::optional<std::uint64_t> hung_handler_;
 };
 
 } // namespace lockstep::simulation

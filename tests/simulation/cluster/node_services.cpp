@@ -12,6 +12,12 @@ node_services::node_services(event_queue& events, random_source& random, service
                              calls tell)
     : events_(events), random_(random), programs_(programs), tell_(std::move(tell)) {}
 
+void node_services::give_up(promoter::verb during) {
+    programs_.run = false;
+    state_ = chain_state::stopped;
+    tell_.failed({"clients", during, "broken"});
+}
+
 node_services::~node_services() {
     ++*asked_;
 }
@@ -37,6 +43,14 @@ void node_services::go(chain_state through, chain_state to, instant from) {
         if (*asked != number) {
             return;
         }
+        if (to == chain_state::running && programs_.are_broken) {
+            return give_up(promoter::verb::start);
+        }
+        programs_.on_death = [this, number, asked] {
+            if (*asked == number && programs_.run) {
+                give_up(promoter::verb::look);
+            }
+        };
         programs_.run = to == chain_state::running;
         state_ = to;
         (to == chain_state::running ? tell_.running : tell_.stopped)();

@@ -13,6 +13,8 @@ namespace lockstep::simulation {
 // On the machine itself.
 struct service_programs {
     bool run = false;
+    bool are_broken = false; // they die, and do not start
+    std::function<void()> on_death;
 };
 
 class node_services final : public daemon::services {
@@ -21,6 +23,7 @@ public:
     struct calls {
         std::function<void()> running;
         std::function<void()> stopped;
+        std::function<void(const promoter::chain_failure&)> failed;
     };
 
     node_services(event_queue& events, random_source& random, service_programs& programs,
@@ -35,6 +38,7 @@ public:
     promoter::chain_facts facts() const override;
 
 private:
+    void give_up(promoter::verb during);
     void go(promoter::chain_state through, promoter::chain_state to, instant from);
 
     event_queue& events_;

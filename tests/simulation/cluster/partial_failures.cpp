@@ -58,6 +58,12 @@ private:
             {"cluster network fails", since_now(its.is_cut_off)},
             {"corosync stops", since_now(its.corosync_is_stopped), second, true},
             {"lockstepd dies", [=, this](bool on) { bed_->set_daemon(id, !on); }, second, true},
+            {"system disk hangs",
+             [this, id, mark = since_now(its.system_disk_hangs)](bool on) {
+                 mark(on);
+                 bed_->hang_system_disk(id, on);
+             },
+             second, true},
             {"lockstepd hangs",
              [this, id, mark = since_now(its.daemon_hangs)](bool on) {
                  mark(on);
@@ -90,6 +96,7 @@ private:
                                 }},
                                {"engine hangs", since_now(its.engine_hangs)},
                                {"keeper dies", [&its](bool on) { its.keeper_is_dead |= on; }}});
+        add_program_faults(id, all);
         if (engine->settings().is_client) {
             return all;
         }
@@ -112,6 +119,26 @@ private:
                 {"disk dies", [&data](bool on) { data.faults.dead = on; }, 5 * second, true});
         }
         return all;
+    }
+
+    // These show only on the Primary.
+    void add_program_faults(unsigned id, std::vector<fault>& all) {
+        if (id != writer_) {
+            return;
+        }
+        all.push_back({"service is broken", [&services = bed_->services(id)](bool on) {
+                           services.are_broken = on;
+                           if (on) {
+                               services.on_death();
+                           }
+                       }});
+        if (node_programs* const handlers = bed_->handlers(id)) {
+            all.push_back(
+                {"fence handler hangs", [handlers, link = bed_->links_of(id).front()](bool on) {
+                     handlers->hang_next_handler(on);
+                     link->cut = on;
+                 }});
+        }
     }
 
     void endure(const fault& what, unsigned victim) {
@@ -202,10 +229,19 @@ private:
                });
     }
 
+    // `lockstep reload`: no probe can tell that a service would start again.
+    void confirm_repair(unsigned id) {
+        if (auto* const resource = probes_.resource_on(id);
+            resource != nullptr && !resource->doubt().empty()) {
+            resource->configure(resource->terms());
+        }
+    }
+
     void expect_redundancy() {
         expect("all nodes say Safe", 120 * second, [this, calm = 0]() mutable {
             for (unsigned id = 0; id < bed_->members(); ++id) {
                 bed_->set_power(id, true);
+                confirm_repair(id);
                 calm = probes_.says_safe(id) && bed_->replicas_are_in_sync() ? calm : 0;
             }
             return ++calm > 12;

@@ -65,7 +65,8 @@ void simulated_probes::examine(unsigned id, const arbiter::node_set& unreachable
                 {.is_managed = true,
                  .services_are_stopped = resource.is_free_of_services(),
                  .must_step_down = resource.must_step_down(),
-                 .fence_handler_waits = true,
+                 .fence_handler_waits =
+                     bed_.handlers(id) == nullptr || !bed_.handlers(id)->has_hung_handler(),
                  .disk_is_being_probed = bed_.host(id)->data_disk(0).faults.hung},
                 bed_.now());
     health_[id + 1].faults = found.faults;
@@ -86,6 +87,8 @@ void simulated_probes::apply(unsigned id, const supervision::remedy& what) {
         bed_.set_engine(id, false);
     } else if (what.what == action::start_engine) {
         bed_.set_engine(id, true);
+    } else if (what.what == action::restart_fence_handler) {
+        bed_.handlers(id)->restart_handlers();
     } else if (what.what == action::detach_disk) {
         engine.machine().detach(0, true, [](const replica::outcome&) {});
     } else if (what.what == action::attach_disk && !engine.data_disk(0).faults.dead) {
@@ -109,7 +112,14 @@ bool simulated_probes::says_safe(unsigned id) {
     }
     for (const auto& [where, what] :
          supervision::cluster_faults({here, health_, book.members(), {}, {}})) {
-        cluster.faults.push_back({std::to_string(where), what.part, what.resource, what.text});
+        if (what.level == supervision::severity::failed) {
+            cluster.faults.push_back({std::to_string(where), what.part, what.resource, what.text});
+        }
+    }
+    for (const arbiter::node_id each : book.members()) {
+        if (age(injected[each - 1].system_disk_hangs) > 10 * second) {
+            cluster.faults.push_back({std::to_string(each), "system-disk", "", "writes hang"});
+        }
     }
     daemon::cluster_status::resource resource{
         "data", record != nullptr, record != nullptr && record->held, "self", true, {}};

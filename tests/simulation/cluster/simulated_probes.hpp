@@ -16,6 +16,7 @@ struct node_faults {
     instant engine_hangs = arbiter::never;
     instant disk_hangs = arbiter::never;
     instant daemon_hangs = arbiter::never;
+    instant system_disk_hangs = arbiter::never;
     instant corosync_is_stopped = arbiter::never;
     instant is_cut_off = arbiter::never; // from the cluster network
     bool keeper_is_dead = false;

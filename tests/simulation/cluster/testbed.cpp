@@ -54,6 +54,11 @@ public:
         runs ? cluster_.start_daemon(id + 1) : cluster_.kill_daemon(id + 1);
     }
     void hang_daemon(unsigned id, bool hangs) override { cluster_.hang_daemon(id + 1, hangs); }
+    void hang_system_disk(unsigned id, bool hangs) override {
+        cluster_.hang_system_disk(id + 1, hangs);
+    }
+    service_programs& services(unsigned id) override { return cluster_.at(id + 1).services(); }
+    node_programs* handlers(unsigned id) override { return cluster_.at(id + 1).programs(); }
     void isolate(const std::set<unsigned>& ids) override { cluster_.split(parts_for(ids)); }
     bool replicas_are_in_sync() override { return cluster_.engines.is_in_sync(); }
     void compare_replicas() override { cluster_.engines.check_converged(); }
@@ -134,6 +139,8 @@ public:
     void set_engine(unsigned id, bool runs) override { runs ? adjust(id) : nodes[id]->kill(); }
     void set_daemon(unsigned id, bool runs) override { runs ? start_daemon(id) : end_daemon(id); }
     void hang_daemon(unsigned id, bool hangs) override { group_.pause(id + 1, hangs); }
+    void hang_system_disk(unsigned id, bool hangs) override { group_.hang_disk(id + 1, hangs); }
+    service_programs& services(unsigned id) override { return machines_[id].services; }
     void isolate(const std::set<unsigned>& ids) override { group_.split(parts_for(ids)); }
     bool replicas_are_in_sync() override { return is_in_sync(); }
     void compare_replicas() override { settle(); }

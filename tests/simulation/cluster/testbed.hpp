@@ -8,6 +8,8 @@
 #include <vector>
 
 #include "daemon/resources/local_resources.hpp"
+#include "node_programs.hpp"
+#include "node_services.hpp"
 #include "random_run.hpp"
 #include "world.hpp"
 
@@ -30,6 +32,9 @@ public:
     virtual void set_engine(unsigned id, bool runs) = 0;
     virtual void set_daemon(unsigned id, bool runs) = 0;
     virtual void hang_daemon(unsigned id, bool hangs) = 0;
+    virtual void hang_system_disk(unsigned id, bool hangs) = 0;
+    virtual service_programs& services(unsigned id) = 0;
+    virtual node_programs* handlers(unsigned /*id*/) { return nullptr; } // only a pair has any
     // Each of these is alone in its group, and the others are together.
     virtual void isolate(const std::set<unsigned>& ids) = 0;
 

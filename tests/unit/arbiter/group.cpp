@@ -254,10 +254,11 @@ bool group::is_whole(std::size_t number) const {
 }
 
 bool group::has_work() {
-    is_idle_ = is_idle_ || std::ranges::none_of(members_, [this](const auto& each) {
-                   return each->up() && !each->paused &&
-                          (each->storing || can_deliver(*each) || can_order(*each));
-               });
+    is_idle_ =
+        is_idle_ || std::ranges::none_of(members_, [this](const auto& each) {
+            return each->up() && !each->paused &&
+                   ((each->storing && !each->disk_hangs) || can_deliver(*each) || can_order(*each));
+        });
     return !is_idle_;
 }
 
@@ -282,7 +283,7 @@ std::vector<group::action>& group::possible() {
         if (can_deliver(*each)) {
             all.push_back({kind::deliver, each.get()});
         }
-        if (each->storing) {
+        if (each->storing && !each->disk_hangs) {
             all.push_back({kind::store, each.get()});
         }
     }

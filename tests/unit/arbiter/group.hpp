@@ -65,6 +65,7 @@ public:
     std::size_t position = 0; // so many messages
     bool in_ring = false;
     bool paused = false;
+    bool disk_hangs = false;
     unsigned part = 0; // of the network
 
 private:
@@ -96,6 +97,10 @@ public:
     void unaware(const node_set& nodes);
     // Nothing that its daemon does happens meanwhile; the others notice nothing of that.
     void pause(node_id node, bool paused);
+    void hang_disk(node_id node, bool hangs) {
+        is_idle_ = false;
+        at(node).disk_hangs = hangs;
+    }
     void crash(node_id node, bool with_state = true);
     void start(node_id node);
 

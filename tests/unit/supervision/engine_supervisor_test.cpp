@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "daemon/supervision/recent_faults.hpp"
 #include "unit/cmocka.hpp"
 
 namespace {
@@ -84,6 +85,34 @@ void a_disk_that_keeps_failing_is_given_up(void**) {
     }
 }
 
+void one_stall_is_not_slow_but_many_are(void**) {
+    watched it;
+    const auto is_slow_after = [&it](unsigned samples, std::uint64_t stall_ms) {
+        diagnosis found;
+        for (; samples > 0; --samples) {
+            it.volume().disk_stalled_ms += stall_ms;
+            found = it.supervisor.examine(it.sample, it.context, it.now += second);
+        }
+        return std::ranges::count(found.faults, severity::degraded, &fault::level) == 1;
+    };
+    it.volume().attached = true;
+    assert_false(is_slow_after(1, 2000));
+    assert_false(is_slow_after(20, 300));
+    assert_true(is_slow_after(4, 900));
+    assert_false(is_slow_after(7, 0));
+}
+
+void an_ended_fault_is_shown_for_a_minute(void**) {
+    const std::vector<node_fault> present = {{2, {"engine", "r0", "the engine has died"}}};
+    recent_faults recent;
+    recent.note(present, second);
+    assert_int_equal(recent.added_to(present).size(), 1);
+    recent.note({}, 60 * second);
+    assert_true(recent.added_to({}).at(0).what.level == severity::recovered);
+    recent.note({}, 62 * second);
+    assert_true(recent.added_to({}).empty());
+}
+
 } // namespace
 
 int main() {
@@ -93,6 +122,8 @@ int main() {
         cmocka_unit_test(the_last_good_disk_is_never_detached),
         cmocka_unit_test(a_disk_that_a_person_detached_stays_detached),
         cmocka_unit_test(a_disk_that_keeps_failing_is_given_up),
+        cmocka_unit_test(one_stall_is_not_slow_but_many_are),
+        cmocka_unit_test(an_ended_fault_is_shown_for_a_minute),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }
