@@ -20,9 +20,11 @@ arbiter::instant address_is_free_at(const address_situation& now) {
     }
     const auto wait_for = [&](arbiter::node_id node, bool is_connected, instant lost_at) {
         const bool is_leased = now.leased.contains(node);
-        if (!now.accounted_for.contains(node) && (is_leased || !is_connected)) {
-            free_at = std::max(free_at, std::max(lost_at, now.engine.started) +
-                                            (is_leased ? expiry : now.settling_time));
+        // A node that has just rejoined holds its address until it reports otherwise.
+        if (!now.fenced.contains(node) && !now.reports.contains(node)) {
+            free_at =
+                std::max(free_at, std::max(lost_at, now.engine.started) +
+                                      (is_leased || is_connected ? expiry : now.settling_time));
         }
     };
     if (now.resource.mesh.empty()) {

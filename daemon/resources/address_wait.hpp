@@ -11,7 +11,7 @@ struct address_situation {
     const arbiter::resource_settings& resource;
     const arbiter::engine_facts& engine;
     const placement::reports::of_nodes& reports;
-    arbiter::node_set accounted_for; // their daemons are online, or they were fenced
+    arbiter::node_set fenced;
     const arbiter::node_set& leased; // their addresses expire unless their engines may serve
     arbiter::instant promoted_at = 0;
     arbiter::instant settling_time = 0; // within which an isolated daemon stops these steps

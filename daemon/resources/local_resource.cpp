@@ -437,10 +437,8 @@ std::chrono::nanoseconds local_resource::settling_time() const {
 }
 
 arbiter::instant local_resource::settled_at() const {
-    node_set accounted_for = node_.arbiter.book().members();
-    accounted_for.insert(node_.arbiter.fenced_nodes().begin(), node_.arbiter.fenced_nodes().end());
     return address_is_free_at({terms_.arbitration, *engine_, node_.reports.of(name()),
-                               accounted_for, probed_.leased_addresses, promoted_at_,
+                               node_.arbiter.fenced_nodes(), probed_.leased_addresses, promoted_at_,
                                static_cast<instant>(settling_time().count())});
 }
 

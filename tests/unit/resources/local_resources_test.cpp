@@ -23,6 +23,7 @@ constexpr const char* name = "data";
 
 struct resource_services final : daemon::services {
     void start(instant not_before) override {
+        address_at = not_before;
         state = not_before == arbiter::never ? chain_state::waiting : chain_state::starting;
     }
     void stop() override { state = chain_state::stopping; }
@@ -34,6 +35,7 @@ struct resource_services final : daemon::services {
         return all;
     }
     chain_state state = chain_state::unknown;
+    instant address_at = 0;
 };
 
 // Node 1 of three; node 2 has the other replica.
@@ -261,6 +263,18 @@ void a_node_that_leaves_waits_for_its_successor_and_not_for_ever(void**) {
     }
 }
 
+void the_address_waits_for_the_report_of_a_node_that_has_rejoined(void**) {
+    node at;
+    at.engine.separated = at.clock;
+    at.is_promoted();
+    assert_true(at.chain->address_at > at.clock);
+    arbiter::report::entry stopped;
+    stopped.resource = name;
+    stopped.services = arbiter::report::service_state::stopped;
+    at.here->received(2, {true, {stopped}});
+    assert_int_equal(at.chain->address_at, 0);
+}
+
 } // namespace
 
 int main() {
@@ -270,6 +284,7 @@ int main() {
         cmocka_unit_test(a_promotion_that_failed_is_tried_again_after_a_while),
         cmocka_unit_test(a_demotion_that_failed_is_somebody_s_trouble),
         cmocka_unit_test(a_node_that_leaves_waits_for_its_successor_and_not_for_ever),
+        cmocka_unit_test(the_address_waits_for_the_report_of_a_node_that_has_rejoined),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }
