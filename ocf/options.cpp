@@ -26,13 +26,13 @@ constexpr std::array parameter_rows{
               .initial = "0 10 1000 10000",
               .title = "Promotion scores",
               .about =
-                  R"(Four numbers that do not fall: how much this node wants to be promoted when
- 1. its data are consistent, and nobody can say whether they are current,
+                  R"(Four scores in ascending order. The node gets the first to fourth score when
+ 1. its disk is Consistent, but not known to be UpToDate,
  2. only the peer has current data,
  3. its data are current, and the peer's state is not known,
  4. its data are current, and it is Primary already or knows the peer's state.
-With 0 it does not ask to be promoted. A node without a disk of its own has the third or the fourth
-number less one. Preferences of yours (location constraints) are added to this.)"},
+A score of 0 prevents the promotion. A diskless node gets the third or the fourth score minus one.
+Pacemaker adds the scores of your location constraints.)"},
     parameter{
         .name = "stop_outdates_secondary",
         .type = boolean,
@@ -41,7 +41,7 @@ number less one. Preferences of yours (location constraints) are added to this.)
         .about =
             R"(When the resource stops here, or has lost its peer, while Pacemaker says that it is
 promoted elsewhere, its disk is marked as outdated. The fencing policy in drbd.conf does the same
-with better knowledge: leave this off where there is one.)"},
+more reliably, so leave this off if you use one.)"},
     parameter{
         .name = "ignore_missing_notifications",
         .type = boolean,
@@ -49,15 +49,15 @@ with better knowledge: leave this off where there is one.)"},
         .title = "Run without notifications",
         .about =
             R"(Without the clone's notify=true this agent refuses to start: it would learn too late
-what happens on the other nodes. This allows it.)"},
+what happens on the other nodes. Set this parameter to start without notifications.)"},
     parameter{
         .name = "wfc_timeout",
         .type = integer,
         .initial = "5",
         .title = "Seconds to wait for the peer in start",
         .about =
-            R"(Start waits at most this long for the connection to the peer. Anything but a number:
-it does not wait.)"},
+            R"(Start waits at most this long for the connection to the peer. If the value is no
+number, start does not wait.)"},
     parameter{
         .name = "remove_master_score_if_peer_primary",
         .initial = "false",
@@ -74,7 +74,7 @@ does not matter.)"},
         .title = "Try once to promote beside a Primary",
         .about =
             R"(A promotion that fails because the peer is Primary is tried again for a while, since
-the peer may have died a moment ago. With this it is tried once.)"},
+the peer may have died a moment ago. This parameter turns the retries off.)"},
     parameter{.name = "unfence_if_all_uptodate",
               .type = boolean,
               .initial = "false",
@@ -87,15 +87,16 @@ unfence-peer at each monitor, in case a constraint was left behind.)"},
         .initial = "--quiet --flock-required --flock-timeout 0 --unfence-only-if-owner-match",
         .title = "Options for unfence-peer",
         .about = R"(The handler finds them in its environment, as OCF_RESKEY_unfence_extra_args.)"},
-    parameter{.name = "require_drbd_module_version_ge",
-              .initial = "8.0.0",
-              .title = "Lowest version of DRBD",
-              .about =
-                  R"(The resource does not start with an older one. Lockstep counts as 8.4.11.)"},
+    parameter{
+        .name = "require_drbd_module_version_ge",
+        .initial = "8.0.0",
+        .title = "Lowest version of DRBD",
+        .about =
+            R"(The resource does not start with an older version. Lockstep counts as 8.4.11.)"},
     parameter{.name = "require_drbd_module_version_lt",
               .initial = "10.0.0",
               .title = "First version of DRBD that is too new",
-              .about = R"(The resource does not start with this one, nor with a later one.)"},
+              .about = R"(The resource does not start with this version or a later one.)"},
     parameter{.name = "connect_only_after_promote",
               .type = boolean,
               .initial = "false",

@@ -34,7 +34,7 @@ change resource promotable r0 ms_r0 meta notify=true interleave=true clone-max=2
 change -- constraint location add ms_r0-not-on-gamma ms_r0 gamma -INFINITY \
     resource-discovery=never
 
-# What runs where it is promoted, started in this order and stopped in reverse. Your service belongs
+# These services start in this order on the Primary, and stop in reverse order. Your service belongs
 # between the links and the address.
 change resource create data ocf:heartbeat:Filesystem \
     device=/dev/drbd0 directory=/srv/data fstype=ext4 --group service
