@@ -127,7 +127,7 @@ private:
             return;
         }
         all.push_back({"service is broken", [&services = bed_->services(id)](bool on) {
-                           services.are_broken = on;
+                           services.are_broken = on && services.run; // it may have moved
                            if (on) {
                                services.on_death();
                            }
