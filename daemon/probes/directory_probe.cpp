@@ -10,7 +10,9 @@ constexpr const char* probe_script = R"(trap 'rm -f "$1" 2>/dev/null' EXIT
 
 const std::string& directory_probe::poll(arbiter::instant now) {
     speed_.note(is_writing_);
-    if (now < started_ + probe_interval) {
+    // A late write is repeated at once, to tell a slow disk from a single stall.
+    const bool ended_late = std::exchange(was_writing_, is_writing_) && !is_writing_;
+    if (now < started_ + probe_interval && !ended_late) {
         return fault_;
     }
     if (std::exchange(is_writing_, true)) {

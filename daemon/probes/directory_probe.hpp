@@ -22,6 +22,7 @@ private:
     std::string path_;
     promoter::program_slot writer_;
     bool is_writing_ = false;
+    bool was_writing_ = false; // at the previous poll
     arbiter::instant started_ = 0;
     std::string fault_;
     supervision::slowness speed_;
