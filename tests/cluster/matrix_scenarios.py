@@ -84,7 +84,7 @@ ROWS = [
     Row("disk", "dies", faults.disk_errors("sdb1", "read", "write"), 0, 0, ("disk",), undisturbed=True),
     Row("disk", "full", faults.disk_errors("sdb1", "write"), 0, 0, ("disk",), undisturbed=True),
     Row("disk", "hangs", faults.disk_hung("sdb1"), 32, 32, ("disk",), undisturbed=True),
-    Row("disk", "slow", slow(faults.disk_hung("sdb1")), 2, 2, undisturbed=True, warned=("disk",)),
+    Row("disk", "slow", slow(faults.disk_hung("sdb1"), 0.7), 2, 2, undisturbed=True, warned=("disk",)),
     Row("disk", "brief", briefly(faults.disk_errors("sdb1", "read", "write")), 0, 0, undisturbed=True, warned=("disk",)),
     Row("disk", "flaps", flapping(faults.disk_hung("sdb1")), 4, 4, undisturbed=True, warned=("disk",)),
     Row("system-disk", "dies", faults.system_disk_dead, 0, 0, ("system-disk",), undisturbed=True),
