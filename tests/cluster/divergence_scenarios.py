@@ -4,15 +4,16 @@
 """
 
 import calendar
+import os
 import re
 import sys
 import time
 
 from manual_scenarios import blocks
 from mesh import Mesh
-from nodes import Cluster, main, run_scenarios, until
+from nodes import Cluster, main, run, run_scenarios, until
 from pair import Pair, ended, expect, same
-from replacement_scenarios import content, fresh_mesh, fresh_pair, pair_is_in_sync
+from replacement_scenarios import configure_pair, content, fresh_mesh, fresh_pair, pair_is_in_sync
 
 UNDO = "/var/lib/drbd/undo-r0-0"
 
@@ -156,6 +157,24 @@ def a_hung_undo_file_ends_the_view_but_not_replication(mesh):
         mesh.beta.shell(f"kill -CONT {server}; umount /tmp/image")
 
 
+def a_discarded_xfs_is_mounted_beside_the_surviving_one(mesh):
+    use_options(mesh)
+    for node in configure_pair(mesh):
+        image, loop = node.disks["sdb1"]
+        os.truncate(image, 320 << 20)  # XFS needs 300 MiB
+        run("losetup", "--set-capacity", loop)
+    alpha, beta = fresh_pair(mesh)
+    alpha.run("mkfs.xfs", "-qf", "/dev/drbd0")
+    split([alpha], beta, lambda: [each.shell("mount /dev/drbd0 /mnt && hostname >/mnt/writer && umount /mnt")
+                                  for each in (alpha, beta)])
+    repair_as_printed(mesh)
+    pair_is_in_sync(mesh)
+    alpha.run("mount", "/dev/drbd0", "/mnt")
+    beta.run("lockstep", "divergence", "r0", "--mount", "/mnt")
+    for node in alpha, beta:
+        same(node.shell("cat /mnt/writer && umount /mnt").strip(), node.name)
+
+
 def run_all():
     with Cluster("divergence", sys.argv[1]) as cluster:
         return run_scenarios([
@@ -166,6 +185,7 @@ def run_all():
             the_log_says_when_the_discarded_writes_do_not_fit,
             a_repair_succeeds_without_a_place_for_the_undo_file,
             a_hung_undo_file_ends_the_view_but_not_replication,
+            a_discarded_xfs_is_mounted_beside_the_surviving_one,
         ], Mesh.started(cluster))
 
 
