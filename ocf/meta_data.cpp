@@ -17,8 +17,8 @@ constexpr const char* head = R"(<?xml version="1.0"?>
 Runs a replicated block device as a promotable clone: each node has a replica, and the promoted one
 can use the device. Works with Lockstep, and with the DRBD of the kernel.
 
-Configure fencing both in Pacemaker and in drbd.conf (fencing resource-and-stonith): this agent alone
-cannot prevent a split brain.
+Configure fencing both in Pacemaker and in drbd.conf (fencing resource-and-stonith): this agent
+alone cannot prevent a split brain.
 </longdesc>
 <shortdesc lang="en">Replicated block device (DRBD, Lockstep)</shortdesc>
 )";
