@@ -133,7 +133,8 @@ void a_write_that_was_refused_stays_marked_though_the_disk_still_seems_good(void
     it.nodes[2]->data_disk(0).faults.dead = true;
     it.submit(0, 0, mesh_world::operation::write, 0, 8, true);
     assert_true(it.run_until([&] { return it.completed == 1; }, replica::seconds(1)));
-    assert_int_equal(it.peer(0, 2).state_of(0).peer_disk, state::disk::up_to_date);
+    assert_int_equal(it.peer(0, 2).state_of(0).peer_disk,
+                     every_mesh_is_mixed ? state::disk::up_to_date : state::disk::consistent);
     assert_int_equal(it.marked_kib(0, 2), 4);
     it.between(0, 2).faults = {};
     it.nodes[2]->data_disk(0).faults = {};

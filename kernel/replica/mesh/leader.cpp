@@ -401,6 +401,16 @@ bool is_newer_than_office(const volume& target, const report& said) {
     return roster.lineage[0] != 0 && is_newer(said.lineage, roster);
 }
 
+// A node that has just connected does not know yet that it is behind, and a Primary without a disk
+// has no generation of its own to show it.
+disk peer_disk_of(const peer_volume& there, const report& said) {
+    const wire::roster& roster = there.own.mesh.office.roster;
+    const bool is_behind = is_primary(there.peer.all) && roster.in_step != 0 &&
+                           (roster.recipients & bit_of(there)) == 0 &&
+                           roster.lineage[0] != said.lineage[0] && !is_newer(said.lineage, roster);
+    return is_behind ? std::min(disk_of(said), disk::consistent) : disk_of(said);
+}
+
 bool is_left_out(const peer_volume& there) {
     const node_mask in_step = there.own.mesh.office.roster.in_step;
     return in_step != 0 && (in_step & bit_of(there)) == 0 && there.mesh.heard &&

@@ -23,6 +23,8 @@ void decide_service(machinery& all);
 bool is_confirmed(const volume& target);
 bool members_have_quorum(const volume& target);
 bool is_newer_than_office(const volume& target, const report& said);
+// The state that this node shows for the peer's disk.
+state::disk peer_disk_of(const peer_volume& there, const report& said);
 // It can become a member by a resync only.
 bool is_left_out(const peer_volume& there);
 bool is_left_out(const volume& target);

@@ -144,6 +144,11 @@ static void look(machinery& all) {
         update_records(*each);
         update_own_report(*each);
         lead(*each);
+        each_neighbour(*each, [](peer_volume& there, const report& said) {
+            state::peer_part next = there.state;
+            next.peer_disk = peer_disk_of(there, said);
+            set_state(there, next);
+        });
         judge_quorum(*each);
     }
     drive_fencing(all);

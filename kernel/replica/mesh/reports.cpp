@@ -170,7 +170,7 @@ void report_received(peer_volume& there, const report& said) {
     }
     state::peer_part next = there.state;
     next.connection = std::max(next.connection, connection::connected);
-    next.peer_disk = disk_of(said);
+    next.peer_disk = peer_disk_of(there, said);
     next.sync_paused_peer = said.to_you.pauses;
     set_state(there, next);
     if (said.to_you.skips_sync) {
