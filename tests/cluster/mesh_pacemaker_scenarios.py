@@ -26,7 +26,7 @@ def promoted(it, other_than=None):
 def pacemaker_starts_three_replicas_and_promotes_one(it):
     it.fresh()
     it.each("drbdadm", "down", "r0")
-    device = lines_for_crm("two-nodes.crm").partition("# What runs where")[0]
+    device = lines_for_crm("two-nodes.crm").partition("primitive data ")[0]
     it.alpha.configure(device.replace("clone-max=2", "clone-max=3"))
     promoted(it)
     it.in_sync()
