@@ -141,9 +141,10 @@ constexpr std::array codes = {
               "drbdsetup del-minor for each of them, or drbdadm down."},
     code_text{160, "Minor still configured (down it first)",
               "Demote it and detach its disk first, or drbdadm down."},
-    code_text{161, "Minor or volume exists already (delete it first)",
-              "drbdsetup status --verbose shows who has it: use another number, or take that one "
-              "down."},
+    code_text{
+        161, "Minor or volume exists already (delete it first)",
+        "drbdsetup status --verbose shows who has it: use another number, or take that resource "
+        "down."},
     code_text{162, "Invalid configuration request",
               "drbdsetup help COMMAND lists the valid arguments."},
     code_text{163,

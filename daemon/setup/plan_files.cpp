@@ -108,7 +108,7 @@ result<> check_names(const answers& wanted, const survey& here) {
     for (const member& each : wanted.members()) {
         if (wanted.failover != "manual" && !here.cluster.empty() && !has(here.cluster, each.name)) {
             return fail("it has no node " + each.name, corosync_file,
-                        "add that one there, or name its nodes");
+                        "add the node to that file, or use the node names that it lists");
         }
     }
     const bool is_known = std::any_of(here.ports.begin(), here.ports.end(), [&](const auto& each) {

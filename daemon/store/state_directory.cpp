@@ -78,7 +78,7 @@ result<state_directory> state_directory::open(const std::string& path) {
     }
     if (::flock(lock.get(), LOCK_EX | LOCK_NB) != 0) {
         return fail_errno(errno, "another daemon uses this state directory", path,
-                          "end that one, or give this one a directory of its own");
+                          "stop the other lockstepd, or use another state directory");
     }
     return state_directory(path, std::move(directory), std::move(lock));
 }
