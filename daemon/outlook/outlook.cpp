@@ -132,6 +132,10 @@ outlook outlook_of(const cluster_status& cluster, const cluster_status::resource
                                    "lockstep explain {} lists the missing nodes.",
                                    resource.name)};
     }
+    if (!resource.recorded && resource.was_recorded) {
+        return {false, "Not safe: a change of the record waits for a majority to store it. If that "
+                       "lasts, check the system disks of the nodes."};
+    }
     if (!resource.recorded) {
         return {false, fmt::format("lockstepd does not manage this resource until you run: "
                                    "lockstep create {} --in-sync NODE.",

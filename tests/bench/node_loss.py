@@ -104,7 +104,7 @@ class Pair(Daemons):
         return lines
 
     def primary(self):
-        record = self.resource(self.gamma)["record"]
+        record = self.committed_record(self.gamma)
         return next(node for node in self.cluster.nodes if node.id == record["primary"])
 
     def trace(self, node, began):

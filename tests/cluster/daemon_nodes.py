@@ -60,6 +60,10 @@ class Daemons:
     def resource(self, node):
         return next(each for each in self.status(node)["resources"] if each["name"] == "r0")
 
+    def committed_record(self, node):
+        """Status has none while a change waits for its majority."""
+        return until(lambda: self.resource(node).get("record"), "the record is committed")
+
     def until_record(self, node, **wanted):
         """The record, as the daemon of the node has it."""
         def reached():

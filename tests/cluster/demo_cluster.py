@@ -178,7 +178,7 @@ class ClusterStory:
         def reached():
             its = self.status(self.cluster.nodes[2])["resources"][0]
             running = [each["name"] for each in its["nodes"] if each["services"] == "running"]
-            return running == [node.name] and its["record"]["in-sync"] == [1, 2]
+            return running == [node.name] and its.get("record", {}).get("in-sync") == [1, 2]
         until(reached, f"the services run on {node.name}, and both disks are in sync", 90)
 
     # --- the story ---

@@ -70,7 +70,7 @@ def services_leave_a_primary_that_has_no_quorum(it, mesh):
     until(lambda: it.resource(it.gamma).get("record", {}).get("in-sync") == [1, 3], "beta is left out", 60)
     same(it.explained(it.beta), "no-quorum")
     it.beta.run("ip", "link", "set", "eth1", "up")
-    is_whole(it, mesh, mesh.nodes[it.resource(it.gamma)["record"]["primary"] - 1])
+    is_whole(it, mesh, mesh.nodes[it.committed_record(it.gamma)["primary"] - 1])
 
 
 def it_is_moved_by_hand_and_nodes_leave_down_to_the_last(it, mesh):
@@ -110,7 +110,7 @@ def the_fencing_of_a_pair_may_stay_in_the_file(it, mesh):
             it.start(node)
     mesh.adjust(options="quorum majority;", net="fencing resource-and-stonith;",
                 more='handlers { fence-peer "lockstep fence-peer"; }')
-    primary = mesh.nodes[it.resource(it.gamma)["record"]["primary"] - 1]
+    primary = mesh.nodes[it.committed_record(it.gamma)["primary"] - 1]
     it.power_off(next(each for each in mesh.nodes if each is not primary))
     primary.shell("date >/srv/fenced && sync /srv/fenced")
 

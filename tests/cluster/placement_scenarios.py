@@ -213,8 +213,8 @@ def what_can_lose_acknowledged_writes_is_promoted_by_a_person_only(it):
     it.configure()
     for node in it.cluster.nodes:
         node.run("lockstep", "reload")
-    until(lambda: it.resource(it.gamma)["record"].get("primary"), "it is promoted again")
-    if it.resource(it.gamma)["record"]["primary"] != 1:
+    until(lambda: it.committed_record(it.gamma).get("primary"), "it is promoted again")
+    if it.committed_record(it.gamma)["primary"] != 1:
         it.gamma.run("lockstep", "evict", "r0", "--to", "alpha")
     it.runs_on(it.alpha)
 

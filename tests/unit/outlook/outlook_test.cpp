@@ -87,6 +87,10 @@ void a_primary_that_lacks_something_is_named(void**) {
     now.r0.replicas[0].primary = false;
     now.says("No online node is Primary: lockstep explain r0 says why.");
     now.r0.recorded = false;
+    now.r0.was_recorded = true;
+    now.says("Not safe: a change of the record waits for a majority to store it. If that lasts, "
+             "check the system disks of the nodes.");
+    now.r0.was_recorded = false;
     now.says("lockstepd does not manage this resource until you run: lockstep create r0 --in-sync "
              "NODE.");
 }
