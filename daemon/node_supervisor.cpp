@@ -293,7 +293,9 @@ void node_supervisor::time_replication_faults() {
 }
 
 std::vector<supervision::node_fault> node_supervisor::faults() const {
-    return recent_.added_to(present_faults());
+    node_set online = node().arbiter.book().members();
+    online.insert(node().self);
+    return recent_.added_to(present_faults(), online);
 }
 
 // The nodes that are still missing while a cluster starts are not worth remembering.

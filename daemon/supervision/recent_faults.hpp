@@ -14,7 +14,7 @@ namespace lockstep::supervision {
 class recent_faults {
 public:
     void note(const std::vector<node_fault>& present, instant now);
-    std::vector<node_fault> added_to(std::vector<node_fault> present) const;
+    std::vector<node_fault> added_to(std::vector<node_fault> present, const node_set& online) const;
 
 private:
     using key = std::tuple<node_id, std::string, std::string>;

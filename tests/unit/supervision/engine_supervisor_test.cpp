@@ -106,11 +106,12 @@ void an_ended_fault_is_shown_for_a_minute(void**) {
     const std::vector<node_fault> present = {{2, {"engine", "r0", "the engine has died"}}};
     recent_faults recent;
     recent.note(present, second);
-    assert_int_equal(recent.added_to(present).size(), 1);
+    assert_int_equal(recent.added_to(present, {1, 2}).size(), 1);
     recent.note({}, 60 * second);
-    assert_true(recent.added_to({}).at(0).what.level == severity::recovered);
-    recent.note({}, 62 * second);
-    assert_true(recent.added_to({}).empty());
+    assert_true(recent.added_to({}, {1, 2}).at(0).what.level == severity::recovered);
+    assert_true(recent.added_to({}, {1}).empty());
+    recent.note({{2, {"configuration", "r0", "it differs"}}}, 62 * second);
+    assert_true(recent.added_to({}, {1, 2}).empty());
 }
 
 } // namespace
