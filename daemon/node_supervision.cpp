@@ -38,11 +38,13 @@ void node_daemon::start_supervision() {
         }
     };
     supervisor_ = std::make_unique<node_supervisor>(
-        loop_, node_supervisor::parts{cluster_, *resources_, *responsive_, notes_.maintenance,
-                                      watchdog_, store_.path(), settings_.drbdadm,
-                                      [this](const auto& what) { return send_if_understood(what); },
-                                      fence_handler_waits, fence_if_possible, [this] { reload(); },
-                                      [this]() -> fencing::fencer& { return *fencer_; }});
+        loop_,
+        node_supervisor::parts{cluster_, *resources_, *responsive_, notes_.maintenance, watchdog_,
+                               store_.path(), settings_.drbdadm,
+                               [this](const auto& what) { return send_if_understood(what); },
+                               fence_handler_waits, fence_if_possible, [this] { reload(); },
+                               [this]() -> fencing::fencer& { return *fencer_; },
+                               [this] { return group_ != nullptr ? group_->corosync_pid() : 0; }});
 }
 
 void node_daemon::send(const supervision::message& what) {

@@ -51,12 +51,15 @@ void log_changes(const node_health& before, const node_health& after) {
 
 node_supervisor::node_supervisor(qb_loop_t* loop, parts use)
     : loop_(loop), use_(std::move(use)), directory_(loop, use_.state_directory),
-      tick_(loop, [this] { tick(); }) {
+      scheduling_(tick_interval), tick_(loop, [this] { tick(); }) {
+    probes::network_watch::addresses addresses;
     for (const corosync::cluster_node& each : use_.cluster.nodes) {
         if (each.id != use_.cluster.self) {
             others_.emplace(each.id, other_node{{each.address, use_.cluster.port}});
+            addresses[each.address] = each.id;
         }
     }
+    cluster_network_.set_targets(addresses);
     publish();
     tick_.set(std::chrono::nanoseconds(tick_interval));
 }
@@ -87,7 +90,9 @@ void node_supervisor::received(node_id from, const node_health& what) {
 
 void node_supervisor::tick() {
     const arbiter::instant now = node().ports.now();
-    speed_.note(now - std::exchange(last_tick_, now) > 3 * tick_interval);
+    scheduling_.tick(use_.corosync_pid(), now);
+    cluster_network_.tick(now);
+    replication_network_.tick(now);
     tick_.set(std::chrono::nanoseconds(tick_interval));
     if (++ticks_ % 2 == 0) {
         use_.group.beat();
@@ -163,18 +168,21 @@ void node_supervisor::examine_resources() {
     std::erase_if(watches_,
                   [this](const auto& each) { return !use_.resources.all().contains(each.first); });
     bool wants_reload = false;
+    probes::network_watch::addresses peers;
     for (const auto& [name, resource] : use_.resources.all()) {
         probes::resource_watch& watch =
             watches_.try_emplace(name, loop_, name, use_.drbdadm, node().ports).first->second;
         watch.examine(*resource, {.fence_handler_waits = use_.fence_handler_waits(name),
                                   .peer_disk_hangs = disk_hangs_elsewhere(name)});
         wants_reload |= watch.take_reload_request();
+        peers.insert(watch.peer_addresses().begin(), watch.peer_addresses().end());
         if (resource->escalated() >= escalation::watchdog && watchdog_.starve()) {
             log_error(fmt::format("resource {}: the watchdog resets this node, because the "
                                   "services cannot be stopped",
                                   name));
         }
     }
+    replication_network_.set_targets(peers);
     if (wants_reload) {
         log_notice("reading the configuration again, because an engine's differs from it");
         use_.reload();
@@ -182,7 +190,7 @@ void node_supervisor::examine_resources() {
 }
 
 void node_supervisor::examine_node() {
-    node_faults_.clear();
+    node_faults_ = scheduling_.warnings();
     if (const std::string& fault = directory_.poll(node().ports.now()); !fault.empty()) {
         node_faults_.push_back(
             {"system-disk", "", fault + ", so the node cannot vote", "Check df and dmesg there"});
@@ -191,11 +199,6 @@ void node_supervisor::examine_node() {
             {"system-disk", "",
              "writes to " + use_.state_directory + " take seconds, which delays a failover",
              "Check that disk and its load", supervision::severity::degraded});
-    }
-    if (speed_.is_slow()) {
-        node_faults_.push_back({"lockstepd", "",
-                                "lockstepd is slow: it often stalls for over 0.5 s",
-                                supervision::check_load, supervision::severity::degraded});
     }
     if (in_corosync_.empty() || use_.group.corosync_is_stalled()) {
         node_faults_.push_back(
@@ -295,7 +298,23 @@ void node_supervisor::time_replication_faults() {
 std::vector<supervision::node_fault> node_supervisor::faults() const {
     node_set online = node().arbiter.book().members();
     online.insert(node().self);
-    return recent_.added_to(present_faults(), online);
+    auto all = recent_.added_to(present_faults(), online);
+    // A node that was off explains the interruption of its paths.
+    const auto is_explained = [&all](const supervision::node_fault& path) {
+        return path.what.level == supervision::severity::recovered &&
+               std::ranges::any_of(all, [&](const supervision::node_fault& each) {
+                   return each.node == path.node &&
+                          (each.what.part == "node" || each.what.part == path.what.part);
+               });
+    };
+    for (const probes::network_watch* network : {&cluster_network_, &replication_network_}) {
+        for (supervision::node_fault& each : network->warnings(node())) {
+            if (!is_explained(each)) {
+                all.push_back(std::move(each));
+            }
+        }
+    }
+    return all;
 }
 
 // The nodes that are still missing while a cluster starts are not worth remembering.

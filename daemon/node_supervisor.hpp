@@ -14,7 +14,9 @@
 #include "daemon/probes/crash_loop.hpp"
 #include "daemon/probes/directory_probe.hpp"
 #include "daemon/probes/network_probe.hpp"
+#include "daemon/probes/network_watch.hpp"
 #include "daemon/probes/resource_watch.hpp"
+#include "daemon/probes/scheduling_probe.hpp"
 #include "daemon/probes/watchdog.hpp"
 #include "daemon/resources/local_resources.hpp"
 #include "daemon/supervision/cluster_faults.hpp"
@@ -38,6 +40,7 @@ public:
         std::function<void(node_id)> fence_if_possible;
         std::function<void()> reload;
         std::function<fencing::fencer&()> fencer; // a reload replaces it
+        std::function<int()> corosync_pid;
     };
 
     node_supervisor(qb_loop_t* loop, parts use);
@@ -90,8 +93,9 @@ private:
     bool is_told_ = false; // the group knows our health
     supervision::recent_faults recent_;
     bool has_started_ = false;
-    supervision::slowness speed_; // of this daemon
-    arbiter::instant last_tick_ = 0;
+    probes::scheduling_probe scheduling_;
+    probes::network_watch cluster_network_{"cluster-network"};
+    probes::network_watch replication_network_{"replication"};
     std::uint64_t ticks_ = 0;
     loop_timer tick_;
 };

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <sys/socket.h>
 
 #include <corosync/cpg.h>
 #include <fmt/format.h>
@@ -125,6 +126,10 @@ int process_group::enter() {
     if (code != CS_OK) {
         return code;
     }
+    ucred server = {};
+    socklen_t size = sizeof server;
+    ::getsockopt(descriptor, SOL_SOCKET, SO_PEERCRED, &server, &size);
+    corosync_pid_ = server.pid;
     if (!watch_.start(descriptor)) {
         return CS_ERR_NO_RESOURCES;
     }

@@ -49,6 +49,8 @@ public:
     void broadcast(const_byte_span bytes);
 
     bool in_group() const { return in_group_; }
+    // 0: it is not connected.
+    int corosync_pid() const { return in_group_ ? corosync_pid_ : 0; }
     std::size_t queued() const { return queue_.size(); }
 
 private:
@@ -77,6 +79,7 @@ private:
     std::uint64_t handle_ = 0; // cpg_handle_t; 0: none
     node_id self_ = 0;
     bool in_group_ = false;
+    int corosync_pid_ = 0;
     std::string lost_; // found within a callback of the library: why to leave it after that
     std::size_t bytes_max_ = 0;
     std::uint32_t met_ = 0; // the other process of this node, when last tried

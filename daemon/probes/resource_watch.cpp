@@ -32,6 +32,7 @@ void resource_watch::examine(const daemon::local_resource& resource,
     found_ = supervisor_.examine(engine_.sample(), context, ports_.now());
     examine_interfaces(resource);
     examine_settings(resource);
+    note_peer_addresses(resource.terms().arbitration);
     if (!resource.failure().empty()) {
         found_.faults.push_back(
             {resource.failure().starts_with("the engine") ? "engine" : "service", resource_,
@@ -108,6 +109,34 @@ void resource_watch::examine_settings(const daemon::local_resource& resource) {
     if (mismatches_ > mismatches_before_reload) {
         found_.faults.push_back(
             {"configuration", resource_, mismatch, "Run drbdadm adjust and lockstep reload there"});
+    }
+}
+
+// From "ipv4:10.0.0.1:7789" or "ipv6:[fd00::1]:7789".
+static std::string host_of(const std::string& address) {
+    const std::size_t begin = address.find(':') + 1;
+    std::string host = address.substr(begin, address.rfind(':') - begin);
+    std::erase_if(host, [](char each) { return each == '[' || each == ']'; });
+    return host;
+}
+
+void resource_watch::note_peer_addresses(const arbiter::resource_settings& hosts) {
+    const auto& state = engine_.sample().state;
+    if (!state) {
+        return;
+    }
+    for (const control::snapshot* view : state->views()) {
+        arbiter::node_id node = hosts.peer;
+        for (const arbiter::mesh_host& each : hosts.mesh) {
+            if (view->named_peer() != nullptr && each.bit == 1U << view->named_peer()->node_id) {
+                node = each.node;
+            }
+        }
+        if (view->has_net && node != 0) {
+            std::erase_if(peer_addresses_,
+                          [node](const auto& each) { return each.second == node; });
+            peer_addresses_[host_of(view->peer_address)] = node;
+        }
     }
 }
 

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "daemon/probes/engine_probe.hpp"
+#include "daemon/probes/network_watch.hpp"
 #include "daemon/promoter/program_slot.hpp"
 #include "daemon/resources/local_resource.hpp"
 
@@ -23,12 +24,14 @@ public:
     void examine(const daemon::local_resource& resource, supervision::engine_context context);
 
     const supervision::diagnosis& found() const { return found_; }
+    const network_watch::addresses& peer_addresses() const { return peer_addresses_; }
     // True once after the engine's hosts or guarantees have come to differ from the daemon's.
     bool take_reload_request() { return std::exchange(wants_reload_, false); }
 
 private:
     void examine_interfaces(const daemon::local_resource& resource);
     void examine_settings(const daemon::local_resource& resource);
+    void note_peer_addresses(const arbiter::resource_settings& hosts);
     void apply(const supervision::remedy& what);
     void attach_when_readable(const control::volume_snapshot& volume);
 
@@ -38,6 +41,7 @@ private:
     engine_probe engine_;
     supervision::engine_supervisor supervisor_;
     supervision::diagnosis found_;
+    network_watch::addresses peer_addresses_; // the last known ones
     promoter::program_slot attach_;
     bool is_attaching_ = false;
     arbiter::instant carrier_lost_ = arbiter::never;

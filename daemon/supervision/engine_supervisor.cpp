@@ -101,6 +101,9 @@ diagnosis engine_supervisor::examine(const engine_sample& sample, const engine_c
     if (sample.has_died || sample.silent_for >= stall_min) {
         distrusted_until_ = sample.has_died ? 0 : now + stall_remembered_for;
     }
+    if (!found.faults.empty()) {
+        stall_shown_until_ = 0; // the fault itself stays listed
+    }
     if (!sample.state || !found.faults.empty()) {
         return found;
     }
@@ -113,7 +116,7 @@ diagnosis engine_supervisor::examine(const engine_sample& sample, const engine_c
         found.remedies.push_back(
             {action::kill_engine, "killing the engine, because the forced demotion has failed"});
     }
-    examine_speed(sample, found);
+    examine_speed(sample, now, found);
     examine_keeper(state, context, found);
     for (const volume_snapshot& each : state.volumes) {
         examine_disk(state, each, context, now, found);
@@ -135,12 +138,19 @@ diagnosis engine_supervisor::examine(const engine_sample& sample, const engine_c
     return found;
 }
 
-void engine_supervisor::examine_speed(const engine_sample& sample, diagnosis& found) {
+void engine_supervisor::examine_speed(const engine_sample& sample, instant now, diagnosis& found) {
+    if (std::max(sample.answer_took, sample.silent_for) >= second) {
+        stall_shown_until_ = now + recovery_shown_for;
+    }
     speed_.note(std::max(sample.answer_took, sample.silent_for) >= late_answer);
     if (speed_.is_slow()) {
         found.faults.push_back({"engine", resource_,
                                 "the engine is slow: it often takes over 0.1 s to answer",
                                 check_load, severity::degraded});
+    } else if (now < stall_shown_until_ && found.faults.empty()) {
+        found.faults.push_back({"engine", resource_,
+                                "the engine has stalled for over 1 s within the last minute",
+                                check_load, severity::recovered});
     }
     for (const volume_snapshot& each : sample.state->volumes) {
         watched_disk& disk = disks_[each.volume];

@@ -92,7 +92,7 @@ private:
         slowness speed;
     };
 
-    void examine_speed(const engine_sample& sample, diagnosis& found);
+    void examine_speed(const engine_sample& sample, instant now, diagnosis& found);
     void examine_keeper(const control::snapshot& state, const engine_context& context,
                         diagnosis& found) const;
     void examine_disk(const control::snapshot& state, const control::volume_snapshot& volume,
@@ -104,6 +104,7 @@ private:
     std::string resource_;
     backoff restart_{2 * second};
     slowness speed_;
+    instant stall_shown_until_ = 0;
     backoff fence_handler_{5 * second};
     instant distrusted_until_ = 0; // an engine that stalls repeatedly may fail a takeover
     bool fence_handler_is_stuck_ = false;

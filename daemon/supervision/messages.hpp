@@ -25,6 +25,7 @@ constexpr instant second = 1000 * millisecond;
 
 // Status lists the first as faults, and the others as warnings.
 enum class severity : std::uint8_t { failed, degraded, recovered };
+constexpr instant recovery_shown_for = 60 * second;
 
 struct fault {
     std::string part;     // one of the words that lockstep(8) lists

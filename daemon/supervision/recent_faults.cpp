@@ -4,8 +4,6 @@
 
 namespace lockstep::supervision {
 
-constexpr instant recovery_shown_for = 60 * second;
-
 void recent_faults::note(const std::vector<node_fault>& present, instant now) {
     for (const node_fault& each : present) {
         // Each change of the configuration reaches the nodes one after the other.

@@ -16,4 +16,14 @@ private:
     std::bitset<10> late_; // the last probes
 };
 
+// For delays that a busy but healthy node has now and then.
+class sustained_slowness {
+public:
+    void note(bool was_late) { (late_ <<= 1).set(0, was_late); }
+    bool is_slow() const { return late_.count() >= 24; }
+
+private:
+    std::bitset<32> late_;
+};
+
 } // namespace lockstep::supervision

@@ -149,7 +149,7 @@ class CorosyncCluster(Cluster):
     node_type = CorosyncNode
 
     def __init__(self, name, stage, names, quorum="", programs=(), token=TOKEN, transport="knet",
-                 real_time=False, **options):
+                 real_time=False, ring="address", **options):
         super().__init__(name, stage, **options)
         self.names = names
         self.quorum = quorum
@@ -157,6 +157,7 @@ class CorosyncCluster(Cluster):
         self.token = token
         self.transport = transport
         self.real_time = real_time
+        self.ring = ring  # the attribute of a node that has corosync's address
 
     def __enter__(self):
         super().__enter__()
@@ -180,7 +181,7 @@ class CorosyncCluster(Cluster):
         nodes = "".join(f"""    node {{
         name: {node.name}
         nodeid: {node.id}
-        ring0_addr: {node.address}
+        ring0_addr: {getattr(node, self.ring)}
     }}
 """ for node in self.nodes)
         # Without the coefficient the token's time is that of every number of nodes. Corosync would

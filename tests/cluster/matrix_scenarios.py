@@ -52,7 +52,7 @@ def process_rows(part, name, ends):
     seen_as = (part,) if part == "lockstepd" else ABSENT + ("lockstepd",)
     return [row("dies", ends(name), named=(part,)),
             row("hangs", stopped(name), named=(part,)),
-            row("slow", slow(stopped(name), 0.9), warned=(part,)) if part == "lockstepd" else row("slow", slow(stopped(name))),
+            row("slow", slow(stopped(name)), warned=(part,)),
             row("restarts", briefly(ends(name, signal.SIGTERM)), warned=seen_as),
             row("flaps", flapping(ends(name)), warned=seen_as)]
 
@@ -62,25 +62,29 @@ ROWS = [
     Row("node", "dies", faults.power_loss, NODE_LOST, DETECTION, ABSENT),
     Row("node", "hangs", stopped(), NODE_LOST, DETECTION, ABSENT),
     Row("node", "partitioned", unplugged(CLIENT, REPLICATION), NODE_LOST, DETECTION, ABSENT),
-    Row("node", "slow", slow(stopped()), 1, 1, undisturbed=True),
-    Row("node", "brief", briefly(stopped()), 10, DETECTION),
+    Row("node", "slow", slow(stopped()), 1, 1, undisturbed=True, warned=("lockstepd",)),
+    Row("node", "brief", briefly(stopped()), 10, DETECTION, warned=ABSENT + ("lockstepd",)),
     Row("client-network", "dies", unplugged(CLIENT), 10, DETECTION, ABSENT),
+    Row("client-network", "dies-alone", unplugged(CLIENT), 10, 0, ("client-network",)),  # corosync is on eth1
     Row("client-network", "hangs", dropped(CLIENT), 10, DETECTION, ABSENT),
     Row("client-network", "sends-only", dropped(CLIENT, sent=False), 10, DETECTION, ABSENT),
     Row("client-network", "receives-only", dropped(CLIENT, received=False), 10, DETECTION, ABSENT),
-    Row("client-network", "lossy", dropped(CLIENT, percent=5), 2, 0, undisturbed=True),
-    Row("client-network", "slow", faults.throttled(CLIENT), 1, 0, undisturbed=True),
-    Row("client-network", "brief", briefly(dropped(CLIENT)), 3, 0, undisturbed=True),
+    Row("client-network", "lossy", dropped(CLIENT, percent=5), 2, 0, undisturbed=True, warned=("cluster-network",)),
+    Row("client-network", "slow", faults.throttled(CLIENT), 1, 0, undisturbed=True, warned=("cluster-network",)),
+    Row("client-network", "brief", briefly(dropped(CLIENT)), 3, 0, undisturbed=True,
+        warned=ABSENT + ("cluster-network",)),
     Row("client-network", "flaps", flapping(unplugged(CLIENT)), 10, DETECTION, warned=ABSENT),
     Row("replication", "dies", unplugged(REPLICATION), 10, 2, ("replication",)),
     Row("replication", "sends-only", dropped(REPLICATION, sent=False), 10, 2, ("replication",)),
     Row("replication", "receives-only", dropped(REPLICATION, received=False), 10, 2, ("replication",)),
-    Row("replication", "lossy", dropped(REPLICATION, percent=5), 10, 3),
-    Row("replication", "slow", faults.throttled(REPLICATION), 1, 1, undisturbed=True),
-    Row("replication", "brief", briefly(dropped(REPLICATION)), 4, 2, undisturbed=True),
-    Row("replication", "brief-everywhere", briefly(dropped(REPLICATION, everywhere=True)), 4, None, undisturbed=True),
-    Row("replication", "reset-everywhere", briefly(unplugged(REPLICATION, everywhere=True)), 4, None, undisturbed=True),
-    Row("replication", "flaps", flapping(unplugged(REPLICATION)), 10, 2),
+    Row("replication", "lossy", dropped(REPLICATION, percent=5), 10, 3, warned=("replication",)),
+    Row("replication", "slow", faults.throttled(REPLICATION), 1, 1, undisturbed=True, warned=("replication",)),
+    Row("replication", "brief", briefly(dropped(REPLICATION)), 4, 2, undisturbed=True, warned=("replication",)),
+    Row("replication", "brief-everywhere", briefly(dropped(REPLICATION, everywhere=True)), 4, None, undisturbed=True,
+        warned=("replication",)),
+    Row("replication", "reset-everywhere", briefly(unplugged(REPLICATION, everywhere=True)), 4, None, undisturbed=True,
+        warned=("replication",)),
+    Row("replication", "flaps", flapping(unplugged(REPLICATION)), 10, 2, warned=("replication",)),
     Row("disk", "dies", faults.disk_errors("sdb1", "read", "write"), 0, 0, ("disk",), undisturbed=True),
     Row("disk", "full", faults.disk_errors("sdb1", "write"), 0, 0, ("disk",), undisturbed=True),
     Row("disk", "hangs", faults.disk_hung("sdb1"), 32, 32, ("disk",), undisturbed=True),
@@ -94,7 +98,7 @@ ROWS = [
     Row("engine", "dies", killed("lockstep-engine"), 2, 1, warned=("engine",)),
     Row("engine", "hangs", stopped("lockstep-engine"), 12, 3, ("engine",)),
     Row("engine", "slow", slow(stopped("lockstep-engine")), 1, 1, undisturbed=True, warned=("engine",)),
-    Row("engine", "brief", briefly(stopped("lockstep-engine")), 4, 3, undisturbed=True),
+    Row("engine", "brief", briefly(stopped("lockstep-engine")), 4, 3, undisturbed=True, warned=("engine",)),
     Row("engine", "flaps", flapping(stopped("lockstep-engine")), 12, 3, warned=("engine",)),
     Row("keeper", "dies", killed("lockstep-keeper"), 3, 1, warned=("keeper",)),
     Row("keeper", "hangs", stopped("lockstep-keeper"), 3, 1, warned=("keeper",)),
@@ -118,12 +122,13 @@ ROLES = {"primary": "alpha", "secondary": "beta", "voter": "gamma"}
 def is_meaningful(topology, role, row):
     if (row.on_primary if role == "primary" else row.elsewhere) is None:
         return False
-    if role == "voter" and (topology.nodes == topology.disks or row.part in ("disk", "fence-handler") or (
+    if role == "voter" and (topology.nodes == topology.disks or row.part in ("disk", "fence-handler") or
+                            row.fault == "dies-alone" or (
             topology.hosts == 2 and row.part in ("replication", "engine", "keeper"))):
         return False
     if row.part in ("fence-handler", "fencing-device"):
         return topology.hosts == 2 if row.part == "fence-handler" else topology.fenced
-    if row.fault in ("slow", "lossy", "flaps", "full") or row.part in ("keeper", "address-lease", "service"):
+    if row.fault in ("slow", "lossy", "flaps", "full", "dies-alone") or row.part in ("keeper", "address-lease", "service"):
         return topology.name in (("tiebreaker",) if role == "voter" else ("pair", "three"))  # one for each arbiter
     # Beside a majority, a fencing device matters only where a replica or its daemon is lost.
     return not topology.name.startswith("fenced") or (
@@ -151,7 +156,8 @@ class Cell:
         self.silent_monitors = {"status", "check_drbd", "metrics"} if row.named + row.warned else set()
 
     def ask_monitors(self, status):
-        wanted = [("alpha" if part == "fence-handler" else self.victim.name, part, kind)
+        nodes = self.suspects if self.row.fault.endswith("everywhere") else [self.victim.name]
+        wanted = [("alpha" if part == "fence-handler" else node, part, kind) for node in nodes
                   for kind, parts in (("fault", self.row.named + self.row.warned), ("warning", self.row.warned))
                   for part in parts]
         if not any((each["node"], each["part"], kind) in wanted
@@ -200,6 +206,8 @@ class Cell:
 
     def judge(self):
         self.client.until_served()
+        if {"cluster-network", "replication"} & set(self.row.warned):
+            time.sleep(3 * SLOWNESS)  # the daemons first see a path work for 2 s, which no status shows
         began = time.time()
         note("the fault begins")
         with self.row.inject(self.victim):
@@ -232,7 +240,8 @@ def run_cell(stage, name):
     device = {"disk": "sdb1", "system-disk": "sda1"}.get(row.part)
     transport = "knet" if row.part in ("node", "client-network", "corosync") else "udpu"  # which starts faster
     with MatrixCluster(f"matrix-{zlib.crc32(name.encode()):x}", stage, topology,
-                       device and (ROLES[role], device), row.part == "fence-handler", transport=transport) as cluster:
+                       device and (ROLES[role], device), row.part == "fence-handler", transport=transport,
+                       ring="replication_address" if row.fault == "dies-alone" else "address") as cluster:
         cluster.default_checks = topology.nodes == 2 and (row.part, row.fault) != ("fencing-device", "hangs")
         cluster.start()
         with Client(cluster) as client:
