@@ -11,7 +11,7 @@ import subprocess
 import sys
 import urllib.parse
 
-from nodes import SLOWNESS, main, until
+from nodes import SLOWNESS, main, run, until
 from pair import ended, expect, run_pair
 
 PORT = 9942
@@ -88,6 +88,18 @@ def prometheus_takes_the_metrics_and_the_rules(pair):
     expect(rules.returncode == 0, rules.stdout)
 
 
+def a_part_that_flaps_is_an_alarm_and_a_single_restart_is_none(_):
+    def part(node, faults, warnings):
+        return [{"series": f'lockstep_cluster_{kind}{{node="{node}",part="engine"}}', "values": values}
+                for kind, values in (("fault", faults), ("warning", warnings))]
+    case = {"interval": "1m",
+            "input_series": part("alpha", "1 stale", "_ 1 stale") + part("beta", "1 stale " * 10, "stale 1 " * 10),
+            "promql_expr_test": [{"expr": 'count by (alertname, node) (ALERTS{alertstate="firing"})', "eval_time": "15m",
+                                  "exp_samples": [{"labels": '{alertname="ClusterPartUnreliable",node="beta"}', "value": 1}]}]}
+    run("promtool", "test", "rules", "/dev/stdin",
+        input=json.dumps({"rule_files": [os.path.abspath(f"{examples()}/lockstep-rules.yml")], "tests": [case]}))
+
+
 def a_lost_peer_is_an_alarm_and_its_return_ends_it(pair):
     pair.ready(primary=pair.alpha)
     with Monitored(pair) as now:
@@ -146,6 +158,7 @@ def the_plug_in_says_what_is_wrong(pair):
 if __name__ == "__main__":
     main(lambda: run_pair("monitoring", [
         prometheus_takes_the_metrics_and_the_rules,
+        a_part_that_flaps_is_an_alarm_and_a_single_restart_is_none,
         a_lost_peer_is_an_alarm_and_its_return_ends_it,
         the_plug_in_says_what_is_wrong,
         a_first_write_to_a_disk_that_hangs_waits_for_the_activity_log,
