@@ -1,11 +1,12 @@
 cmake_minimum_required(VERSION 3.25)
-project(lockstep VERSION 0.1.0 LANGUAGES C CXX
+project(lockstep VERSION 0.2.0 LANGUAGES C CXX
         DESCRIPTION "Replicated block device with automatic failover, compatible with DRBD 8.4")
 
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
+set(CMAKE_SKIP_INSTALL_ALL_DEPENDENCY ON)
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 if(NOT CMAKE_BUILD_TYPE)
   set(CMAKE_BUILD_TYPE RelWithDebInfo)
@@ -82,6 +83,8 @@ if(LOCKSTEP_TESTS)
   enable_testing()
   add_subdirectory(tests)
 endif()
-if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/cmake/packaging.cmake)
-  include(packaging)
-endif()
+
+install(FILES COPYING README.md ChangeLog DESTINATION ${CMAKE_INSTALL_DOCDIR})
+# Beside README as in the tree: its links lead there.
+install(DIRECTORY doc DESTINATION ${CMAKE_INSTALL_DOCDIR} FILES_MATCHING PATTERN "*.md"
+        PATTERN man EXCLUDE)

@@ -12,6 +12,7 @@ import glob
 import hashlib
 import os
 import platform
+import re
 import shutil
 import subprocess
 import sys
@@ -23,7 +24,7 @@ import postgresql_scenarios
 import shutdown_scenarios
 from kept import kept
 from nodes import SLOWNESS, TREE, after, main, run, run_scenarios
-from pair import expect
+from pair import expect, same
 
 DISK = 64 << 20
 HEARTBEAT_SCRIPT = "/etc/ha.d/resource.d/drbddisk"
@@ -116,29 +117,37 @@ class Machine:
         return set(found.splitlines())
 
 
+def packaging_files():
+    return run("git", "-C", TREE, "ls-files", "--cached", "--others", "--exclude-standard", "debian").stdout.split()
+
+
 def ingredients(build: str | Path) -> str:
     """A digest of what is installed, of how it is packed, and of the libraries that it may depend on."""
     with tempfile.TemporaryDirectory() as place:
         run("cmake", "--install", build, "--prefix", "/usr", env={**os.environ, "DESTDIR": place})
         packed = subprocess.run(["tar", "--create", "--absolute-names", "--sort=name", "--mtime=@0", ".",
-                                 f"{build}/CPackConfig.cmake", f"{TREE}/conf/package", "/var/lib/dpkg/status"],
+                                 *(f"{TREE}/{each}" for each in packaging_files()), "/var/lib/dpkg/status"],
                                 cwd=place, stdout=subprocess.PIPE, check=True)
     return hashlib.sha256(packed.stdout).hexdigest()
 
 
 def make_package(build):
-    """Once for all tests, and again when what goes into it has changed. One at a time: cmake and cpack write
+    """Once for all tests, and again when what goes into it has changed. One at a time: cmake writes
     into the build."""
-    directory = f"{build}/package"
+    directory = os.path.abspath(f"{build}/package")
     with open(f"{build}/package.lock", "w", encoding="ascii") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         stamp = Path(directory, ingredients(build))
         if not stamp.exists():
             shutil.rmtree(directory, ignore_errors=True)
-            run("cpack", "-G", "DEB", "-B", directory, "--config", f"{build}/CPackConfig.cmake", cwd=build)
+            os.makedirs(f"{directory}/source")
+            run("cp", "--parents", *packaging_files(), f"{directory}/source", cwd=TREE)
+            run("debian/rules", "binary", cwd=f"{directory}/source", env={
+                **os.environ, "PREBUILT": os.path.abspath(build), "DEB_BUILD_OPTIONS": "noautodbgsym",
+                "DPKG_DEB_COMPRESSOR_TYPE": "gzip"})  # emulated machines unpack xz slowly
             stamp.touch()
     made = glob.glob(f"{directory}/*.deb")
-    expect(len(made) == 1, f"cpack made {made}")
+    expect(len(made) == 1, f"the build made {made}")
     return os.path.abspath(made[0])
 
 
@@ -184,6 +193,19 @@ def every_program_of_it_runs(machine):
         machine.run(words)
 
 
+def package_programs_and_changelog_have_one_version(machine):
+    version = machine.run("dpkg-query --show -f '${Version}' lockstep")
+    same(machine.run("lockstep --version").strip(), version)
+    newest, before = re.findall(r"^([\d.]+) \(", Path(TREE, "ChangeLog").read_text(encoding="utf-8"), re.M)[:2]
+    same(newest, version)
+    run("dpkg", "--compare-versions", version, "gt", before)
+
+
+def lintian_objects_only_to_the_maintainers_address(machine):
+    run("lintian", "--allow-root", "--fail-on", "error", "--suppress-tags",
+        "bogus-mail-host,bogus-mail-host-in-debian-changelog,root-in-contact", machine.package)
+
+
 def nothing_is_installed_outside_of_the_usual_places(machine):
     for each in machine.installed:
         expect(each.startswith(("/etc/drbd", "/etc/lockstep.conf", "/etc/ha.d", "/usr/"))
@@ -210,7 +232,7 @@ def a_device_is_made_and_used(machine):
 
 def drbd_utils_can_not_be_installed_beside_it(machine):
     fields = machine.run("dpkg-query --show -f '${Conflicts}/${Replaces}/${Provides}' lockstep")
-    expect(fields == "/".join(["drbd-utils, drbdlinks"] * 3), fields)
+    expect(fields == "drbd-utils, drbdlinks/" * 2 + "drbd-utils (= 9.29.0), drbdlinks", fields)
 
 
 def its_removal_leaves_conffiles_and_what_is_known_of_disks(machine):
@@ -224,7 +246,7 @@ def its_removal_leaves_conffiles_and_what_is_known_of_disks(machine):
     allowed = {"/etc/drbd.conf", "/etc/drbd.d", "/etc/drbd.d/global_common.conf",
                "/etc/drbdlinks.conf", "/etc/init.d/drbd", "/etc/lockstep.conf", "/etc/ha.d",
                "/etc/ha.d/resource.d", HEARTBEAT_SCRIPT}
-    expect({each for each in left if not each.startswith("/var/lib/drbd")} <= allowed,
+    expect({each for each in left if not each.startswith(("/var/lib/drbd", "/etc/rc"))} <= allowed,
            f"left: {sorted(left - allowed)}")
 
 
@@ -236,6 +258,7 @@ def its_purge_leaves_nothing(machine):
 
 SCENARIOS = [
     the_package_installs_without_anything_else, every_program_of_it_runs,
+    package_programs_and_changelog_have_one_version,
     nothing_is_installed_outside_of_the_usual_places, a_device_is_made_and_used,
     drbd_utils_can_not_be_installed_beside_it,
     its_removal_leaves_conffiles_and_what_is_known_of_disks, its_purge_leaves_nothing,
@@ -266,7 +289,7 @@ def package():
         booted += [on(node, each) for each in shutdown_scenarios.SCENARIOS]
         database = stack.enter_context(postgresql_scenarios.booted(f"{files}:{machine.root}"))
         booted += [on(database, each) for each in postgresql_scenarios.SCENARIOS]
-        return 1 if run_scenarios(SCENARIOS + booted, machine) else 0
+        return 1 if run_scenarios([*SCENARIOS, lintian_objects_only_to_the_maintainers_address, *booted], machine) else 0
 
 
 if __name__ == "__main__":

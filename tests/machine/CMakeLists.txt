@@ -20,3 +20,7 @@ add_test(NAME machine_supervised
          COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/supervised_scenarios.py ${CMAKE_BINARY_DIR}
                  ${LOCKSTEP_KEPT}/machine-images)
 set_tests_properties(machine_supervised PROPERTIES LABELS more_machines TIMEOUT 1800 COST 300 RESOURCE_LOCK machines)
+add_test(NAME machine_replacement
+         COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/replacement_scenarios.py ${CMAKE_BINARY_DIR}
+                 ${LOCKSTEP_KEPT}/machine-images)
+set_tests_properties(machine_replacement PROPERTIES LABELS more_machines TIMEOUT 3000 COST 300 RESOURCE_LOCK machines)

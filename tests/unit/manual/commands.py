@@ -19,7 +19,7 @@ REDIRECTIONS = {">", ">>", "<", ">&"}
 UNITS_OF_OTHERS = ("postgresql", "wg-quick@")
 # Programs of Debian and of the other packages that a cluster is made of: their long options are looked for.
 SYSTEM = {"apt-get", "blockdev", "chmod", "corosync-quorumtool", "cp", "crm_mon", "find", "journalctl", "lockstepd",
-          "mkfs.ext4", "mount", "rm", "rmmod", "stonith_admin", "umount"}
+          "dpkg-buildpackage", "mkfs.ext4", "mount", "rm", "rmmod", "stonith_admin", "umount"}
 
 
 def simple_commands(line: str) -> list[list[str]]:
@@ -176,7 +176,7 @@ OURS = {"drbdadm": drbdadm, "drbdsetup": drbdsetup, "drbdmeta": drbdmeta, "drbdl
         "lockstep": lockstep, "crm": crm, "systemctl": systemctl, "cmake": cmake,
         "ctest": ctest, "prepare_build": prepare_build}
 # Of a shell, or of others, and not installed here.
-PLAIN = {"cd", ".", "echo", "ssh", "sudo", "reboot", "cpack", "check_drbd", "node_exporter"}
+PLAIN = {"cd", ".", "echo", "ssh", "sudo", "reboot", "check_drbd", "node_exporter"}
 
 
 def wrong_command(programs: Programs, words: list[str]) -> str:
