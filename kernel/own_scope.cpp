@@ -122,6 +122,14 @@ int ask_for_scope(sd_bus* bus, const std::string& unit, const std::string& resou
     return code;
 }
 
+// That unit takes the engines down before the network stops. Its start waits for the network, so we
+// do not wait for it. It fails if the unit is masked, or during a shutdown.
+void start_shutdown_unit(sd_bus* bus) {
+    ::sd_bus_set_method_call_timeout(bus, limit_us);
+    ::sd_bus_call_method(bus, destination, object, manager, "StartUnit", nullptr, nullptr, "ss",
+                         "drbd-graceful-shutdown.service", "fail");
+}
+
 // Empty, or why this process is where it was.
 std::string move_to_scope(const std::string& resource) {
     const bus_pointer bus = connect();
@@ -167,6 +175,7 @@ std::string move_to_scope(const std::string& resource) {
             return std::strerror(-code);
         }
     }
+    start_shutdown_unit(bus.get());
     return {};
 }
 

@@ -86,6 +86,10 @@ def an_engine_outlives_the_session_that_started_it(node):
     node.run("umount", "/srv/data")
 
 
+def an_engine_activates_the_unit_for_a_graceful_shutdown(node):
+    until(lambda: node.try_run("systemctl", "is-active", "drbd-graceful-shutdown").returncode == 0, "it is active")
+
+
 def the_engine_that_follows_a_killed_one_has_a_group_of_its_own_too(node):
     node.shell(f"kill -KILL {engine_of(node)}")
     until(lambda: not processes(node, "lockstep-engine"), "it is dead")
@@ -124,6 +128,7 @@ def nothing_is_lost_when_a_service_takes_long_to_end_at_shutdown(node):
 
 SCENARIOS = [
     an_engine_outlives_the_session_that_started_it,
+    an_engine_activates_the_unit_for_a_graceful_shutdown,
     the_engine_that_follows_a_killed_one_has_a_group_of_its_own_too,
     one_that_is_in_use_is_spared_when_systemd_kills_what_is_left,
     nothing_is_lost_when_a_service_takes_long_to_end_at_shutdown,
