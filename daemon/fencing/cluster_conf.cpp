@@ -2,14 +2,13 @@
 
 #include <cerrno>
 #include <charconv>
-#include <fstream>
 #include <limits>
-#include <sstream>
 #include <utility>
 
 #include <fmt/format.h>
 
 #include "daemon/xml/xml.hpp"
+#include "kernel/base/text_file.hpp"
 
 namespace lockstep::fencing {
 
@@ -159,17 +158,8 @@ result<cman_cluster> parse_cluster_conf(std::string_view text, const std::string
 }
 
 result<cman_cluster> read_cluster_conf(const std::string& file) {
-    errno = 0;
-    const std::ifstream input(file);
-    if (!input.is_open()) {
-        return fail_errno(errno, "cannot be opened", file);
-    }
-    std::ostringstream text;
-    text << input.rdbuf();
-    if (input.bad() || text.bad()) {
-        return fail("cannot be read", file);
-    }
-    return parse_cluster_conf(text.str(), file);
+    return read_file_unchanged(file).and_then(
+        [&](const std::string& text) { return parse_cluster_conf(text, file); });
 }
 
 } // namespace lockstep::fencing

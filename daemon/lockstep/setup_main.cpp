@@ -25,6 +25,7 @@
 #include "daemon/lockstep/this_setup.hpp"
 #include "daemon/outlook/outlook.hpp"
 #include "daemon/setup/interview.hpp"
+#include "kernel/base/text_file.hpp"
 
 namespace {
 
@@ -121,12 +122,9 @@ result<> write_new(const std::string& file, const std::string& text) {
 }
 
 result<cman::conversion> convert(const conversion_options& how) {
-    std::ifstream input(how.file);
-    if (!input) {
-        return fail_errno(errno, "cannot be opened", how.file);
-    }
-    const std::string text{std::istreambuf_iterator<char>(input), {}};
-    auto made = cman::convert(text, how.file, daemon::pacemaker_of_this_node());
+    auto made = read_file_unchanged(how.file).and_then([&](const std::string& text) {
+        return cman::convert(text, how.file, daemon::pacemaker_of_this_node());
+    });
     if (!made) {
         return made;
     }

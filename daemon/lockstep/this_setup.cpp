@@ -10,8 +10,6 @@
 #include <chrono>
 #include <cstdlib>
 #include <filesystem>
-#include <fstream>
-#include <iterator>
 #include <optional>
 #include <set>
 #include <utility>
@@ -38,11 +36,6 @@ namespace {
 
 // Where Pacemaker keeps its configuration while it does not run.
 constexpr const char* pacemaker_file = "/var/lib/pacemaker/cib/cib.xml";
-
-std::string content_of(const std::string& file) {
-    std::ifstream from(file);
-    return {std::istreambuf_iterator<char>(from), {}};
-}
 
 class setup_reader {
 public:
@@ -113,9 +106,13 @@ private:
         if (!std::filesystem::exists(from_.corosync)) {
             return;
         }
-        const std::string text = content_of(from_.corosync);
-        const std::string plain(without_byte_order_mark(text));
-        if (plain.size() != text.size()) {
+        const auto text = read_file_unchanged(from_.corosync);
+        if (!text) {
+            refuse(text.error());
+            return;
+        }
+        const std::string plain(without_byte_order_mark(*text));
+        if (plain.size() != text->size()) {
             into_.error(from_.corosync,
                         "the file begins with a byte-order mark: corosync does not start with it",
                         "save it as UTF-8 without one");
@@ -169,7 +166,9 @@ private:
             if (!std::filesystem::exists(pacemaker_file)) {
                 return;
             }
-            read = cib::parse_configuration(content_of(pacemaker_file), pacemaker_file);
+            read = read_file_unchanged(pacemaker_file).and_then([](const std::string& text) {
+                return cib::parse_configuration(text, pacemaker_file);
+            });
         }
         if (read) {
             made_.pacemaker = *std::move(read);

@@ -1,11 +1,14 @@
 #include "kernel/base/text_file.hpp"
 
+#include <fcntl.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <array>
 #include <cerrno>
 #include <utility>
+
+#include "kernel/base/owned_fd.hpp"
 
 namespace lockstep {
 
@@ -23,7 +26,7 @@ std::string_view without_byte_order_mark(std::string_view text) {
     return text.starts_with(utf8_mark) ? text.substr(utf8_mark.size()) : text;
 }
 
-result<std::string> read_text(int descriptor, const std::string& name) {
+static result<std::string> read_bytes(int descriptor, const std::string& name) {
     std::string text;
     std::array<char, 16384> part = {};
     for (;;) {
@@ -42,6 +45,25 @@ result<std::string> read_text(int descriptor, const std::string& name) {
             return fail("'" + name + "' is larger than 16 MiB: no configuration");
         }
     }
+    return text;
+}
+
+result<std::string> read_file_unchanged(const std::string& path) {
+    const owned_fd file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
+    auto bytes =
+        file.valid() ? read_bytes(file.get(), path) : fail_errno(errno, "cannot be opened", path);
+    if (!bytes) {
+        bytes.error().remedy = "check the path";
+    }
+    return bytes;
+}
+
+result<std::string> read_text(int descriptor, const std::string& name) {
+    auto bytes = read_bytes(descriptor, name);
+    if (!bytes) {
+        return bytes;
+    }
+    std::string text = *std::move(bytes);
     if (is_utf16(text)) {
         return fail("'" + name + "' is written in UTF-16", {},
                     "save it as UTF-8, or: iconv -f UTF-16 -t UTF-8 " + name);

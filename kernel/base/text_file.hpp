@@ -19,4 +19,7 @@ std::string_view without_byte_order_mark(std::string_view text);
 // UTF-16 is an error that says so. `name`: for messages only.
 result<std::string> read_text(int descriptor, const std::string& name);
 
+// The same limit, but the bytes stay as they are: for the files of other programs.
+result<std::string> read_file_unchanged(const std::string& path);
+
 } // namespace lockstep

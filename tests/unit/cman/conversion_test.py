@@ -339,6 +339,14 @@ def nothing_is_overwritten_and_errors_have_their_place(setup):
     assert _place('<fs ref="data"') + "<resources> has no fs date" in said, said
 
 
+def a_directory_or_an_endless_file_is_refused(setup):
+    for path, why in (ROOM, "Is a directory"), ("/dev/zero", "larger than 16 MiB"):
+        for words in ("from-cman",), ("doctor", "--corosync-conf"):
+            done = subprocess.run([setup, *words, path], text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                                  check=False, timeout=60)
+            assert done.returncode == 1 and why in done.stdout and path in done.stdout, done
+
+
 def main():
     setup, drbd, drbdlinks = map(os.path.abspath, sys.argv[1:4])
     enter({"drbd": drbd, "drbdlinks": drbdlinks})
