@@ -9,6 +9,7 @@
 #include <fstream>
 #include <iterator>
 #include <string>
+#include <sys/stat.h>
 #include <vector>
 
 #include <CLI/CLI.hpp>
@@ -129,6 +130,7 @@ result<cman::conversion> convert(const conversion_options& how) {
         return made;
     }
     const auto written = write_new(how.directory + "/corosync.conf", made->corosync).and_then([&] {
+        ::umask(077); // it has the passwords of the fencing devices
         return write_new(how.directory + "/cluster.crm", made->crm);
     });
     return written ? std::move(made) : result<cman::conversion>(tl::unexpected(written.error()));

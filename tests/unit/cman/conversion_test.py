@@ -347,6 +347,11 @@ def a_directory_or_an_endless_file_is_refused(setup):
             assert done.returncode == 1 and why in done.stdout and path in done.stdout, done
 
 
+def only_the_owner_can_read_the_passwords(setup):
+    _convert(setup, CLUSTER)
+    assert os.stat(CRM).st_mode & 0o777 == 0o600
+
+
 def main():
     setup, drbd, drbdlinks = map(os.path.abspath, sys.argv[1:4])
     enter({"drbd": drbd, "drbdlinks": drbdlinks})
