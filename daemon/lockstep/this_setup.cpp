@@ -10,6 +10,7 @@
 #include <chrono>
 #include <cstdlib>
 #include <filesystem>
+#include <map>
 #include <optional>
 #include <set>
 #include <utility>
@@ -47,6 +48,7 @@ public:
     doctor::setup read() {
         read_lockstep();
         read_drbd();
+        check_policy_names();
         read_corosync();
         read_pacemaker();
         read_record();
@@ -88,9 +90,47 @@ private:
         for (std::string& each : drbdadm::missing_handler_programs(resource)) {
             made_.missing_programs.push_back(std::move(each));
         }
-        const auto* const secret = config::find_last_option(resource.net_options, "shared-secret");
-        if (secret != nullptr && secret->at.file != nullptr) {
-            secret_files_.insert(secret->at.file->path);
+        if (!resource.is_mesh()) {
+            note_secret(resource, resource.net_options);
+        }
+        for (const config::connection& each : resource.connections) {
+            note_secret(resource, each.net_options);
+        }
+    }
+
+    void note_secret(const config::resource& resource, const config::option_list& of_connection) {
+        const auto find = [&](std::string_view name) {
+            const auto* found = config::find_last_option(of_connection, name);
+            found = found != nullptr ? found : config::find_last_option(resource.net_options, name);
+            return found != nullptr && !found->value.value_or("").empty() ? found : nullptr;
+        };
+        const config::option* const secret = find("shared-secret");
+        if (secret == nullptr || secret->at.file == nullptr) {
+            return;
+        }
+        secret_files_.insert(secret->at.file->path);
+        const std::string where = fmt::format("{}:{}", secret->at.file->path, secret->at.line);
+        if (find("cram-hmac-alg") == nullptr && unused_secrets_.insert(where).second) {
+            into_.error(where,
+                        "shared-secret has no effect without cram-hmac-alg, so the peers are not "
+                        "authenticated",
+                        "add cram-hmac-alg sha256; beside it on all nodes");
+        }
+    }
+
+    // A voter needs no drbd.conf, so only a node that has resources can tell.
+    void check_policy_names() {
+        const bool is_host = std::ranges::any_of(made_.drbd.resources,
+                                                 [](const auto& each) { return !each->ignored; });
+        for (const auto& [name, where] : policy_places_) {
+            if (is_host && made_.drbd.find_resource(name) == nullptr &&
+                made_.drbd.find_unusable(name) == nullptr) {
+                into_.error(
+                    where,
+                    fmt::format("drbd.conf has no resource {}, so this section has no effect",
+                                name),
+                    "spell the name as drbdadm sh-resources does");
+            }
         }
     }
 
@@ -197,6 +237,11 @@ private:
         }
         if (auto read = policies::read(*document)) {
             policies_ = *std::move(read);
+            for (const settings::statement& each : *document) {
+                if (each.name() == "resource") {
+                    policy_places_[each.words.at(1)] = each.where;
+                }
+            }
         } else {
             refuse(read.error());
         }
@@ -289,6 +334,8 @@ private:
     doctor::setup made_;
     policies policies_;
     std::set<std::string> secret_files_;
+    std::set<std::string> unused_secrets_;             // their places
+    std::map<std::string, std::string> policy_places_; // by resource
 };
 
 } // namespace

@@ -72,6 +72,7 @@ class Case:
 
 # Where, what becomes what, and what is said of it.
 WRONG = [
+    ("lockstep", "^", "resource R0 { prefer alpha; }", "error", "lockstep:1", "no resource R0"),
     ("drbd", "on beta", "on betta", "error", "r0.res:", "Pacemaker has no such node"),
     ("drbd", "resource-and-stonith", "dont-care", "error", "can cause a split brain"),
     ("drbd", "resource-and-stonith", "resource-only", "warning", "goes on writing"),
@@ -167,7 +168,7 @@ def a_voter_is_no_place_for_a_replica(case):
 
 
 def who_may_read_and_change_the_files_matters(case):
-    secret = 'net { shared-secret "x";'
+    secret = 'net { cram-hmac-alg sha1; shared-secret "x";'
     case.fresh().change("drbd", "net {", secret).examine()
     os.chmod(DRBD, 0o644)
     case.finds("error", "others can read it", f"chmod 600 {DRBD}")
@@ -176,6 +177,16 @@ def who_may_read_and_change_the_files_matters(case):
     os.chmod(DRBD, 0o600)
     assert "0 errors, 0 warnings" in case.examine().stdout
     os.chmod(DRBD, 0o644)
+
+
+def a_secret_without_an_algorithm_is_found_in_a_mesh_too(case):
+    secret = 'net { shared-secret "x"; }'
+    hosts = [f"on {name} {{ node-id {at}; address 192.0.2.{at}:7789; }}" for at, name in enumerate(NODES["three-nodes"], 1)]
+    for body in [*hosts[:2], secret], [*hosts, f"connection-mesh {{ hosts alpha beta gamma; {secret} }}"]:
+        case.fresh("three-nodes").texts["drbd"] = (
+            f"resource r0 {{ device minor 0; disk /dev/sdb1; meta-disk internal; {' '.join(body)} }}")
+        said = " ".join(case.examine().stdout.split())
+        assert said.count("no effect without cram-hmac-alg") == 1 and "others can read it" in said, said
 
 
 def without_pacemaker_the_daemons_need_their_record_and_majority(case):
