@@ -20,6 +20,7 @@
 
 #include "agent/config/escape.hpp"
 #include "agent/drbdadm/exit_code.hpp"
+#include "agent/drbdadm/secrets.hpp"
 
 extern char** environ; // POSIX; declared by no header in strict mode
 
@@ -223,7 +224,7 @@ private:
 };
 
 std::string plain_line(const command_words& words) {
-    return fmt::format("{}", fmt::join(words, " "));
+    return fmt::format("{}", fmt::join(with_masked_secret(words), " "));
 }
 
 } // namespace
@@ -271,7 +272,7 @@ run_outcome runner::run(const run_request& what) const {
                                       ? output::hide
                                       : what.standard_error;
     child one;
-    if (!one.start(what, standard_error)) {
+    if (!one.start(with_hidden_secret(what), standard_error)) {
         fmt::print(stderr, "Can not start '{}': {}\n", what.words.front(), std::strerror(errno));
         outcome.code = exit_exec_error;
         return outcome;
@@ -309,7 +310,7 @@ pid_t runner::start(const run_request& what) const {
         return 0;
     }
     child one;
-    if (!one.start(what, what.standard_error)) {
+    if (!one.start(with_hidden_secret(what), what.standard_error)) {
         fmt::print(stderr, "Can not start '{}': {}\n", what.words.front(), std::strerror(errno));
         return -1;
     }

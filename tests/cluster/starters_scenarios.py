@@ -34,6 +34,19 @@ def stop_takes_all_down_whatever_the_file_says(pair):
     pair.alpha.shell("! grep drbd /proc/mounts")
 
 
+def the_secret_is_in_no_argument_and_no_error(pair):
+    pair.fresh(net='cram-hmac-alg sha256; shared-secret "open sesame";')
+    for start in ("drbdadm", "up", "r0"), (INIT, "start"):
+        pair.beta.run("drbdadm", "down", "r0")
+        pair.beta.run("drbdsetup", "new-resource", "r0")  # strace would wait for an engine that it saw start
+        calls = pair.beta.run("strace", "-f", "-s", "200", "-e", "trace=execve", "-o", "/dev/stdout", *start)
+        expect("--cram-hmac-alg" in calls and "sesame" not in calls, calls)
+        expect("open sesame" in pair.beta.run("drbdsetup", "show", "r0"), "the engine has not got the secret")
+        pair.in_sync()
+    said = pair.beta.try_run("drbdadm", "connect", "r0").stdout
+    expect("--shared-secret=***" in said and "sesame" not in said, said)
+
+
 def the_units_verbs_do_what_they_say(pair):
     pair.fresh()
     node = pair.alpha
@@ -127,7 +140,7 @@ def drbd_reactor_gets_what_its_promoter_asks_for(pair):
     node.run(SHIM, "secondary-secondary-force", "r0")
 
 
-SCENARIOS = [the_init_scripts_codes_are_those_of_the_standard,
+SCENARIOS = [the_init_scripts_codes_are_those_of_the_standard, the_secret_is_in_no_argument_and_no_error,
              stop_takes_all_down_whatever_the_file_says, the_units_verbs_do_what_they_say,
              rgmanagers_agent_and_heartbeats_script_move_the_role,
              drbd_reactor_gets_what_its_promoter_asks_for]

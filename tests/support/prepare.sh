@@ -56,7 +56,7 @@ unit_packages="drbd-utils libxml2-utils nbdkit libnbd-bin qemu-utils man-db grof
   nftables fio xfsprogs pcs faketime wireguard-tools lvm2 prometheus tmux zstd mold"
 lint_packages="clang clang-format clang-tidy lld pyflakes3 shellcheck"
 test_packages="$unit_packages $lint_packages
-  qemu-system-common qemu-system-x86 busybox-static cpio mmdebstrap spin chromium debhelper lintian"
+  qemu-system-common qemu-system-x86 busybox-static cpio mmdebstrap spin chromium debhelper lintian strace"
 
 # prepare_packages GROUP...: installs what is missing of core, build, run, pacemaker, unit, lint, test.
 prepare_packages() {
