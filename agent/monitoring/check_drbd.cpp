@@ -1,6 +1,9 @@
 // check_drbd: the resources of this node for Nagios and whatever runs its plug-ins.
+#include <unistd.h>
+
 #include <algorithm>
 #include <array>
+#include <csignal>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -123,9 +126,7 @@ int add_cluster_faults(const wishes& by, const words& checked, words& problems) 
     int worst = 0;
     const auto add = [&](const daemon::cluster_status::fault& each, const char* kind, int level) {
         if (each.resource.empty() || wants_all(by) || contains(checked, each.resource)) {
-            std::ranges::replace_if(
-                problems.emplace_back(each.line(kind)),
-                [](char letter) { return letter == '|' || letter == '\n'; }, ' ');
+            problems.push_back(each.line(kind));
             worst = std::max(worst, level);
         }
     };
@@ -207,12 +208,21 @@ int check(const wishes& by) {
         return unknown;
     }
     worst = std::max(worst, add_cluster_faults(by, checked, problems));
-    const std::string text =
-        problems.empty() ? fmt::format("{} {}", count, count == 1 ? "resource" : "resources")
-                         : fmt::format("{}", fmt::join(problems, " "));
+    std::string text = problems.empty()
+                           ? fmt::format("{} {}", count, count == 1 ? "resource" : "resources")
+                           : fmt::format("{}", fmt::join(problems, " "));
+    std::ranges::replace_if(
+        text, [](char letter) { return letter == '|' || letter == '\n'; }, ' ');
     fmt::print("DRBD {}: {} | {}\n", levels.at(static_cast<std::size_t>(worst)), text,
                fmt::join(numbers, " "));
     return worst;
+}
+
+void give_up(int /*signal*/) {
+    constexpr std::string_view line =
+        "DRBD UNKNOWN: an engine or lockstepd did not answer within the timeout\n";
+    [[maybe_unused]] const ssize_t written = ::write(STDOUT_FILENO, line.data(), line.size());
+    ::_exit(unknown);
 }
 
 } // namespace
@@ -228,10 +238,19 @@ int main(int argc, char** argv) {
         ->delimiter(',');
     program.add_option("-w,--warning", by.warnings, "states to warn of")->delimiter(',');
     program.add_option("-c,--critical", by.critical, "states that are critical")->delimiter(',');
+    unsigned timeout_s = 0;
+    program.add_option("-t,--timeout", timeout_s, "seconds after which the result is UNKNOWN");
+    program.set_version_flag("-V,--version", "check_drbd " LOCKSTEP_VERSION);
     try {
         program.parse(argc, argv);
     } catch (const CLI::ParseError& problem) {
-        return program.exit(problem) == 0 ? 0 : unknown;
+        if (program.exit(problem) == 0) {
+            return 0;
+        }
+        fmt::print("DRBD UNKNOWN: {}\n", problem.what());
+        return unknown;
     }
+    std::signal(SIGALRM, give_up);
+    ::alarm(timeout_s);
     return check(by);
 }

@@ -147,7 +147,12 @@ def the_plug_in_says_what_is_wrong(pair):
     ended(alpha.try_run(plug_in, "-d", "r0,r7"), 2, "r7 is not up")
     ended(alpha.try_run(plug_in, "-c", "Standalone"), 3, "Standalone is no state")
     ended(alpha.try_run("runuser", "-u", "nobody", "--", "/usr/sbin/lockstep-exporter", "--once"), 1, "only root")
-    ended(alpha.try_run(plug_in, "--wrong"), 3)
+    ended(alpha.try_run(plug_in, "--wrong"), 3, "DRBD UNKNOWN: ")
+    ended(alpha.try_run(plug_in, "-V"), 0, "check_drbd 0.")
+    ended(alpha.try_run(plug_in, "-d", "r0,a|b"), 2, "a b is not up")
+    ended(alpha.try_run("sh", "-c", "trap 'pkill -CONT -x lockstep-engine' EXIT; "
+                        f"pkill -STOP -x lockstep-engine; {plug_in} -t 1"), 3, "within the timeout")
+    pair.in_sync()
     pair.beta.run("drbdadm", "disconnect", "r0")
     alpha.wait_for("WFConnection")
     ended(alpha.try_run(plug_in, "-d", "0"), 1, "DRBD WARNING: r0 is Primary: The peer can't be reached")
