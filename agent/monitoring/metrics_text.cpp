@@ -98,6 +98,8 @@ void add_resource(metrics& to, const snapshot& from, const std::string& name) {
     to.word("drbd_resource_role", "Role of the resource on this node", name, roles,
             state::name(from.role));
     to.flag("drbd_resource_suspended", "Whether I/O is suspended", name, from.suspended());
+    to.flag("drbd_resource_forceiofailures", "Whether I/O fails until the demotion", name,
+            from.fails_io);
     to.flag("drbd_resource_maypromote", "Whether this node can be promoted", name, chance.possible);
     to.gauge("drbd_resource_promotionscore", "Promotion score of this node", name, chance.score);
     to.gauge("lockstep_resource_urgency",
@@ -243,6 +245,8 @@ std::string metrics_text(const node_view& now) {
     metrics all;
     all.gauge("lockstep_exporter_info", "Version of the exporter",
               fmt::format("version=\"{}\"", label_text(now.version)), 1);
+    all.gauge("drbdreactor_up", "Always 1; the dashboard of drbd-reactor lists instances by it", "",
+              1);
     all.gauge("drbd_resource_resources", "Number of resources", "",
               now.resources.size() + now.silent.size());
     for (const std::string& each : now.silent) {

@@ -29,6 +29,8 @@ void a_pair_has_the_names_of_drbd_reactor(void**) {
     now.volumes[0].written_kib = 2;
     const std::string text = shown(now);
     has_line(text, "drbd_resource_resources 1");
+    has_line(text, "drbdreactor_up 1");
+    has_line(text, "drbd_resource_forceiofailures{name=\"r0\"} 0");
     has_line(text, "drbd_resource_role{name=\"r0\",drbd_resource_role=\"Primary\"} 1");
     has_line(text, "drbd_resource_role{name=\"r0\",drbd_resource_role=\"Secondary\"} 0");
     has_line(text, "drbd_connection_state{name=\"r0\",conn_name=\"peer\",peer_node_id=\"0\","
