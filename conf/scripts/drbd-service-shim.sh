@@ -19,14 +19,7 @@ is_running() {
 # Peers that are told are not surprised: they keep their quorum, and fence nobody. A device below
 # another one can go only after that.
 down_all() {
-    for each in $(running); do
-        drbdsetup down "$each" 2>/dev/null
-    done
-    worst=0
-    for each in $(running); do
-        drbdsetup down "$each" || worst=1
-    done
-    return $worst
+    drbdsetup down all 2>/dev/null || drbdsetup down all || return 1
 }
 
 # Disks that are to come: a drive or a volume group may take longer to start than this node. For so many

@@ -67,7 +67,8 @@ def the_units_verbs_do_what_they_say(pair):
     node.wait_for("StandAlone")
     node.run(SHIM, "graceful-reconnect", "r0")
     pair.in_sync()
-    node.run(SHIM, "down", "all")
+    node.shell(f"drbdsetup new-resource '*' && drbdsetup new-resource $(printf 'r\\377') && LC_ALL=C.UTF-8 {SHIM} down all")
+    expect(node.shell("ls /run/lockstep/resources") == "", "a resource is left")
     node.run(SHIM, "secondary", "r0")  # it is none any more
     node.run(SHIM, "adjust", "r0")
     pair.in_sync()
