@@ -84,6 +84,15 @@ def what_is_enabled_is_ready_when_systemctl_returns(it):
     it.until_in_sync(it.alpha, it.alpha)
 
 
+def the_exporter_reaches_engine_and_daemon_from_its_sandbox(it):
+    it.alpha.run("systemctl", "start", "lockstep-exporter")
+    scrape = r"exec 3<>/dev/tcp/127.0.0.1/9942 && printf 'GET /metrics HTTP/1.0\r\n\r\n' >&3 && cat <&3"
+    for metric in 'lockstep_engine_answers{name="r0"} 1', "lockstep_cluster_resource_safe":
+        until(lambda: metric in it.alpha.try_run("bash", "-c", scrape).stdout, metric)
+    it.alpha.run("systemd-analyze", "security", "--threshold=40", "lockstep-exporter")
+    it.alpha.run("systemctl", "stop", "lockstep-exporter")
+
+
 def a_daemon_that_hangs_is_started_again_and_the_service_goes_on(it):
     limit = it.beta.run("systemctl", "show", "--property=WatchdogUSec", "--value", "lockstepd").strip()
     expect(limit not in ("", "0", "infinity"), "nobody watches the daemon")
@@ -212,6 +221,7 @@ def the_units_reload_stop_and_start_the_devices(it):
 
 SCENARIOS = [
     what_is_enabled_is_ready_when_systemctl_returns,
+    the_exporter_reaches_engine_and_daemon_from_its_sandbox,
     a_daemon_that_hangs_is_started_again_and_the_service_goes_on,
     a_node_that_is_shut_down_hands_over_first,
     what_is_enabled_starts_at_boot,
