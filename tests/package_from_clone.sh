@@ -1,0 +1,27 @@
+#!/usr/bin/env bash
+# Builds the package of the current commit as README says: from a clone, in a fresh Debian of this machine's
+# release. Then a cluster fails over with the files of that package. As root.
+set -euo pipefail
+cd "$(dirname "$(readlink -f "$0")")/.."
+. tests/support/prepare.sh
+prepare_packages run test
+
+mkdir -p build
+place=$(mktemp -d -p "$PWD/build")
+trap 'rm -rf "$place"' EXIT
+suite=$(sed -n 's/^VERSION_CODENAME=//p' /etc/os-release)
+# shellcheck disable=SC2016 # apt expands it
+mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Created-By: Packages' | grep -v security | sed -n 1p)
+git clone --quiet --depth 1 "file://$PWD" "$place/lockstep"
+
+# shellcheck disable=SC2016 # the hooks get the new root as $1
+unshare --pid --fork --kill-child --mount-proc \
+    mmdebstrap --mode=root --variant=apt --dpkgopt=force-unsafe-io \
+    --customize-hook="copy-in '$place/lockstep' /srv" \
+    --customize-hook='chroot "$1" sh -ec "cd /srv/lockstep; apt-get -y build-dep ./; dpkg-buildpackage -b --no-sign
+        apt-get -y install ../lockstep_*.deb; mv ../lockstep_*.deb /lockstep.deb"' \
+    --customize-hook="copy-out /lockstep.deb '$place'" \
+    "$suite" /dev/null "deb $mirror $suite main"
+
+dpkg-deb --extract "$place/lockstep.deb" "$place/files"
+python3 -B tests/cluster/matrix_scenarios.py "$place/files" {fenced_pair,three}/primary/node/dies
