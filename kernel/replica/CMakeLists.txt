@@ -35,7 +35,7 @@ lockstep_room(kernel/replica
           mixed/busy_source.cpp suspension.cpp
           mesh/quorum_lease.cpp
           mesh/primary_path.cpp
-          mesh/membership.cpp
+          mesh/membership.cpp mesh/reconciliation.cpp
           checkpoints.cpp
           scrub/disk_access.cpp scrub/job.cpp scrub/participants.cpp scrub/scrub.cpp
           divergence.cpp

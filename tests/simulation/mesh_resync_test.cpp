@@ -288,6 +288,33 @@ void a_target_is_good_only_when_it_has_the_writes_that_its_source_has_had(void**
     it.all_equal();
 }
 
+void a_survivor_that_loses_its_source_is_not_overwritten_from_a_crashed_disk(void**) {
+    for (const bool is_invalidated : {false, true}) {
+        mesh_story it;
+        it.between(0, 2).faults.cut = true;
+        it.submit(0, 0, mesh_world::operation::write, 0, 8);
+        it.run_for(replica::milliseconds(100));
+        it.nodes[0]->crash(true);
+        for (int ms = 0; ms < 5000 && it.link(2, 1) != state::connection::sync_target; ++ms) {
+            it.run_for(replica::milliseconds(1));
+        }
+        assert_int_equal(it.disk_of(2), state::disk::inconsistent);
+        if (is_invalidated) {
+            assert_done(it.invalidate(2));
+        }
+        it.kill(1);
+        assert_int_equal(it.disk_of(2),
+                         is_invalidated ? state::disk::inconsistent : state::disk::outdated);
+        it.between(0, 2).faults.cut = false;
+        it.adjust(0);
+        it.calm_down();
+        assert_int_equal(it.disk_of(2), state::disk::up_to_date);
+        assert_int_equal(it.received_kib(0) == 0, is_invalidated);
+        it.adjust(1);
+        it.all_equal();
+    }
+}
+
 } // namespace
 
 int main() {
@@ -312,6 +339,7 @@ int main() {
         in_both_languages(a_difference_that_was_mended_keeps_no_later_marks),
         cmocka_unit_test(a_difference_between_secondaries_stays_marked_when_they_connect_again),
         cmocka_unit_test(a_target_is_good_only_when_it_has_the_writes_that_its_source_has_had),
+        cmocka_unit_test(a_survivor_that_loses_its_source_is_not_overwritten_from_a_crashed_disk),
     };
     return cmocka_run_group_tests_name("simulation_mesh_resync", tests, nullptr, nullptr);
 }

@@ -64,6 +64,9 @@ struct volume_facts {
     bool is_witness = false;
     bool has_quorum = true;
     bool was_in_step = false; // with a Primary, since the disk was attached
+    // The generation and position of the sync source, while this disk is Inconsistent only because
+    // of a reconciliation. Any change of the disk state resets it.
+    std::optional<std::pair<std::uint64_t, std::uint64_t>> reconciles_to;
     std::optional<state::lineage> stored_as_trailing;
     bool voters_were_removed = false; // since the last generation: the next one is not counted
     mesh::office office;

@@ -196,6 +196,7 @@ static void note_disk_lost(volume& target) {
 
 void set_disk(volume& target, disk next) {
     machinery& all = *target.owner;
+    target.mesh.reconciles_to.reset();
     const disk before = std::exchange(target.state.disk, next);
     if (before == next) {
         return;

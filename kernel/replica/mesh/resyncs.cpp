@@ -8,6 +8,7 @@
 #include "kernel/replica/mesh/mesh.hpp"
 #include "kernel/replica/mesh/open_writes.hpp"
 #include "kernel/replica/mesh/peer_fencing.hpp"
+#include "kernel/replica/mesh/reconciliation.hpp"
 #include "kernel/replica/mesh/sizes.hpp"
 #include "kernel/replica/mesh/split_brain.hpp"
 #include "kernel/replica/mesh/standing.hpp"
@@ -94,13 +95,18 @@ void give_up_data(peer_volume& there) {
         !yields_without_changes(there)) {
         note_split_brain_solved(there, victim::self);
     }
+    bool keeps_writes = is_reconciliation(there);
     if (is_blank(target.mesh.lineage) ||
         state::was_rolled_back(target.mesh.lineage[0], said.bases.at(*target.owner->node_id),
                                said.lineage)) {
         target.owner->log(log_level::notice, there, "Writing the whole bitmap, full sync required");
         target.disk->mark_for_all(0, target.size_sectors);
+        keeps_writes = false;
     }
     set_disk(target, disk::inconsistent);
+    if (keeps_writes) {
+        target.mesh.reconciles_to = {said.lineage[0], said.position};
+    }
     target.mesh.told_is_current = false;
     target.disk->store_bitmap(
         resuming(there, [](peer_volume& found, bool) { found.mesh.step = step::invalidated; }));
@@ -223,10 +229,10 @@ void drive_resyncs(volume& target) {
             consider_request(there);
         }
     });
-    if (target.mesh.told_is_current &&
-        !any_neighbour(target, [](const peer_volume& there, const report&) {
-            return there.state.connection > connection::connected;
-        })) {
+    const bool is_busy = any_neighbour(target, [](const peer_volume& there, const report&) {
+        return there.state.connection > connection::connected;
+    });
+    if (!is_busy && recover_from_reconciliation(target) && target.mesh.told_is_current) {
         choose_source(target);
     }
 }

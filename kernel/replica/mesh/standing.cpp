@@ -82,6 +82,7 @@ void distrust_if_restored(peer_volume& there, const report& said) {
     if (!follows(target) && kinship_of(target.mesh, said) != kinship::newer) {
         target.mesh.position = state::lowest_position(all.world.random_number());
     }
+    target.mesh.reconciles_to.reset();
     end_runs(target);
     target.disk->mark_for_all(0, target.size_sectors);
     if (target.move == nullptr) {
