@@ -275,6 +275,13 @@ void the_address_waits_for_the_report_of_a_node_that_has_rejoined(void**) {
     assert_int_equal(at.chain->address_at, 0);
 }
 
+void an_engine_that_still_sees_its_peer_pings_it_before_it_outdates(void**) {
+    node at;
+    at.here->obey(name, arbiter::engine_command::outdate);
+    at.ends(command::check_peer, false);
+    at.ends(command::outdate);
+}
+
 } // namespace
 
 int main() {
@@ -285,6 +292,7 @@ int main() {
         cmocka_unit_test(a_demotion_that_failed_is_somebody_s_trouble),
         cmocka_unit_test(a_node_that_leaves_waits_for_its_successor_and_not_for_ever),
         cmocka_unit_test(the_address_waits_for_the_report_of_a_node_that_has_rejoined),
+        cmocka_unit_test(an_engine_that_still_sees_its_peer_pings_it_before_it_outdates),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }
