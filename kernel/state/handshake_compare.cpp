@@ -12,6 +12,7 @@
 //   37   C = pC, B = 0, pB set otherwise                target, bitmap
 //   40   C = pC, nobody crashed as Primary              same
 //   41   C = pC, and a Primary is here                  the Primary is source; two: split brain
+//                                                       (not if only one of them is UpToDate)
 //   40   C = pC, somebody crashed as Primary            that one is source; both: resolve-conflicts
 //                                                       node is target (not if one is Outdated, or
 //                                                       knows that the other one is out, or if just
@@ -132,6 +133,15 @@ outcome same_with_primary(const view& at) {
         return comparison{compare_needs_feature, 41};
     }
     if (here && there) {
+        // A Primary whose disk was detached has completed no write on that disk alone: it would
+        // have started a generation. It must be demoted, but no data have to be discarded.
+        const disk own_disk = disk_as_seen(at.input);
+        const bool own_is_current = own_disk == disk::up_to_date;
+        const replica_record& current = own_is_current ? at.input.self : at.input.peer;
+        if (at.input.peer_is_lockstep && !current.crashed_primary &&
+            own_is_current != (at.input.peer.disk == disk::up_to_date)) {
+            return comparison{own_is_current ? compare_bitmap : -compare_bitmap, 41};
+        }
         return comparison{compare_split_brain_full, 41};
     }
     return comparison{here ? compare_bitmap : -compare_bitmap, 41};
