@@ -13,6 +13,7 @@ using arbiter::instant;
 
 constexpr instant command_again_after = 1'000'000'000;
 constexpr instant outdated_seen_within = 1'000'000'000;
+constexpr instant ping_ends_within = 1'500'000'000;
 
 engine_driver::engine_driver(arbiter::arbiter& arbiter, node_ports& ports, std::string resource,
                              engines::engine_commands::on_end promotion_ended)
@@ -33,6 +34,18 @@ void engine_driver::obey(arbiter::engine_command what) {
     ports_.note(fmt::format("resource {}: the engine is told to {}, because {}", resource_,
                             obeys.words, obeys.reason));
     run(obeys.command, [this, what](const engines::command_end& how) { obeyed(what, how); });
+}
+
+void engine_driver::ping_and_outdate() {
+    wake_at(ping_ends_by_, ports_.now() + ping_ends_within);
+    if (!std::exchange(is_pinging_, true)) {
+        run(engines::command::check_peer, [this](const engines::command_end& /*how*/) {
+            is_pinging_ = false;
+            if (std::exchange(ping_ends_by_, arbiter::never) != arbiter::never) {
+                obey(arbiter::engine_command::outdate);
+            }
+        });
+    }
 }
 
 void engine_driver::obeyed(arbiter::engine_command what, const engines::command_end& how) {
@@ -101,11 +114,14 @@ void engine_driver::wake_at(instant& alarm, instant when) {
 }
 
 instant engine_driver::wakes() const {
-    return std::min({promote_again_at_, demote_again_at_, outdated_by_});
+    return std::min({promote_again_at_, demote_again_at_, outdated_by_, ping_ends_by_});
 }
 
 void engine_driver::timer() {
     const instant now = ports_.now();
+    if (take_if_due(ping_ends_by_, now)) {
+        arbiter_.outdated(resource_, false);
+    }
     if (take_if_due(outdated_by_, now)) {
         arbiter_.outdated(resource_, true);
     }

@@ -16,6 +16,9 @@ public:
                   engines::engine_commands::on_end promotion_ended);
 
     void obey(arbiter::engine_command what);
+    // An engine does not outdate its disk while it takes the link for intact. The ping ends a dead
+    // connection first. The Primary's writes wait meanwhile, so a hung engine counts as a failure.
+    void ping_and_outdate();
     // `ended` is not called after this object has been destroyed.
     void run(engines::command what, engines::engine_commands::on_end ended);
     void disk_changed(bool is_up_to_date);
@@ -31,6 +34,8 @@ private:
     const std::string resource_;
     const engines::engine_commands::on_end promotion_ended_;
     bool is_up_to_date_ = false;
+    bool is_pinging_ = false;
+    arbiter::instant ping_ends_by_ = arbiter::never;
     // The arbiter repeats a failed command at once, so it learns of the failure only then.
     arbiter::instant promote_again_at_ = arbiter::never;
     arbiter::instant demote_again_at_ = arbiter::never;

@@ -263,10 +263,9 @@ void local_resource::obey(arbiter::engine_command what) {
         node_.arbiter.outdated(name(), false);
         return;
     }
-    // An engine does not outdate its disk while it takes the link for intact. The commands of a
-    // resource run in order, so the ping ends a dead connection first.
     if (what == arbiter::engine_command::outdate && engine_ && engine_->connected) {
-        node_.ports.run(name(), engines::command::check_peer, [](const engines::command_end&) {});
+        driver_.ping_and_outdate();
+        return;
     }
     driver_.obey(what);
 }

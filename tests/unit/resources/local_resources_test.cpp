@@ -282,6 +282,14 @@ void an_engine_that_still_sees_its_peer_pings_it_before_it_outdates(void**) {
     at.ends(command::outdate);
 }
 
+void a_hung_engine_is_not_outdated_after_the_primary_has_given_up(void**) {
+    node at;
+    at.here->obey(name, arbiter::engine_command::outdate);
+    at.after(2 * second);
+    at.ends(command::check_peer, false);
+    assert_true(at.orders.empty());
+}
+
 } // namespace
 
 int main() {
@@ -293,6 +301,7 @@ int main() {
         cmocka_unit_test(a_node_that_leaves_waits_for_its_successor_and_not_for_ever),
         cmocka_unit_test(the_address_waits_for_the_report_of_a_node_that_has_rejoined),
         cmocka_unit_test(an_engine_that_still_sees_its_peer_pings_it_before_it_outdates),
+        cmocka_unit_test(a_hung_engine_is_not_outdated_after_the_primary_has_given_up),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }
