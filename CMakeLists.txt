@@ -44,7 +44,7 @@ find_package(nlohmann_json REQUIRED)
 # Order is the order of dependencies: a room may use only rooms above it, and only those that it
 # names (see cmake/rooms.cmake).
 set(LOCKSTEP_ROOMS
-    kernel/base kernel/options
+    kernel/base kernel/options kernel/tls
     kernel/format kernel/wire kernel/state
     kernel/replica
     kernel/host kernel/device kernel/control

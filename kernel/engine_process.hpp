@@ -95,6 +95,7 @@ private:
                            const std::string& peer) override;
     void clear_addresses(replica::peer_id id) override;
     std::string link_obstacle(replica::peer_id id) const override;
+    std::string tls_failure(replica::peer_id id) const override;
     void describe_device(control::volume_snapshot& into) const override;
     result<> restart() override;
     void leave() override;

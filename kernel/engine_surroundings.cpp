@@ -174,6 +174,10 @@ std::string process::link_obstacle(replica::peer_id id) const {
     return ports_->wire(id).obstacle();
 }
 
+std::string process::tls_failure(replica::peer_id id) const {
+    return ports_->wire(id).tls_failure();
+}
+
 // --- host::port_hooks ---
 
 void process::io_done(replica::io_request& request, int error) {

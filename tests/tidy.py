@@ -11,7 +11,7 @@ COLUMNS_MAX = 100
 CODE = (".cpp", ".hpp")
 # Rooms that agent/ and daemon/ may look into: what the engine keeps to itself is not among them.
 KERNEL_FOR_OTHERS = ("kernel/base", "kernel/format", "kernel/options", "kernel/state",
-                     "kernel/control/protocol")
+                     "kernel/control/protocol", "kernel/tls")
 UNFINISHED = re.compile(r"\b(TODO|FIXME|XXX|HACK)\b")
 # A path of somebody's machine, or where packages come from, has no place in the project.
 FOREIGN = re.compile(r"(?<![\w.])/(home|work|farm)/[a-z]|https?://(deb|security|registry)\.")
@@ -58,6 +58,7 @@ FUZZERS = {
     "kernel/host/socket_address.hpp": "host/socket_address_fuzz.cpp",
     "kernel/state/peer_state.hpp": "state/peer_fuzz.cpp",
     "kernel/state/size_agreement.hpp": "state/peer_fuzz.cpp",
+    "kernel/tls/files.hpp": "host/tls_files_fuzz.cpp",
     "kernel/wire/payloads.hpp": "wire/payload_fuzz.cpp",
     "kernel/wire/run_length.hpp": "wire/run_length_fuzz.cpp",
     "kernel/wire/stream.hpp": "wire/stream_fuzz.cpp",

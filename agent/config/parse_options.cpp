@@ -284,7 +284,7 @@ bool parser::parse_word_of_9(const option_section& section, option_list& into) {
                                  ? find_word_of_9(*section.nine, token_.text)
                                  : nullptr;
     if (state_.from_show && token_.text == "_name") {
-        expect_value();
+        into.push_back({"_name", expect_value(), statement_});
         expect(';');
         return true;
     }
@@ -303,7 +303,9 @@ bool parser::parse_word_of_9(const option_section& section, option_list& into) {
         expected(value ? ";" : "a value | ;");
         return true;
     }
-    if (!known->only_value.empty() && *row.value != known->only_value) {
+    if (row.name == "tls" && row.value != "yes" && row.value != "no") {
+        state_.diag.error(row.at, fmt::format("tls {}: the value must be yes or no", *row.value));
+    } else if (!known->only_value.empty() && *row.value != known->only_value) {
         state_.diag.error(row.at, fmt::format("{} {} is not possible here: {}", row.name,
                                               *row.value, known->reason));
     } else if (!known->reason.empty() && !known->acts_in_mesh && known->only_value.empty() &&

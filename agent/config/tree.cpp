@@ -19,6 +19,11 @@ const option* find_last_option(const option_list& list, std::string_view name) {
     return found == list.rend() ? nullptr : &*found;
 }
 
+bool has_tls(const option_list& net) {
+    const option* const found = find_last_option(net, "tls");
+    return found != nullptr && found->value == "yes";
+}
+
 std::string socket_address::setup_text() const {
     return family == "ipv6" ? fmt::format("{}:[{}]:{}", family, host, port)
                             : fmt::format("{}:{}:{}", family, host, port);

@@ -29,6 +29,7 @@ using option_list = std::vector<option>;
 const option* find_option(const option_list& list, std::string_view name);
 // The last one: the one that counts for drbdsetup, which is given them all.
 const option* find_last_option(const option_list& list, std::string_view name);
+bool has_tls(const option_list& net);
 
 struct socket_address {
     std::string family; // ipv4, ipv6, ssocks or sdp
@@ -84,6 +85,10 @@ struct host_section {
 
     bool has_name(std::string_view name) const;
     std::string names_text(char separator = ' ') const;
+    // Its certificate must have one of them. A floating host has only its address.
+    std::string certificate_names() const {
+        return by_address && address ? address->host : names_text(',');
+    }
     const volume* find_volume(unsigned number) const;
 };
 

@@ -150,6 +150,7 @@ constexpr std::string_view quorum =
     "fence-peer \"lockstep fence-peer\" a node without a majority stops writing";
 
 constexpr std::string_view other_driver = "it tunes a driver that is not used here";
+constexpr std::string_view no_keyring = "certificates and keys are read from the files of tlshd";
 constexpr std::string_view no_auto_promote =
     "opening a device does not promote it; drbdadm, lockstepd or Pacemaker do";
 
@@ -183,10 +184,10 @@ constexpr std::array net_words{
     word_of_9{"load-balance-paths", other_driver},
     word_of_9{"rdma-ctrl-rcvbuf-size", other_driver},
     word_of_9{"rdma-ctrl-sndbuf-size", other_driver},
-    word_of_9{"tls", "the replication link is not encrypted; use a tunnel", "no"},
-    word_of_9{"tls-certificate", "it matters with tls only"},
-    word_of_9{"tls-keyring", "it matters with tls only"},
-    word_of_9{"tls-privkey", "it matters with tls only"},
+    word_of_9{"tls", {}},
+    word_of_9{"tls-certificate", no_keyring},
+    word_of_9{"tls-keyring", no_keyring},
+    word_of_9{"tls-privkey", no_keyring},
     word_of_9{"transport", "TCP is the only transport", "tcp"},
 };
 

@@ -14,7 +14,7 @@ std::string minor_text(const config::volume& row) {
 void add_options(command_words& words, options::section where, const config::option_list& list,
                  bool at_run_time) {
     for (const config::option& row : list) {
-        if (!goes_to_engine(where, row)) {
+        if (!goes_to_engine(where, row) || row.name == "tls") {
             continue;
         }
         const options::option_row* known = options::find(where, row.name);
@@ -35,6 +35,15 @@ std::string peer_text(const config::resource& owner) {
         return owner.me->proxy->inside->setup_text();
     }
     return owner.peer != nullptr && owner.peer->address ? owner.peer->address->setup_text() : "N/A";
+}
+
+void add_net_options(command_words& words, const config::resource& owner) {
+    add_options(words, options::section::net, owner.net_options, false);
+    if (config::has_tls(owner.net_options)) {
+        words.emplace_back("--tls=yes");
+        words.push_back("--_name=" +
+                        (owner.peer != nullptr ? owner.peer->certificate_names() : ""));
+    }
 }
 
 void add_endpoints(command_words& words, const config::resource& owner) {
@@ -135,7 +144,7 @@ command_words backend::connect(const config::resource& owner) const {
         words.emplace_back("--alternate-peer-address");
         words.push_back(owner.peer->alternate_address->setup_text());
     }
-    add_options(words, options::section::net, owner.net_options, false);
+    add_net_options(words, owner);
     add_passed(words);
     return words;
 }
@@ -145,7 +154,7 @@ command_words backend::net_options(const config::resource& owner, scope how) con
     add_endpoints(words, owner);
     if (how == scope::reset) {
         words.emplace_back("--set-defaults");
-        add_options(words, options::section::net, owner.net_options, false);
+        add_net_options(words, owner);
     }
     add_passed(words);
     return words;

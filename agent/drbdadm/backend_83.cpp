@@ -100,6 +100,9 @@ command_words backend::net_83(const config::resource& owner, const config::volum
     words.push_back(protocol == nullptr ? "C" : protocol->value.value_or("C"));
     const std::array sources{source{&owner.net_options, options::section::net}};
     add_options(words, options::command_83::net, sources);
+    if (config::has_tls(owner.net_options)) {
+        words.emplace_back("--tls"); // 8.3's command refuses it, instead of sending clear text
+    }
     add_passed(words);
     return words;
 }

@@ -136,6 +136,14 @@ bool same_endpoints(const config::resource& wanted, const config::resource& runn
            same_endpoint(peer_address(wanted), peer_address(running));
 }
 
+bool same_tls(const config::resource& wanted, const config::resource& running) {
+    const config::option* const name = config::find_option(running.net_options, "_name");
+    return config::has_tls(wanted.net_options)
+               ? name != nullptr && config::has_tls(running.net_options) &&
+                     wanted.peer != nullptr && name->value == wanted.peer->certificate_names()
+               : !config::has_tls(running.net_options);
+}
+
 } // namespace
 
 bool resource_difference::nothing() const {
@@ -168,7 +176,8 @@ resource_difference compare(const config::resource& wanted, const config::resour
     out.disconnect = out.connect && running->me != nullptr && running->peer != nullptr;
     out.net_options =
         !out.connect && running->peer != nullptr &&
-        !same_options(options::section::net, wanted.net_options, running->net_options);
+        (!same_options(options::section::net, wanted.net_options, running->net_options) ||
+         !same_tls(wanted, *running));
     return out;
 }
 

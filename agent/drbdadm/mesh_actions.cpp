@@ -49,6 +49,13 @@ bool has_same_path(const mesh_peer& wanted, const config::connection& running) {
            is_same(*wanted.theirs->address, *running.ends[1].address);
 }
 
+// The engine checks the peer's certificate against its name.
+bool needs_name(const config::option_list& wanted, const mesh_peer& peer,
+                const config::connection& running) {
+    const config::option* const name = config::find_option(running.net_options, "_name");
+    return config::has_tls(wanted) && name != nullptr && name->value != peer.name;
+}
+
 void plan_peer(const session& run, const config::resource& owner, const mesh_peer& peer,
                const config::connection* running, std::vector<mesh_step>& into) {
     if (running != nullptr && !has_same_path(peer, *running)) {
@@ -59,10 +66,14 @@ void plan_peer(const session& run, const config::resource& owner, const mesh_pee
         into.push_back({stage::disk_prerequisite, new_peer(run, owner, peer)});
         into.push_back({stage::disk_prerequisite, for_path(run, "new-path", owner, peer)});
     } else if (const auto wanted = connection_options(owner, peer);
-               !same_options(options::object::connection, wanted, own_options(*running))) {
+               !same_options(options::object::connection, wanted, own_options(*running)) ||
+               needs_name(wanted, peer, *running)) {
         into.push_back(
             {stage::net_prerequisite,
              for_peer(run, "net-options", owner, {peer.node_id, "--set-defaults"}, wanted)});
+        if (needs_name(wanted, peer, *running)) {
+            into.back().words.push_back("--_name=" + peer.name);
+        }
     }
     for (const config::volume& row : owner.me->volumes) {
         const config::option_list wanted = peer_device_options(row, peer);

@@ -32,7 +32,10 @@ option_list options_for(options::object of, const option_list& given) {
         // Of the others the configuration has said that they have no effect.
         const bool goes_to_engine =
             options::find(row.section, row.name) != nullptr || row.effect == options::effect::acts;
-        if (found != nullptr && found->value && goes_to_engine) {
+        // Older programs don't know --tls, and the name is no option of the file.
+        const bool is_implied =
+            row.name == "_name" || (row.name == "tls" && !config::has_tls(given));
+        if (found != nullptr && found->value && goes_to_engine && !is_implied) {
             kept.push_back(*found);
         }
     }

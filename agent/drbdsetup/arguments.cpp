@@ -44,7 +44,7 @@ public:
                                                            : ":";
             }
         }
-        for (const options::option_row& option : settings_of(row)) {
+        for (const options::option_row& option : accepted_settings(row)) {
             add(option.name,
                 option.kind == options::kind::boolean ? optional_argument : required_argument);
         }
@@ -127,7 +127,7 @@ result<> take_option(const command_row& row, const std::string& name, const char
     if (const own_option* option = find_option(row, name)) {
         return take_own(row, *option, text, value != nullptr, into);
     }
-    const auto known = settings_of(row);
+    const auto known = accepted_settings(row);
     const auto option = std::ranges::find(known, name, &options::option_row::name);
     const result<std::string> normal = options::normalise(*option, text);
     if (!normal) {

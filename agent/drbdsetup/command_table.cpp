@@ -390,6 +390,14 @@ std::vector<options::option_row> settings_of(const command_row& row) {
     return taken;
 }
 
+std::vector<options::option_row> accepted_settings(const command_row& row) {
+    std::vector<options::option_row> all = settings_of(row);
+    if (row.section && !row.section->object && row.section->section == options::section::net) {
+        all.insert(all.end(), options::tls_rows().begin(), options::tls_rows().end());
+    }
+    return all;
+}
+
 std::string first_argument(const command_row& row) {
     std::string choices;
     const auto add = [&](context which, std::string_view word) {

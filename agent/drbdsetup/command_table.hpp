@@ -78,6 +78,8 @@ const command_row* find_command_of_9(std::string_view name);
 const own_option* find_option(const command_row& row, std::string_view name);
 // The rows of the option table that the command takes.
 std::vector<options::option_row> settings_of(const command_row& row);
+// Those, and the TLS options, which the help of 8.4's commands does not list.
+std::vector<options::option_row> accepted_settings(const command_row& row);
 
 // "{minor}", "{resource|minor|all}": what the first argument can be; empty if there is none.
 std::string first_argument(const command_row& row);

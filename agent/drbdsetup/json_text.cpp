@@ -119,13 +119,16 @@ json connection_json(const control::snapshot& from) {
                 {"connection-state", control::connection_word(from.connection)},
                 {"congested", congested},
                 {"peer-role", state::name(from.peer_role)},
-                {"tls", false},
+                {"tls", from.is_encrypted},
                 {"ap-in-flight", sectors.application},
                 {"rs-in-flight", sectors.resync},
                 {"read-lease", from.read_lease_ms},
                 {"peer-read-lease", from.peer_read_lease_ms},
                 {"paths", local.empty() ? json::array() : json::array({path})},
                 {"peer_devices", peer_devices}};
+    if (!from.security_warning.empty()) {
+        all["security-warning"] = from.security_warning;
+    }
     if (!from.link_waits_for.empty()) {
         all["waiting-for"] = from.link_waits_for;
     }

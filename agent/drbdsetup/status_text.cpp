@@ -234,6 +234,9 @@ void painter::connection(const control::snapshot& view) {
     if (style_.verbose || connected) {
         coloured(6, "role", state::name(view.peer_role), shade_of(view.peer_role), false);
     }
+    if (view.is_encrypted) {
+        field(6, "tls", "yes");
+    }
     bool congested = false;
     for (const control::volume_snapshot& volume : view.volumes) {
         congested = congested || volume.congested;
@@ -252,6 +255,7 @@ void painter::connection(const control::snapshot& view) {
     }
     out_.end_line();
     tell_reason(view.link_waits_for);
+    tell_reason(view.security_warning);
     if (style_.verbose || style_.statistics || connected) {
         for (const control::volume_snapshot& volume : view.volumes) {
             peer_device(view, volume);

@@ -265,7 +265,7 @@ bool is_hung(const volume_snapshot& volume) {
     return volume.state.disk > disk::diskless && volume.disk_silent_ms >= 8000;
 }
 
-health health_of(const snapshot& of) {
+static health health_of_data(const snapshot& of) {
     if (of.volumes.empty()) {
         return {urgency::at_once, "The resource has no volume. Run drbdadm up."};
     }
@@ -307,6 +307,20 @@ health health_of(const snapshot& of) {
         return each.state.connection < connection::connected;
     });
     return is_apart ? apart(of) : connected(of);
+}
+
+health health_of(const snapshot& of) {
+    health found = health_of_data(of);
+    for (const snapshot* view : of.views()) {
+        if (!view->security_warning.empty()) {
+            auto& [how, text] = found;
+            const auto* const peer = view->named_peer();
+            text = fmt::format("{}{}{}", how == urgency::none ? "" : text + " ",
+                               peer != nullptr ? peer->name + ": " : "", view->security_warning);
+            how = std::max(how, urgency::soon);
+        }
+    }
+    return found;
 }
 
 } // namespace lockstep

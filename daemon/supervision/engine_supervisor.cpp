@@ -58,6 +58,18 @@ bool is_dispensable(const snapshot& state) {
                                 [&](const auto& each) { return has_good_peer(state, each); }));
 }
 
+void report_link_security(const snapshot& state, diagnosis& found) {
+    for (const snapshot* view : state.views()) {
+        if (std::string text = view->security_warning; !text.empty()) {
+            text.pop_back(); // its full stop
+            found.faults.push_back({"link-security", state.resource, text,
+                                    "drbdadm status --verbose there shows each connection",
+                                    severity::degraded});
+            return;
+        }
+    }
+}
+
 } // namespace
 
 bool backoff::is_due(bool holds, instant now) {
@@ -118,6 +130,7 @@ diagnosis engine_supervisor::examine(const engine_sample& sample, const engine_c
     }
     examine_speed(sample, now, found);
     examine_keeper(state, context, found);
+    report_link_security(state, found);
     for (const volume_snapshot& each : state.volumes) {
         examine_disk(state, each, context, now, found);
     }

@@ -13,6 +13,7 @@
 //   run-helper PROGRAM NAME TARGET [NAME=VALUE...]
 //       -> values: exit status as DRBD counts it (0 if killed by a signal, or not startable),
 //          then "", or why there was none: "signal N", "cannot start ..." (see helper_run.cpp)
+//   read-tls-files -> descriptor of tls::encode_files(); on failure the values: place, remedy
 //   outlive-shutdown: see below, for the keeper
 #pragma once
 
@@ -34,5 +35,6 @@ void close_disk_operation(keeper_job& job);
 void discard_server_operation(keeper_job& job);
 void undo_server_operation(keeper_job& job);
 void run_helper_operation(keeper_job& job);
+void read_tls_files_operation(keeper_job& job);
 
 } // namespace lockstep::host

@@ -43,7 +43,7 @@ std::array<std::byte, first_packet_bytes> make_first_packet(channel which) {
     return bytes;
 }
 
-void link_setup::begin(const link_timing& timing) {
+void link_setup::begin(const link_timing& timing, instant delay) {
     end();
     timing_ = timing;
     began_ = world_.now();
@@ -51,7 +51,18 @@ void link_setup::begin(const link_timing& timing) {
     resolve_conflicts_ = false;
     have_crossed_ = false;
     told_error_ = 0;
-    attempt();
+    if (delay == 0) {
+        attempt();
+    } else {
+        phase_ = phase::waiting;
+        world_.set_timer(delay);
+    }
+}
+
+void link_setup::retry() {
+    if (phase_ == phase::waiting) {
+        wait();
+    }
 }
 
 void link_setup::end() {

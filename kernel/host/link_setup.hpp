@@ -91,7 +91,10 @@ public:
 
     explicit link_setup(outside& world) : world_(world) {}
 
-    void begin(const link_timing& timing);
+    // With a delay it only answers the peer's attempts until then.
+    void begin(const link_timing& timing, instant delay = 0);
+    // Shortens such a delay to the connect interval.
+    void retry();
     // Closes all that it has.
     void end();
 

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <utility>
 
 #include "kernel/base/check.hpp"
 
@@ -146,6 +147,10 @@ void link_stream::came(int result) {
     if (!polling_) {
         begin_ = 0;
         end_ = static_cast<std::size_t>(result);
+        if (accepts_first_ && !std::exchange(accepts_first_, nullptr)({staging_.data(), end_})) {
+            lost(EPROTO);
+            return;
+        }
         offer();
     }
     for (int i = 0; i < reads_in_a_row && read_in_place(); ++i) {

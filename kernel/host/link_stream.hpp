@@ -6,6 +6,7 @@
 
 #include <array>
 #include <cstddef>
+#include <functional>
 #include <vector>
 
 #include "kernel/base/bytes.hpp"
@@ -45,6 +46,10 @@ public:
 
     // cork: a burst that takes several system calls leaves in full segments.
     void start(owned_fd socket, bool cork);
+    // `accepts` sees the first bytes that arrive. If it refuses them, the link is lost.
+    void check_first_bytes(std::function<bool(const_byte_span)> accepts) {
+        accepts_first_ = std::move(accepts);
+    }
     void want_send();
     void want_receive();
     // Nothing is delivered afterwards, and no memory of the user touched. What the kernel has
@@ -84,6 +89,7 @@ private:
     bool running_ = false;
     bool lost_ = false; // and told
     bool cork_ = true;
+    std::function<bool(const_byte_span)> accepts_first_;
 
     operation receiving_{*this, received};
     std::vector<std::byte> staging_;

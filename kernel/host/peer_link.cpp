@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
+#include <utility>
 
 #include "kernel/base/check.hpp"
 
@@ -77,7 +78,7 @@ struct peer_link::own_attempt : operation {
             own.fd.reset();
             of.setup_.attempt_failed(-result);
         } else {
-            of.setup_.attempt_succeeded(of.hold(std::move(own.fd)));
+            of.setup_.attempt_succeeded(of.hold(std::move(own.fd), true));
         }
     }
 
@@ -174,6 +175,7 @@ result<> peer_link::set_addresses(const socket_address& local, const socket_addr
                     "give both nodes ipv4 or both ipv6 addresses", 103);
     }
     local_ = local;
+    tls_failure_.clear();
     peer_ = peer;
     return {};
 }
@@ -276,7 +278,7 @@ void peer_link::accepted(const std::string& address, owned_fd socket,
         }
         return;
     }
-    (*meant)->setup_.accepted((*meant)->hold(std::move(socket)));
+    (*meant)->setup_.accepted((*meant)->hold(std::move(socket), false));
 }
 
 // --- open and close ---
@@ -287,18 +289,58 @@ void peer_link::open(const options::net_options& net) {
         log_(log_level::error, "there are no addresses to connect with");
         return;
     }
-    net_ = net;
+    if (std::exchange(net_, net).tls != net.tls) {
+        tls_failure_.clear();
+    }
     open_ = true;
     listen();
-    link_timing timing;
-    timing.connect_interval = net.connect_int_s * second;
-    timing.first_packet_limit = instant{4} * net.ping_timeout_ds * (second / 10);
+    if (net.tls) {
+        LOCKSTEP_CHECK(tls_.has_value());
+        tls_->check_files();
+    }
+    // The replica reopens a lost link at once. A misconfigured peer would make that a busy loop.
+    const bool has_just_failed = !tls_failure_.empty() && tls_failed_at_ == loop_.now();
+    setup_.begin(timing(), has_just_failed ? timing().connect_interval : 0);
+}
+
+link_timing peer_link::timing() const {
+    link_timing made;
+    made.connect_interval = net_.connect_int_s * second;
+    made.first_packet_limit = instant{4} * net_.ping_timeout_ds * (second / 10);
     const std::uint32_t check_ds =
-        net.socket_check_timeout_ds != 0 ? net.socket_check_timeout_ds : net.ping_timeout_ds;
-    timing.check_delay = check_ds * (second / 10);
-    timing.may_hurry = net.socket_check_timeout_ds == 0;
-    timing.keeps_own = comes_before(*peer_, *local_);
-    setup_.begin(timing);
+        net_.socket_check_timeout_ds != 0 ? net_.socket_check_timeout_ds : net_.ping_timeout_ds;
+    made.check_delay = check_ds * (second / 10);
+    made.may_hurry = net_.socket_check_timeout_ds == 0;
+    made.keeps_own = comes_before(*peer_, *local_);
+    return made;
+}
+
+void peer_link::enable_tls(tls_loader& loader) {
+    const auto secured = [this](const std::string& cipher) {
+        setup_.end();
+        stop_listening();
+        tls_failure_.clear();
+        log(log_level::info, "TLS 1.3 established with " + cipher);
+    };
+    tls_.emplace(loop_, loader, user_,
+                 tls_link::hooks{secured, [this](const error& why, bool is_cause) {
+                                     tls_failed(why, is_cause);
+                                 }});
+}
+
+void peer_link::tls_failed(const error& why, bool is_cause) {
+    const bool cause_is_recent = !tls_failure_.empty() && tls_failed_at_ &&
+                                 loop_.now() < *tls_failed_at_ + 3 * second * net_.connect_int_s;
+    if (is_cause) {
+        tls_failed_at_ = loop_.now();
+    }
+    const std::string text = why.where + ": " + why.what + "; " + why.remedy;
+    if ((is_cause || !cause_is_recent) && std::exchange(tls_failure_, text) != text &&
+        tls_failures_.pass(loop_.now())) {
+        log(log_level::error, text);
+    }
+    setup_.retry();
+    loop_.defer(sweep_later_);
 }
 
 void peer_link::close() {
@@ -308,6 +350,9 @@ void peer_link::close() {
     open_ = false;
     setup_.end();
     stop_listening();
+    if (tls_) {
+        tls_->close();
+    }
     for (auto& one : streams_) {
         if (one != nullptr) {
             one->stop();
@@ -323,6 +368,9 @@ void peer_link::sweep_deferred(deferred& self) {
 
 // Forgets what the kernel has let go of. Never from inside a call of one of these.
 void peer_link::sweep() {
+    if (tls_) {
+        tls_->sweep();
+    }
     const auto over = [](const auto& one) { return !one->pending; };
     listeners_.erase(std::remove_if(listeners_.begin(), listeners_.end(), over), listeners_.end());
     attempts_.erase(std::remove_if(attempts_.begin(), attempts_.end(), over), attempts_.end());
@@ -336,29 +384,34 @@ void peer_link::quiesce() {
     close();
     for (;;) {
         sweep();
-        if (listeners_.empty() && attempts_.empty() && greetings_.empty() && retired_.empty()) {
+        if (listeners_.empty() && attempts_.empty() && greetings_.empty() && retired_.empty() &&
+            (!tls_ || tls_->sweep())) {
             return;
         }
         loop_.run_once(10 * millisecond);
     }
 }
 
+link_stream* peer_link::stream(channel which) const {
+    return net_.tls ? tls_->stream(which) : streams_[static_cast<std::size_t>(which)].get();
+}
+
 void peer_link::want_send(channel which) {
-    if (auto& stream = streams_[static_cast<std::size_t>(which)]; stream != nullptr) {
-        stream->want_send();
+    if (link_stream* const found = stream(which)) {
+        found->want_send();
     }
 }
 
 void peer_link::want_receive(channel which) {
-    if (auto& stream = streams_[static_cast<std::size_t>(which)]; stream != nullptr) {
-        stream->want_receive();
+    if (link_stream* const found = stream(which)) {
+        found->want_receive();
     }
 }
 
 // --- what link_setup asks for ---
 
-socket_id peer_link::hold(owned_fd socket) {
-    held_.push_back({++last_id_, std::move(socket)});
+socket_id peer_link::hold(owned_fd socket, bool is_own) {
+    held_.push_back({++last_id_, std::move(socket), is_own});
     return last_id_;
 }
 
@@ -455,18 +508,41 @@ std::uint64_t peer_link::random_number() {
 }
 
 void peer_link::established(socket_id data, socket_id meta, bool resolve_conflicts) {
-    stop_listening();
     loop_.defer(sweep_later_);
-    const std::array<socket_id, 2> sockets = {data, meta};
-    for (std::size_t i = 0; i < sockets.size(); ++i) {
-        owned_fd fd = take(sockets[i]);
-        prepare(fd.get());
-        set_option(fd.get(), SOL_SOCKET, SO_PRIORITY,
+    const std::array is_own{find(data)->is_own, find(meta)->is_own};
+    tls_link::sockets pair{{take(data), take(meta)}, is_own, resolve_conflicts};
+    for (std::size_t i = 0; i < pair.fds.size(); ++i) {
+        prepare(pair.fds[i].get());
+        set_option(pair.fds[i].get(), SOL_SOCKET, SO_PRIORITY,
                    i == 0 ? bulk_priority : interactive_priority);
-        streams_[i] = std::make_unique<link_stream>(loop_, user_, static_cast<channel>(i));
-        streams_[i]->start(std::move(fd), i == 0 && net_.tcp_cork);
     }
-    user_.link_established(resolve_conflicts);
+    if (!net_.tls) {
+        start_clear_text(std::move(pair));
+        return;
+    }
+    // Nobody is authenticated yet, so the real peer must still be able to connect.
+    const instant limit = std::max<instant>(net_.timeout_ds * (second / 10), 2 * second);
+    setup_.begin(timing(), limit);
+    tls_->add(std::move(pair), net_.peer_name.empty() ? peer_->host : net_.peer_name, limit);
+}
+
+void peer_link::start_clear_text(tls_link::sockets pair) {
+    stop_listening();
+    for (std::size_t i = 0; i < streams_.size(); ++i) {
+        streams_[i] = std::make_unique<link_stream>(loop_, user_, static_cast<channel>(i));
+        streams_[i]->check_first_bytes([this](const_byte_span first) {
+            if (!tls::looks_like_tls(first)) {
+                tls_failure_.clear();
+                return true;
+            }
+            tls_failed({"the peer uses TLS, and this node does not have 'tls yes'", "TLS",
+                        "set the same on both nodes, and run drbdadm adjust"},
+                       true);
+            return false;
+        });
+        streams_[i]->start(std::move(pair.fds[i]), i == 0 && net_.tcp_cork);
+    }
+    user_.link_established(pair.resolve_conflicts);
 }
 
 } // namespace lockstep::host

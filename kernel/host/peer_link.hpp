@@ -12,6 +12,7 @@
 #include "kernel/host/link_setup.hpp"
 #include "kernel/host/link_stream.hpp"
 #include "kernel/host/socket_address.hpp"
+#include "kernel/host/tls_link.hpp"
 
 namespace lockstep::host {
 
@@ -30,6 +31,9 @@ public:
     // that a connection comes from. Both are closed before either is destroyed.
     void share_ports_with(peer_link& other);
 
+    // Needed before an open() with `tls`.
+    void enable_tls(tls_loader& loader);
+
     // Takes the addresses for open().
     result<> set_addresses(const socket_address& local, const socket_address& peer);
     void clear_addresses();
@@ -42,10 +46,12 @@ public:
     void want_send(replica::channel which);
     void want_receive(replica::channel which);
 
-    bool established() const { return streams_[0] != nullptr; }
+    bool established() const { return stream(replica::channel::data) != nullptr; }
     // Why the peer can't reach this node: another program has the port, or this machine does not
     // have the address yet. That goes by, and is waited for. Empty: it can.
     std::string obstacle() const;
+    // Why TLS has failed, until the next connection is made. Empty: it has not.
+    std::string tls_failure() const { return open_ ? tls_failure_ : std::string(); }
     // Closes, and runs the loop until the kernel holds nothing of this any more.
     void quiesce();
 
@@ -68,6 +74,7 @@ private:
     struct held_socket {
         socket_id id;
         owned_fd fd;
+        bool is_own; // this node has called connect
     };
 
     // link_setup's effects.
@@ -92,10 +99,14 @@ private:
     bool is_reached_at(const std::string& address) const;
     void accepted(const std::string& address, owned_fd socket, const sockaddr_storage& from);
     void prepare(int socket) const;
-    socket_id hold(owned_fd socket);
+    socket_id hold(owned_fd socket, bool is_own);
     held_socket* find(socket_id socket);
     owned_fd take(socket_id socket);
     void sweep();
+    link_timing timing() const;
+    link_stream* stream(replica::channel which) const;
+    void start_clear_text(tls_link::sockets pair);
+    void tls_failed(const error& why, bool is_cause);
 
     event_loop& loop_;
     link_user& user_;
@@ -116,6 +127,10 @@ private:
     std::vector<std::unique_ptr<greeting>> greetings_;
     std::vector<std::unique_ptr<link_stream>> retired_;
     std::array<std::unique_ptr<link_stream>, 2> streams_;
+    std::optional<tls_link> tls_;
+    std::string tls_failure_;
+    std::optional<instant> tls_failed_at_;
+    rate_limit tls_failures_;
 
     static void sweep_deferred(deferred& self);
     later sweep_later_{*this, sweep_deferred};

@@ -39,7 +39,8 @@ replica_ports::replica_ports(const parts& use, port_hooks& hooks)
                      resource_->disk_done(request, error);
                  }
              }),
-
+      tls_(use.loop, use.companion,
+           [this](const std::string& text) { log(replica::log_level::warning, text); }),
       marks_(use.claims.directory()), note_(use.note), faults_(use.faults) {}
 
 replica_ports::~replica_ports() {
@@ -56,6 +57,9 @@ void replica_ports::connect_to(replica::resource& resource) {
 replica::link_ports& replica_ports::link_to(replica::peer_id peer) {
     const auto [found, is_new] = links_.try_emplace(
         peer, loop_, [this](replica::log_level level, std::string_view text) { log(level, text); });
+    if (is_new) {
+        found->second.wire().enable_tls(tls_);
+    }
     for (auto& [id, other] : links_) {
         if (is_new && id != peer) {
             found->second.wire().share_ports_with(other.wire());

@@ -110,6 +110,7 @@ private:
     helper_calls helpers_;
     std::map<replica::volume_number, std::uint64_t> disk_errors_;
     volume_disks disks_;
+    tls_loader tls_;
     std::map<replica::peer_id, replica_link> links_;
     resync_marks marks_;
     run_note note_;

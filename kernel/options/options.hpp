@@ -103,6 +103,8 @@ struct net_options {
     bool csums_after_crash_only = false;
     std::string verify_alg;
     bool use_rle = true;
+    bool tls = false;
+    std::string peer_name; // in its certificate, alternatives after commas; empty: its address
     // Kept for `show` and adjust only; the table says why it changes nothing here.
     std::uint32_t unplug_watermark = 128;
 

@@ -310,6 +310,11 @@ constexpr std::array connection_rows_of_9{
                        "tcp", "only TCP is offered")),
     only_default(boolean_row(N, "allow-remote-read", {}, "The peer may answer reads."), "yes",
                  "the peer serves the reads that the local disk cannot"),
+};
+
+constexpr std::array net_rows_for_tls{
+    boolean_row(N, "tls", "no",
+                "Encrypt the connection, and authenticate the peer by its certificate."),
     text_row(N, "_name", 255, "Host name of the peer."),
 };
 
@@ -331,9 +336,9 @@ object object_of(const option_row& row) {
 }
 
 std::array<std::vector<option_row>, 4> rows_by_object() {
-    const std::array<std::span<const option_row>, 6> all = {
+    const std::array<std::span<const option_row>, 7> all = {
         {resource_rows, resource_rows_of_9, net_rows, disk_rows, connection_rows_of_9,
-         peer_device_rows_of_9}};
+         net_rows_for_tls, peer_device_rows_of_9}};
     std::array<std::vector<option_row>, 4> sorted;
     for (const auto& some : all) {
         for (option_row row : some) {
@@ -368,6 +373,10 @@ std::string for_engine(const option_row& row, const std::string& text) {
     const std::int64_t value = number_of(row, text);
     const bool is_unlimited = row.name == "c-max-rate" && value == 0;
     return std::to_string(is_unlimited ? there->max : std::clamp(value, there->min, there->max));
+}
+
+std::span<const option_row> tls_rows() {
+    return net_rows_for_tls;
 }
 
 std::span<const option_row> rows(section where) {

@@ -116,10 +116,13 @@ result<std::string> normalise_kind(const option_row& row, std::string_view text)
 } // namespace
 
 const option_row* find(section where, std::string_view name) {
-    const auto all = rows(where);
-    const auto found =
-        std::find_if(all.begin(), all.end(), [&](const auto& row) { return row.name == name; });
-    return found == all.end() ? nullptr : &*found;
+    for (const auto some : {rows(where), tls_rows()}) {
+        const auto found = std::ranges::find(some, name, &option_row::name);
+        if (found != some.end() && found->section == where) {
+            return &*found;
+        }
+    }
+    return nullptr;
 }
 
 std::string_view section_name(section where) {

@@ -39,6 +39,7 @@ lockstep_room(kernel/replica
           checkpoints.cpp
           scrub/disk_access.cpp scrub/job.cpp scrub/participants.cpp scrub/scrub.cpp
           divergence.cpp
+          peer/link_security.cpp
   DEPENDS kernel/base kernel/options kernel/format kernel/wire kernel/state
   LIBRARIES fmt::fmt
   PRIVATE OpenSSL::Crypto)

@@ -215,7 +215,7 @@ outcome peer_handle::change_net_options(const options::net_options& options) {
     if (auto refused = check_net_change(peer_, options); !refused.ok) {
         return refused;
     }
-    peer_.net = options;
+    peer_.security.options_changed(std::exchange(peer_.net, options));
     if (peer_.link.up && !peer_.handshake.before_parameters()) {
         if (peer_.link.rules.has_ack_flags()) {
             peer_.handshake.send_protocol(wire::command::protocol_update);

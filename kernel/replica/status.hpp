@@ -105,6 +105,8 @@ struct peer_status {
     std::uint32_t protocol_version = 0; // 0 while not connected
     std::uint32_t features = 0;
     bool is_lockstep = false;
+    bool is_encrypted = false;
+    std::string security_warning;
     // For so long our reads may be completed without it, in ms; 0: without an end.
     std::uint32_t read_lease_ms = 0;
     std::optional<std::uint32_t> peer_read_lease_ms; // of the last peer; none before there was one

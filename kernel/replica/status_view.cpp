@@ -170,6 +170,8 @@ peer_status view_peer(const peer& other) {
     out.link = other.link.serial;
     out.parted = other.parted;
     out.net = other.net;
+    out.is_encrypted = other.security.is_encrypted();
+    out.security_warning = other.security.warning();
     out.read_lease_ms = other.lease.in_force_ms();
     out.peer_read_lease_ms = other.lease.peer_length_ms();
     if (other.link.up && other.link.rules.version >= wire::version_min) {

@@ -36,6 +36,21 @@ result<> check_scrub(const scrub_request& said) {
 
 } // namespace
 
+std::size_t encoded_bytes(const security_notice&, const protocol& rules) {
+    return fixed_bytes(command::security_notice, rules);
+}
+
+void encode(byte_writer& to, const security_notice& value, const protocol&) {
+    put_each(to, value.uses_tls, value.salt, value.fingerprint);
+}
+
+template <>
+result<security_notice> decode(command code, const_byte_span payload, const protocol& rules) {
+    security_notice value;
+    return take_each(code, payload, rules, value.uses_tls, value.salt, value.fingerprint)
+        .map([&value] { return value; });
+}
+
 std::size_t encoded_bytes(const checkpoint&, const protocol& rules) {
     return fixed_bytes(command::checkpoint, rules);
 }

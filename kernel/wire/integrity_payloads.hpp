@@ -50,6 +50,20 @@ struct scrub_reply {
     bool operator==(const scrub_reply&) const = default;
 };
 
+// The settings with which the sender would make its next connection.
+struct security_notice {
+    bool uses_tls = false;
+    std::uint64_t salt = 0;
+    std::uint64_t fingerprint = 0; // of cram-hmac-alg and shared-secret
+
+    bool operator==(const security_notice&) const = default;
+};
+
+std::size_t encoded_bytes(const security_notice& value, const protocol& rules);
+void encode(byte_writer& to, const security_notice& value, const protocol& rules);
+template <>
+result<security_notice> decode(command code, const_byte_span payload, const protocol& rules);
+
 std::size_t encoded_bytes(const checkpoint& value, const protocol& rules);
 void encode(byte_writer& to, const checkpoint& value, const protocol& rules);
 template <>

@@ -101,6 +101,7 @@ enum class command : std::uint16_t {
     scrub_request = 0x4c11,
     scrub_reply = 0x4c12,
     scrub_data = 0x4c13,
+    security_notice = 0x4c14,
     initial_meta = 0xfff1,
     initial_data = 0xfff2,
     connection_features = 0xfffe,

@@ -55,6 +55,18 @@ std::optional<options::section> section_of(command what) {
     }
 }
 
+reply with_warnings(reply told, const replica::peer_status& peer) {
+    if (told.ok && !peer.net.shared_secret.empty() && peer.net.cram_hmac_alg.empty()) {
+        told.info.emplace_back("shared-secret has no effect without cram-hmac-alg: add "
+                               "cram-hmac-alg sha256; on all nodes");
+    }
+    if (told.ok && !peer.security_warning.empty()) {
+        told.info.push_back((peer.net.peer_name.empty() ? "" : peer.net.peer_name + ": ") +
+                            peer.security_warning);
+    }
+    return told;
+}
+
 } // namespace
 
 replica::peer_id resource_target::commands::peer_of(const request& what) const {
@@ -85,6 +97,9 @@ snapshot resource_target::commands::look_towards(const replica::resource_status&
     const path known = paths_.contains(id) ? paths_.at(id) : path{};
     snapshot seen = to_snapshot(status, places_, known.local, known.peer, id);
     seen.link_waits_for = around_.link_obstacle(id);
+    if (const std::string failure = around_.tls_failure(id); !failure.empty()) {
+        seen.security_warning = failure + ".";
+    }
     for (volume_snapshot& volume : seen.volumes) {
         const auto number = static_cast<replica::volume_number>(volume.volume);
         const std::optional<bool> open = around_.device_open(number);
@@ -438,7 +453,7 @@ void resource_target::commands::connect(const request& what, const on_reply& don
     if (!end.ok) {
         around_.clear_addresses(peer_of(what));
     }
-    reply told = to_reply(end);
+    reply told = with_warnings(to_reply(end), resource_.status().peers[peer_of(what)]);
     if (const std::string obstacle = around_.link_obstacle(peer_of(what));
         end.ok && !obstacle.empty()) {
         told.info.push_back("not yet reachable for the peer, tried again each second: " + obstacle);
@@ -484,7 +499,8 @@ void resource_target::commands::net_options(const request& what, const on_reply&
     if (!options) {
         return done(to_reply(options.error()));
     }
-    done(to_reply(resource_.peer(peer_of(what)).change_net_options(*options)));
+    const replica::outcome end = resource_.peer(peer_of(what)).change_net_options(*options);
+    done(with_warnings(to_reply(end), resource_.status().peers[peer_of(what)]));
 }
 
 void resource_target::commands::resource_options(const request& what, const on_reply& done) {

@@ -170,7 +170,9 @@ void numbered_target::carry_out(plan rest, reply so_far, on_reply done) {
     }
     const request next = std::move(rest.steps.front());
     rest.steps.pop_front();
-    inner_.execute(next, [this, rest = std::move(rest), done = std::move(done)](reply end) {
+    inner_.execute(next, [this, rest = std::move(rest), earlier = std::move(so_far.info),
+                          done = std::move(done)](reply end) {
+        end.info.insert(end.info.end(), earlier.begin(), earlier.end());
         carry_out(rest, std::move(end), done);
     });
 }

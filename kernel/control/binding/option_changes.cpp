@@ -65,7 +65,8 @@ result<Options> options_from(const std::vector<option_setting>& settings) {
 template <class Options>
 result<Options> changed_options(options::section where, Options current, bool set_defaults,
                                 const std::vector<option_setting>& settings) {
-    for (const options::option_row& row : options::rows(where)) {
+    for (const options::setting& each : options::settings(current)) {
+        const options::option_row& row = *each.row;
         if (set_defaults && row.at_run_time) {
             const result<> done =
                 apply(current, {std::string(row.name), std::string(row.default_text)});

@@ -63,6 +63,7 @@ public:
     virtual void clear_addresses(replica::peer_id id) = 0;
     // Why the peer can't reach this node, which is waited for; empty: it can, or is not to.
     virtual std::string link_obstacle(replica::peer_id id) const = 0;
+    virtual std::string tls_failure(replica::peer_id /*id*/) const { return {}; }
 
     // Ends the process for another one to take its place; returns only why that cannot be.
     virtual result<> restart() = 0;

@@ -101,6 +101,8 @@ snapshot to_snapshot(const replica::resource_status& status,
         made.peer_address = peer_address;
     }
     made.net = peer.net;
+    made.is_encrypted = peer.is_encrypted;
+    made.security_warning = peer.security_warning;
     made.options = status.resource;
     made.wire_version = peer.protocol_version;
     made.peer_is_lockstep = peer.is_lockstep;

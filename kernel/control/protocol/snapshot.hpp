@@ -142,6 +142,8 @@ struct snapshot {
     options::resource_options options;
     std::uint32_t wire_version = 0; // agreed with the peer; 0 while not connected
     bool peer_is_lockstep = false;
+    bool is_encrypted = false;
+    std::string security_warning;    // TLS fails, or changed settings are not in use; in sentences
     std::uint32_t read_lease_ms = 0; // of our reads with the last peer; 0: not bounded
     bool peer_was_met = false;
     std::uint32_t peer_read_lease_ms = 0; // of the last peer's, if one was met

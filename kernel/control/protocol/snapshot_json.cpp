@@ -77,6 +77,8 @@ constexpr auto resource_table = std::make_tuple(
     named{"link", &snapshot::link}, named{"gave-up", &snapshot::gave_up},
     named{"local-address", &snapshot::local_address},
     named{"peer-address", &snapshot::peer_address}, named{"wire-version", &snapshot::wire_version},
+    named{"is-encrypted", &snapshot::is_encrypted},
+    named{"security-warning", &snapshot::security_warning},
     named{"peer-is-lockstep", &snapshot::peer_is_lockstep},
     named{"read-lease-ms", &snapshot::read_lease_ms},
     named{"peer-was-met", &snapshot::peer_was_met},

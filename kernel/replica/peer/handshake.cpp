@@ -95,15 +95,20 @@ void handshake::stop() {
 
 void handshake::link_established(bool resolve_conflicts) {
     peer_.link.start(resolve_conflicts);
+    peer_.security.link_established();
     phase_ = phase::features;
     deadline_.arm(all_.now() + patience());
     told_stayed_ = all_.continuity.unbroken();
     peer_.offer.send({all_.incarnation, peer_.lease.offered_ms(),
                       rule_survivor_counts | rule_unbroken_sync | rule_stayed_disk |
                           rule_never_synced | rule_unchanged_side | rule_checks_integrity |
-                          rule_knows_mesh | rule_knows_mixed |
+                          rule_knows_mesh | rule_knows_mixed | rule_compares_security |
                           (all_.is_mixed() ? rule_is_mixed : 0) | (all_.mesh ? rule_is_mesh : 0) |
                           (told_stayed_ ? has_stayed : 0)});
+}
+
+bool handshake::peer_compares_security() const {
+    return peer_.link.rules.checks_integrity && (peer_rules_ & rule_compares_security) != 0;
 }
 
 void handshake::unexpected(command code) {

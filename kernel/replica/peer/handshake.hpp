@@ -62,6 +62,7 @@ public:
     void when_over(std::function<void()> action);
     void settle();
     std::string_view integrity_algorithm() const { return integrity_; }
+    bool peer_compares_security() const;
     bool peer_is_lockstep() const { return peer_is_lockstep_; }
     // Our disk says so, and the peer knows what to make of it.
     bool tells_of_unbroken_sync(const peer_volume& target) const;

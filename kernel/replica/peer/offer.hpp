@@ -35,6 +35,7 @@ inline constexpr std::uint64_t rule_is_mesh = 32;
 inline constexpr std::uint64_t rule_knows_mixed = 64;
 inline constexpr std::uint64_t rule_is_mixed = 128;
 inline constexpr std::uint64_t rule_checks_integrity = 512;
+inline constexpr std::uint64_t rule_compares_security = 2048;
 
 class offer {
 public:

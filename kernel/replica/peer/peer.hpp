@@ -16,6 +16,7 @@
 #include "kernel/replica/peer/handshake.hpp"
 #include "kernel/replica/peer/keepalive.hpp"
 #include "kernel/replica/peer/link.hpp"
+#include "kernel/replica/peer/link_security.hpp"
 #include "kernel/replica/peer/numbered_reports.hpp"
 #include "kernel/replica/peer/offer.hpp"
 #include "kernel/replica/peer/online_verify.hpp"
@@ -80,6 +81,7 @@ public:
     online_verify verify;
     replica::congestion congestion;
     replica::offer offer;
+    link_security security{*this};
     // These have work only in the language of DRBD 9.
     two_phase_commit commits;
     connect_commit connecting;

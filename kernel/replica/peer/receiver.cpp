@@ -289,6 +289,10 @@ void receiver::during_handshake(const wire::header& head, const_byte_span payloa
 
 void receiver::data_channel(const wire::header& head, const_byte_span payload) {
     switch (head.code) {
+    case command::security_notice:
+        with<wire::security_notice>(head, payload,
+                                    [&](const auto& said) { peer_.security.received(said); });
+        return;
     case command::protocol:
     case command::protocol_update:
         with<wire::connection_settings>(head, payload, [&](const auto& settings) {

@@ -78,7 +78,7 @@ void options_of_9_are_kept_and_their_absence_of_effect_is_said(void**) {
     assert_true(contains(found.text(), "quorum has no effect here: lockstepd provides quorum"));
     const reading called = read(pair_of("handlers { quorum-lost x; disconnected y; }"));
     assert_true(called.valid() && called.text().empty()); // by lockstepd
-    assert_error(read(pair_of("net { tls yes; }")), "tls yes is not possible here");
+    assert_error(read(pair_of("net { tls true; }")), "tls true: the value must be yes or no");
     assert_error(read(pair_of("net { transport rdma; }")), "TCP is the only transport");
 }
 

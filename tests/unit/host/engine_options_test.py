@@ -103,7 +103,7 @@ class Tests(Engines):
             said = self.setup("resource-options", "r0", f"--{option}", code=20)
             self.assertIn(option.split("=")[0], said)
         addresses = [f"ipv4:127.0.0.1:{free_port()}", f"ipv4:127.0.0.1:{free_port()}"]
-        for option in ("transport=rdma", "tls=yes", "allow-remote-read=no",
+        for option in ("transport=rdma", "tls-keyring=5", "allow-remote-read=no",
                        "load-balance-paths=yes"):
             said = self.setup("connect", "r0", *addresses, f"--{option}", code=20)
             self.assertIn(option.split("=")[0], said)

@@ -1,0 +1,23 @@
+// A certificate authority for the nodes of one cluster.
+#pragma once
+
+#include <string>
+
+#include "kernel/tls/files.hpp"
+
+namespace lockstep::tls {
+
+// Both in PEM format.
+struct identity {
+    std::string certificate;
+    std::string key;
+};
+
+inline constexpr int authority_days = 7300;
+
+result<identity> create_authority();
+// `name` is a host name or an IP address.
+result<identity> issue(const file& authority_certificate, const file& authority_key,
+                       const std::string& name, int days);
+
+} // namespace lockstep::tls

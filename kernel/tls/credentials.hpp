@@ -1,0 +1,28 @@
+// A node's certificates and keys, ready for handshakes.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "kernel/tls/pem.hpp"
+
+namespace lockstep::tls {
+
+struct credentials {
+    owned<SSL_CTX> client;
+    owned<SSL_CTX> server;
+};
+
+result<credentials> load_credentials(const node_files& from);
+
+// `names` are host names with commas between them, or one IP address. Any of them may match.
+bool require_names(X509_VERIFY_PARAM* checks, const std::string& names);
+
+// Whether a peer with the same truststore would accept this node under one of these names.
+result<> check_identity(const node_files& own, const std::string& names);
+
+// When the first certificate in this node's chains expires, in seconds since 1970. This reads the
+// files, except for the private keys.
+result<std::int64_t> read_expiry();
+
+} // namespace lockstep::tls

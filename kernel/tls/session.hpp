@@ -1,0 +1,48 @@
+// TLS on one socket, without I/O: the caller passes in received bytes and sends the output.
+#pragma once
+
+#include <array>
+#include <vector>
+
+#include "kernel/base/bytes.hpp"
+#include "kernel/tls/credentials.hpp"
+
+namespace lockstep::tls {
+
+inline constexpr std::size_t record_bytes_max = 16384; // of plaintext
+
+// Whether the first bytes from a socket start a TLS handshake or an alert.
+bool looks_like_tls(const_byte_span first);
+
+class session {
+public:
+    // `peer_names`: see require_names().
+    session(const credentials& own, bool is_client, std::string peer_names);
+    session(const session&) = delete;
+    session& operator=(const session&) = delete;
+
+    bool is_established() const { return is_established_; }
+    // These two advance `received` past the bytes that they have used. After an error the output
+    // may hold an alert for the peer.
+    result<> handshake(const_byte_span& received);
+    // Returns 0 if it needs more bytes. An error with the code EPIPE is an orderly close.
+    result<std::size_t> decrypt(const_byte_span& received, byte_span into);
+    result<> encrypt(const_byte_span plaintext);
+
+    std::vector<std::byte>& output() { return output_; }
+    std::string cipher() const;
+
+private:
+    static BIO* new_transport(session& of);
+    result<> finish_call(int returned, const_byte_span& received);
+    error failure() const;
+
+    const std::string peer_names_;
+    owned<SSL> ssl_;
+    const_byte_span input_; // during a call
+    std::vector<std::byte> output_;
+    bool has_received_ = false;
+    bool is_established_ = false;
+};
+
+} // namespace lockstep::tls
