@@ -45,7 +45,7 @@ add_executable(lockstep-setup lockstep/setup_command.cpp lockstep/setup_main.cpp
 target_include_directories(lockstep-setup PRIVATE ${CMAKE_BINARY_DIR}/rooms/lockstep
                            ${CMAKE_BINARY_DIR}/rooms/lockstepd)
 target_compile_definitions(lockstep-setup PRIVATE LOCKSTEP_VERSION="${PROJECT_VERSION}")
-target_link_libraries(lockstep-setup PRIVATE kernel_base agent_config agent_drbdadm daemon_cib
+target_link_libraries(lockstep-setup PRIVATE kernel_base kernel_tls agent_config agent_drbdadm daemon_cib
                       agent_monitoring daemon_outlook daemon_cman daemon_doctor daemon_fencing daemon_process daemon_promoter
                       daemon_resources daemon_settings daemon_setup daemon_store fmt::fmt CLI11::CLI11)
 install(TARGETS lockstep-setup RUNTIME DESTINATION lib/lockstep)

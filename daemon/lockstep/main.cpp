@@ -171,6 +171,7 @@ int main(int argc, char** argv) try {
     for (const auto& [name, about] :
          {std::pair("setup", "sets up a pair, with or without a voter, interactively"),
           std::pair("doctor", "checks the configuration"),
+          std::pair("certificates", "creates a CA and the TLS certificates of nodes"),
           std::pair("scrub", "compares all replicas, and repairs by majority"),
           std::pair("divergence",
                     "describes a split brain, and shows the data that its repair discarded"),

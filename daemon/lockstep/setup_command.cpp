@@ -52,7 +52,7 @@ result<> commission(const setup::plan& what, const setup::answers& wanted,
                     const std::string& host) {
     return setup::carry_out(what)
         .and_then([&] {
-            std::cout << "\nOn the other nodes, unless that is done:\n"
+            std::cout << what.how_to_copy_keys << "\nOn the other nodes, unless that is done:\n"
                       << setup::command_line_of(wanted) << "\n\n";
             return setup::join_the_others(what, wanted, host);
         })

@@ -1,5 +1,5 @@
-// lockstep-setup: what `lockstep setup`, `doctor` and `from-cman` do. A program of its own, for
-// what it reads needs libraries that the engines' handlers should not wait for.
+// lockstep-setup: what `lockstep setup`, `certificates`, `doctor` and `from-cman` do. A program of
+// its own, for what it reads needs libraries that the engines' handlers should not wait for.
 #include <unistd.h>
 
 #include <algorithm>
@@ -25,8 +25,10 @@
 #include "daemon/lockstep/this_pacemaker.hpp"
 #include "daemon/lockstep/this_setup.hpp"
 #include "daemon/outlook/outlook.hpp"
+#include "daemon/setup/certificates.hpp"
 #include "daemon/setup/interview.hpp"
 #include "kernel/base/text_file.hpp"
+#include "kernel/tls/authority.hpp"
 
 namespace {
 
@@ -50,6 +52,32 @@ void add_setup(CLI::App& program, daemon::setup_options& into) {
     }
     made->add_flag("--yes", into.yes, "Asks no questions and uses the defaults");
     made->add_flag("--dry-run", into.dry_run, "Shows the plan, and ends");
+}
+
+// --- certificates ---
+
+void add_certificates(CLI::App& program, setup::certificate_order& into) {
+    CLI::App* const made =
+        program.add_subcommand("certificates", "creates a CA and the TLS certificates of nodes");
+    made->add_option("NODE", into.nodes, "names as in drbd.conf")->required();
+    made->add_option("--directory", into.directory, "for the CA and the nodes' files")
+        ->capture_default_str();
+    made->add_option("--days", into.days, "validity of the nodes' certificates")
+        ->check(CLI::Range(1, tls::authority_days))
+        ->capture_default_str();
+}
+
+int run_certificates(const setup::certificate_order& order) {
+    if (const result<> done = setup::create_certificates(order); !done) {
+        return complain(done.error());
+    }
+    fmt::print("The CA is in {}; keep a copy in a safe place. Install the certificates:\n",
+               order.directory);
+    for (const std::string& each : order.nodes) {
+        fmt::print("{}\n", setup::shell_line(
+                               setup::install_command(order.directory, each, name_of_this_host())));
+    }
+    return 0;
 }
 
 // --- doctor ---
@@ -160,16 +188,21 @@ int main(int argc, char** argv) {
     daemon::setup_options wanted;
     doctor_options examined;
     conversion_options converted;
+    setup::certificate_order ordered;
     CLI::App program("lockstep-setup: the set-up of a cluster", "lockstep");
     program.set_version_flag("--version", LOCKSTEP_VERSION);
     program.require_subcommand(1);
     add_setup(program, wanted);
+    add_certificates(program, ordered);
     add_doctor(program, examined);
     add_conversion(program, converted);
     CLI11_PARSE(program, argc, argv);
     if (program.got_subcommand("setup")) {
         const result<> done = daemon::set_up(wanted, name_of_this_host());
         return done ? 0 : complain(done.error());
+    }
+    if (program.got_subcommand("certificates")) {
+        return run_certificates(ordered);
     }
     return program.got_subcommand("doctor") ? run_doctor(examined) : run_conversion(converted);
 }

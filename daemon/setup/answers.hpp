@@ -20,7 +20,9 @@ struct answers {
     // The first has the data, the second gets a copy, the third only votes, or is "none".
     std::array<member, 3> nodes;
     std::string failover; // manual, lockstepd, pacemaker
+    std::string secure;   // yes, no
 
+    bool is_secure() const { return secure == "yes"; }
     std::span<const member> members() const {
         return {nodes.data(), nodes[2].name == "none" ? 2U : 3U};
     }

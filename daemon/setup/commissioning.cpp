@@ -131,6 +131,9 @@ result<> begin_sync_of_new_pair(const answers& wanted, bool brings_data) {
 } // namespace
 
 result<> carry_out(const plan& what) {
+    if (result<> made = run_all(what.key_commands); !made) {
+        return made;
+    }
     for (const planned_file& each : what.files) {
         if (result<> written = write_out(each); !written) {
             return written;

@@ -1,4 +1,5 @@
 #include "daemon/setup/interview.hpp"
+#include "daemon/setup/plan.hpp"
 
 #include <arpa/inet.h>
 
@@ -203,6 +204,15 @@ std::vector<question> questions_for(answers& into) {
                                                                           : "manual";
                    },
                    [&into](const survey& here) { return wrong_failover(into, here); }});
+    all.push_back(
+        {"--secure", "Encrypt the traffic between the nodes: yes or no", &into.secure,
+         [&into](const survey& here) {
+             const auto earlier = here.file(resource_file_of(into));
+             return !earlier || earlier->find("tls yes;") != std::string::npos ? "yes" : "no";
+         },
+         [&into](const survey&) {
+             return into.is_secure() || into.secure == "no" ? "" : "it has to be yes or no";
+         }});
     all.push_back(number_question("--minor", "The N of /dev/drbdN", into.minor, into,
                                   {&survey::minors, 0, 0, (1U << 20) - 1}));
     all.push_back(
@@ -216,6 +226,8 @@ result<> interview(answers& into, const survey& here, std::istream* person, std:
     } else if (into.nodes[0].name.empty()) {
         // Each node would suggest itself.
         return fail("this option is needed", "--first", "name the node whose data is kept");
+    } else if (into.secure.empty()) {
+        into.secure = "no"; // scripts for earlier releases copy no keys
     }
     for (const question& each : questions_for(into)) {
         if (each.answer == &into.nodes[2].address && into.members().size() == 2) {

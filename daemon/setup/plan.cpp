@@ -6,6 +6,8 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "daemon/setup/keys.hpp"
+
 namespace lockstep::setup {
 
 namespace {
@@ -27,7 +29,8 @@ void add_units(plan& to, const answers& wanted, const survey& here) {
 
 plan plan_for(const answers& wanted, const survey& here, std::vector<planned_file> files,
               disk_content disk) {
-    plan made{std::move(files), {}};
+    plan made{
+        commands_for_keys(wanted, here), how_to_copy_keys(wanted, here), std::move(files), {}};
     if (!wanted.disk_of(here.host).empty()) {
         if (disk == disk_content::nothing) {
             made.commands.push_back({"drbdadm", "create-md", wanted.resource});
@@ -50,7 +53,10 @@ plan plan_for(const answers& wanted, const survey& here, std::vector<planned_fil
 
 std::string text_of(const plan& what, const answers& wanted) {
     using way = planned_file::way;
-    std::string text;
+    std::string text = what.key_commands.empty() ? "" : "\nCreate the keys:\n";
+    for (const command& each : what.key_commands) {
+        text += fmt::format("    {}\n", fmt::join(each, " "));
+    }
     for (const planned_file& each : what.files) {
         text += fmt::format("\n{} {}{}:\n", each.how == way::append ? "Add to" : "Write", each.path,
                             each.how == way::beside_example

@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "daemon/setup/keys.hpp"
 #include "daemon/setup/plan.hpp"
 
 namespace lockstep::setup {
@@ -17,9 +18,12 @@ std::string resource_text(const answers& wanted) {
     std::string text =
         fmt::format("resource \"{}\" {{\n    device minor {};\n    meta-disk internal;\n",
                     wanted.resource, wanted.minor);
+    const std::string net =
+        std::string(wanted.failover != "manual" ? "protocol C; ping-int 1; " : "") +
+        (wanted.is_secure() ? "tls yes; " : "");
+    text += net.empty() ? "" : "    net { " + net + "}\n";
     if (wanted.failover != "manual") {
-        text += "    net { protocol C; ping-int 1; }\n"
-                "    disk { fencing resource-and-stonith; }\n";
+        text += "    disk { fencing resource-and-stonith; }\n";
         text += wanted.failover == "lockstepd"
                     ? "    handlers { fence-peer \"lockstep fence-peer\"; }\n"
                     : "    handlers {\n"
@@ -37,12 +41,13 @@ std::string resource_text(const answers& wanted) {
 }
 
 std::string corosync_text(const answers& wanted) {
-    std::string text = fmt::format(R"(totem {{
+    std::string text = fmt::format(
+        R"(totem {{
     version: 2
     cluster_name: lockstep
     token: 1000
     token_coefficient: 0
-}}
+{}}}
 quorum {{
     provider: corosync_votequorum
 {}}}
@@ -51,7 +56,8 @@ logging {{
 }}
 nodelist {{
 )",
-                                   wanted.members().size() == 2 ? "    two_node: 1\n" : "");
+        wanted.is_secure() ? "    crypto_cipher: aes256\n    crypto_hash: sha256\n" : "",
+        wanted.members().size() == 2 ? "    two_node: 1\n" : "");
     unsigned id = 0;
     for (const member& each : wanted.members()) {
         text += fmt::format(R"(    node {{
@@ -128,7 +134,9 @@ std::string resource_file_of(const answers& wanted) {
 
 result<std::vector<planned_file>> files_for(const answers& wanted, const survey& here) {
     using way = planned_file::way;
-    if (const result<> good = check_names(wanted, here); !good) {
+    if (const result<> good =
+            check_names(wanted, here).and_then([&] { return check_keys(wanted, here); });
+        !good) {
         return tl::unexpected(good.error());
     }
     std::vector<planned_file> all = {{resource_file_of(wanted), resource_text(wanted)}};

@@ -6,12 +6,12 @@
 
 #include <array>
 #include <filesystem>
-#include <fstream>
-#include <iterator>
 #include <memory>
 #include <random>
 
 #include "daemon/process/run_to_end.hpp"
+#include "kernel/base/text_file.hpp"
+#include "kernel/tls/files.hpp"
 
 namespace lockstep::setup {
 
@@ -54,12 +54,12 @@ std::string resolved(const std::string& host) {
     return reachable_text(first->ai_addr);
 }
 
+// A file that can't be read is still in the way.
 std::optional<std::string> content_of(const std::string& path) {
-    std::ifstream file(path);
-    if (!file) {
-        return std::nullopt;
-    }
-    return std::string(std::istreambuf_iterator<char>(file), {});
+    std::error_code ignored;
+    return std::filesystem::exists(path, ignored)
+               ? std::optional(read_file_unchanged(path).value_or(""))
+               : std::nullopt;
 }
 
 void note_numbers(const config::resource& resource, survey& into) {
@@ -96,6 +96,9 @@ survey survey_of(const doctor::setup& configured) {
     here.has_corosync = daemon::run_to_end({{"corosync", "-v"}, {}, {}}).good();
     here.has_pacemaker = configured.pacemaker.has_value();
     here.has_systemd = std::filesystem::exists("/run/systemd/system");
+    const auto files = tls::find_files();
+    here.has_certificate =
+        !files || content_of(files->client.certificate.path) || content_of(files->client.key.path);
     std::random_device dice;
     here.generation = std::uniform_int_distribution<std::uint64_t>()(dice) & ~std::uint64_t{1};
     here.address_of = resolved;

@@ -25,6 +25,7 @@ struct survey {
     bool has_corosync = false;
     bool has_pacemaker = false;
     bool has_systemd = false;
+    bool has_certificate = false; // for TLS
     std::uint64_t generation = 0; // a random one, for data that is there already
     std::function<std::string(const std::string& host)> address_of; // empty: unknown
     std::function<std::optional<std::string>(const std::string& path)>

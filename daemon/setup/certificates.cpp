@@ -1,0 +1,115 @@
+#include "daemon/setup/certificates.hpp"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cctype>
+#include <cerrno>
+#include <cstdio>
+
+#include <fmt/format.h>
+
+#include "kernel/base/owned_fd.hpp"
+#include "kernel/tls/authority.hpp"
+
+namespace lockstep::setup {
+
+namespace {
+
+bool has_only(const std::string& text, std::string_view marks) {
+    return !text.empty() && std::ranges::all_of(text, [marks](char each) {
+        return std::isalnum(static_cast<unsigned char>(each)) != 0 ||
+               marks.find(each) != std::string_view::npos;
+    });
+}
+
+result<> make_private_directory(const std::string& path) {
+    return ::mkdir(path.c_str(), 0700) == 0 || errno == EEXIST
+               ? result<>()
+               : fail_errno(errno, "can't be made", path, "name another one with --directory");
+}
+
+result<> replace_file(const std::string& path, const std::string& text, mode_t mode) {
+    const std::string draft = path + ".new";
+    ::unlink(draft.c_str());
+    errno = ENOSPC; // of a short write
+    const owned_fd file(
+        ::open(draft.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_SYNC | O_CLOEXEC, mode));
+    if (!file.valid() || ::write(file.get(), text.data(), text.size()) != std::ssize(text) ||
+        std::rename(draft.c_str(), path.c_str()) != 0) {
+        return fail_errno(errno, "can't be written", path);
+    }
+    return {};
+}
+
+result<> store_identity(const std::string& stem, const tls::identity& what) {
+    return replace_file(stem + ".key", what.key, 0600).and_then([&] {
+        return replace_file(stem + ".crt", what.certificate, 0644);
+    });
+}
+
+result<> provide_authority(const std::string& stem) {
+    const bool has_key = ::access((stem + ".key").c_str(), F_OK) == 0;
+    if (has_key != (::access((stem + ".crt").c_str(), F_OK) == 0)) {
+        return fail("this file of the CA is missing", stem + (has_key ? ".crt" : ".key"),
+                    "restore it, or create a new CA with another --directory");
+    }
+    return has_key ? result<>() : tls::create_authority().and_then([&](const tls::identity& made) {
+        return store_identity(stem, made);
+    });
+}
+
+} // namespace
+
+result<> create_certificates(const certificate_order& order) {
+    for (const std::string& each : order.nodes) {
+        if (each.size() > 64 || !has_only(each, "._-:") || !has_only(each.substr(0, 1), "")) {
+            return fail("it is no host name or address of at most 64 characters", each,
+                        "use the name of its section in drbd.conf");
+        }
+    }
+    tls::file certificate{order.directory + "/ca.crt", {}};
+    tls::file key{order.directory + "/ca.key", {}};
+    result<> done = make_private_directory(order.directory)
+                        .and_then([&] { return provide_authority(order.directory + "/ca"); })
+                        .and_then([&] { return tls::read_into(certificate); })
+                        .and_then([&] { return tls::read_into(key); });
+    for (const std::string& each : order.nodes) {
+        const std::string own = order.directory + "/" + each;
+        done = done.and_then([&] { return make_private_directory(own); })
+                   .and_then([&] { return tls::issue(certificate, key, each, order.days); })
+                   .and_then([&](const tls::identity& made) {
+                       return store_identity(own + "/tls", made);
+                   })
+                   .and_then([&] { return replace_file(own + "/ca.crt", certificate.text, 0644); });
+    }
+    return done;
+}
+
+std::vector<std::string> install_command(const std::string& directory, const std::string& node,
+                                         const std::string& host) {
+    const std::string from = fmt::format("{}/{}/.", directory, node);
+    if (node == host) {
+        return {"cp", "-rp", from, std::string(tls::default_directory)};
+    }
+    const bool is_ipv6 = node.find(':') != std::string::npos;
+    return {"scp", "-rp", from,
+            fmt::format("{}:{}", is_ipv6 ? "[" + node + "]" : node, tls::default_directory)};
+}
+
+std::string shell_line(const std::vector<std::string>& words) {
+    std::string line;
+    for (const std::string& word : words) {
+        const std::string quote = has_only(word, "/._-:") ? "" : "'";
+        line += (line.empty() ? "" : " ") + quote;
+        for (const char each : word) {
+            line += each == '\'' ? R"('\'')" : std::string(1, each);
+        }
+        line += quote;
+    }
+    return line;
+}
+
+} // namespace lockstep::setup
