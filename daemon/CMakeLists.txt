@@ -26,7 +26,7 @@ install(TARGETS lockstepd RUNTIME DESTINATION ${CMAKE_INSTALL_SBINDIR})
 
 set(own ${CMAKE_BINARY_DIR}/rooms/lockstep/daemon/lockstep)
 file(MAKE_DIRECTORY ${own})
-foreach(header handler_commands setup_command status_view this_pacemaker this_setup)
+foreach(header handler_commands setup_command status_view this_host this_pacemaker this_setup)
   file(CREATE_LINK ${CMAKE_CURRENT_SOURCE_DIR}/lockstep/${header}.hpp ${own}/${header}.hpp SYMBOLIC)
 endforeach()
 add_executable(lockstep lockstep/handler_commands.cpp lockstep/main.cpp lockstep/status_view.cpp)
@@ -41,7 +41,7 @@ if(LOCKSTEP_CORE)
   return()
 endif()
 add_executable(lockstep-setup lockstep/setup_command.cpp lockstep/setup_main.cpp lockstep/this_pacemaker.cpp
-               lockstep/this_setup.cpp)
+               lockstep/this_setup.cpp lockstep/this_host.cpp)
 target_include_directories(lockstep-setup PRIVATE ${CMAKE_BINARY_DIR}/rooms/lockstep
                            ${CMAKE_BINARY_DIR}/rooms/lockstepd)
 target_compile_definitions(lockstep-setup PRIVATE LOCKSTEP_VERSION="${PROJECT_VERSION}")

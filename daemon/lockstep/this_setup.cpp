@@ -25,6 +25,7 @@
 #include "daemon/doctor/corosync_refusal.hpp"
 #include "daemon/fencing/agent_run.hpp"
 #include "daemon/fencing/settings.hpp"
+#include "daemon/lockstep/this_host.hpp"
 #include "daemon/process/run_to_end.hpp"
 #include "daemon/promoter/collective_unit.hpp"
 #include "daemon/resources/resource_policy.hpp"
@@ -53,11 +54,20 @@ public:
         read_pacemaker();
         read_record();
         note_units();
+        if (is_root_on_that_host()) {
+            check_this_host(made_.drbd, into_);
+        }
         return std::move(made_);
     }
 
 private:
     void refuse(const error& why) { into_.error(why.where, why.what, why.remedy); }
+
+    bool is_root_on_that_host() const {
+        std::array<char, 256> here = {};
+        ::gethostname(here.data(), here.size() - 1);
+        return made_.host == here.data() && ::geteuid() == 0;
+    }
 
     void read_drbd() {
         config::diagnostics found;
@@ -170,9 +180,7 @@ private:
 
     // It can only be asked about the host on which it would start, and its log and key are root's.
     void ask_corosync(const std::string& text) {
-        std::array<char, 256> here = {};
-        ::gethostname(here.data(), here.size() - 1);
-        if (made_.host != here.data() || ::geteuid() != 0) {
+        if (!is_root_on_that_host()) {
             return;
         }
         constexpr std::chrono::seconds answers_within{10};

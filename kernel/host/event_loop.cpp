@@ -81,7 +81,8 @@ result<std::unique_ptr<event_loop>> event_loop::create(unsigned entries) {
     if (error != 0) {
         return fail_errno(error, "cannot set up io_uring", {},
                           error == EPERM || error == ENOSYS
-                              ? "allow io_uring (kernel.io_uring_disabled = 0, Linux 5.11 or later)"
+                              ? "allow io_uring (kernel.io_uring_disabled = 0, Linux 5.11 or "
+                                "later); in a container, also in its seccomp profile"
                               : "raise the limit of locked memory (ulimit -l)");
     }
     made->open = true;
