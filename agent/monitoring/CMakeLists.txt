@@ -14,7 +14,7 @@ configure_file(page/page_files.hpp.in page_files.hpp @ONLY)
 
 add_executable(lockstep-exporter exporter.cpp)
 target_include_directories(lockstep-exporter PRIVATE ${CMAKE_CURRENT_BINARY_DIR})
-target_link_libraries(lockstep-exporter PRIVATE agent_monitoring agent_drbdsetup fmt::fmt
+target_link_libraries(lockstep-exporter PRIVATE kernel_tls agent_monitoring agent_drbdsetup fmt::fmt
                                                 PkgConfig::MICROHTTPD)
 target_compile_definitions(lockstep-exporter PRIVATE LOCKSTEP_VERSION="${PROJECT_VERSION}")
 install(TARGETS lockstep-exporter RUNTIME DESTINATION ${CMAKE_INSTALL_SBINDIR})

@@ -2,6 +2,7 @@
 #include <arpa/inet.h>
 #include <netinet/in.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <csignal>
 #include <cstdint>
@@ -19,6 +20,7 @@
 #include "agent/monitoring/cluster_watch.hpp"
 #include "agent/monitoring/metrics_text.hpp"
 #include "agent/monitoring/page_state.hpp"
+#include "kernel/tls/credentials.hpp"
 #include "page_files.hpp"
 
 namespace {
@@ -29,12 +31,19 @@ using namespace lockstep;
 constexpr unsigned connections_max = 32;
 constexpr unsigned idle_seconds_max = 10;
 
+bool uses_tls(const control::snapshot& resource) {
+    return std::ranges::any_of(resource.views(), [](const auto* view) { return view->net.tls; });
+}
+
 class this_node {
 public:
     std::string metrics() {
         cluster_.ask();
         observer_.engines().look(measured_.resources, measured_.silent);
         measured_.cluster = cluster_.answer();
+        measured_.certificate_expiry = std::ranges::any_of(measured_.resources, uses_tls)
+                                           ? std::optional(tls::read_expiry().value_or(0))
+                                           : std::nullopt;
         return monitoring::metrics_text(measured_);
     }
 

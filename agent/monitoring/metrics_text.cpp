@@ -247,6 +247,13 @@ std::string metrics_text(const node_view& now) {
               fmt::format("version=\"{}\"", label_text(now.version)), 1);
     all.gauge("drbdreactor_up", "Always 1; the dashboard of drbd-reactor lists instances by it", "",
               1);
+    all.gauge("drbd_version", "Version of Lockstep, in the place of DRBD's module and tools",
+              fmt::format(R"(kmod="{0}",utils="{0}")", label_text(now.version)), 1);
+    if (now.certificate_expiry) {
+        all.gauge("lockstep_certificate_expiry_timestamp_seconds",
+                  "When this node's TLS certificate or its CA expires; 0: it can't be read", "",
+                  *now.certificate_expiry);
+    }
     all.gauge("drbd_resource_resources", "Number of resources", "",
               now.resources.size() + now.silent.size());
     for (const std::string& each : now.silent) {

@@ -17,6 +17,8 @@ struct node_view {
     std::vector<std::string> silent; // whose engines run, and do not answer
     std::string version;
     std::optional<daemon::cluster_status> cluster = std::nullopt; // none: no lockstepd answers
+    // Seconds since 1970, or 0 if the files can't be read. None: no connection uses TLS.
+    std::optional<std::int64_t> certificate_expiry = std::nullopt;
 };
 
 std::string metrics_text(const node_view& now);

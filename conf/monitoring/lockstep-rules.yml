@@ -68,3 +68,9 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.part }} fault on {{ $labels.node }}: lockstep status describes it"
+      - alert: CertificateExpires
+        expr: lockstep_certificate_expiry_timestamp_seconds - time() < 30 * 86400
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "the TLS certificate of {{ $labels.instance }} expires within 30 days or can't be read: run lockstep doctor there"
