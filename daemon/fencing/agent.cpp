@@ -134,8 +134,8 @@ std::string input_to_monitor(const device& of) {
     return lines_of(all);
 }
 
-bool is_good_monitor(std::optional<int> exit_code) {
-    return exit_code == 0 || exit_code == 2;
+bool is_good_monitor(std::optional<int> exit_code, bool has_complained) {
+    return exit_code == 0 || (exit_code == 2 && !has_complained);
 }
 
 } // namespace lockstep::fencing

@@ -39,7 +39,8 @@ std::string input_of(const device& of, const device_use& use, const std::string&
                      const agent_metadata* agent);
 std::string input_to_monitor(const device& of);
 
-// It has found the device working; 2 says that what hangs on it is off.
-bool is_good_monitor(std::optional<int> exit_code);
+// Exit code 2 means that the device works and its outlet is off. With an error message it means
+// bad arguments instead, such as a missing key file.
+bool is_good_monitor(std::optional<int> exit_code, bool has_complained);
 
 } // namespace lockstep::fencing

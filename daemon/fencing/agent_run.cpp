@@ -34,6 +34,7 @@ agent_run::agent_run(qb_loop_t* loop, const std::string& agent, std::string inpu
     };
     calls.ended = [this](const daemon::child_end& end) {
         end_.exit_code = end.exit_code;
+        end_.has_complained = !one_line(end.complaint).empty();
         end_.complaint = one_line(end.text());
         finish();
     };

@@ -14,7 +14,8 @@ namespace lockstep::fencing {
 struct agent_end {
     std::optional<int> exit_code; // none: it did not start, or was killed
     std::string printed;
-    std::string complaint; // one line: how it ended, and what it said of that
+    std::string complaint;       // one line: how it ended, and what it said of that
+    bool has_complained = false; // on its standard error
 };
 
 // What a program has said, for the log: its beginning.

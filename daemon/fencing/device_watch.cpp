@@ -125,7 +125,7 @@ void device_watch::ask_device(const device& of) {
 
 // One failure may be a session that somebody else had.
 void device_watch::found(std::size_t at, const agent_end& end) {
-    const bool good = is_good_monitor(end.exit_code);
+    const bool good = is_good_monitor(end.exit_code, end.has_complained);
     if (!good && !std::exchange(again_, true)) {
         return;
     }

@@ -225,6 +225,16 @@ void what_pacemaker_has_fenced_counts_until_somebody_joins(void**) {
     assert_string_equal(its.fenced(2).how.c_str(), "m1/b");
 }
 
+void a_monitor_that_refuses_its_arguments_is_broken(void**) {
+    world its;
+    its.settings.monitor_interval = 1s;
+    its.node_called("beta", {"cloud"});
+    its.put("cloud.monitor", "echo cannot read the key file >&2; exit 2");
+    its.start();
+    its.until([&] { return its.under_test->facts().devices.at(0).is == health::broken; });
+    contains(its.problems, "cannot read the key file");
+}
+
 } // namespace
 
 int main() {
@@ -242,6 +252,7 @@ int main() {
         cmocka_unit_test(without_an_answer_of_pacemaker_it_is_our_device),
         cmocka_unit_test(a_pacemaker_that_can_not_be_asked_is_told_of),
         cmocka_unit_test(what_pacemaker_has_fenced_counts_until_somebody_joins),
+        cmocka_unit_test(a_monitor_that_refuses_its_arguments_is_broken),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }
