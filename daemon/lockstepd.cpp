@@ -133,6 +133,7 @@ int main(int argc, char** argv) {
     for (const std::string& missing : protect_process()) {
         daemon::log_notice(missing);
     }
+    lock_code();
     const int code = run(settings);
     daemon::close_log();
     return code;

@@ -242,6 +242,9 @@ result<> process::start_rooms() {
     for (const std::string& missing : protect_process()) {
         note(log_severity::warning, missing);
     }
+    if (is_recovering_) {
+        lock_code(); // the keeper has locked its own program, which may be an older one
+    }
     ask_for_cpu_latency();
     auto peer = host::memory_arena::create(std::size_t{settings_.peer_buffers_mib} << 20);
     auto client = host::memory_arena::create(std::size_t{settings_.client_buffers_mib} << 20);

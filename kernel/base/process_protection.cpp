@@ -1,12 +1,14 @@
 #include "kernel/base/process_protection.hpp"
 
 #include <fcntl.h>
+#include <link.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #include <unistd.h>
 
 #include <cerrno>
 #include <cstring>
+#include <span>
 #include <string_view>
 
 #include "kernel/base/owned_fd.hpp"
@@ -46,6 +48,20 @@ std::vector<std::string> protect_process() {
     }
     is_protected = true;
     return missing;
+}
+
+void lock_code() {
+    const auto lock_object = [](dl_phdr_info* object, std::size_t /*size*/, void* /*context*/) {
+        for (const auto& each : std::span(object->dlpi_phdr, object->dlpi_phnum)) {
+            if (each.p_type == PT_LOAD && (each.p_flags & PF_W) == 0) {
+                // NOLINTNEXTLINE(performance-no-int-to-ptr): the loader reports numbers
+                ::mlock(reinterpret_cast<const void*>(object->dlpi_addr + each.p_vaddr),
+                        each.p_memsz);
+            }
+        }
+        return 0;
+    };
+    ::dl_iterate_phdr(lock_object, nullptr);
 }
 
 unprotected_children::unprotected_children() {

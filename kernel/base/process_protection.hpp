@@ -10,6 +10,10 @@ namespace lockstep {
 // killer. Returns a sentence for each measure that is not permitted.
 std::vector<std::string> protect_process();
 
+// Reads in and locks the code of this program and its libraries, so that no first call waits for
+// the system disk. All processes of the program share these pages, so one of them is enough.
+void lock_code();
+
 // Children inherit the last two measures. Those started during the life of this object do not.
 class unprotected_children {
 public:

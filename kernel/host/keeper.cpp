@@ -89,6 +89,7 @@ void name_process(const char* kind) {
     detach_standard_streams();
     name_process("lockstep-keeper");
     protect_process(); // the engine logs what is not permitted
+    lock_code();
     std::vector<keeper_operation> all(host_operations().begin(), host_operations().end());
     all.insert(all.end(), operations.begin(), operations.end());
     keeper_process_settings process;
