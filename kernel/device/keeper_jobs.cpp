@@ -13,6 +13,7 @@
 
 #include "kernel/device/device_holders.hpp"
 #include "kernel/device/device_node.hpp"
+#include "kernel/device/disk_topology.hpp"
 #include "kernel/device/fuse_mount.hpp"
 #include "kernel/device/loop_device.hpp"
 #include "kernel/device/loop_label.hpp"
@@ -110,6 +111,7 @@ result<> attach_and_show(const keeper_job& job) {
     wanted.logical_block_bytes = number(job.argument(3));
     wanted.read_only = job.argument(4) == "1";
     wanted.can_discard = job.argument(5) == "1";
+    wanted.is_rotational = topology_of(job.argument(6)).is_rotational;
     const owned_fd backing{::openat(job.fd(0), file.c_str(),
                                     (wanted.read_only ? O_RDONLY : O_RDWR) | O_DIRECT | O_CLOEXEC)};
     if (!backing.valid()) {

@@ -23,6 +23,7 @@ struct loop_request {
     std::uint32_t logical_block_bytes = 512;
     bool read_only = false;
     bool can_discard = true;
+    bool is_rotational = false;
 };
 
 struct loop_device {

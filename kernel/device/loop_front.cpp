@@ -12,9 +12,9 @@ namespace {
 
 class loop_front final : public block_front, private fuse_channel_owner {
 public:
-    loop_front(const device_surroundings& around, const volume_properties& properties,
+    loop_front(const device_surroundings& around, volume_properties properties,
                block_front_owner& owner)
-        : around_(around), properties_(properties), owner_(owner),
+        : around_(around), properties_(std::move(properties)), owner_(owner),
           minor_(std::to_string(properties.minor)) {}
 
     std::string_view name() const override { return loop_front_name; }
@@ -89,7 +89,8 @@ private:
         around_.call("device-attach",
                      {around_.settings.device_directory, minor_, label_,
                       std::to_string(properties_.logical_block_bytes),
-                      properties_.read_only ? "1" : "0", properties_.can_discard ? "1" : "0"},
+                      properties_.read_only ? "1" : "0", properties_.can_discard ? "1" : "0",
+                      properties_.backing_disk},
                      [this, done](const auto& answer) {
                          channel_->skip_flushes(false);
                          done(result_of(answer, "cannot make the loop device"));

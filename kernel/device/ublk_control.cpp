@@ -5,6 +5,7 @@
 #include <sys/utsname.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <bit>
 #include <cerrno>
 #include <cstring>
@@ -103,12 +104,19 @@ ublk_params parameters_of(const ublk_request& wanted) {
     ublk_params made = {};
     made.len = sizeof made;
     made.types = UBLK_PARAM_TYPE_BASIC;
-    made.basic.attrs =
-        UBLK_ATTR_VOLATILE_CACHE | UBLK_ATTR_FUA | (wanted.read_only ? UBLK_ATTR_READ_ONLY : 0);
+    made.basic.attrs = UBLK_ATTR_VOLATILE_CACHE | UBLK_ATTR_FUA |
+                       (wanted.read_only ? UBLK_ATTR_READ_ONLY : 0) |
+                       (wanted.topology.is_rotational ? UBLK_ATTR_ROTATIONAL : 0);
     made.basic.logical_bs_shift = block_shift;
-    made.basic.physical_bs_shift = block_shift;
-    made.basic.io_min_shift = block_shift;
-    made.basic.io_opt_shift = block_shift;
+    // ublk takes only powers of two, so a stripe of three chunks is reported as one chunk.
+    const auto shift_of = [](std::uint32_t bytes, std::uint8_t least) {
+        return bytes == 0 ? least
+                          : std::max(least, static_cast<std::uint8_t>(std::countr_zero(bytes)));
+    };
+    made.basic.physical_bs_shift = shift_of(wanted.topology.physical_block_bytes, block_shift);
+    made.basic.io_min_shift =
+        shift_of(wanted.topology.minimum_io_bytes, made.basic.physical_bs_shift);
+    made.basic.io_opt_shift = shift_of(wanted.topology.optimal_io_bytes, made.basic.io_min_shift);
     made.basic.max_sectors = replica::max_io_bytes / 512;
     made.basic.dev_sectors = ublk::device_bytes / 512;
     if (wanted.can_discard) {

@@ -8,6 +8,7 @@
 #include <optional>
 
 #include "kernel/base/error.hpp"
+#include "kernel/device/disk_topology.hpp"
 
 namespace lockstep::device {
 
@@ -20,6 +21,7 @@ struct ublk_request {
     bool can_discard = false;
     // Its requests wait for the next engine when this one has died; else they fail.
     bool outlives_engine = false;
+    disk_topology topology;
 };
 
 // Loads the driver and the device mapper. An error says why this kernel won't do.

@@ -16,19 +16,20 @@ constexpr std::uint32_t recovery_limit_ms = 45'000;
 
 class ublk_front final : public block_front {
 public:
-    ublk_front(const device_surroundings& around, const volume_properties& properties,
+    ublk_front(const device_surroundings& around, volume_properties properties,
                block_front_owner& owner)
-        : around_(around), properties_(properties), owner_(owner) {}
+        : around_(around), properties_(std::move(properties)), owner_(owner) {}
     ~ublk_front() override { around_.loop.clear_timer(watch_); }
 
     std::string_view name() const override { return ublk_front_name; }
 
     void create(on_done done) override {
-        around_.call("ublk-add",
-                     arguments({std::to_string(properties_.logical_block_bytes),
-                                properties_.read_only ? "1" : "0",
-                                properties_.can_discard ? "1" : "0", is_to_outlive() ? "1" : "0"}),
-                     [this, done](const auto& answer) { serve(answer, "ublk-start", done); });
+        around_.call(
+            "ublk-add",
+            arguments({std::to_string(properties_.logical_block_bytes),
+                       properties_.read_only ? "1" : "0", properties_.can_discard ? "1" : "0",
+                       is_to_outlive() ? "1" : "0", properties_.backing_disk}),
+            [this, done](const auto& answer) { serve(answer, "ublk-start", done); });
     }
 
     void take_over(host::held_item from, on_done done) override {

@@ -180,7 +180,9 @@ void volume_device::show(const volume_properties& properties, on_done done) {
 }
 
 void volume_device::make_front(bool by_ublk, const volume_properties& properties) {
-    front_ = (by_ublk ? make_ublk_front : make_loop_front)(around_, properties, *this);
+    volume_properties with_disk = properties;
+    with_disk.backing_disk = names_.backing_disk;
+    front_ = (by_ublk ? make_ublk_front : make_loop_front)(around_, with_disk, *this);
     is_aborted_ = false;
 }
 

@@ -45,6 +45,7 @@ struct volume_properties {
     // Discards and write_zeroes are carried out without writing the zeros out. If not, clients are
     // told that there is no such operation, and write zeros themselves where they need them.
     bool can_discard = false;
+    std::string backing_disk = {}; // its path; empty without a disk
 };
 
 class volume_io {

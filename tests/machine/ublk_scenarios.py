@@ -107,6 +107,18 @@ def a_device_that_somebody_removes_is_given_back(pair: Pair) -> None:
     until(lambda: alpha.try_run("head -c 1 /dev/drbd0 >/dev/null")[0] == 0, "it can be read again", 30)
 
 
+def the_device_has_the_topology_of_its_disk(pair: Pair) -> None:
+    for machine in pair.both:
+        machine.run("lvcreate -q -L 8M -n left vg && lvcreate -q -L 8M -n right vg && "
+                    "dmsetup create stripes --table '0 32768 striped 2 128 /dev/vg/left 0 /dev/vg/right 0'")
+    pair.create("r1", 1, "/dev/mapper/stripes", "c-min-rate 0;")
+    below, above = (pair.alpha.run(f"lsblk -dnro MIN-IO,OPT-IO,ALIGNMENT,PHY-SEC,ROTA {each}")
+                    for each in ("/dev/mapper/stripes", "/dev/drbd1"))
+    expect(above == below and above.startswith("65536 131072 0 "), f"{above} on {below}")
+    for machine in pair.both:
+        machine.run("udevadm settle && drbdadm down r1")
+
+
 def a_loop_device_can_be_chosen(pair: Pair) -> None:
     alpha = pair.alpha
     status = alpha.run("udevadm settle && drbdadm down r0 && LOCKSTEP_ENGINE_OPTIONS=--device=loop drbdadm up r0 && "
@@ -118,7 +130,7 @@ def a_loop_device_can_be_chosen(pair: Pair) -> None:
 SCENARIOS = first_of([the_device_is_ublk_and_says_what_it_can, kills_under_a_file_system_are_pauses,
                       the_package_is_replaced_and_the_device_grows_under_a_file_system,
                       nobody_waits_for_an_engine_that_will_not_come, a_device_that_somebody_removes_is_given_back,
-                      a_loop_device_can_be_chosen])
+                      the_device_has_the_topology_of_its_disk, a_loop_device_can_be_chosen])
 
 
 def scenarios() -> int:
