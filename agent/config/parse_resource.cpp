@@ -1,10 +1,26 @@
 #include <algorithm>
+#include <cctype>
 
 #include <fmt/format.h>
 
 #include "agent/config/parser.hpp"
 
 namespace lockstep::config {
+
+// The name is an argument of drbdsetup, a link in /dev, and part of the path of a unix socket.
+static std::string_view name_problem(std::string_view name) {
+    constexpr std::ptrdiff_t socket_name_bytes_max = 76;
+    if (name.starts_with('-') || name == "." || name == "..") {
+        return "it must not begin with '-', or be '.' or '..'";
+    }
+    const auto escaped = std::ranges::count_if(name, [](unsigned char each) {
+        return each > 127 || (std::isalnum(each) == 0 && each != '-' && each != '_' && each != '.');
+    });
+    return std::ssize(name) + 2 * (escaped + (name.starts_with('.') ? 1 : 0)) >
+                   socket_name_bytes_max
+               ? "use at most 76 letters, digits, '-', '_' and '.'; any other byte counts as three"
+               : "";
+}
 
 // The opening brace has been read.
 std::unique_ptr<resource> parser::parse_resource(std::string name, bool is_common) {
@@ -20,6 +36,10 @@ std::unique_ptr<resource> parser::parse_resource(std::string name, bool is_commo
         own_errors.emplace(state_.diag, owner->unusable);
     }
     claim_name(*owner);
+    if (const auto problem = name_problem(owner->name); !problem.empty() && !state_.from_show) {
+        state_.diag.error(owner->start,
+                          fmt::format("Resource name '{}' is invalid - {}.", owner->name, problem));
+    }
     while (!state_.stopped) {
         next();
         statement_ = here();

@@ -266,7 +266,11 @@ void resource_names_are_checked(void**) {
     assert_error(read("resource \"\" { }"), "Resource name is empty");
     assert_error(read("resource \"a/b\" { }"), "don't use '/'");
     assert_error(read("resource all { }"), "'all' means all resources");
-    assert_error(read("resource \"" + std::string(128, 'x') + "\" { }"), "at most 127 bytes");
+    assert_error(read("resource \"" + std::string(128, 'x') + "\" { }"), "at most 76 bytes");
+    assert_error(read("resource " + std::string(77, 'x') + " { }"), "at most 76 letters");
+    assert_error(read("resource \"" + std::string(26, '+') + "\" { }"), "counts as three");
+    assert_error(read("resource \"-x\" { }"), "must not begin with '-'");
+    assert_error(read("resource \"..\" { }"), "or be '.' or '..'");
     assert_error(read("resource \"a\tb\" { }"), "don't use control characters");
     assert_true(read(pair_of("", "\"with space\"")).valid());
 }
