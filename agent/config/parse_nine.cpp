@@ -451,7 +451,7 @@ bool parser::parse_shown_resource() {
         expected("{");
         return false;
     }
-    state_.doc.resources.push_back(parse_resource(std::move(name), false));
+    state_.doc.add(parse_resource(std::move(name), false));
     return !state_.stopped;
 }
 

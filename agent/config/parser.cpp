@@ -251,7 +251,7 @@ void parser::parse_new_resource() {
         return;
     }
     const int outside = depth_ - 1;
-    state_.doc.resources.push_back(parse_resource(std::move(name), false));
+    state_.doc.add(parse_resource(std::move(name), false));
     if (state_.stopped) {
         skip_to_next_resource(outside);
     }

@@ -182,10 +182,9 @@ void select_peer(resource& owner, const std::optional<std::string>& wanted, bool
 target find_target(const document& doc, const std::string& text) {
     const std::size_t slash = text.find('/');
     target out;
-    for (const auto& owner : doc.resources) {
-        if (!owner->ignored && owner->name == text.substr(0, slash)) {
-            out.owner = owner.get();
-        }
+    if (resource* const named = doc.find_resource(text.substr(0, slash));
+        named != nullptr && !named->ignored) {
+        out.owner = named;
     }
     if (out.owner == nullptr || slash == std::string::npos) {
         return out;

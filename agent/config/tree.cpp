@@ -51,10 +51,14 @@ const volume* host_section::find_volume(unsigned number) const {
     return found == volumes.end() ? nullptr : &*found;
 }
 
+void document::add(std::unique_ptr<resource> read) {
+    by_name_.emplace(read->name, read.get());
+    resources.push_back(std::move(read));
+}
+
 resource* document::find_resource(std::string_view name) const {
-    const auto found = std::find_if(resources.begin(), resources.end(),
-                                    [&](const auto& row) { return row->name == name; });
-    return found == resources.end() ? nullptr : found->get();
+    const auto found = by_name_.find(std::string(name));
+    return found == by_name_.end() ? nullptr : found->second;
 }
 
 const resource* document::find_unusable(std::string_view name) const {
@@ -64,6 +68,7 @@ const resource* document::find_unusable(std::string_view name) const {
 }
 
 void document::set_aside() {
+    std::erase_if(by_name_, [](const auto& entry) { return entry.second->unusable; });
     const auto bad = std::stable_partition(resources.begin(), resources.end(),
                                            [](const auto& row) { return !row->unusable; });
     std::move(bad, resources.end(), std::back_inserter(unusable));

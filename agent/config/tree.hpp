@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <unordered_map>
 #include <vector>
 
 #include "agent/config/diagnostics.hpp"
@@ -177,15 +178,19 @@ struct document {
     version_numbers driver_version = compatible_version;
     std::vector<std::unique_ptr<source_file>> files; // all that were read, the first is the root
     global_options global;
-    std::unique_ptr<resource> common; // null if there is none
-    std::vector<std::unique_ptr<resource>> resources;
+    std::unique_ptr<resource> common;                 // null if there is none
+    std::vector<std::unique_ptr<resource>> resources; // changed only by add() and set_aside()
     // Those that have errors. They may lack anything, and are here only to be spoken of.
     std::vector<std::unique_ptr<resource>> unusable;
 
+    void add(std::unique_ptr<resource> read);
     resource* find_resource(std::string_view name) const;
     const resource* find_unusable(std::string_view name) const;
     // Takes the unusable ones out of `resources`.
     void set_aside();
+
+private:
+    std::unordered_map<std::string, resource*> by_name_;
 };
 
 } // namespace lockstep::config

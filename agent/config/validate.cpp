@@ -1,8 +1,10 @@
 #include <algorithm>
 #include <map>
 #include <string>
+#include <vector>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "agent/config/resolve.hpp"
 
@@ -154,6 +156,7 @@ void check_resync_cycles(const document& doc, diagnostics& found) {
     struct wait {
         const option* waits;
         resource* owner;
+        const wait* reached_from = nullptr; // the start of the first walk that came here
     };
     std::map<std::string, wait> after; // by minor
     for (const auto& owner : doc.resources) {
@@ -167,24 +170,27 @@ void check_resync_cycles(const document& doc, diagnostics& found) {
             }
         }
     }
-    for (const auto& [minor, first] : after) {
-        std::string chain = minor;
-        auto next = after.find(minor);
-        for (std::size_t steps = 0;
-             next != after.end() && !next->second.owner->unusable && steps < after.size();
-             ++steps) {
-            const std::string& wanted = *next->second.waits->value;
-            chain += " -> " + wanted;
-            if (wanted == minor) {
-                const diagnostics::part own_errors(found, first.owner->unusable);
-                found.error(first.waits->at,
-                            fmt::format("resync-after: minor {} would wait for itself ({}): leave "
-                                        "the option out of one of these devices",
-                                        minor, chain));
-                break;
-            }
-            next = after.find(wanted);
+    for (const auto& [start, walk] : after) {
+        auto at = after.find(start);
+        while (at != after.end() && at->second.reached_from == nullptr &&
+               !at->second.owner->unusable) {
+            at->second.reached_from = &walk;
+            at = after.find(*at->second.waits->value);
         }
+        if (at == after.end() || at->second.reached_from != &walk) {
+            continue;
+        }
+        std::vector<std::string> cycle{at->first};
+        while (*after.at(cycle.back()).waits->value != cycle.front()) {
+            cycle.push_back(*after.at(cycle.back()).waits->value);
+        }
+        std::rotate(cycle.begin(), std::min_element(cycle.begin(), cycle.end()), cycle.end());
+        const wait& first = after.at(cycle.front());
+        const diagnostics::part own_errors(found, first.owner->unusable);
+        found.error(first.waits->at,
+                    fmt::format("resync-after: minor {0} would wait for itself ({1} -> {0}): leave "
+                                "the option out of one of these devices",
+                                cycle.front(), fmt::join(cycle, " -> ")));
     }
 }
 
