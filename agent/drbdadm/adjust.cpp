@@ -1,8 +1,6 @@
 #include <algorithm>
 #include <cstdio>
 #include <cstdlib>
-#include <fstream>
-#include <sstream>
 
 #include <fmt/format.h>
 
@@ -11,6 +9,7 @@
 #include "agent/drbdadm/actions.hpp"
 #include "agent/drbdadm/difference.hpp"
 #include "agent/drbdadm/exit_code.hpp"
+#include "kernel/base/text_file.hpp"
 
 namespace lockstep::drbdadm {
 
@@ -35,13 +34,9 @@ run_outcome show(const session& run, const config::resource& owner) {
 // FAKE_DRBDSETUP_SHOW names a file that is read in place of the engine's answer.
 result<std::string> shown_text(const session& run, const config::resource& owner) {
     if (const char* fake = ::getenv("FAKE_DRBDSETUP_SHOW")) {
-        const std::ifstream file(fake);
-        if (!file) {
-            return fail(fmt::format("FAKE_DRBDSETUP_SHOW: can not read '{}'", fake));
-        }
-        std::ostringstream text;
-        text << file.rdbuf();
-        return text.str();
+        auto text = read_file_unchanged(fake);
+        return text ? std::move(text)
+                    : fail(fmt::format("FAKE_DRBDSETUP_SHOW: can not read '{}'", fake));
     }
     const run_outcome outcome = show(run, owner);
     if (outcome.timed_out) {

@@ -5,6 +5,7 @@
 #include <cerrno>
 #include <cstdio>
 #include <cstring>
+#include <filesystem>
 #include <memory>
 #include <utility>
 #include <vector>
@@ -32,6 +33,10 @@ result<file_handle> open_dump(const session& with) {
         file_handle file(std::fopen(name.c_str(), "re"), std::fclose);
         if (!file) {
             return stop(20, fmt::format("open of '{}' failed: {}\n", name, std::strerror(errno)));
+        }
+        if (std::error_code ignored; std::filesystem::is_directory(name, ignored)) {
+            return stop(
+                20, fmt::format("'{}' is a directory: name the file that dump-md wrote\n", name));
         }
         return file;
     }

@@ -15,6 +15,7 @@
 #include <fmt/format.h>
 
 #include "agent/drbdmeta/console.hpp"
+#include "kernel/base/text_file.hpp"
 
 namespace lockstep::drbdmeta {
 
@@ -38,16 +39,17 @@ state_file::state_file(unsigned minor, const char* kind, const char* about)
     : minor_(minor), kind_(kind), about_(about), path_(path_of(minor, kind)) {}
 
 result<std::optional<std::string>> state_file::read() const {
-    std::ifstream in(path_);
-    if (!in) {
+    if (!std::ifstream(path_)) {
         if (errno == ENOENT) {
             return std::optional<std::string>();
         }
         return trouble("reading", about_, path_);
     }
-    std::stringstream text;
-    text << in.rdbuf();
-    return text.str();
+    const auto text = read_file_unchanged(path_);
+    if (!text) {
+        return fail(text.error().what, {}, "remove it; the next attach writes a new one", 20);
+    }
+    return *text;
 }
 
 result<> state_file::write(const std::string& text) const {

@@ -24,6 +24,7 @@
 #include <array>
 #include <cerrno>
 #include <csignal>
+#include <cstdio>
 #include <cstdlib>
 #include <exception>
 #include <filesystem>
@@ -46,6 +47,7 @@
 #include "daemon/handlers/reset.hpp"
 #include "daemon/store/state_directory.hpp"
 #include "kernel/base/owned_fd.hpp"
+#include "kernel/base/text_file.hpp"
 
 namespace {
 
@@ -296,8 +298,7 @@ void add_options(CLI::App& program, options& into) {
 
 // For lockstepd: what it wants is on the standard input.
 int follow(const options& how) {
-    const std::string text{std::istreambuf_iterator<char>(std::cin), {}};
-    const auto wishes = parse_wishes(text);
+    const auto wishes = read_text(fileno(stdin), "standard input").and_then(parse_wishes);
     if (!wishes) {
         fmt::print(stderr, "{}\n", wishes.error().text());
         return 1;

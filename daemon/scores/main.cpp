@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cstdio>
 #include <iostream>
 #include <iterator>
 
@@ -15,6 +16,7 @@
 #include "daemon/cib/cibadmin.hpp"
 #include "daemon/process/run_to_end.hpp"
 #include "daemon/scores/attributes.hpp"
+#include "kernel/base/text_file.hpp"
 
 namespace {
 
@@ -73,8 +75,7 @@ void look(const cib::resource& resource) {
 } // namespace
 
 int main() {
-    const std::string text{std::istreambuf_iterator<char>(std::cin), {}};
-    const auto wanted = scores::parse_scores(text);
+    const auto wanted = read_text(fileno(stdin), "standard input").and_then(scores::parse_scores);
     if (!wanted) {
         return failed(wanted.error().text());
     }
