@@ -119,6 +119,12 @@ def the_device_has_the_topology_of_its_disk(pair: Pair) -> None:
         machine.run("udevadm settle && drbdadm down r1")
 
 
+def the_scrub_works_in_its_sandbox(pair: Pair) -> None:
+    code, said = pair.alpha.try_run("systemctl start lockstep-scrub; code=$?; journalctl --sync; "
+                                    "journalctl -t lockstep; exit $code")
+    expect(code == 0 and "r0" in said, said)
+
+
 def a_loop_device_can_be_chosen(pair: Pair) -> None:
     alpha = pair.alpha
     status = alpha.run("udevadm settle && drbdadm down r0 && LOCKSTEP_ENGINE_OPTIONS=--device=loop drbdadm up r0 && "
@@ -130,7 +136,8 @@ def a_loop_device_can_be_chosen(pair: Pair) -> None:
 SCENARIOS = first_of([the_device_is_ublk_and_says_what_it_can, kills_under_a_file_system_are_pauses,
                       the_package_is_replaced_and_the_device_grows_under_a_file_system,
                       nobody_waits_for_an_engine_that_will_not_come, a_device_that_somebody_removes_is_given_back,
-                      the_device_has_the_topology_of_its_disk, a_loop_device_can_be_chosen])
+                      the_device_has_the_topology_of_its_disk, the_scrub_works_in_its_sandbox,
+                      a_loop_device_can_be_chosen])
 
 
 def scenarios() -> int:
