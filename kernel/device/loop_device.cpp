@@ -182,6 +182,9 @@ result<loop_device> attach_loop(const loop_request& wanted) {
         if (!wanted.can_discard) {
             offer_no_discards(number);
         }
+        if (wanted.is_rotational) {
+            std::ofstream{"/sys/block/loop" + std::to_string(number) + "/queue/rotational"} << 1;
+        }
         return loop_device{number, device_of(number)};
     }
     return fail("other processes took every free loop device first", "/dev/loop-control",
