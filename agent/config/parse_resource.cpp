@@ -9,7 +9,7 @@ namespace lockstep::config {
 
 // The name is an argument of drbdsetup, a link in /dev, and part of the path of a unix socket.
 static std::string_view name_problem(std::string_view name) {
-    constexpr std::ptrdiff_t socket_name_bytes_max = 76;
+    constexpr std::ptrdiff_t socket_name_bytes_max = 75;
     if (name.starts_with('-') || name == "." || name == "..") {
         return "it must not begin with '-', or be '.' or '..'";
     }
@@ -18,7 +18,7 @@ static std::string_view name_problem(std::string_view name) {
     });
     return std::ssize(name) + 2 * (escaped + (name.starts_with('.') ? 1 : 0)) >
                    socket_name_bytes_max
-               ? "use at most 76 letters, digits, '-', '_' and '.'; any other byte counts as three"
+               ? "use at most 75 letters, digits, '-', '_' and '.'; any other byte counts as three"
                : "";
 }
 

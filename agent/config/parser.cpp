@@ -244,7 +244,7 @@ void parser::parse_new_resource() {
     if (name == "all" || name.size() > longest_resource_name) {
         return stop(here(), fmt::format("Resource name '{:.20}' is invalid - {}.", name,
                                         name == "all" ? "'all' means all resources"
-                                                      : "at most 76 bytes are possible"));
+                                                      : "at most 75 bytes are possible"));
     }
     expect('{');
     if (state_.stopped) {

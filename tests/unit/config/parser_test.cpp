@@ -266,8 +266,8 @@ void resource_names_are_checked(void**) {
     assert_error(read("resource \"\" { }"), "Resource name is empty");
     assert_error(read("resource \"a/b\" { }"), "don't use '/'");
     assert_error(read("resource all { }"), "'all' means all resources");
-    assert_error(read("resource \"" + std::string(128, 'x') + "\" { }"), "at most 76 bytes");
-    assert_error(read("resource " + std::string(77, 'x') + " { }"), "at most 76 letters");
+    assert_error(read("resource \"" + std::string(128, 'x') + "\" { }"), "at most 75 bytes");
+    assert_error(read("resource " + std::string(76, 'x') + " { }"), "at most 75 letters");
     assert_error(read("resource \"" + std::string(26, '+') + "\" { }"), "counts as three");
     assert_error(read("resource \"-x\" { }"), "must not begin with '-'");
     assert_error(read("resource \"..\" { }"), "or be '.' or '..'");
