@@ -63,7 +63,7 @@ void report_link_security(const snapshot& state, diagnosis& found) {
         if (std::string text = view->security_warning; !text.empty()) {
             text.pop_back(); // its full stop
             found.faults.push_back({"link-security", state.resource, text,
-                                    "drbdadm status --verbose there shows each connection",
+                                    "drbdsetup status --verbose there shows each connection",
                                     severity::degraded});
             return;
         }

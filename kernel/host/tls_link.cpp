@@ -21,7 +21,7 @@ struct tls_link::connection : timer {
         own.of.calls_.failed({own.is_half_closed
                                   ? "the peer closed the connection during the handshake"
                                   : "the handshake timed out",
-                              "TLS", "run drbdadm status --verbose on the peer"},
+                              "TLS", "run drbdsetup status --verbose on the peer"},
                              false);
     }
 

@@ -164,7 +164,7 @@ error session::failure() const {
     if (const int alert = code - SSL_AD_REASON_OFFSET; is_about_own_certificate(alert)) {
         return {fmt::format("the peer refuses this node's certificate ({})",
                             SSL_alert_desc_string_long(alert)),
-                "TLS", "run lockstep doctor here, and drbdadm status --verbose on the peer"};
+                "TLS", "run lockstep doctor here, and drbdsetup status --verbose on the peer"};
     }
     return {reason, "TLS",
             is_established_ ? "check the network for corruption"
