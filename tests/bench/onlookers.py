@@ -70,6 +70,7 @@ def onlookers(bench) -> None:
 def adjust(bench) -> None:
     """The plan for a node that boots."""
     environment = {**os.environ, "LOCKSTEP_RUNTIME_DIRECTORY": f"{bench.directory}/nothing"}
+    reading_ms = []
     for count, limit in ((1000, 500), (10000, 5000)):
         path = f"{bench.directory}/drbd.conf"
         with open(path, "w", encoding="ascii") as file:
@@ -80,3 +81,5 @@ def adjust(bench) -> None:
         bench.row(f"drbdadm -d adjust all, {count:,} resources that are down",
                   milliseconds_of(lambda: run(*words, env=environment), bench.runs), "ms", f"{limit} ms", limit, 1,
                   below=True)
+        reading_ms.append(milliseconds_of(lambda: run(*words[:3], "sh-nop", env=environment), bench.runs))
+    bench.row("reading a drbd.conf of 10,000 resources", reading_ms[1], "ms", "ten times that of 1,000", 10 * reading_ms[0], None)
