@@ -163,3 +163,8 @@ add_test(NAME mesh_quorum
 add_test(NAME divergence
          COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/divergence_scenarios.py ${CMAKE_BINARY_DIR}/stage)
 set_tests_properties(divergence replacement mesh_quorum PROPERTIES LABELS cluster TIMEOUT 400)
+foreach(hosts IN ITEMS 2 3)
+  add_test(NAME tls_${hosts}
+           COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/tls_scenarios.py ${CMAKE_BINARY_DIR}/stage ${hosts})
+  set_tests_properties(tls_${hosts} PROPERTIES LABELS cluster TIMEOUT 600)
+endforeach()

@@ -4,6 +4,7 @@ file systems for logs and state, a disk that vanishes. Each gets a clear word, a
     bad_surroundings_scenarios.py STAGE     prints TAP
 """
 
+import re
 import signal
 
 from nodes import SLOWNESS, main, run, until
@@ -19,6 +20,17 @@ with socket.create_connection((sys.argv[1], 7789), 5) as link:
             pass
     except OSError:
         pass
+"""
+# Runs its arguments under a seccomp filter like Docker's.
+WITHOUT_IO_URING = """
+import ctypes, os, sys
+library = ctypes.CDLL("libseccomp.so.2")
+library.seccomp_init.restype = ctypes.c_void_p
+allow, refuse = 0x7fff0000, 0x50001
+rules = ctypes.c_void_p(library.seccomp_init(allow))
+library.seccomp_rule_add(rules, refuse, library.seccomp_syscall_resolve_name(b"io_uring_setup"), 0)
+library.seccomp_load(rules)
+os.execvp(sys.argv[1], sys.argv[1:])
 """
 
 
@@ -110,11 +122,59 @@ def a_disk_that_vanishes_is_dropped_and_its_data_comes_from_the_peer(pair):
     expect(pair.checksum(pair.beta, seek=2) == written, "the peer does not have what was written")
 
 
+def missing_kernel_features_are_named(pair):
+    pair.ready()
+    beta = pair.beta
+    said = beta.try_run("lockstep", "doctor").stdout
+    expect("io_uring" not in said and "fuse" not in said, said)
+    beta.run("drbdadm", "down", "r0")
+    for command in ("lockstep doctor", "drbdadm up r0"):
+        done = beta.try_run("python3", "-c", WITHOUT_IO_URING, *command.split())
+        expect(done.returncode != 0 and "seccomp" in done.stdout, done.stdout)
+    said = beta.try_run("unshare", "-m", "sh", "-c", "mount --bind /dev/null /dev/fuse && lockstep doctor").stdout
+    expect("modprobe fuse" in said, said)
+    beta.run("drbdadm", "up", "r0")
+    pair.in_sync()
+
+
+def no_code_has_to_be_read_from_the_system_disk(pair):
+    pair.ready()
+    maps = pair.alpha.shell("cat /proc/$(pgrep -ox lockstep-keeper)/smaps")
+    code = re.findall(r" r-xp [^\n]* (/\S+)\nSize: +(\d+).*?\nRss: +(\d+).*?VmFlags:([^\n]*)", maps, re.S)
+    expect(code and all(size == resident and " lo" in flags for _, size, resident, flags in code), str(code))
+
+
+def the_longest_resource_name_works(pair):
+    pair.ready()
+    name = "n" * 75
+    pair.beta.shell(f"drbdadm down r0 && sed 's/r0/{name}/' /etc/drbd.conf >/tmp/long.conf && "
+                    f"drbdadm -c /tmp/long.conf up {name} && drbdsetup down {name} && drbdadm up r0")
+    pair.in_sync()
+
+
+def a_wrong_kind_of_file_is_refused(pair):
+    pair.ready()
+    beta = pair.beta
+    beta.run("drbdadm", "down", "r0")
+    for path, reason in (("/etc", "is a directory"), ("/dev/zero", "line 1")):
+        done = beta.try_run("drbdmeta", "--force", "0", "v08", "/dev/sdb1", "internal", "restore-md", path)
+        expect(done.returncode != 0 and reason in done.stdout, done.stdout)
+    said = beta.shell("ln -sf /dev/zero /var/lib/drbd/drbd-minor-0.lkbd; drbdadm check-resize r0; "
+                      "rm -f /var/lib/drbd/drbd-minor-0.lkbd")
+    expect("larger than 16 MiB" in said, said)
+    beta.run("drbdadm", "up", "r0")
+    pair.in_sync()
+
+
 SCENARIOS = [
     a_stranger_on_the_port_is_named_and_takes_nobodys_place,
     a_full_file_system_for_logs_and_sockets_stops_no_write,
     a_resource_that_can_not_be_started_says_why_and_leaves_nothing,
     metadata_is_made_although_what_is_known_of_disks_can_not_be_kept,
+    missing_kernel_features_are_named,
+    no_code_has_to_be_read_from_the_system_disk,
+    the_longest_resource_name_works,
+    a_wrong_kind_of_file_is_refused,
     a_disk_that_vanishes_is_dropped_and_its_data_comes_from_the_peer,
 ]
 

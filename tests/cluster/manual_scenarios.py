@@ -12,6 +12,7 @@ import re
 import sys
 
 from corosync_nodes import CorosyncCluster
+from file_copies import run_scp_lines
 from nodes import Cluster, after, first_of, main, run_scenarios, until
 from pair import expect
 
@@ -64,6 +65,9 @@ class Reader:
             named = re.match(r" (both|alpha|beta)\b", comment)
             nodes = {"both": self.both, "alpha": [self.alpha], "beta": [self.beta]}[named[1]] if named else where
             expect(nodes, f"nobody knows on which node to type: {line}")
+            if command.startswith("scp "):
+                run_scp_lines(nodes[0], command)
+                continue
             command = STANDS_FOR.get(command.strip(), command)
             for node in nodes:
                 done = node.try_run("bash", "-c", f"STAGE={self.cluster.stage}; {command}")
@@ -170,8 +174,19 @@ def the_link_gets_a_secret(reader):
     reader.in_sync()
 
 
+def the_link_gets_tls(reader):
+    create, switch_on = blocks("doc/securing.md", "TLS", "sh")
+    reader.types(create)
+    for node in reader.both:
+        node.write("/etc/drbd.d/global_common.conf", blocks("doc/securing.md", "TLS")[0])
+        node.run("rm", "-f", "/etc/corosync/corosync.conf")  # the example of a package that a pair does not need
+    reader.types(switch_on)
+    reader.in_sync()
+    expect("tls:yes" in reader.alpha.run("drbdadm", "status", "r0"), "the link is not encrypted")
+
+
 ON_A_PAIR = first_of([readme_alone_gets_a_pair_running, a_service_is_moved_by_hand, a_pair_is_upgraded,
-                      a_split_brain_is_solved, the_link_gets_a_secret])
+                      a_split_brain_is_solved, the_link_gets_a_secret, the_link_gets_tls])
 ON_THREE = first_of([a_cluster_is_set_up_as_the_page_has_it, its_nodes_are_upgraded])
 
 

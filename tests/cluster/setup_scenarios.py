@@ -9,6 +9,7 @@ import re
 import sys
 from concurrent.futures import ThreadPoolExecutor
 
+from file_copies import run_scp_lines
 from nodes import Cluster, main, run_scenarios, until
 from pacemaker_nodes import PacemakerCluster
 from pair import ended, expect
@@ -44,14 +45,17 @@ def a_pair_takes_one_conversation_and_keeps_the_data_that_it_has():
             screen.shows("it has to be a path below /dev")
             for question, answer in (
                     ("Its disk", "/dev/sdb1"), ("a copy", "beta"), (f"[{beta.address}]", ""), ("Its disk", "/dev/sdb1"),
-                    ("[none]", ""), ("[manual]", ""), ("drbdN [0]", ""), ("[7789]", "")):
+                    ("[none]", ""), ("[manual]", ""), ("yes or no [yes]", ""), ("drbdN [0]", ""), ("[7789]", "")):
                 screen.answer(question, answer)
             screen.shows("Do that?")
             alpha.run("test", "!", "-e", "/etc/drbd.d/r0.res")
             screen.answer("Do that?", "yes")
             screen.shows("Waiting for beta")
             line = re.search(r"^lockstep setup .*?--port \d+", screen.text(), re.M | re.S).group() + " --yes"
+            ended(beta.try_run("sh", "-c", line), 1, "does not have the keys", "scp -rp")
+            run_scp_lines(alpha, screen.text())
             beta.shell(line)
+            ended(beta.try_run("drbdadm", "status"), 0, "tls:yes")
             screen.shows("exit 0")
             keep_text("first-pair.md", "setup", screen.text().replace("exit 0", "").replace(
                 alpha.address, "192.0.2.1").replace(beta.address, "192.0.2.2"))
@@ -114,6 +118,34 @@ def status_says(node, sentence):
     return on_a_terminal()
 
 
+def a_secured_trio_fails_over():
+    with ThreadPoolExecutor(2) as beside, new_nodes("alpha", "beta", "gamma") as nodes:
+        alpha, beta, gamma = nodes
+        words = [*SCRIPTED, "--third", "gamma", "--secure", "yes", "--yes"]
+        with Screen(alpha, " ".join(words), 120, 150) as screen:
+            screen.shows("Waiting for corosync")
+            ended(gamma.try_run(*words), 1, "gamma:/etc/corosync/authkey")
+            run_scp_lines(alpha, screen.text())
+            runs = [beside.submit(node.run, *words, seconds=120) for node in (beta, gamma)]
+            for node in nodes:
+                until(lambda here=node: "\nresource r0" in here.run("cat", "/etc/lockstep.conf"), "the files")
+                node.shell("corosync && { lockstepd >/dev/null 2>&1 & }")
+            for each in runs:
+                each.result()
+            screen.shows("exit 0")
+        ended(gamma.try_run("corosync-cmapctl", "totem.crypto_cipher"), 0, "aes256")
+        status_says(alpha, "Safe: if this node died now")
+        beta.shell("sed -i 's/tls yes/tls no/' /etc/drbd.d/r0.res && drbdadm adjust r0")
+        status_says(gamma, "link-security")
+        beta.shell("sed -i 's/tls no/tls yes/' /etc/drbd.d/r0.res && drbdadm adjust r0")
+        beta.shell("drbdadm disconnect r0 && drbdadm connect r0")
+        beta.wait_for("Connected", "UpToDate/UpToDate")
+        ended(alpha.try_run("drbdadm", "status"), 0, "r0 role:Primary", "tls:yes")
+        status_says(alpha, "Safe: if this node died now")
+        alpha.power_off()
+        until(lambda: beta.state()[1].startswith("Primary"), "beta has taken over", 60)
+
+
 def a_trio_by_a_script_does_what_its_status_promises():
     with ThreadPoolExecutor(3) as beside, new_nodes("alpha", "beta", "gamma") as nodes:
         alpha, beta, gamma = nodes
@@ -166,6 +198,6 @@ if __name__ == "__main__":
         a_pair_takes_one_conversation_and_keeps_the_data_that_it_has,
         data_outlives_two_nodes_that_are_each_told_to_be_the_first,
         what_is_in_the_way_is_named_and_nothing_is_changed,
-        a_trio_by_a_script_does_what_its_status_promises,
+        a_secured_trio_fails_over, a_trio_by_a_script_does_what_its_status_promises,
         a_cluster_of_pacemaker_is_found_and_takes_the_resource,
     ]) else 0)

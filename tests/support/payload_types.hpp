@@ -134,6 +134,7 @@ auto with_payload_type(wire::command code, Visitor&& visit) {
     case scrub_reply:
         return visit(payload_type<wire::scrub_reply>{});
     case scrub_data:
+    case security_notice:
         return visit(payload_type<wire::data_header>{});
     case trim:
     case zeroes:

@@ -56,7 +56,8 @@ unit_packages="drbd-utils libxml2-utils nbdkit libnbd-bin qemu-utils man-db grof
   nftables fio xfsprogs pcs faketime wireguard-tools lvm2 prometheus tmux zstd mold"
 lint_packages="clang clang-format clang-tidy lld pyflakes3 shellcheck"
 test_packages="$unit_packages $lint_packages
-  qemu-system-common qemu-system-x86 busybox-static cpio mmdebstrap spin chromium debhelper lintian strace"
+  qemu-system-common qemu-system-x86 busybox-static cpio mmdebstrap spin chromium debhelper lintian strace
+  openssl openssh-client openssh-sftp-server"
 
 # prepare_packages GROUP...: installs what is missing of core, build, run, pacemaker, unit, lint, test.
 prepare_packages() {

@@ -71,6 +71,8 @@ def lockstep(programs: Programs, *words: str) -> str:
     """1: there is no daemon, or the set-up is wrong. Wrong arguments end with a higher code."""
     if words[0] == "from-cman":
         return "" if "--to" in programs.run("lockstep", "from-cman", "--help").stdout else "no --to"
+    if words[0] == "certificates":  # it would create a CA
+        return "" if "NODE" in programs.run("lockstep", "certificates", "--help").stdout else "no NODE"
     if words[0] in ("fence-peer",):  # waits for the daemon
         return ""
     done = programs.run("lockstep", *(["--wait", "1"] if words[0] != "--wait" else []), *words)

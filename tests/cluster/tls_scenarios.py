@@ -1,0 +1,230 @@
+"""TLS and shared secrets on the link, for two hosts and for three.
+
+    tls_scenarios.py STAGE 2|3     prints TAP
+"""
+
+import os
+import re
+import sys
+import time
+
+from file_copies import copy_files
+from mesh import QUORUM, Mesh, status
+from nodes import Cluster, main, run_scenarios, until
+from pair import ended, expect, same
+
+TLS = "tls yes; "
+PEER = os.path.join(os.path.dirname(os.path.abspath(__file__)), "tls_peer.py")
+CHECK = "/usr/lib/drbd/check_drbd"
+CAPTURE = """
+import socket, subprocess
+tap = socket.socket(socket.AF_PACKET, socket.SOCK_RAW, socket.htons(3))
+tap.bind(("eth0", 0))
+subprocess.run("yes known plaintext | dd of=/dev/drbd0 bs=32k count=1 seek=1900 iflag=fullblock oflag=direct status=none",
+               shell=True, check=True)
+seen = b""
+while len(seen) < 32768:
+    seen += tap.recv(1 << 17)
+print(b"known plaintext" in seen, end="")
+"""
+
+
+class Hosts(Mesh):
+    count = 3
+
+    def text(self, options=QUORUM, net="", more=""):
+        return super().text(options if self.count > 2 else "", net, more)
+
+    def certify(self, node, name=None, options="", clock=""):
+        self.alpha.shell(f"{clock} lockstep certificates {options} {name or node.name}")
+        copy_files(self.alpha, f"/etc/lockstep-ca/{name or node.name}", node, "/etc/tlshd.d")
+
+    def begin(self, net=TLS):
+        self.alpha.try_run("drbdsetup", "secondary", "0", "--force")  # ends the writer of a failed scenario
+        self.take_down(hosts=self.count, net=net)
+        for node in self.hosts:
+            self.certify(node)
+            node.shell("rm -f /etc/tlshd.conf /run/lockstep/r0.log; drbdadm --force create-md r0 && drbdadm up r0")
+        self.each("drbdadm", "wait-connect", "r0")
+        self.alpha.run("drbdadm", "primary", "--force", "r0")
+        self.in_sync()
+
+    def in_sync(self):
+        if self.count > 2:
+            super().in_sync()
+        for node in self.hosts if self.count == 2 else ():
+            node.wait_for("Connected", "UpToDate/UpToDate")
+
+    def leaks(self):
+        return {"True": True, "False": False}[self.alpha.run("python3", "-c", CAPTURE)]
+
+    def are_encrypted(self):
+        return {each["tls"] for node in self.hosts for each in status(node)["connections"]}
+
+
+def reconnect(node):
+    node.shell("drbdadm disconnect r0 && drbdadm connect r0")
+
+
+def names_cause(node, text):
+    for command in ("drbdsetup status --verbose r0", CHECK, "cat /run/lockstep/r0.log"):
+        until(lambda its=command: text in node.try_run(*its.split()).stdout, f"{node.name}: {command} says {text!r}")
+
+
+def the_link_carries_all_data_and_no_plaintext(hosts):
+    hosts.begin()
+    same(hosts.are_encrypted(), {True})
+    expect(not hosts.leaks(), "the capture holds the plaintext")
+    hosts.alpha.shell("fio --name=x --filename=/dev/drbd0 --direct=1 --ioengine=libaio --iodepth=64 --rw=randwrite "
+                      "--bsrange=512-1M --size=60M --loops=2 --verify=crc32c --verify_state_save=0")
+    hosts.all_equal()
+    for node in hosts.hosts:
+        same(node.run("drbdadm", "-d", "adjust", "r0"), "")
+        ended(node.try_run(CHECK), 0)
+
+
+def tls_is_switched_on_and_off_under_a_writer(hosts):
+    hosts.begin("")
+    expect(hosts.leaks(), "the capture does not even see clear text")
+    writer = hosts.writer(hosts.alpha)
+    for net in (TLS, ""):
+        hosts.configure(net=net)
+        ended(hosts.alpha.try_run("drbdadm", "adjust", "r0"), 0, "the peer has another tls setting")
+        hosts.each("drbdadm", "adjust", "r0")
+        if net:
+            names_cause(hosts.alpha, "not encrypted yet")
+        same(hosts.are_encrypted(), {not net})
+        for node in hosts.hosts[1:]:
+            reconnect(node)
+            hosts.in_sync()
+            writer.wait_for_more(20)
+        same(hosts.are_encrypted(), {bool(net)})
+    writer.end()
+    hosts.has_all(hosts.alpha)
+    hosts.all_equal()
+
+
+def a_bad_certificate_is_named_and_a_new_one_needs_no_command(hosts):
+    alpha, beta = hosts.alpha, hosts.beta
+
+    def foreign():
+        beta.shell("lockstep certificates --directory /tmp/other beta && cp /tmp/other/beta/tls.* /etc/tlshd.d")
+
+    for spoil, cause in ((lambda: hosts.certify(beta, "gamma"), "not for the name beta"),
+                         (lambda: hosts.certify(beta, options="--days 1", clock="faketime '3 days ago'"), "has expired"),
+                         (foreign, "a CA that this node does not trust")):
+        hosts.begin()
+        spoil()
+        ended(beta.try_run("lockstep", "doctor"), 1, "the peers would refuse it")
+        reconnect(beta)
+        names_cause(alpha, cause)
+        names_cause(beta, "the peer refuses this node's certificate")
+        same({each["peer-role"] for each in status(beta)["connections"]}, {"Unknown"})
+        hosts.certify(beta)
+        hosts.in_sync()
+        ended(alpha.try_run(CHECK), 0)
+
+
+def tls_on_one_side_is_named_on_both(hosts):
+    hosts.begin()
+    hosts.beta.write("/etc/drbd.conf", hosts.text())
+    hosts.beta.shell("drbdadm down r0 && drbdadm up r0")
+    names_cause(hosts.alpha, "the peer does not use TLS")
+    names_cause(hosts.beta, "the peer uses TLS")
+    hosts.adjust(net=TLS)
+
+
+def unusable_files_are_named_and_tlshds_configuration_counts(hosts):
+    hosts.begin()
+    beta = hosts.beta
+    beta.shell("rm -rf /etc/elsewhere; mv /etc/tlshd.d /etc/elsewhere")
+    reconnect(beta)
+    hosts.in_sync()
+    expect("continues with the previous files" in beta.run("cat", "/run/lockstep/r0.log"), "the log is silent")
+    ended(beta.try_run("lockstep-exporter", "--once"), 0, "lockstep_certificate_expiry_timestamp_seconds 0")
+    beta.shell("drbdadm down r0 && drbdadm up r0")
+    names_cause(beta, "/etc/tlshd.d/tls.crt: cannot be opened")
+    config = "".join(f"[authenticate.{role}]\n#x509.truststore= <pathname>\nx509.certificate= /etc/elsewhere/tls.crt\n"
+                     "x509.private_key=/etc/elsewhere/tls.key\nx509.truststore = /etc/elsewhere/ca.crt\n"
+                     for role in ("client", "server"))
+    for wrong, cause in (("/dev/zero", "larger than"), ("/etc", "Is a directory"), ("/etc/hosts", "holds no unencrypted")):
+        beta.write("/etc/tlshd.conf", config.replace("/etc/elsewhere/tls.key", wrong))
+        ended(beta.try_run("lockstep", "doctor"), 1, wrong, cause)
+    beta.write("/etc/tlshd.conf", config)
+    hosts.in_sync()
+    hosts.alpha.shell(r"""cd /etc/lockstep-ca && : >/tmp/index &&
+        printf '[ca]\ndefault_ca=ca\ndatabase=/tmp/index\ndefault_md=sha256\n' >/tmp/ca.cnf &&
+        ca='openssl ca -config /tmp/ca.cnf -cert ca.crt -keyfile ca.key' &&
+        $ca -revoke beta/tls.crt && $ca -gencrl -crldays 1 -out /etc/revoked &&
+        printf '[authenticate.%s]\nx509.crl=/etc/revoked\n' client server >/etc/tlshd.conf""")
+    reconnect(beta)
+    names_cause(hosts.alpha, "certificate revoked")
+
+
+def another_implementation_needs_tls_1_3_and_a_certificate(hosts):
+    hosts.begin()
+    hosts.beta.run("drbdadm", "down", "r0")
+    for kind, cause in (("anonymous", "did not return a certificate"), ("old", "unsupported protocol")):
+        said = hosts.beta.try_run("python3", PEER, hosts.alpha.address, kind).stdout
+        expect("83740267" not in said, said)
+        names_cause(hosts.alpha, cause)
+    ended(hosts.beta.try_run("python3", PEER, hosts.alpha.address, "good"), 0,
+          "TLSv1.3 first packet: 83740267fffe ticket: False")
+
+
+def stalled_handshakes_do_not_keep_the_peer_out(hosts):
+    hosts.begin(TLS + "timeout 600; ")
+    alpha, beta = hosts.alpha, hosts.beta
+    beta.run("drbdadm", "disconnect", "r0")
+    for _ in range(6):
+        beta.shell(f"{{ python3 {PEER} {alpha.address} stalls 2>&1 & echo $! >>/run/stallers; }} | head -1")
+        until(lambda: alpha.shell(f"ss -tnH state established dst {beta.address} | awk '$1'") == "",
+              "the engine has read the start of the handshake")
+    beta.run("drbdadm", "connect", "r0")
+    hosts.in_sync()
+    beta.shell("kill $(cat /run/stallers)")
+
+
+def an_expiry_is_announced(hosts):
+    hosts.begin()
+    expect("expires" not in hosts.beta.try_run("lockstep", "doctor").stdout, "a new certificate causes a warning")
+    hosts.certify(hosts.beta, options="--days 10")
+    expect(re.search("expires within 1[01] days", hosts.beta.try_run("lockstep", "doctor").stdout), "doctor is silent")
+    metric = re.search(r"^lockstep_certificate_expiry\S+ (\d+)", hosts.beta.run("lockstep-exporter", "--once"), re.M)
+    same(round((int(metric[1]) - time.time()) / 86400), 10)
+    same(hosts.alpha.shell("find /etc/lockstep-ca /etc/tlshd.d -name '*.key' -perm /077"), "")
+    ended(hosts.alpha.try_run("lockstep", "certificates", "../x,DNS:beta"), 1, "no host name")
+
+
+def a_changed_secret_is_compared_at_adjust(hosts):
+    secret = 'cram-hmac-alg sha256; shared-secret "{}"; '.format
+    hosts.begin(secret("old-word"))
+    hosts.configure(net=secret("new-word"))
+    hosts.beta.write("/etc/drbd.conf", hosts.text(net=secret("new-wrod")))
+    for node in hosts.hosts:
+        ended(node.try_run("drbdadm", "adjust", "r0"), 0, "the peer has another shared-secret")
+    names_cause(hosts.alpha, "The next connection would fail")
+    hosts.adjust(net=secret("new-word"))
+    for node in hosts.hosts:
+        until(lambda its=node: its.try_run(CHECK).returncode == 0, "the warning has ended")
+        expect("-word" not in node.run("cat", "/run/lockstep/r0.log"), "the log holds the secret")
+    hosts.take_down(hosts=hosts.count, net='shared-secret "unused"; ')
+    ended(hosts.alpha.try_run("drbdadm", "up", "r0"), 0, "no effect without cram-hmac-alg")
+
+
+SCENARIOS = [the_link_carries_all_data_and_no_plaintext, tls_is_switched_on_and_off_under_a_writer,
+             a_bad_certificate_is_named_and_a_new_one_needs_no_command, tls_on_one_side_is_named_on_both,
+             unusable_files_are_named_and_tlshds_configuration_counts,
+             another_implementation_needs_tls_1_3_and_a_certificate, stalled_handshakes_do_not_keep_the_peer_out,
+             an_expiry_is_announced, a_changed_secret_is_compared_at_adjust]
+
+
+def program():
+    with Cluster(f"tls{sys.argv[2]}", sys.argv[1]) as cluster:
+        hosts = Hosts.started(cluster)
+        hosts.count = int(sys.argv[2])
+        return 1 if run_scenarios(SCENARIOS, hosts) else 0
+
+
+if __name__ == "__main__":
+    main(program)
