@@ -5,6 +5,7 @@
 #include <openssl/x509v3.h>
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <utility>
 
@@ -114,7 +115,7 @@ result<> session::handshake(const_byte_span& received) {
         return fail("this node has 'tls yes', and the peer does not use TLS", "TLS",
                     "set the same on both nodes, and run drbdadm adjust");
     }
-    input_ = received;
+    start_call(received);
     const int returned = SSL_do_handshake(ssl_.get());
     is_established_ = returned == 1;
     return finish_call(returned, received);
@@ -125,7 +126,7 @@ result<std::size_t> session::decrypt(const_byte_span& received, byte_span into) 
     if (received.empty() && SSL_pending(ssl_.get()) == 0) {
         return count;
     }
-    input_ = received;
+    start_call(received);
     const int returned = SSL_read_ex(ssl_.get(), into.data(), into.size(), &count);
     return finish_call(returned, received).map([count] { return count; });
 }
@@ -143,10 +144,17 @@ std::string session::cipher() const {
     return SSL_get_cipher_name(ssl_.get());
 }
 
-// SSL_get_error() is not used: it would blame this session for any old entry in the error queue.
+// SSL_get_error() would blame this session for any old entry in the error queue.
+void session::start_call(const_byte_span received) {
+    if (ERR_peek_error() != 0) {
+        ERR_clear_error();
+    }
+    input_ = received;
+}
+
 result<> session::finish_call(int returned, const_byte_span& received) {
     received = std::exchange(input_, {});
-    if (returned == 1 || (SSL_want_read(ssl_.get()) && received.empty())) {
+    if (returned == 1 || SSL_get_error(ssl_.get(), returned) == SSL_ERROR_WANT_READ) {
         return {};
     }
     return tl::unexpected(failure());

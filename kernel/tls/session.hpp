@@ -1,7 +1,6 @@
 // TLS on one socket, without I/O: the caller passes in received bytes and sends the output.
 #pragma once
 
-#include <array>
 #include <vector>
 
 #include "kernel/base/bytes.hpp"
@@ -34,6 +33,7 @@ public:
 
 private:
     static BIO* new_transport(session& of);
+    void start_call(const_byte_span received);
     result<> finish_call(int returned, const_byte_span& received);
     error failure() const;
 
