@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include <cerrno>
+#include <cstdint>
 #include <cstring>
 #include <span>
 #include <string_view>
@@ -29,6 +30,52 @@ bool set_oom_exemption(bool on) {
     return file.valid() && ::write(file.get(), score.data(), score.size()) > 0;
 }
 
+template <class T>
+T* at_address(std::uintptr_t address) {
+    return reinterpret_cast<T*>(address); // NOLINT(performance-no-int-to-ptr): the loader's numbers
+}
+
+bool is_read_only(const ElfW(Phdr) & segment) {
+    return segment.p_type == PT_LOAD && (segment.p_flags & PF_W) == 0;
+}
+
+std::uintptr_t dynamic_entry(const dl_phdr_info& object, int tag) {
+    for (const auto& each : std::span(object.dlpi_phdr, object.dlpi_phnum)) {
+        for (const auto* entry = at_address<ElfW(Dyn)>(object.dlpi_addr + each.p_vaddr);
+             each.p_type == PT_DYNAMIC && entry->d_tag != DT_NULL; ++entry) {
+            if (entry->d_tag == tag) {
+                return entry->d_un.d_ptr;
+            }
+        }
+    }
+    return 0;
+}
+
+// Only the start of a program reads its relocation tables, and OpenSSL's take half a MiB.
+int release_relocations(dl_phdr_info* object, std::size_t /*size*/, void* /*context*/) {
+    const auto page = static_cast<std::uintptr_t>(::getpagesize());
+    const std::uintptr_t table = dynamic_entry(*object, DT_RELA);
+    const std::uintptr_t begin = (table + page - 1) / page * page;
+    const std::uintptr_t end = (table + dynamic_entry(*object, DT_RELASZ)) / page * page;
+    for (const auto& each : std::span(object->dlpi_phdr, object->dlpi_phnum)) {
+        const std::uintptr_t start = object->dlpi_addr + each.p_vaddr;
+        if (is_read_only(each) && start <= begin && begin < end && end <= start + each.p_memsz) {
+            ::munlock(at_address<void>(begin), end - begin);
+            ::madvise(at_address<void>(begin), end - begin, MADV_DONTNEED);
+        }
+    }
+    return 0;
+}
+
+int lock_segments(dl_phdr_info* object, std::size_t size, void* context) {
+    for (const auto& each : std::span(object->dlpi_phdr, object->dlpi_phnum)) {
+        if (is_read_only(each)) {
+            ::mlock(at_address<void>(object->dlpi_addr + each.p_vaddr), each.p_memsz);
+        }
+    }
+    return release_relocations(object, size, context);
+}
+
 } // namespace
 
 std::vector<std::string> protect_process() {
@@ -40,6 +87,7 @@ std::vector<std::string> protect_process() {
     if (::mlockall(MCL_CURRENT | MCL_FUTURE | MCL_ONFAULT) != 0) {
         note("memory is not locked (ulimit -l, or CAP_IPC_LOCK)");
     }
+    ::dl_iterate_phdr(release_relocations, nullptr);
     if (!set_io_flusher(true)) {
         note("memory allocations may wait for I/O (no CAP_SYS_RESOURCE, or Linux < 5.6)");
     }
@@ -51,17 +99,7 @@ std::vector<std::string> protect_process() {
 }
 
 void lock_code() {
-    const auto lock_object = [](dl_phdr_info* object, std::size_t /*size*/, void* /*context*/) {
-        for (const auto& each : std::span(object->dlpi_phdr, object->dlpi_phnum)) {
-            if (each.p_type == PT_LOAD && (each.p_flags & PF_W) == 0) {
-                // NOLINTNEXTLINE(performance-no-int-to-ptr): the loader reports numbers
-                ::mlock(reinterpret_cast<const void*>(object->dlpi_addr + each.p_vaddr),
-                        each.p_memsz);
-            }
-        }
-        return 0;
-    };
-    ::dl_iterate_phdr(lock_object, nullptr);
+    ::dl_iterate_phdr(lock_segments, nullptr);
 }
 
 unprotected_children::unprotected_children() {
