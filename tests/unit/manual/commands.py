@@ -178,7 +178,7 @@ OURS = {"drbdadm": drbdadm, "drbdsetup": drbdsetup, "drbdmeta": drbdmeta, "drbdl
         "lockstep": lockstep, "crm": crm, "systemctl": systemctl, "cmake": cmake,
         "ctest": ctest, "prepare_build": prepare_build}
 # Of a shell, or of others, and not installed here.
-PLAIN = {"cd", ".", "echo", "ssh", "sudo", "reboot", "check_drbd", "node_exporter"}
+PLAIN = {"cd", ".", "echo", "scp", "ssh", "sudo", "reboot", "check_drbd", "node_exporter"}
 
 
 def wrong_command(programs: Programs, words: list[str]) -> str:
