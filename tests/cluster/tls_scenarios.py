@@ -212,6 +212,15 @@ def a_changed_secret_is_compared_at_adjust(hosts):
     ended(hosts.alpha.try_run("drbdadm", "up", "r0"), 0, "no effect without cram-hmac-alg")
 
 
+def a_replaced_engine_keeps_tls(hosts):
+    hosts.begin()
+    hosts.alpha.shell("drbdadm down r0 && LOCKSTEP_ENGINE_OPTIONS=--recovery=yes drbdadm up r0")
+    hosts.in_sync()
+    hosts.alpha.shell("drbdadm primary r0 && drbdsetup restart-engine r0")
+    hosts.in_sync()
+    same(hosts.are_encrypted(), {True})
+
+
 SCENARIOS = [the_link_carries_all_data_and_no_plaintext, tls_is_switched_on_and_off_under_a_writer,
              a_bad_certificate_is_named_and_a_new_one_needs_no_command, tls_on_one_side_is_named_on_both,
              unusable_files_are_named_and_tlshds_configuration_counts,
@@ -223,7 +232,8 @@ def program():
     with Cluster(f"tls{sys.argv[2]}", sys.argv[1]) as cluster:
         hosts = Hosts.started(cluster)
         hosts.count = int(sys.argv[2])
-        return 1 if run_scenarios(SCENARIOS, hosts) else 0
+        of_pairs = [a_replaced_engine_keeps_tls] if hosts.count == 2 else []
+        return 1 if run_scenarios(SCENARIOS + of_pairs, hosts) else 0
 
 
 if __name__ == "__main__":
