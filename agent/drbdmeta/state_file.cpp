@@ -47,7 +47,7 @@ result<std::optional<std::string>> state_file::read() const {
     }
     const auto text = read_file_unchanged(path_);
     if (!text) {
-        return fail(text.error().what, {}, "remove it; the next attach writes a new one", 20);
+        return stop(20, text.error().what + "; remove it, and the next attach writes a new one\n");
     }
     return *text;
 }

@@ -159,7 +159,8 @@ def a_wrong_kind_of_file_is_refused(pair):
     for path, reason in (("/etc", "is a directory"), ("/dev/zero", "line 1")):
         done = beta.try_run("drbdmeta", "--force", "0", "v08", "/dev/sdb1", "internal", "restore-md", path)
         expect(done.returncode != 0 and reason in done.stdout, done.stdout)
-    said = beta.shell("ln -sf /dev/zero /var/lib/drbd/drbd-minor-0.lkbd; drbdadm check-resize r0; "
+    said = beta.shell("ln -sf /dev/zero /var/lib/drbd/drbd-minor-0.lkbd; "
+                      "truncate -s 8M /tmp/grown; drbdmeta --force 0 v08 /tmp/grown internal check-resize; "
                       "rm -f /var/lib/drbd/drbd-minor-0.lkbd")
     expect("larger than 16 MiB" in said, said)
     beta.run("drbdadm", "up", "r0")
