@@ -315,8 +315,11 @@ health health_of(const snapshot& of) {
         if (!view->security_warning.empty()) {
             auto& [how, text] = found;
             const auto* const peer = view->named_peer();
-            text = fmt::format("{}{}{}", how == urgency::none ? "" : text + " ",
-                               peer != nullptr ? peer->name + ": " : "", view->security_warning);
+            if (how == urgency::none) {
+                text.clear();
+            }
+            text += fmt::format("{}{}{}", text.empty() ? "" : " ",
+                                peer != nullptr ? peer->name + ": " : "", view->security_warning);
             how = std::max(how, urgency::soon);
         }
     }
