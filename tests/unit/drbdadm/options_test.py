@@ -100,7 +100,7 @@ def an_option_without_effect_is_named_once_and_only_to_who_can_do_something(benc
 
 
 def what_9_would_promise_is_refused(bench):
-    for text, word in (("tls true", "the value must be yes or no"),
+    for text, word in (("tls true", "tls true: the value must be yes or no"),
                        ("transport rdma", "transport rdma is not possible here")):
         bench.configure(f"net {{ {text}; }}")
         done = bench.run("up", "r0")
