@@ -39,9 +39,9 @@ class Hosts(Mesh):
         self.alpha.shell(f"{clock} lockstep certificates {options} {name or node.name}")
         copy_files(self.alpha, f"/etc/lockstep-ca/{name or node.name}", node, "/etc/tlshd.d")
 
-    def begin(self, net=TLS):
+    def begin(self, net=TLS, clients=()):
         self.alpha.try_run("drbdsetup", "secondary", "0", "--force")  # ends the writer of a failed scenario
-        self.take_down(hosts=self.count, net=net)
+        self.take_down(hosts=self.count, clients=clients, net=net)
         for node in self.hosts:
             self.certify(node)
             node.shell("rm -f /etc/tlshd.conf /run/lockstep/r0.log; drbdadm --force create-md r0 && drbdadm up r0")
@@ -183,6 +183,7 @@ def stalled_handshakes_do_not_keep_the_peer_out(hosts):
     beta.run("drbdadm", "connect", "r0")
     hosts.in_sync()
     beta.shell("kill $(cat /run/stallers)")
+    expect("handshake timed out" not in alpha.run("cat", "/run/lockstep/r0.log"), "the peer got in only after a timeout")
 
 
 def an_expiry_is_announced(hosts):
@@ -221,6 +222,14 @@ def a_replaced_engine_keeps_tls(hosts):
     same(hosts.are_encrypted(), {True})
 
 
+def a_tiebreaker_gives_quorum_through_tls(hosts):
+    hosts.begin(clients=[hosts.gamma])
+    same(hosts.are_encrypted(), {True})
+    hosts.dies_writing(hosts.alpha)
+    until(lambda: hosts.beta.try_run("drbdadm", "primary", "r0").returncode == 0, "beta takes over")
+    hosts.has_all(hosts.beta)
+
+
 SCENARIOS = [the_link_carries_all_data_and_no_plaintext, tls_is_switched_on_and_off_under_a_writer,
              a_bad_certificate_is_named_and_a_new_one_needs_no_command, tls_on_one_side_is_named_on_both,
              unusable_files_are_named_and_tlshds_configuration_counts,
@@ -232,8 +241,8 @@ def program():
     with Cluster(f"tls{sys.argv[2]}", sys.argv[1]) as cluster:
         hosts = Hosts.started(cluster)
         hosts.count = int(sys.argv[2])
-        of_pairs = [a_replaced_engine_keeps_tls] if hosts.count == 2 else []
-        return 1 if run_scenarios(SCENARIOS + of_pairs, hosts) else 0
+        last = a_replaced_engine_keeps_tls if hosts.count == 2 else a_tiebreaker_gives_quorum_through_tls
+        return 1 if run_scenarios([*SCENARIOS, last], hosts) else 0
 
 
 if __name__ == "__main__":
