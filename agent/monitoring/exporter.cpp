@@ -1,8 +1,14 @@
 // lockstep-exporter: the engines of this node, served to Prometheus and to browsers.
 #include <arpa/inet.h>
+#include <fcntl.h>
 #include <netinet/in.h>
+#include <poll.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <csignal>
 #include <cstdint>
@@ -20,6 +26,7 @@
 #include "agent/monitoring/cluster_watch.hpp"
 #include "agent/monitoring/metrics_text.hpp"
 #include "agent/monitoring/page_state.hpp"
+#include "kernel/base/owned_fd.hpp"
 #include "kernel/tls/credentials.hpp"
 #include "page_files.hpp"
 
@@ -35,6 +42,50 @@ bool uses_tls(const control::snapshot& resource) {
     return std::ranges::any_of(resource.views(), [](const auto* view) { return view->net.tls; });
 }
 
+// Reads in a child process, so that a hung system disk does not block the other metrics.
+class certificate_watch {
+public:
+    // The previous value if the read is slow.
+    std::optional<std::int64_t> expiry() {
+        if (!answer_.valid()) {
+            start_reader();
+        }
+        if (pollfd ready{answer_.get(), POLLIN, 0};
+            answer_.valid() && ::poll(&ready, 1, 2000) == 1) {
+            std::int64_t value = 0;
+            last_ = ::read(answer_.get(), &value, sizeof value) == sizeof value ? value : 0;
+            answer_.reset();
+            ::waitpid(reader_, nullptr, 0);
+        }
+        return last_;
+    }
+
+private:
+    void start_reader() {
+        std::array<int, 2> ends{};
+        if (::pipe2(ends.data(), O_CLOEXEC) != 0) {
+            return;
+        }
+        answer_.reset(ends[0]);
+        const owned_fd to_parent(ends[1]);
+        reader_ = ::fork();
+        if (reader_ < 0) {
+            answer_.reset();
+        } else if (reader_ == 0) {
+            // A hung reader must keep no socket and no output of its parent open.
+            ::prctl(PR_SET_PDEATHSIG, SIGKILL);
+            ::dup2(to_parent.get(), STDOUT_FILENO);
+            ::closefrom(STDERR_FILENO);
+            const std::int64_t value = tls::read_expiry().value_or(0);
+            ::_exit(::write(STDOUT_FILENO, &value, sizeof value) < 0 ? 1 : 0);
+        }
+    }
+
+    owned_fd answer_;
+    pid_t reader_ = -1;
+    std::optional<std::int64_t> last_;
+};
+
 class this_node {
 public:
     std::string metrics() {
@@ -42,7 +93,7 @@ public:
         observer_.engines().look(measured_.resources, measured_.silent);
         measured_.cluster = cluster_.answer();
         measured_.certificate_expiry = std::ranges::any_of(measured_.resources, uses_tls)
-                                           ? std::optional(tls::read_expiry().value_or(0))
+                                           ? certificate_.expiry()
                                            : std::nullopt;
         return monitoring::metrics_text(measured_);
     }
@@ -57,6 +108,7 @@ private:
     drbdmon::observer observer_;
     drbdmon::scene now_;
     monitoring::cluster_watch cluster_;
+    certificate_watch certificate_;
     monitoring::node_view measured_{{}, {}, LOCKSTEP_VERSION};
 };
 
