@@ -251,7 +251,7 @@ std::string metrics_text(const node_view& now) {
               fmt::format(R"(kmod="{0}",utils="{0}")", label_text(now.version)), 1);
     if (now.certificate_expiry) {
         all.gauge("lockstep_certificate_expiry_timestamp_seconds",
-                  "When this node's TLS certificate or its CA expires; 0: it can't be read", "",
+                  "When this node's TLS certificate, CA or CRL expires; 0: it can't be read", "",
                   *now.certificate_expiry);
     }
     all.gauge("drbd_resource_resources", "Number of resources", "",

@@ -53,11 +53,13 @@ void check_certificates(const std::set<std::string>& own_names, doctor::findings
     const std::int64_t days =
         (tls::read_expiry().value_or(0) - std::time(nullptr)) / seconds_per_day;
     if (days < expiry_warning_days) {
-        into.warning(files->client.certificate.path,
-                     fmt::format("the certificate or its CA expires within {} days; then no new "
-                                 "connection is possible",
-                                 days + 1),
-                     "renew it with lockstep certificates");
+        into.warning(
+            files->client.certificate.path,
+            fmt::format(
+                "the certificate, its CA or a revocation list expires within {} days; then no new "
+                "connection is possible",
+                days + 1),
+            "renew it with lockstep certificates");
     }
 }
 

@@ -112,23 +112,36 @@ result<> check_role(const role_files& own, int purpose, const std::string& names
     });
 }
 
+std::int64_t seconds_since_1970(const ASN1_TIME* time) {
+    std::tm parts = {};
+    return time != nullptr && ASN1_TIME_to_tm(time, &parts) == 1
+               ? ::timegm(&parts)
+               : std::numeric_limits<std::int64_t>::max();
+}
+
 std::int64_t expiry_of(const owned<SSL_CTX>& context) {
     const auto check = check_of_own_chain(context.get());
     X509_verify_cert(check.get()); // builds the chain, also if that is not valid
     const STACK_OF(X509)* const chain = X509_STORE_CTX_get0_chain(check.get());
     std::int64_t first = std::numeric_limits<std::int64_t>::max();
     for (int at = 0; at < sk_X509_num(chain); ++at) {
-        std::tm end = {};
-        ASN1_TIME_to_tm(X509_get0_notAfter(sk_X509_value(chain, at)), &end);
-        first = std::min<std::int64_t>(first, ::timegm(&end));
+        first = std::min(first, seconds_since_1970(X509_get0_notAfter(sk_X509_value(chain, at))));
+    }
+    const auto* const stored = X509_STORE_get0_objects(SSL_CTX_get_cert_store(context.get()));
+    for (int at = 0; at < sk_X509_OBJECT_num(stored); ++at) {
+        if (const X509_CRL* list = X509_OBJECT_get0_X509_CRL(sk_X509_OBJECT_value(stored, at))) {
+            first = std::min(first, seconds_since_1970(X509_CRL_get0_nextUpdate(list)));
+        }
     }
     return first;
 }
 
 result<std::int64_t> read_expiry_of(role_files role) {
-    role.revocations = {};
     return read_into(role.certificate)
         .and_then([&] { return read_into(role.truststore); })
+        .and_then([&] {
+            return role.revocations.path.empty() ? result<>() : read_into(role.revocations);
+        })
         .and_then([&] { return public_context(role); })
         .map(expiry_of);
 }

@@ -21,8 +21,8 @@ bool require_names(X509_VERIFY_PARAM* checks, const std::string& names);
 // Whether a peer with the same truststore would accept this node under one of these names.
 result<> check_identity(const node_files& own, const std::string& names);
 
-// When the first certificate in this node's chains expires, in seconds since 1970. This reads the
-// files, except for the private keys.
+// When the first certificate in this node's chains or a revocation list expires, in seconds since
+// 1970. This reads the files, except for the private keys.
 result<std::int64_t> read_expiry();
 
 } // namespace lockstep::tls

@@ -159,6 +159,21 @@ def unusable_files_are_named_and_tlshds_configuration_counts(hosts):
         printf '[authenticate.%s]\nx509.crl=/etc/revoked\n' client server >/etc/tlshd.conf""")
     reconnect(beta)
     names_cause(hosts.alpha, "certificate revoked")
+    expect("a revocation list expires within" in hosts.alpha.try_run("lockstep", "doctor").stdout, "doctor is silent")
+
+
+def a_hung_read_of_the_certificate_stops_neither_link_nor_metrics(hosts):
+    hosts.begin()
+    beta = hosts.beta
+    beta.shell("rm /etc/tlshd.d/tls.crt; mkfifo /etc/tlshd.d/tls.crt; "
+               "sleep 600 <>/etc/tlshd.d/tls.crt >/dev/null 2>&1 & echo $! >/run/silent")
+    try:
+        metrics = beta.run("lockstep-exporter", "--once")
+        expect("UpToDate" in metrics and "certificate_expiry" not in metrics, metrics)
+        reconnect(beta)
+        hosts.in_sync()
+    finally:
+        beta.shell("kill $(cat /run/silent); rm /etc/tlshd.d/tls.crt")
 
 
 def another_implementation_needs_tls_1_3_and_a_certificate(hosts):
@@ -233,6 +248,7 @@ def a_tiebreaker_gives_quorum_through_tls(hosts):
 SCENARIOS = [the_link_carries_all_data_and_no_plaintext, tls_is_switched_on_and_off_under_a_writer,
              a_bad_certificate_is_named_and_a_new_one_needs_no_command, tls_on_one_side_is_named_on_both,
              unusable_files_are_named_and_tlshds_configuration_counts,
+             a_hung_read_of_the_certificate_stops_neither_link_nor_metrics,
              another_implementation_needs_tls_1_3_and_a_certificate, stalled_handshakes_do_not_keep_the_peer_out,
              an_expiry_is_announced, a_changed_secret_is_compared_at_adjust]
 
