@@ -299,8 +299,10 @@ void peer_link::open(const options::net_options& net) {
         tls_->check_files();
     }
     // The replica reopens a lost link at once. A misconfigured peer would make that a busy loop.
-    const bool has_just_failed = !tls_failure_.empty() && tls_failed_at_ == loop_.now();
-    setup_.begin(timing(), has_just_failed ? timing().connect_interval : 0);
+    // A single failure may be a corrupt record, and causes no delay.
+    const bool keeps_failing =
+        tls_failure_repeats_ && !tls_failure_.empty() && tls_failed_at_ == loop_.now();
+    setup_.begin(timing(), keeps_failing ? timing().connect_interval : 0);
 }
 
 link_timing peer_link::timing() const {
@@ -329,9 +331,11 @@ void peer_link::enable_tls(tls_loader& loader) {
 }
 
 void peer_link::tls_failed(const error& why, bool is_cause) {
-    const bool cause_is_recent = !tls_failure_.empty() && tls_failed_at_ &&
-                                 loop_.now() < *tls_failed_at_ + 3 * second * net_.connect_int_s;
+    const bool repeats =
+        tls_failed_at_ && loop_.now() < *tls_failed_at_ + 3 * second * net_.connect_int_s;
+    const bool cause_is_recent = !tls_failure_.empty() && repeats;
     if (is_cause) {
+        tls_failure_repeats_ = repeats;
         tls_failed_at_ = loop_.now();
     }
     const std::string text = why.where + ": " + why.what + "; " + why.remedy;

@@ -130,6 +130,7 @@ private:
     std::optional<tls_link> tls_;
     std::string tls_failure_;
     std::optional<instant> tls_failed_at_;
+    bool tls_failure_repeats_ = false;
     rate_limit tls_failures_;
 
     static void sweep_deferred(deferred& self);
