@@ -26,6 +26,48 @@ using file_handle = std::unique_ptr<std::FILE, int (*)(std::FILE*)>;
 
 constexpr std::size_t window_bytes = 4U << 20U;
 
+// Takes a dump without doing anything with it.
+class checker : public dump_receiver {
+public:
+    result<> head(const dump_head& value) override {
+        head_ = value;
+        return {};
+    }
+    result<> words(std::uint64_t, std::uint64_t) override { return {}; }
+    const dump_head& seen() const { return head_; }
+
+private:
+    dump_head head_;
+};
+
+constexpr long piped_bytes_max = 4L << 30U;
+
+ssize_t read_and_copy(void* copy, char* into, std::size_t size) {
+    auto* const to = static_cast<std::FILE*>(copy);
+    const std::size_t count =
+        std::ftell(to) > piped_bytes_max ? 0 : std::fread(into, 1, size, stdin);
+    return static_cast<ssize_t>(std::fwrite(into, 1, count, to));
+}
+
+// The copy ends shortly after the first syntax error, which the caller then finds in it.
+result<file_handle> copy_standard_input(const session& with) {
+    file_handle copy(std::tmpfile(), std::fclose);
+    const file_handle input(::fopencookie(copy.get(), "r", {read_and_copy, {}, {}, {}}),
+                            std::fclose);
+    if (copy && input) {
+        checker check;
+        (void)parse_dump(input.get(), check, with.call.version);
+        if (std::ftell(copy.get()) > piped_bytes_max) {
+            return stop(20, "standard input is larger than 4 GiB: name the dump as a file\n");
+        }
+        if (std::ferror(copy.get()) == 0 && std::fseek(copy.get(), 0, SEEK_SET) == 0) {
+            return copy;
+        }
+    }
+    return stop(
+        20, fmt::format("cannot keep the dump from standard input: {}\n", std::strerror(errno)));
+}
+
 // A file to be read twice: the argument, or a copy of standard input.
 result<file_handle> open_dump(const session& with) {
     if (!with.call.arguments.empty()) {
@@ -40,34 +82,8 @@ result<file_handle> open_dump(const session& with) {
         }
         return file;
     }
-    file_handle copy(std::tmpfile(), std::fclose);
-    std::array<char, 65536> part = {};
-    std::size_t count = 0;
-    while (copy && (count = std::fread(part.data(), 1, part.size(), stdin)) != 0) {
-        if (std::fwrite(part.data(), 1, count, copy.get()) != count) {
-            copy.reset();
-        }
-    }
-    if (!copy || std::fseek(copy.get(), 0, SEEK_SET) != 0) {
-        return stop(20, fmt::format("cannot keep the dump from standard input: {}\n",
-                                    std::strerror(errno)));
-    }
-    return copy;
+    return copy_standard_input(with);
 }
-
-// Takes a dump without doing anything with it.
-class checker : public dump_receiver {
-public:
-    result<> head(const dump_head& value) override {
-        head_ = value;
-        return {};
-    }
-    result<> words(std::uint64_t, std::uint64_t) override { return {}; }
-    const dump_head& seen() const { return head_; }
-
-private:
-    dump_head head_;
-};
 
 // Writes the bitmaps of a dump where the metadata has its own, window by window. Those of v09 share
 // the area: the first one fills all of it, each other one puts its words in between.

@@ -159,6 +159,8 @@ def a_wrong_kind_of_file_is_refused(pair):
     for path, reason in (("/etc", "is a directory"), ("/dev/zero", "line 1")):
         done = beta.try_run("drbdmeta", "--force", "0", "v08", "/dev/sdb1", "internal", "restore-md", path)
         expect(done.returncode != 0 and reason in done.stdout, done.stdout)
+    done = beta.try_run("sh", "-c", "ulimit -f 4096; drbdmeta --force 0 v08 /dev/sdb1 internal restore-md </dev/zero")
+    expect(done.returncode != 0 and "line 1" in done.stdout, done.stdout)
     said = beta.shell("ln -sf /dev/zero /var/lib/drbd/drbd-minor-0.lkbd; "
                       "truncate -s 8M /tmp/grown; drbdmeta --force 0 v08 /tmp/grown internal check-resize; "
                       "rm -f /var/lib/drbd/drbd-minor-0.lkbd")
