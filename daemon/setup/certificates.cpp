@@ -11,19 +11,13 @@
 
 #include <fmt/format.h>
 
+#include "daemon/setup/interview.hpp"
 #include "kernel/base/owned_fd.hpp"
 #include "kernel/tls/authority.hpp"
 
 namespace lockstep::setup {
 
 namespace {
-
-bool has_only(const std::string& text, std::string_view marks) {
-    return !text.empty() && std::ranges::all_of(text, [marks](char each) {
-        return std::isalnum(static_cast<unsigned char>(each)) != 0 ||
-               marks.find(each) != std::string_view::npos;
-    });
-}
 
 result<> make_private_directory(const std::string& path) {
     return ::mkdir(path.c_str(), 0700) == 0 || errno == EEXIST
@@ -65,7 +59,7 @@ result<> provide_authority(const std::string& stem) {
 
 result<> create_certificates(const certificate_order& order) {
     for (const std::string& each : order.nodes) {
-        if (each.size() > 64 || !has_only(each, "._-:") || !has_only(each.substr(0, 1), "")) {
+        if (!consists_of(each, "._-:", 64) || !consists_of(each.substr(0, 1), "", 1)) {
             return fail("it is no host name or address of at most 64 characters", each,
                         "use the name of its section in drbd.conf");
         }
@@ -102,7 +96,7 @@ std::vector<std::string> install_command(const std::string& directory, const std
 std::string shell_line(const std::vector<std::string>& words) {
     std::string line;
     for (const std::string& word : words) {
-        const std::string quote = has_only(word, "/._-:") ? "" : "'";
+        const std::string quote = consists_of(word, "/._-:", word.size()) ? "" : "'";
         line += (line.empty() ? "" : " ") + quote;
         for (const char each : word) {
             line += each == '\'' ? R"('\'')" : std::string(1, each);

@@ -11,6 +11,7 @@
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
+#include <nlohmann/json.hpp>
 
 #include "daemon/outlook/cluster_status.hpp"
 #include "daemon/process/run_to_end.hpp"
@@ -107,10 +108,22 @@ result<> connection_lost(const std::string& resource) {
     return fail("it does not connect to its peer", resource, "the log says why: journalctl -e");
 }
 
+void report_tls_failure(const std::string& resource, std::string& reported) {
+    const auto status = nlohmann::json::parse(
+        output_of({"drbdsetup", "status", "--json", resource}), nullptr, false);
+    const nlohmann::json::json_pointer warning("/0/connections/0/security-warning");
+    if (status.contains(warning) && status[warning] != reported) {
+        reported = status[warning];
+        tell("  " + reported);
+    }
+}
+
 // A first node that was installed anew meets a peer that has the data, and must not outrank it.
 result<> begin_sync_of_new_pair(const answers& wanted, bool brings_data) {
     std::string disks;
+    std::string tls_failure;
     wait_for(wanted.nodes[1].name, [&] {
+        report_tls_failure(wanted.resource, tls_failure);
         disks = output_of({"drbdadm", "dstate", wanted.resource});
         return !disks.ends_with("/DUnknown\n") || has_given_up(wanted.resource);
     });

@@ -16,14 +16,6 @@ namespace lockstep::setup {
 
 namespace {
 
-bool consists_of(const std::string& text, std::string_view marks, std::size_t length_max) {
-    return !text.empty() && text.size() <= length_max &&
-           std::all_of(text.begin(), text.end(), [&](char each) {
-               return std::isalnum(static_cast<unsigned char>(each)) != 0 ||
-                      marks.find(each) != std::string_view::npos;
-           });
-}
-
 std::string wrong_name(const std::string& name) {
     return consists_of(name, "._-", 64) && consists_of(name.substr(0, 1), "", 1) && name != "all"
                ? ""
@@ -260,6 +252,14 @@ std::string command_line_of(answers given) {
         }
     }
     return line;
+}
+
+bool consists_of(const std::string& text, std::string_view marks, std::size_t length_max) {
+    return !text.empty() && text.size() <= length_max &&
+           std::all_of(text.begin(), text.end(), [&](char each) {
+               return std::isalnum(static_cast<unsigned char>(each)) != 0 ||
+                      marks.find(each) != std::string_view::npos;
+           });
 }
 
 } // namespace lockstep::setup

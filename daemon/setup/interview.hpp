@@ -31,4 +31,7 @@ result<> interview(answers& into, const survey& here, std::istream* person, std:
 // What gives the same answers on another node.
 std::string command_line_of(answers given);
 
+// Whether the text has 1 to `length_max` letters, digits and `marks`.
+bool consists_of(const std::string& text, std::string_view marks, std::size_t length_max);
+
 } // namespace lockstep::setup

@@ -9,6 +9,9 @@ namespace lockstep::setup {
 namespace {
 
 constexpr const char* corosync_key = "/etc/corosync/authkey";
+constexpr const char* advice_after_reinstall =
+    "If this node was reinstalled and the others still run, they refuse these new keys.\n"
+    "Do not copy them then: see \"A reinstalled node\" in securing.md of the manual.\n";
 
 // An existing corosync.conf stays as it is.
 bool lacks_corosync_key(const answers& wanted, const survey& here) {
@@ -58,7 +61,8 @@ std::string how_to_copy_keys(const answers& wanted, const survey& here) {
                             lacks_corosync_key(wanted, here));
     }
     return lines.empty() ? ""
-                         : "\nCopy the keys from this node, in another terminal:" + lines + "\n";
+                         : "\nCopy the keys from this node, in another terminal:" + lines + "\n" +
+                               advice_after_reinstall;
 }
 
 } // namespace lockstep::setup

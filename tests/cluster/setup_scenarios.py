@@ -126,10 +126,13 @@ def a_secured_trio_fails_over():
             screen.shows("Waiting for corosync")
             ended(gamma.try_run(*words), 1, "gamma:/etc/corosync/authkey")
             run_scp_lines(alpha, screen.text())
+            beta.shell("mv /etc/tlshd.d /tmp/right && lockstep certificates beta && mv /etc/lockstep-ca/beta /etc/tlshd.d")
             runs = [beside.submit(node.run, *words, seconds=120) for node in (beta, gamma)]
             for node in nodes:
                 until(lambda here=node: "\nresource r0" in here.run("cat", "/etc/lockstep.conf"), "the files")
                 node.shell("corosync && { lockstepd >/dev/null 2>&1 & }")
+            screen.shows("  TLS: the peer")
+            beta.shell("cp /tmp/right/* /etc/tlshd.d")
             for each in runs:
                 each.result()
             screen.shows("exit 0")
