@@ -32,6 +32,7 @@ const digest_row* find_digest(std::string_view name) {
     if (keyed) {
         name = name.substr(5, name.size() - 6);
     }
+    name = without_driver(name);
     const auto* const found =
         std::find_if(all_digests.begin(), all_digests.end(), [&](const digest_row& each) {
             if (is_checksum(each.name)) {
@@ -63,6 +64,19 @@ std::string usual_digests() {
         }
     }
     return all;
+}
+
+std::string_view without_driver(std::string_view algorithm) {
+    constexpr std::array<std::string_view, 14> drivers{
+        "arm64", "arm64-ce", "arm64-neon", "avx",    "avx2",  "ce",     "generic",
+        "intel", "lib",      "ni",         "pclmul", "ssse3", "vpmsum", "x86"};
+    for (std::size_t dash = algorithm.find('-'); dash != std::string_view::npos;
+         dash = algorithm.find('-', dash + 1)) {
+        if (std::ranges::count(drivers, algorithm.substr(dash + 1)) != 0) {
+            return algorithm.substr(0, dash);
+        }
+    }
+    return algorithm;
 }
 
 } // namespace lockstep::options

@@ -19,4 +19,7 @@ bool is_checksum(std::string_view algorithm);
 // Some of them, for messages.
 std::string usual_digests();
 
+// Linux also accepts the name of a driver: "crc32c-intel" is "crc32c". Other names are unchanged.
+std::string_view without_driver(std::string_view algorithm);
+
 } // namespace lockstep::options

@@ -20,7 +20,7 @@ const EVP_MD* algorithm_called(std::string_view name) {
     if (plain.starts_with("hmac(") && plain.ends_with(")")) {
         plain = plain.substr(5, plain.size() - 6);
     }
-    return EVP_get_digestbyname(plain.c_str());
+    return EVP_get_digestbyname(std::string(options::without_driver(plain)).c_str());
 }
 
 } // namespace
@@ -43,12 +43,12 @@ wire::digest digest_of(std::string_view algorithm, const_byte_span data) {
     if (algorithm.empty()) {
         return digest;
     }
-    if (algorithm == "crc32c") {
+    if (algorithm.starts_with("crc32c")) {
         digest.size = 4;
         store_little(digest.bytes.data(), crc32c(data));
         return digest;
     }
-    if (algorithm == "crct10dif") {
+    if (algorithm.starts_with("crct10dif")) {
         digest.size = 2;
         store_little(digest.bytes.data(), crc_t10dif(data));
         return digest;
