@@ -13,12 +13,15 @@
 #include "kernel/control/protocol/reply.hpp"
 #include "kernel/host/run_program.hpp"
 #include "kernel/options/table.hpp"
+#include "kernel/options/version_9.hpp"
 
 namespace lockstep::engine {
 
 namespace {
 
 constexpr std::chrono::seconds disk_is_free_within{30};
+// An older engine would restore a mesh as a pair. It cannot parse a note with this prefix.
+constexpr std::string_view mesh_note_prefix = "mesh ";
 
 // A request holds the file that it was made by, and that holds the disk.
 result<> wait_until_free(const std::string& disk) {
@@ -42,26 +45,58 @@ std::vector<control::option_setting> settings_of(const Options& from) {
 }
 
 // All but the options of its volumes, which need these.
-std::vector<control::request> requests_for_nodes(const control::numbered_node& before) {
+std::vector<control::request> requests_for_nodes(const control::snapshot& before) {
     control::request made;
     made.what = control::command::set_node_id;
-    made.node_id = before.node_id;
-    made.settings = before.settings;
+    made.node_id = before.numbered->node_id;
+    made.settings = before.numbered->settings;
+    made.as_mesh = before.is_mesh;
     std::vector<control::request> all = {made};
-    if (!before.peer) {
-        return all;
-    }
-    made.what = control::command::new_peer;
-    made.peer_node_id = before.peer->node_id;
-    made.settings = before.peer->settings;
-    all.push_back(made);
-    if (!before.peer->local_address.empty()) {
-        made.what = control::command::new_path;
-        made.local_address = before.peer->local_address;
-        made.peer_address = before.peer->peer_address;
+    for (const control::snapshot* view : before.views()) {
+        const control::numbered_peer* const peer = view->named_peer();
+        if (peer == nullptr) {
+            continue;
+        }
+        made.what = control::command::new_peer;
+        made.peer_node_id = peer->node_id;
+        made.settings = peer->settings;
         all.push_back(made);
+        if (!peer->local_address.empty()) {
+            made.what = control::command::new_path;
+            made.local_address = peer->local_address;
+            made.peer_address = peer->peer_address;
+            all.push_back(made);
+        }
     }
     return all;
+}
+
+control::request request_for_peer(const control::snapshot& before) {
+    control::request made;
+    if (const control::numbered_peer* const peer = before.named_peer()) {
+        made.what = control::command::connect_peer;
+        made.peer_node_id = peer->node_id;
+        return made;
+    }
+    made.what = control::command::connect;
+    made.local_address = before.local_address;
+    made.peer_address = before.peer_address;
+    made.settings = settings_of(before.net);
+    return made;
+}
+
+replica::recovery_facts facts_towards(const control::snapshot& before) {
+    replica::recovery_facts facts;
+    facts.link = before.link;
+    facts.parted = before.gave_up == "yes"           ? replica::parting::refused
+                   : before.gave_up == "split-brain" ? replica::parting::split_brain
+                                                     : replica::parting::by_command;
+    for (const control::volume_snapshot& each : before.volumes) {
+        const auto number = static_cast<replica::volume_number>(each.volume);
+        facts.states[number] = each.state;
+        facts.volumes[number] = {each.current_uuid, each.has_quorum};
+    }
+    return facts;
 }
 
 } // namespace
@@ -69,11 +104,12 @@ std::vector<control::request> requests_for_nodes(const control::numbered_node& b
 std::string recovery_note(const control::snapshot& now) {
     control::reply status;
     status.state = now;
-    return control::encode(status);
+    return std::string(now.is_mesh ? mesh_note_prefix : "") + control::encode(status);
 }
 
 result<control::snapshot> read_recovery_note(const std::string& text) {
-    auto message = control::decode_server_message(text);
+    auto message = control::decode_server_message(
+        text.substr(text.starts_with(mesh_note_prefix) ? mesh_note_prefix.size() : 0));
     auto* const status = message ? std::get_if<control::reply>(&*message) : nullptr;
     if (status == nullptr || !status->state) {
         return fail("the handover state of the previous engine can't be read");
@@ -98,9 +134,12 @@ result<> prepare_disks(const control::snapshot& before, const std::string& drbdm
     for (const control::volume_snapshot& each : before.volumes) {
         const bool is_internal = each.meta_index == "internal";
         const std::string minor = std::to_string(each.minor);
-        std::vector<std::string> words{
-            drbdmeta,  minor, "v08", each.meta_device, is_internal ? "internal" : "flex-external",
-            "apply-al"};
+        std::vector<std::string> words{drbdmeta,
+                                       minor,
+                                       before.is_mesh ? "v09" : "v08",
+                                       each.meta_device,
+                                       is_internal ? "internal" : "flex-external",
+                                       "apply-al"};
         if (std::error_code ignored; std::filesystem::is_regular_file(each.meta_device, ignored)) {
             words.insert(words.begin() + 1, "--force"); // of an engine with --files
         }
@@ -122,53 +161,53 @@ result<> prepare_disks(const control::snapshot& before, const std::string& drbdm
 std::vector<control::request> requests_for_volumes(const control::snapshot& before) {
     std::vector<control::request> all;
     if (before.numbered) {
-        all = requests_for_nodes(*before.numbered);
+        all = requests_for_nodes(before);
     }
-    const control::numbered_peer* peer = before.named_peer();
     for (const control::volume_snapshot& each : before.volumes) {
         control::request made;
         made.what = control::command::new_minor;
         made.minor = each.minor;
         made.volume = each.volume;
         all.push_back(made);
-        if (peer != nullptr && peer->volume_settings.contains(each.volume)) {
-            made.what = control::command::peer_device_options;
-            made.settings = peer->volume_settings.at(each.volume);
-            all.push_back(made);
+        for (const control::snapshot* view : before.views()) {
+            if (const auto* const peer = view->named_peer();
+                peer != nullptr && peer->volume_settings.contains(each.volume)) {
+                control::request& rates = all.emplace_back(made);
+                rates.what = control::command::peer_device_options;
+                rates.peer_node_id = peer->node_id;
+                rates.settings = peer->volume_settings.at(each.volume);
+            }
         }
         made.what = control::command::attach;
         made.backing_device = each.backing_device;
         made.meta_device = each.meta_device;
         made.meta_index = each.meta_index;
         made.settings = settings_of(each.disk);
+        // A resync rate here would replace the rates of all peers.
+        std::erase_if(made.settings, [&before](const control::option_setting& one) {
+            return before.is_mesh && options::find(options::object::disk, one.name) == nullptr;
+        });
         all.push_back(made);
     }
     return all;
 }
 
-control::request request_for_peer(const control::snapshot& before) {
-    control::request made;
-    if (before.numbered) {
-        made.what = control::command::connect_peer;
-        return made;
+std::vector<control::request> requests_for_peers(const control::snapshot& before) {
+    std::vector<control::request> all;
+    for (const control::snapshot* view : before.views()) {
+        if (view->has_net) {
+            all.push_back(request_for_peer(*view));
+        }
     }
-    made.what = control::command::connect;
-    made.local_address = before.local_address;
-    made.peer_address = before.peer_address;
-    made.settings = settings_of(before.net);
-    return made;
+    return all;
 }
 
 replica::per_peer<replica::recovery_facts> facts_of(const control::snapshot& before) {
-    replica::recovery_facts facts;
-    facts.link = before.link;
-    facts.parted = before.gave_up == "yes"           ? replica::parting::refused
-                   : before.gave_up == "split-brain" ? replica::parting::split_brain
-                                                     : replica::parting::by_command;
-    for (const control::volume_snapshot& each : before.volumes) {
-        facts.states[static_cast<replica::volume_number>(each.volume)] = each.state;
+    replica::per_peer<replica::recovery_facts> all{{facts_towards(before)}};
+    for (const control::snapshot& view : before.further) {
+        all.values.push_back(facts_towards(view));
     }
-    return {{facts}};
+    return all;
 }
 
 } // namespace lockstep::engine

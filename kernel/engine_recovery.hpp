@@ -25,9 +25,9 @@ std::string obstacle_of_volumes(const control::snapshot& now);
 // before an attach. Blocks.
 result<> prepare_disks(const control::snapshot& before, const std::string& drbdmeta);
 
-// The commands that give a new engine the same volumes and disks; and the same peer.
+// The commands that give a new engine the same volumes and disks; and the same peers.
 std::vector<control::request> requests_for_volumes(const control::snapshot& before);
-control::request request_for_peer(const control::snapshot& before);
+std::vector<control::request> requests_for_peers(const control::snapshot& before);
 replica::per_peer<replica::recovery_facts> facts_of(const control::snapshot& before);
 
 } // namespace lockstep::engine

@@ -104,8 +104,10 @@ result<> process::restore_resource(const control::snapshot& before) {
     if (const replica::outcome end = resource_->recover_primary(facts_of(before)); !end.ok) {
         return fail(end.text);
     }
-    if (auto done = before.has_net ? carry_out(request_for_peer(before)) : result<>{}; !done) {
-        return done;
+    for (const control::request& each : requests_for_peers(before)) {
+        if (auto done = carry_out(each); !done) {
+            return done;
+        }
     }
     is_recovering_ = false;
     keep_recovery_note();

@@ -40,6 +40,7 @@ lockstep_room(kernel/replica
           scrub/disk_access.cpp scrub/job.cpp scrub/participants.cpp scrub/scrub.cpp
           divergence.cpp
           peer/link_security.cpp
+          mesh/engine_restart.cpp
   DEPENDS kernel/base kernel/options kernel/format kernel/wire kernel/state
   LIBRARIES fmt::fmt
   PRIVATE OpenSSL::Crypto)

@@ -158,7 +158,7 @@ std::string_view resource::recovery_obstacle() const {
 }
 
 outcome resource::recover_primary(const per_peer<recovery_facts>& before) {
-    outcome result = replica::recover_primary(*machinery_, before[only_peer]);
+    outcome result = replica::recover_primary(*machinery_, before);
     machinery_->settle();
     return result;
 }

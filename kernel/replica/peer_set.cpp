@@ -45,6 +45,12 @@ void resource::set_node_id(std::uint32_t own) {
     machinery_->node_id = own;
 }
 
+outcome resource::become_mesh() {
+    outcome begun = mesh::begin(*machinery_);
+    machinery_->settle();
+    return begun;
+}
+
 std::optional<peer_id> resource::find_peer(std::uint32_t node_id) const {
     const replica::peer* const found = peer_with_id(*machinery_, node_id);
     return found != nullptr && found->is_configured ? std::optional(found->id) : std::nullopt;

@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include "kernel/replica/machinery.hpp"
+#include "kernel/replica/mesh/engine_restart.hpp"
 
 namespace lockstep::replica {
 
@@ -49,7 +50,7 @@ std::string_view recovery_obstacle(const machinery& all) {
         return "this node is not Primary";
     }
     if (all.mesh) {
-        return "that is not supported with quorum or more than two nodes";
+        return mesh::restart_obstacle(all);
     }
     if (all.fencing.superseded()) {
         return "the peer has newer data";
@@ -64,7 +65,8 @@ std::string_view recovery_obstacle(const machinery& all) {
     return has_all && !all.common.suspended_no_data ? "" : "a local disk is not UpToDate";
 }
 
-outcome recover_primary(machinery& all, const recovery_facts& before) {
+outcome recover_primary(machinery& all, const per_peer<recovery_facts>& peers) {
+    const recovery_facts& before = peers[only_peer];
     LOCKSTEP_CHECK(all.common.role == role::secondary && !all.peer.has_net);
     for (const auto& [number, each] : all.volumes) {
         if (!before.states.contains(number) || !each->has_disk(disk::consistent)) {
@@ -75,6 +77,10 @@ outcome recover_primary(machinery& all, const recovery_facts& before) {
         }
     }
     all.log(log_level::notice, "continuing as Primary after the previous engine");
+    if (all.mesh) {
+        mesh::continue_as_primary(all, peers);
+        return {};
+    }
     all.peer.link.serial = before.link;
     all.peer.parted = before.parted;
     for (auto& [number, each] : all.volumes) {

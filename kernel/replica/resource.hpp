@@ -34,6 +34,12 @@ struct recovery_facts {
     std::uint64_t link = 0; // as in its status: connections are counted on
     parting parted = parting::by_command;
     std::map<volume_number, state::volume_state> states;
+    // Only a mesh needs these. They are the same for all peers.
+    struct own_volume {
+        std::uint64_t generation = 0;
+        bool had_quorum = true;
+    };
+    std::map<volume_number, own_volume> volumes{};
 };
 
 // Memory that the host provides, fixed for the life of the resource.
@@ -66,6 +72,8 @@ public:
 
     // --- nodes with numbers. With a second peer, or a quorum, they are a mesh: mesh/mesh.hpp ---
     void set_node_id(std::uint32_t own);
+    // Makes the resource a mesh whatever its number of peers.
+    outcome become_mesh();
     outcome add_peer(std::uint32_t node_id, std::string host_name = {});
     std::optional<peer_id> find_peer(std::uint32_t node_id) const;
     // Of a node that is no peer any more: its bitmaps are free, and it has no vote.

@@ -49,7 +49,6 @@ def what_only_a_pair_can_have_is_refused_by_name(it):
     it.configure(net="protocol A;")
     ended(it.alpha.try_run("drbdadm", "adjust", "r0"), 10, "disconnect this peer")
     ended(it.alpha.try_run("drbdsetup", "outdate-peer", "r0"), 10, "cannot be marked Outdated by hand")
-    ended(it.alpha.try_run("drbdsetup", "restart-engine", "r0"), 10, "more than two nodes")
     Pair.write(it.alpha)
     it.adjust(net="ko-count 9; cram-hmac-alg sha256; shared-secret word; data-integrity-alg crc32c;")
     Pair.write(it.alpha)

@@ -86,7 +86,7 @@ class mesh_history : public mesh_world {
 public:
     explicit mesh_history(const run_options& options)
         : mesh_world(options.seed, draw_settings(options)), steps_(options.steps),
-          is_dense_(options.dense) {}
+          is_dense_(options.dense), is_recovering_(options.recovering) {}
 
     run_result run() {
         begin();
@@ -104,6 +104,9 @@ public:
             for (auto left = steps_ != 0 ? steps_ : random.between(3, 40);
                  left > 0 && failure().empty(); --left) {
                 is_dense_&& random.percent(80) ? flap() : step(kinds);
+                if (is_recovering_ && random.percent(25)) {
+                    replace_engines();
+                }
             }
             make_peace();
         }
@@ -262,6 +265,15 @@ private:
             run_for(random.below(random.percent(50) ? 300'000 : 3'000'000));
             say(fmt::format("== {} {} ({})", chosen.name, id, other));
             chosen.cause(*this, id, other);
+        }
+        pass_time();
+    }
+
+    void replace_engines() {
+        load();
+        run_for(random.below(3'000'000));
+        for (const unsigned id : primaries()) {
+            replace_engine(id);
         }
         pass_time();
     }
@@ -442,6 +454,15 @@ private:
             promote_or_fail(any_node(), false);
         }
         expect("all are unfenced", [this] { return constraint_.permits_all(); });
+        if (is_recovering_ && random.percent(50)) {
+            const std::uint64_t before = errors;
+            replace_engines();
+            expect("in sync after a restart", [this] { return is_in_sync() && is_idle(); });
+            if (errors != before) {
+                fail("an engine restart makes requests fail" + describe());
+            }
+            run_for(seconds(1));
+        }
         serve_without_errors();
     }
 
@@ -459,6 +480,7 @@ private:
     mesh_constraint constraint_{*this};
     std::uint32_t steps_;
     bool is_dense_;
+    bool is_recovering_;
     instant flaps_until_ = 0;
     std::uint64_t first_size_ = 0;
     std::map<std::pair<unsigned, std::uint64_t>, unsigned> open_commands_; // by node and its life

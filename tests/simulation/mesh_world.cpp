@@ -109,12 +109,8 @@ outcome mesh_world::connect(unsigned id, unsigned other, bool discard_my_data) {
     return peer(id, other).connect({net, discard_my_data, false, {}});
 }
 
-void mesh_world::adjust(unsigned id, unsigned hosts) {
+void mesh_world::add_peers(unsigned id, unsigned hosts) {
     node& own = *nodes[id];
-    hosts = hosts != 0 ? hosts : size();
-    if (!own.alive()) {
-        own.start();
-    }
     for (unsigned other = 0; other < hosts; ++other) {
         if (other == id || unconfigured.contains(other) || engine(id).find_peer(other)) {
             continue;
@@ -128,6 +124,29 @@ void mesh_world::adjust(unsigned id, unsigned hosts) {
             given.fencing = settings.fencing;
             peer(id, other).change_volume_options(volume, given, other >= settings.disks);
         }
+    }
+}
+
+bool mesh_world::replace_engine(unsigned id) {
+    return nodes[id]->replace_engine({}, [this, id] {
+        add_peers(id, size());
+        for (auto& [volume, known] : holders_) {
+            if (known.contains(id)) {
+                known[id] = nodes[id]->incarnation(); // the disk has kept its cache
+            }
+        }
+    });
+}
+
+void mesh_world::adjust(unsigned id, unsigned hosts) {
+    node& own = *nodes[id];
+    hosts = hosts != 0 ? hosts : size();
+    if (!own.alive()) {
+        own.start();
+    }
+    add_peers(id, hosts);
+    if (!failure_.empty()) {
+        return;
     }
     unflushed_is_doubtful_ |= (lost_caches_ >> id & 1U) != 0;
     // Until a new Primary has served a request, a crash counts as one before its promotion.

@@ -75,6 +75,7 @@ public:
     replica::outcome connect(unsigned id, unsigned other, bool discard_my_data = false);
 
     void cut_off(unsigned id, bool is_cut);
+    bool replace_engine(unsigned id);
     // From its next attach on, a disk of this node may be taken that lacks what was not flushed.
     void note_lost_cache(unsigned id) { lost_caches_ |= 1U << id; }
 
@@ -95,6 +96,7 @@ public:
     void say(const std::string& what) const;
 
 private:
+    void add_peers(unsigned id, unsigned hosts);
     void ended(unsigned id, const client_request& request, model::moment issued, int error);
     void note_promotion(unsigned id);
     void note_holders(unsigned writer, volume_number volume);

@@ -115,7 +115,9 @@ public:
     void kill();
     // The same, and the next one takes its place at once, and gets the open requests again;
     // `killed` is called in between. False, and nothing happens: no next one could.
-    bool replace_engine(const std::function<void()>& killed = {});
+    // `started` gives the new engine of a mesh its peers.
+    bool replace_engine(const std::function<void()>& killed = {},
+                        const std::function<void()>& started = {});
     // Its machine loses power, and no engine ran.
     void lose_cache();
 

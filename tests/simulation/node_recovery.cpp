@@ -38,7 +38,21 @@ void node::submit_again() {
     }
 }
 
-bool node::replace_engine(const std::function<void()>& killed) {
+static replica::per_peer<replica::recovery_facts> facts_of(const replica::resource_status& before) {
+    std::vector<replica::recovery_facts> all;
+    for (const replica::peer_status& peer : before.peers) {
+        const auto id = static_cast<replica::peer_id>(all.size());
+        all.push_back({peer.link, peer.parted, {}});
+        for (const replica::volume_status& each : before.volumes) {
+            all.back().states[each.volume] = each.state_towards(id);
+            all.back().volumes[each.volume] = {each.current_uuid, each.has_quorum};
+        }
+    }
+    return {all};
+}
+
+bool node::replace_engine(const std::function<void()>& killed,
+                          const std::function<void()>& started) {
     if (!alive() || awake_at_ > events_.now() || !resource_->recovery_obstacle().empty() ||
         !has_sound_disks()) {
         return false;
@@ -52,14 +66,19 @@ bool node::replace_engine(const std::function<void()>& killed) {
         killed();
     }
     start_engine();
-    replica::recovery_facts facts{before.peers[only_peer].link, before.peers[only_peer].parted, {}};
+    if (started) {
+        started();
+    }
     for (const replica::volume_status& each : before.volumes) {
-        facts.states[each.volume] = each.state_towards(only_peer);
         attach_at_once(each.volume);
     }
-    LOCKSTEP_CHECK(resource_->recover_primary({{facts}}).ok);
-    if (before.peers[only_peer].has_net) {
-        connect();
+    LOCKSTEP_CHECK(resource_->recover_primary(facts_of(before)).ok);
+    for (const replica::peer_status& each : before.peers) {
+        if (each.has_net) {
+            before.is_mesh
+                ? peer(*resource_->find_peer(*each.node_id)).connect({each.net, false, false, {}})
+                : connect();
+        }
     }
     on_changed = std::move(watcher);
     changed();

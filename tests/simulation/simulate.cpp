@@ -151,13 +151,13 @@ int main(int argc, char** argv) try {
     app.add_flag("--ignore-flush", options.ignore_flush, "sabotage: disks do not flush");
     app.add_flag("--ignore-fua", options.ignore_fua, "sabotage: disks do not honour FUA");
     for (const char* each :
-         {"--growing", "--commands", "--recovering", "--edges", "--swarm", "--congested",
-          "--foreign", "--numbered", "--v09", "--story", "--ignore-flush", "--ignore-fua"}) {
+         {"--growing", "--commands", "--edges", "--swarm", "--congested", "--foreign", "--numbered",
+          "--v09", "--story", "--ignore-flush", "--ignore-fua"}) {
         app.get_option("--mesh")->excludes(each);
     }
     CLI11_PARSE(app, argc, argv);
-    if (options.mesh && cluster && (options.wide || options.dense)) {
-        return app.exit(CLI::ExcludesError("--mesh --cluster", "--wide and --dense"));
+    if (options.mesh && cluster && (options.wide || options.dense || options.recovering)) {
+        return app.exit(CLI::ExcludesError("--mesh --cluster", "the other variants"));
     }
     if (options.node_id && !options.v09 && !options.numbered) {
         return app.exit(CLI::RequiresError("--node-id", "--v09 or --numbered"));

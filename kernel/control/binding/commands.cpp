@@ -516,7 +516,7 @@ void resource_target::commands::change_peers(const request& what, const on_reply
     switch (what.what) {
     case command::set_node_id:
         resource_.set_node_id(*what.node_id);
-        return done(reply{});
+        return done(what.as_mesh ? to_reply(resource_.become_mesh()) : reply{});
     case command::new_peer: {
         const auto name = std::ranges::find(what.settings, "_name", &option_setting::name);
         return done(to_reply(resource_.add_peer(*what.peer_node_id,

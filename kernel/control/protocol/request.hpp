@@ -106,6 +106,7 @@ struct request {
     bool clear_bitmap = false;                     // new_current_uuid
     bool keep_bitmap = false;                      // invalidate
     bool breaks_ties = true;                       // peer_device_options, within the engine
+    bool as_mesh = false;                          // set_node_id, within the engine
     bool assume_clean = false;                     // resize
     bool assume_peer_has_space = false;            // resize
     std::uint64_t size_sectors = 0;                // resize; 0: as large as the disks allow

@@ -42,6 +42,7 @@ struct office {
     std::uint64_t flushed_writes = 0; // of these
     instant lease_end = 0;            // reads that began earlier may complete
     bool lacks_data = false;
+    bool regains_quorum = false;   // after an engine restart
     bool gives_up = false;         // resume-io, while it does
     bool may_tell_in_step = false; // a member may have marks that it does not need
     mesh::service service = service::waits;
@@ -158,6 +159,8 @@ struct resource_facts {
     instant granted_until = 0;
     std::optional<mesh::candidacy> candidacy;
     bool is_superseded = false;
+    node_mask awaited_peers = 0; // after an engine restart
+    instant restarted_at = 0;
     fence_facts fence;
     std::optional<mixed::resource_facts> mixed; // it speaks the language of DRBD 9
     // Each is tried after every change, until it says that it has ended.

@@ -18,8 +18,6 @@ namespace lockstep::replica::mesh {
 
 namespace {
 
-constexpr unsigned generations_of_new_office = 2;
-
 // A node that stands behind us, or this one.
 struct backer {
     node_mask bit;
@@ -365,6 +363,7 @@ void lead(volume& target) {
         ours.service = service::waits;
         target.mesh.left_outdated &= ~next.recipients;
         look_again(all);
+        all.world.changed(); // restart_obstacle() depends on the replica set
     }
     send_roster(target);
     drop_silent_members(target);

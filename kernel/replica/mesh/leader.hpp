@@ -12,6 +12,8 @@
 
 namespace lockstep::replica::mesh {
 
+constexpr unsigned generations_of_new_office = 2;
+
 void lead(volume& target);
 void log_replica_set(const volume& target, const wire::roster& next);
 // It has missed a write, or may have.

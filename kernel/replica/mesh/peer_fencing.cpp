@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "kernel/replica/mesh/engine_restart.hpp"
 #include "kernel/replica/mesh/leader.hpp"
 #include "kernel/replica/mesh/terms.hpp"
 
@@ -189,6 +190,9 @@ void drive_fencing(machinery& all) {
         return;
     }
     note_members(all);
+    if (awaits_reconnects(all)) {
+        return;
+    }
     // Who has confirmed the roster was not lost together with the one that is asked about.
     if (any_volume(all, [](const volume& each) {
             return !is_unused(each) && !(each.mesh.has_quorum && is_confirmed(each));

@@ -247,6 +247,9 @@ void update_records(volume& target) {
         device.super.uuids = {own.lineage[0], 0, {own.lineage[1], own.lineage[2]}};
         device.store_after_peer_writes();
         device.mark_superblock();
+        if (is_primary(*target.owner)) {
+            target.owner->world.changed(); // the next engine needs the generation
+        }
     }
     device.set_flags(flags);
 

@@ -3,6 +3,7 @@
 #include <bit>
 
 #include "kernel/replica/mesh/election.hpp"
+#include "kernel/replica/mesh/engine_restart.hpp"
 #include "kernel/replica/mesh/leader.hpp"
 #include "kernel/replica/mesh/links.hpp"
 #include "kernel/replica/mesh/membership.hpp"
@@ -140,7 +141,7 @@ void judge_quorum(volume& target) {
                                         !own.office.lacks_data);
     }
     const bool has_quorum =
-        wanted.quorum == options::node_count::off ||
+        keeps_quorum_over_restart(target, has_votes) || wanted.quorum == options::node_count::off ||
         (has_votes && is_redundant(target, here, up_to_date) && !all.mesh->is_superseded);
     if (std::exchange(own.has_quorum, has_quorum) == has_quorum) {
         return;

@@ -51,7 +51,7 @@ void the_note_gives_the_next_engine_its_disk_and_its_peer(void**) {
     assert_string_equal(volumes[1].backing_device.c_str(), "/dev/vg/r0");
     assert_string_equal(volumes[1].meta_index.c_str(), "internal");
     assert_true(has(volumes[1], {"c-fill-target", "8192s"}));
-    const auto peer = engine::request_for_peer(*before);
+    const auto peer = engine::requests_for_peers(*before).at(0);
     assert_string_equal(peer.local_address.c_str(), "ipv4:127.0.0.1:7833");
     assert_string_equal(peer.peer_address.c_str(), "ipv4:127.0.0.1:7834");
     assert_true(has(peer, {"max-buffers", "8192"}));
