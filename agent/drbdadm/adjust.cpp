@@ -6,6 +6,7 @@
 
 #include "agent/config/reader.hpp"
 #include "agent/config/resolve.hpp"
+#include "agent/config/unsupported.hpp"
 #include "agent/drbdadm/actions.hpp"
 #include "agent/drbdadm/difference.hpp"
 #include "agent/drbdadm/exit_code.hpp"
@@ -214,6 +215,13 @@ int list_if_adjustable(session& run, const subject& on) {
 }
 
 int perform_adjust(session& run, const subject& on) {
+    if (const auto refused = config::unsupported_options(*on.owner);
+        !refused.empty() && !run.dry()) {
+        for (const error& why : refused) {
+            fmt::print(stderr, "{}\n", why.text());
+        }
+        return exit_config_invalid;
+    }
     auto shown = running(run, *on.owner);
     if (!shown) {
         fmt::print(stderr, "{}: {}\n", run.request.program, shown.error().text());

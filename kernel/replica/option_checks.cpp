@@ -66,7 +66,9 @@ bool resync_runs(const peer& with) {
 
 outcome check_disk_options(const machinery& all, const volume& target,
                            const options::disk_options& wanted) {
-    if (auto judged = all.mesh ? mesh::check_options(wanted) : outcome{}; !judged.ok) {
+    const auto topology =
+        all.is_mixed() ? options::topology::mesh_with_drbd_9 : options::topology::mesh;
+    if (auto judged = all.mesh ? mesh::check_options(wanted, topology) : outcome{}; !judged.ok) {
         return judged;
     }
     if (wanted.fencing == options::fencing::resource_and_stonith && all.peer.has_net &&

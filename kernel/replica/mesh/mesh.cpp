@@ -27,39 +27,22 @@ resource_facts::resource_facts(machinery& all)
     : alarm(all.clock, [this] { is_due = true; }), granted_until(all.peer.lease.granted_until()),
       open_pool(2 * all.memory.application_requests_max, all.memory.filling) {}
 
-static outcome only_in_pairs(std::string_view option, std::string remedy) {
-    return refused(
-        code_invalid,
-        fmt::format("{} is possible for a pair only, not with more hosts or with quorum", option),
-        std::move(remedy));
+static outcome as_refusal(const result<>& judged) {
+    return judged ? outcome{} : refused(code_invalid, judged.error().what, judged.error().remedy);
 }
 
-outcome check_options(const options::net_options& net) {
-    if (net.on_congestion != options::on_congestion::block) {
-        return only_in_pairs("on-congestion", "leave it out");
-    }
-    if (net.allow_two_primaries) {
-        return only_in_pairs("allow-two-primaries", "leave it out");
-    }
-    if (!knows_policies(net)) {
-        return only_in_pairs("this after-sb policy",
-                             "take discard-zero-changes for after-sb-0pri, discard-secondary for "
-                             "after-sb-1pri, or disconnect");
-    }
-    if (net.rr_conflict != options::rr_conflict::disconnect) {
-        return only_in_pairs("rr-conflict", "leave it out, and see on-suspended-primary-outdated");
-    }
-    return {};
+outcome check_options(const options::net_options& net, options::topology in) {
+    return as_refusal(options::check_topology(in, net));
 }
 
-outcome check_options(const options::disk_options& options) {
+outcome check_options(const options::disk_options& options, options::topology in) {
     if (options.fencing != options::fencing::dont_care) {
-        return only_in_pairs("fencing as an option of the disk", "give it to net-options");
+        return refused(code_invalid,
+                       "fencing as an option of the disk is possible for a pair only, not with "
+                       "more hosts or with quorum",
+                       "give it to net-options");
     }
-    if (options.on_io_error == options::on_io_error::pass_on) {
-        return only_in_pairs("on-io-error pass_on", "set on-io-error detach");
-    }
-    return {};
+    return as_refusal(options::check_topology(in, options));
 }
 
 static outcome may_begin(const volume& target) {

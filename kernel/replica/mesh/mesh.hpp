@@ -21,13 +21,16 @@
 //   - A report says nothing that is not stored.
 #pragma once
 
+#include "kernel/options/topology.hpp"
 #include "kernel/replica/mesh/facts.hpp"
 
 namespace lockstep::replica::mesh {
 
 // What keeps these options from being used in a mesh.
-outcome check_options(const options::net_options& net);
-outcome check_options(const options::disk_options& options);
+outcome check_options(const options::net_options& net,
+                      options::topology in = options::topology::mesh);
+outcome check_options(const options::disk_options& options,
+                      options::topology in = options::topology::mesh);
 
 // A pair becomes a mesh, until its engine ends. Its connection is made anew.
 outcome begin(machinery& all);

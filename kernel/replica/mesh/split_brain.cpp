@@ -7,15 +7,6 @@ namespace lockstep::replica::mesh {
 
 using options::after_split_brain;
 
-bool knows_policies(const options::net_options& net) {
-    constexpr auto none = after_split_brain::disconnect;
-    return (net.after_sb_0pri == none ||
-            net.after_sb_0pri == after_split_brain::discard_zero_changes) &&
-           (net.after_sb_1pri == none ||
-            net.after_sb_1pri == after_split_brain::discard_secondary) &&
-           net.after_sb_2pri == none;
-}
-
 // Where neither has changed anything, all pairs of the two sides have to choose alike.
 static victim without_changes(const peer_volume& there, const report& said) {
     const bool has_own = there.bits().weight() != 0;

@@ -9,8 +9,6 @@
 
 namespace lockstep::replica::mesh {
 
-bool knows_policies(const options::net_options& net);
-
 enum class victim : std::uint8_t { nobody, self, peer };
 victim victim_of(const peer_volume& there);
 // This disk is the victim only because nothing was written to it, which is no split brain.

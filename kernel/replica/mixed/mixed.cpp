@@ -82,7 +82,7 @@ outcome not_with_drbd_9(std::string_view what, std::string remedy) {
 
 outcome check_options(const options::net_options& net) {
     return net.protocol == options::protocol::c
-               ? outcome{}
+               ? mesh::check_options(net, options::topology::mesh_with_drbd_9)
                : not_with_drbd_9("protocol A or B", "set protocol C");
 }
 
