@@ -21,6 +21,12 @@ void inherit(const option_list& from, option_list& to) {
 
 void inherit_common(const resource& common, resource& owner) {
     inherit(common.net_options, owner.net_options);
+    // The parser does this with a warning, unless common {} follows the resource.
+    for (option& row : owner.net_options) {
+        if (!owner.is_mesh() && row.name == "rr-conflict" && row.value == "retry-connect") {
+            row.value = "disconnect";
+        }
+    }
     inherit(common.disk_options, owner.disk_options);
     inherit(common.startup_options, owner.startup_options);
     inherit(common.proxy_options, owner.proxy_options);

@@ -316,6 +316,20 @@ void parser::judge_quorum_options(const resource& owner) {
     }
 }
 
+void parser::judge_retry_connect(resource& owner) {
+    const resource* const common =
+        owner.template_common ? owner.template_common.get() : state_.doc.common.get();
+    const option* given = find_last_option(owner.net_options, "rr-conflict");
+    if (given == nullptr && common != nullptr) {
+        given = find_last_option(common->net_options, "rr-conflict");
+    }
+    if (!owner.is_mesh() && given != nullptr && given->value == "retry-connect") {
+        state_.diag.warn(given->at, "rr-conflict retry-connect is for DRBD 9 mode or a mesh: a "
+                                    "pair reads it as disconnect");
+        replace(owner.net_options, {{"rr-conflict", "disconnect", given->at}});
+    }
+}
+
 // volume N { disk { … } }: options of the peer device, those of the volume in 8.4.
 void parser::parse_connection_volume() {
     connection::volume_options found{parse_volume_number(), {}, statement_};

@@ -207,8 +207,8 @@ void parser::check_table_value(option& row, key kind) {
         return;
     }
     const options::option_row* known = options::find(*table_section(kind), row.name);
-    if (known == nullptr) {
-        return;
+    if (known == nullptr || (row.name == "rr-conflict" && row.value == "retry-connect")) {
+        return; // judge_retry_connect() needs the whole resource
     }
     const auto normal = options::normalise(*known, *row.value);
     warn_if_meaningless(row, kind);

@@ -16,7 +16,6 @@ struct word_of {
 };
 
 constexpr std::array words{
-    word_of{"rr-conflict", "retry-connect", "disconnect"},
     word_of{"rr-conflict", "auto-discard", "disconnect"},
 };
 

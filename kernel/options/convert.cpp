@@ -155,8 +155,9 @@ const binding<T>& binding_of(const std::array<binding<T>, Size>& all, std::strin
 template <class T, std::size_t Size>
 result<> set_in(const std::array<binding<T>, Size>& all, section where, T& into,
                 std::string_view name, std::string_view text) {
-    const option_row* row =
-        where == section::resource ? find(object::resource, name) : find(where, name);
+    const option_row* row = where == section::resource ? find(object::resource, name)
+                            : name == "rr-conflict"    ? find(object::connection, name)
+                                                       : find(where, name);
     if (row == nullptr || std::ranges::count(all, name, &binding<T>::name) == 0) {
         return fail(fmt::format("{} is not an option of {}", name, section_name(where)), {},
                     "drbdsetup xml-help lists the options of each command", 10);
@@ -218,6 +219,9 @@ std::string get(const disk_options& from, std::string_view name) {
 }
 
 std::string get(const net_options& from, std::string_view name) {
+    if (name == "rr-conflict" && from.rr_conflict == rr_conflict::retry_connect) {
+        return "disconnect"; // for programs that know only the values of 8.4
+    }
     return get_from(net_bindings, section::net, from, name);
 }
 

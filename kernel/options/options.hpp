@@ -28,7 +28,7 @@ enum class after_split_brain : std::uint8_t {
     violently_as_0p = 10,
 };
 
-enum class rr_conflict : std::uint8_t { disconnect, violently, call_pri_lost };
+enum class rr_conflict : std::uint8_t { disconnect, violently, call_pri_lost, retry_connect };
 
 enum class read_balancing : std::uint8_t {
     prefer_local,

@@ -263,6 +263,9 @@ constexpr auto node_count_words = [] {
     }
     return all;
 }();
+constexpr std::array rr_conflict_words_of_9{rr_conflict_words[0], rr_conflict_words[1],
+                                            rr_conflict_words[2],
+                                            w("retry-connect", rr_conflict::retry_connect)};
 constexpr std::array on_outdated_primary_words{
     w("disconnect", on_outdated_primary::disconnect),
     w("force-secondary", on_outdated_primary::force_secondary),
@@ -344,6 +347,7 @@ std::array<std::vector<option_row>, 4> rows_by_object() {
         for (option_row row : some) {
             row.min = row.name == "c-max-rate" ? 0 : row.min;
             row.max = row.name == "resync-rate" ? 8388608 : row.max;
+            row.words = row.name == "rr-conflict" ? rr_conflict_words_of_9 : row.words;
             if (row.name != "max-bio-bvecs" && row.name != "unplug-watermark") {
                 sorted.at(static_cast<std::size_t>(object_of(row))).push_back(row);
             }

@@ -9,9 +9,9 @@ namespace lockstep::options {
 constexpr std::array restriction_rows{
     restriction{"allow-two-primaries", topology::mesh, "no"},
     restriction{"after-sb-0pri", topology::mesh, "disconnect, discard-zero-changes"},
-    restriction{"after-sb-1pri", topology::mesh, "disconnect, discard-secondary"},
+    restriction{"after-sb-1pri", topology::mesh, "disconnect, discard-secondary, consensus"},
     restriction{"after-sb-2pri", topology::mesh, "disconnect"},
-    restriction{"rr-conflict", topology::mesh, "disconnect"},
+    restriction{"rr-conflict", topology::mesh, "disconnect, retry-connect, call-pri-lost"},
     restriction{"on-congestion", topology::mesh, "block"},
     restriction{"on-io-error", topology::mesh, "detach, call-local-io-error"},
 };

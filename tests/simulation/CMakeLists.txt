@@ -12,7 +12,7 @@ target_compile_options(simulation_world PRIVATE $<$<CONFIG:RelWithDebInfo>:-O3>)
 set_source_files_properties(disk.cpp PROPERTIES COMPILE_OPTIONS "-fno-builtin-memcpy;-fno-builtin-memset")
 
 foreach(subject IN ITEMS
-        administration mesh_restart write_order scrub restored_disk mesh_membership mesh_lease
+        administration mesh_policies mesh_restart write_order scrub restored_disk mesh_membership mesh_lease
         attach block_size both_disks completion concurrent_writes congestion disk_options disk_return drbd_9_peer
         failed_write fencing fencing_disk fencing_promotion fencing_resync full_log full_sync_start generation
         generation_probe handlers handshake_commands in_kernel_peer integrity large_bitmap lasting_marks

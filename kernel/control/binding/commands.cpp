@@ -55,7 +55,11 @@ std::optional<options::section> section_of(command what) {
     }
 }
 
-reply with_warnings(reply told, const replica::peer_status& peer) {
+reply with_warnings(reply told, const replica::resource_status& status, replica::peer_id id) {
+    const replica::peer_status& peer = status.peers[id];
+    if (told.ok && !status.is_mesh && peer.net.rr_conflict == options::rr_conflict::retry_connect) {
+        told.info.emplace_back("rr-conflict retry-connect acts as disconnect in a pair");
+    }
     if (told.ok && !peer.net.shared_secret.empty() && peer.net.cram_hmac_alg.empty()) {
         told.info.emplace_back("shared-secret has no effect without cram-hmac-alg: add "
                                "cram-hmac-alg sha256; on all nodes");
@@ -453,7 +457,7 @@ void resource_target::commands::connect(const request& what, const on_reply& don
     if (!end.ok) {
         around_.clear_addresses(peer_of(what));
     }
-    reply told = with_warnings(to_reply(end), resource_.status().peers[peer_of(what)]);
+    reply told = with_warnings(to_reply(end), resource_.status(), peer_of(what));
     if (const std::string obstacle = around_.link_obstacle(peer_of(what));
         end.ok && !obstacle.empty()) {
         told.info.push_back("not yet reachable for the peer, tried again each second: " + obstacle);
@@ -500,7 +504,7 @@ void resource_target::commands::net_options(const request& what, const on_reply&
         return done(to_reply(options.error()));
     }
     const replica::outcome end = resource_.peer(peer_of(what)).change_net_options(*options);
-    done(with_warnings(to_reply(end), resource_.status().peers[peer_of(what)]));
+    done(with_warnings(to_reply(end), resource_.status(), peer_of(what)));
 }
 
 void resource_target::commands::resource_options(const request& what, const on_reply& done) {

@@ -211,6 +211,10 @@ static void note_left_outdated(peer_volume& there) {
 
 void drive_parting(peer& from) {
     machinery& all = from.all;
+    if (from.retries.not_before == never && !all.mesh->is_superseded &&
+        std::exchange(from.retries, {}).is_put_off) {
+        from.sockets.open_link(from.net);
+    }
     const bool is_agreed = from.mesh.heard && from.mesh.heard->parts;
     if (is_agreed && from.mesh.heard->leaves_outdated && backs_same(from)) {
         from.each_volume(note_left_outdated);
@@ -221,6 +225,19 @@ void drive_parting(peer& from) {
     } else {
         all.mesh->alarm.arm_earlier(from.mesh.parts_at);
     }
+}
+
+void leave_as_superseded(peer_volume& there) {
+    peer& other = there.peer;
+    if (other.net.rr_conflict == options::rr_conflict::retry_connect && !other.all.is_mixed()) {
+        other.retries.not_before = never; // until the demotion
+        peer_parts(other);
+        return;
+    }
+    if (other.net.rr_conflict == options::rr_conflict::call_pri_lost && !other.mesh.stands_alone) {
+        other.all.helpers.call_for_peer("pri-lost", there, {});
+    }
+    part(other, primary_is_superseded, parting::superseded);
 }
 
 } // namespace lockstep::replica::mesh

@@ -24,4 +24,7 @@ void drive_parting(peer& from);
 bool parting_outdates(const peer& other);
 bool leaves_outdated(const machinery& all);
 
+// Applies rr-conflict. A superseded Primary cannot vote, so while connected it blocks promotions.
+void leave_as_superseded(peer_volume& there);
+
 } // namespace lockstep::replica::mesh

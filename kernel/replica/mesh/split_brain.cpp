@@ -53,6 +53,11 @@ victim victim_by_policy(const peer_volume& there, const report& said, bool is_us
         other.net.after_sb_1pri == after_split_brain::discard_secondary) {
         return is_used_here ? victim::peer : victim::self;
     }
+    if (is_used_here != is_used_there && other.net.after_sb_1pri == after_split_brain::consensus &&
+        other.net.after_sb_0pri == after_split_brain::discard_zero_changes) {
+        const victim unused = is_used_here ? victim::peer : victim::self;
+        return without_changes(there, said) == unused ? unused : victim::nobody;
+    }
     if (!is_used_here && !is_used_there &&
         other.net.after_sb_0pri == after_split_brain::discard_zero_changes) {
         return without_changes(there, said);

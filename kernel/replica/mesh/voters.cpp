@@ -115,7 +115,7 @@ static void yield_to_newer_data(volume& target, bool can_outvote) {
             supersede(all);
         }
         if (all.mesh->is_superseded && !stays) {
-            part(there.peer, primary_is_superseded, parting::superseded);
+            leave_as_superseded(there);
         }
     });
 }

@@ -1,0 +1,68 @@
+// rr-conflict, after-sb, on-congestion and the commands that start a resync, in a mesh.
+#include "mesh_story.hpp"
+
+namespace {
+
+using namespace lockstep;
+using namespace lockstep::simulation;
+
+using state::connection;
+
+struct superseded_primary : mesh_story {
+    explicit superseded_primary(const mesh_settings& given) : mesh_story(given) {
+        cut_off(0, true);
+        calm_down();
+        assert_done(promote(1));
+        assert_true(write(1) == fate::done);
+        cut_off(0, false);
+        calm_down();
+    }
+};
+
+void retry_connect_rejoins_after_the_demotion_and_blocks_no_promotion(void**) {
+    mesh_settings given;
+    given.each.net.rr_conflict = options::rr_conflict::retry_connect;
+    superseded_primary it(given);
+    assert_int_equal(it.link(0, 1), connection::wf_connection);
+    it.demote(1);
+    assert_done(it.promote(2));
+    it.demote(0);
+    it.all_equal();
+}
+
+void call_pri_lost_calls_the_handler_for_each_peer(void**) {
+    mesh_settings given;
+    given.each.net.rr_conflict = options::rr_conflict::call_pri_lost;
+    superseded_primary it(given);
+    assert_int_equal(it.called(0, "pri-lost"), 2);
+    assert_int_equal(it.link(0, 1), connection::standalone);
+}
+
+void consensus_discards_only_an_unchanged_secondary(void**) {
+    for (const bool has_written : {false, true}) {
+        mesh_settings given = hosts(3, 0, options::node_count::off);
+        given.each.net.after_sb_0pri = options::after_split_brain::discard_zero_changes;
+        given.each.net.after_sb_1pri = options::after_split_brain::consensus;
+        mesh_story it(given);
+        it.cut_off(2, true);
+        assert_true(it.write(0) == fate::done);
+        assert_done(it.promote(2));
+        assert_true(!has_written || it.write(2, 1) == fate::done);
+        it.demote(2);
+        it.cut_off(2, false);
+        it.calm_down();
+        assert_int_equal(it.is_in_sync(), !has_written);
+        assert_int_not_equal(it.called(2, "initial-split-brain"), 0);
+    }
+}
+
+} // namespace
+
+int main() {
+    const CMUnitTest tests[] = {
+        cmocka_unit_test(retry_connect_rejoins_after_the_demotion_and_blocks_no_promotion),
+        cmocka_unit_test(call_pri_lost_calls_the_handler_for_each_peer),
+        cmocka_unit_test(consensus_discards_only_an_unchanged_secondary),
+    };
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
+}
