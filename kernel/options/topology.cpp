@@ -12,7 +12,7 @@ constexpr std::array restriction_rows{
     restriction{"after-sb-1pri", topology::mesh, "disconnect, discard-secondary, consensus"},
     restriction{"after-sb-2pri", topology::mesh, "disconnect"},
     restriction{"rr-conflict", topology::mesh, "disconnect, retry-connect, call-pri-lost"},
-    restriction{"on-congestion", topology::mesh, "block"},
+    restriction{"on-congestion", topology::mesh_with_drbd_9, "block"},
     restriction{"on-io-error", topology::mesh, "detach, call-local-io-error"},
 };
 

@@ -41,6 +41,7 @@ lockstep_room(kernel/replica
           divergence.cpp
           peer/link_security.cpp
           mesh/engine_restart.cpp
+          mesh/pull_ahead.cpp
   DEPENDS kernel/base kernel/options kernel/format kernel/wire kernel/state
   LIBRARIES fmt::fmt
   PRIVATE OpenSSL::Crypto)

@@ -135,6 +135,9 @@ std::uint32_t requests_of(const peer_volume& there) {
 peer_volume_status view_peer_volume(const peer_volume& there) {
     peer_volume_status out;
     out.state = there.state;
+    if (there.mesh.is_behind) {
+        out.state.connection = state::connection::ahead;
+    }
     if (there.own.disk != nullptr) {
         out.bitmap_uuid = there.peer.all.mesh && there.own.has_disk() && there.peer.node_ids
                               ? there.own.disk->stored_form()

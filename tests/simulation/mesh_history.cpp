@@ -79,6 +79,11 @@ mesh_settings draw_settings(const run_options& options) {
     if (options.varied) {
         vary(random, made);
     }
+    if (options.congested && made.fencing == options::fencing::dont_care) {
+        made.distant_protocol = options::protocol::a;
+        made.distant_congestion = options::on_congestion::pull_ahead;
+        each.net.congestion_fill_sectors = 8 * static_cast<std::uint32_t>(random.between(6, 20));
+    }
     return made;
 }
 
@@ -464,6 +469,10 @@ private:
             run_for(seconds(1));
         }
         serve_without_errors();
+        if (settings.distant_congestion != options::on_congestion::block) {
+            expect("in sync after congestion", [this] { return is_in_sync(); });
+            run_for(seconds(1));
+        }
     }
 
     void grow() {

@@ -56,6 +56,52 @@ void consensus_discards_only_an_unchanged_secondary(void**) {
     }
 }
 
+mesh_settings congested(options::on_congestion policy) {
+    mesh_settings given;
+    given.distant_protocol = options::protocol::a;
+    given.distant_congestion = policy;
+    given.each.net.congestion_fill_sectors = 32;
+    given.each.net.ko_count = 0;
+    return given;
+}
+
+// More than the engine has requests for.
+bool writes_past_stalled_peer(mesh_story& it) {
+    it.between(0, 2).faults.data_cut_from[0] = true;
+    for (std::uint64_t each = 0; each < 400; ++each) {
+        it.submit(0, 0, mesh_world::operation::write, each % 50 * 8, 8);
+        if (!it.run_until([&it] { return it.nodes[0]->requests_open() == 0; },
+                          replica::seconds(1))) {
+            return false;
+        }
+    }
+    return it.errors == 0;
+}
+
+void a_primary_pulls_ahead_of_a_congested_peer_and_resyncs_it(void**) {
+    mesh_story it(congested(options::on_congestion::pull_ahead));
+    assert_true(writes_past_stalled_peer(it));
+    assert_int_equal(it.nodes[0]->status().volumes[0].at.values[1].state.connection,
+                     connection::ahead);
+    it.between(0, 2).faults = {};
+    it.all_equal();
+}
+
+void on_congestion_disconnect_drops_only_that_peer(void**) {
+    mesh_story it(congested(options::on_congestion::disconnect));
+    assert_true(writes_past_stalled_peer(it));
+    assert_int_equal(it.link(0, 2), connection::standalone);
+    assert_int_equal(it.link(0, 1), connection::connected);
+}
+
+void a_congested_peer_stays_while_the_quorum_needs_it(void**) {
+    mesh_story it(congested(options::on_congestion::disconnect));
+    it.kill(1);
+    assert_false(writes_past_stalled_peer(it));
+    it.between(0, 2).faults = {};
+    it.all_equal();
+}
+
 } // namespace
 
 int main() {
@@ -63,6 +109,9 @@ int main() {
         cmocka_unit_test(retry_connect_rejoins_after_the_demotion_and_blocks_no_promotion),
         cmocka_unit_test(call_pri_lost_calls_the_handler_for_each_peer),
         cmocka_unit_test(consensus_discards_only_an_unchanged_secondary),
+        cmocka_unit_test(a_primary_pulls_ahead_of_a_congested_peer_and_resyncs_it),
+        cmocka_unit_test(on_congestion_disconnect_drops_only_that_peer),
+        cmocka_unit_test(a_congested_peer_stays_while_the_quorum_needs_it),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

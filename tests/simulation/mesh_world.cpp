@@ -105,6 +105,7 @@ outcome mesh_world::connect(unsigned id, unsigned other, bool discard_my_data) {
     options::net_options net = nodes[id]->settings().net;
     if (id == settings.disks - 1 || other == settings.disks - 1) {
         net.protocol = settings.distant_protocol;
+        net.on_congestion = settings.distant_congestion;
     }
     return peer(id, other).connect({net, discard_my_data, false, {}});
 }

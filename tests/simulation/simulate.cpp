@@ -135,7 +135,7 @@ int main(int argc, char** argv) try {
     app.add_flag("--dense", options.dense, "more faults and commands, on small devices");
     app.add_flag("--swarm", options.swarm, "few kinds of faults and commands in each history");
     app.add_flag("--congested", options.congested, "on-congestion is pull-ahead or disconnect")
-        ->excludes("--cluster");
+        ->excludes("--cluster", "--mixed");
     app.add_flag("--foreign", options.foreign, "each node takes the other for the in-kernel DRBD")
         ->excludes("--cluster");
     app.add_flag("--numbered", options.numbered, "for DRBD 9: protocol versions 118 to 122")
@@ -150,9 +150,8 @@ int main(int argc, char** argv) try {
     app.add_flag("--verbose", options.verbose, "print the logs of both nodes");
     app.add_flag("--ignore-flush", options.ignore_flush, "sabotage: disks do not flush");
     app.add_flag("--ignore-fua", options.ignore_fua, "sabotage: disks do not honour FUA");
-    for (const char* each :
-         {"--growing", "--commands", "--edges", "--swarm", "--congested", "--foreign", "--numbered",
-          "--v09", "--story", "--ignore-flush", "--ignore-fua"}) {
+    for (const char* each : {"--growing", "--commands", "--edges", "--swarm", "--foreign",
+                             "--numbered", "--v09", "--story", "--ignore-flush", "--ignore-fua"}) {
         app.get_option("--mesh")->excludes(each);
     }
     CLI11_PARSE(app, argc, argv);

@@ -168,6 +168,7 @@ void report_received(peer_volume& there, const report& said) {
     if (!std::exchange(there.mesh.heard, said)) {
         there.mesh.told.reset(); // it may not have had the volume then
     }
+    there.mesh.is_behind &= said.roster != 0;
     state::peer_part next = there.state;
     next.connection = std::max(next.connection, connection::connected);
     next.peer_disk = peer_disk_of(there, said);

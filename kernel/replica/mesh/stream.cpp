@@ -2,6 +2,7 @@
 
 #include <cerrno>
 
+#include "kernel/replica/mesh/pull_ahead.hpp"
 #include "kernel/replica/mesh/terms.hpp"
 
 namespace lockstep::replica::mesh {
@@ -35,7 +36,7 @@ bool has_ended_everywhere(const app_request& write) {
     return write.started && write.local != local_part::pending &&
            std::ranges::all_of(write.target->at, [&write](const peer_volume* each) {
                const peer_half& half = write.at[each->peer.id];
-               return half.net_done ||
+               return half.net_done || (each->mesh.is_behind && half.lacks_it) ||
                       (write.position <= each->peer.mesh.stable_through && !half.under_way());
            });
 }
@@ -85,9 +86,11 @@ void tell_in_step(volume& target) {
 void start_write(app_request& write) {
     volume& target = *write.target;
     machinery& all = *target.owner;
+    drop_congested_peers(target);
     const bool is_local = is_recipient(target, own_bit(target));
-    const bool has_room = std::ranges::all_of(
-        target.at, [](peer_volume* each) { return each->peer.transfers.make_room(); });
+    const bool has_room = std::ranges::all_of(target.at, [](peer_volume* each) {
+        return each->mesh.is_behind || each->peer.transfers.make_room();
+    });
     if (!has_room || target.mesh.office.service != service::runs) {
         all.writes.hold(write);
         return;

@@ -13,19 +13,6 @@ namespace {
 // How long a node stays Ahead at least, and how often it looks whether the peer has caught up.
 constexpr instant ahead_time = nanoseconds_per_second;
 
-// Empty if there is room.
-std::string threshold_reached(const peer_volume& target, const options::net_options& net) {
-    if (net.congestion_fill_sectors != 0 &&
-        target.application_in_flight_sectors >= net.congestion_fill_sectors) {
-        return fmt::format("{} KiB in flight (congestion-fill)",
-                           target.application_in_flight_sectors / 2);
-    }
-    if (target.own.disk->log != nullptr && target.own.disk->log->used() >= net.congestion_extents) {
-        return fmt::format("{} extents in use (congestion-extents)", target.own.disk->log->used());
-    }
-    return {};
-}
-
 } // namespace
 
 congestion::congestion(peer& with) : peer_(with), all_(with.all) {}
@@ -76,6 +63,18 @@ void congestion::tick(peer_volume& target) {
         return;
     }
     target.resync_timer.arm(all_.now() + ahead_time);
+}
+
+std::string threshold_reached(const peer_volume& target, const options::net_options& net) {
+    if (net.congestion_fill_sectors != 0 &&
+        target.application_in_flight_sectors >= net.congestion_fill_sectors) {
+        return fmt::format("{} KiB in flight (congestion-fill)",
+                           target.application_in_flight_sectors / 2);
+    }
+    if (target.own.disk->log != nullptr && target.own.disk->log->used() >= net.congestion_extents) {
+        return fmt::format("{} extents in use (congestion-extents)", target.own.disk->log->used());
+    }
+    return {};
 }
 
 } // namespace lockstep::replica

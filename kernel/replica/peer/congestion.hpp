@@ -8,6 +8,9 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
+
+#include "kernel/options/options.hpp"
 
 namespace lockstep::replica {
 
@@ -33,5 +36,8 @@ private:
     peer& peer_;
     machinery& all_;
 };
+
+// Which limit is reached, in words; empty if there is room.
+std::string threshold_reached(const peer_volume& target, const options::net_options& net);
 
 } // namespace lockstep::replica
