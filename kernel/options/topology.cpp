@@ -13,7 +13,7 @@ constexpr std::array restriction_rows{
     restriction{"after-sb-2pri", topology::mesh, "disconnect"},
     restriction{"rr-conflict", topology::mesh, "disconnect, retry-connect, call-pri-lost"},
     restriction{"on-congestion", topology::mesh_with_drbd_9, "block"},
-    restriction{"on-io-error", topology::mesh, "detach, call-local-io-error"},
+    restriction{"on-io-error", topology::mesh_with_drbd_9, "detach, call-local-io-error"},
 };
 
 template <class Options>

@@ -42,6 +42,7 @@ lockstep_room(kernel/replica
           peer/link_security.cpp
           mesh/engine_restart.cpp
           mesh/pull_ahead.cpp
+          mesh/pass_on.cpp
   DEPENDS kernel/base kernel/options kernel/format kernel/wire kernel/state
   LIBRARIES fmt::fmt
   PRIVATE OpenSSL::Crypto)

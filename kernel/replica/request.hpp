@@ -126,7 +126,8 @@ struct app_request : list_hook<in_waiting>, list_hook<in_stream>, list_hook<in_v
     // In a mesh: where a write ends in the stream; how many were completed before a flush; when a
     // read began.
     std::uint64_t position = 0;
-    bool is_void = false; // all disks that it went to are lost: it begins again
+    bool was_refused = false; // by a peer's disk, in this attempt
+    bool is_void = false;     // all disks that it went to are lost: it begins again
     interval_set::node interval;
     disk_request disk;
     instant begun = 0;

@@ -52,6 +52,10 @@ std::string waiting_for(const machinery& all, const volume& target) {
     if (all.mesh ? !all.mesh->held_reads.empty() : all.peer.lease.holds(target)) {
         return "reads wait for the peer to answer (read lease)";
     }
+    if (all.now() < target.mesh.resync_not_before && !target.has_disk(state::disk::up_to_date)) {
+        return "the disk keeps failing, so its resync is delayed; replace it, or detach and attach "
+               "it";
+    }
     if (target.failing_handler) {
         return "waiting for the local-io-error handler";
     }

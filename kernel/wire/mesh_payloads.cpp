@@ -48,7 +48,7 @@ auto fields_of(resize_reply& of) {
 template <class X>
 auto added_fields_of(X& of) {
     if constexpr (requires { of.to_you; }) {
-        return std::tie(of.voters.current, of.voters.next, of.to_you.has_no_vote);
+        return std::tie(of.voters.current, of.voters.next, of.to_you.has_no_vote, of.defers_resync);
     } else if constexpr (requires { of.voters; }) {
         return std::tie(of.voters.current, of.voters.next);
     } else if constexpr (requires { of.primary_path; }) {

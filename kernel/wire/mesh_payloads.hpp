@@ -63,6 +63,7 @@ struct replica_report {
     pair_report to_you{};
     voter_sets voters{};
 
+    bool defers_resync = false; // from version 2: after I/O errors; the disk has no vote
     bool operator==(const replica_report&) const = default;
 };
 

@@ -12,7 +12,7 @@ target_compile_options(simulation_world PRIVATE $<$<CONFIG:RelWithDebInfo>:-O3>)
 set_source_files_properties(disk.cpp PROPERTIES COMPILE_OPTIONS "-fno-builtin-memcpy;-fno-builtin-memset")
 
 foreach(subject IN ITEMS
-        administration mesh_policies mesh_restart write_order scrub restored_disk mesh_membership mesh_lease
+        administration mesh_pass_on mesh_policies mesh_restart write_order scrub restored_disk mesh_membership mesh_lease
         attach block_size both_disks completion concurrent_writes congestion disk_options disk_return drbd_9_peer
         failed_write fencing fencing_disk fencing_promotion fencing_resync full_log full_sync_start generation
         generation_probe handlers handshake_commands in_kernel_peer integrity large_bitmap lasting_marks
@@ -147,9 +147,11 @@ lockstep_seeds(simulation_mesh_partial 350 --mesh --partial)
 set_tests_properties(simulation_partial simulation_mesh_partial PROPERTIES LABELS simulation TIMEOUT 300)
 lockstep_seeds(simulation_mesh_varied 1000 --mesh --varied)
 lockstep_seeds(simulation_mesh_dense 500 --mesh --dense)
+lockstep_seeds(simulation_mesh_failing 400 --mesh --pass-on)
 lockstep_seeds(simulation_mesh_congested 300 --mesh --congested)
 lockstep_seeds(simulation_mesh_recovering 400 --mesh --recovering)
-set_tests_properties(simulation_mesh_recovering simulation_mesh_congested PROPERTIES LABELS simulation TIMEOUT 300)
+set_tests_properties(simulation_mesh_recovering simulation_mesh_congested simulation_mesh_failing
+                     PROPERTIES LABELS simulation TIMEOUT 300)
 lockstep_seeds(simulation_mixed_histories 1500 --mesh --mixed)
 lockstep_seeds(simulation_mixed_varied 400 --mesh --mixed --varied --dense)
 set_tests_properties(simulation_mesh_histories simulation_mesh_cluster simulation_mesh_varied simulation_mesh_dense

@@ -206,7 +206,8 @@ void disk::finish(std::uint64_t id) {
     const unsigned chance = request.op == operation::read    ? faults.read_error_permille
                             : request.op == operation::flush ? faults.flush_error_permille
                                                              : faults.write_error_permille;
-    const bool fails = faults.dead || (chance > 0 && random_.permille(chance));
+    const bool is_spared = faults.spares_metadata && request.device == replica::backing::metadata;
+    const bool fails = faults.dead || (chance > 0 && !is_spared && random_.permille(chance));
     if (request.op == operation::read) {
         if (!fails) {
             read_now(request.offset, {request.memory, request.size});

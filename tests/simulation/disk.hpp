@@ -33,7 +33,8 @@ struct disk_faults {
     bool hung = false; // no request ends
     bool lies = false; // the next flush ends well, and makes nothing certain
     instant latency_max = 2'000'000;
-    instant flush_latency = 0; // besides the latency that all requests have
+    instant flush_latency = 0;    // besides the latency that all requests have
+    bool spares_metadata = false; // from the errors by permille
 
     bool any() const {
         return dead || hung ||

@@ -211,9 +211,6 @@ void the_options_of_a_pair_are_refused_by_name(void**) {
     assert_true(
         says(connect([](auto& given) { given.net.rr_conflict = options::rr_conflict::violently; }),
              "rr-conflict"));
-    options::disk_options wanted = it.settings.each.disk;
-    wanted.on_io_error = options::on_io_error::pass_on;
-    assert_true(says(it.engine(1).change_disk_options(0, wanted), "pass_on"));
     it.adjust_all();
     it.all_equal();
 }

@@ -79,6 +79,9 @@ mesh_settings draw_settings(const run_options& options) {
     if (options.varied) {
         vary(random, made);
     }
+    if (options.pass_on) {
+        each.disk.on_io_error = options::on_io_error::pass_on;
+    }
     if (options.congested && made.fencing == options::fencing::dont_care) {
         made.distant_protocol = options::protocol::a;
         made.distant_congestion = options::on_congestion::pull_ahead;
@@ -109,6 +112,10 @@ public:
             for (auto left = steps_ != 0 ? steps_ : random.between(3, 40);
                  left > 0 && failure().empty(); --left) {
                 is_dense_&& random.percent(80) ? flap() : step(kinds);
+                if (settings.each.disk.on_io_error == options::on_io_error::pass_on &&
+                    random.percent(20)) {
+                    fail_some_requests();
+                }
                 if (is_recovering_ && random.percent(25)) {
                     replace_engines();
                 }
@@ -281,6 +288,18 @@ private:
             replace_engine(id);
         }
         pass_time();
+    }
+
+    void fail_some_requests() {
+        const unsigned id = any_node();
+        say(fmt::format("== data errors {}", id));
+        disk_faults& faults = nodes[id]->data_disk(any_volume()).faults;
+        faults.spares_metadata = true;
+        faults.read_error_permille = faults.write_error_permille = 200;
+        pass_time();
+        if (random.percent(70)) {
+            faults.read_error_permille = faults.write_error_permille = 0;
+        }
     }
 
     // For too short a time for any timeout, and while other things go on.

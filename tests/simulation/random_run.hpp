@@ -13,7 +13,8 @@ struct run_options {
     std::uint32_t steps = 0; // 0: drawn from the seed
     bool verbose = false;
     bool mesh = false;
-    bool varied = false; // of a mesh
+    bool varied = false;  // of a mesh
+    bool pass_on = false; // of a mesh
     bool maintenance = false;
     bool partial = false;
     bool mixed = false; // likewise

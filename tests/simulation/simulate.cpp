@@ -49,11 +49,12 @@ void say_seed(int signal) {
 
 // What repeats one of them.
 std::string command_of(const run_options& options, const std::string& program, bool cluster) {
-    const std::array<std::pair<bool, std::string_view>, 19> flags = {{
+    const std::array<std::pair<bool, std::string_view>, 20> flags = {{
         {options.partial, "--partial"},
         {options.maintenance, "--maintenance"},
         {options.mesh, "--mesh"},
         {options.varied, "--varied"},
+        {options.pass_on, "--pass-on"},
         {options.mixed, "--mixed"},
         {cluster, "--cluster"},
         {options.wide, "--wide"},
@@ -116,6 +117,9 @@ int main(int argc, char** argv) try {
     app.add_flag("--mixed", options.mixed, "in the language of DRBD 9")
         ->needs("--mesh")
         ->excludes("--cluster");
+    app.add_flag("--pass-on", options.pass_on, "disks fail often, under on-io-error pass_on")
+        ->needs("--mesh")
+        ->excludes("--cluster", "--mixed");
     app.add_flag("--maintenance", options.maintenance, "disks are restored, replaced and scrubbed")
         ->excludes("--cluster", "--varied", "--mixed");
     app.add_flag("--partial", options.partial,

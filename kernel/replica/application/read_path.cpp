@@ -5,6 +5,7 @@
 
 #include "kernel/replica/machinery.hpp"
 #include "kernel/replica/mesh/leader.hpp"
+#include "kernel/replica/mesh/pass_on.hpp"
 #include "kernel/replica/mesh/quorum_lease.hpp"
 #include "kernel/replica/mesh/stream.hpp"
 
@@ -92,7 +93,7 @@ void read_path::start(app_request& read) {
     } else if (good_peer(target) != nullptr) {
         from_peer(read);
     } else if (all_.mesh) {
-        begin_again(read);
+        mesh::retry_read(read);
     } else {
         target.waiting_data.push_back(read);
         all_.writes.fail_waiting(target, EIO);
@@ -130,7 +131,7 @@ void read_path::local_done(app_request& read) {
     if (good_peer(target) != nullptr) {
         from_peer(read);
     } else if (all_.mesh) {
-        begin_again(read);
+        mesh::retry_read(read);
     } else {
         finish(read, EIO);
     }
@@ -205,7 +206,8 @@ void read_path::refused(peer_volume& there, const wire::block_ack& ack) {
     read->at[there.peer.id].net = net_part::failed;
     if (all_.mesh) {
         mesh::drop_member(there.own, wire::mask_of(there.peer.node_ids->peer));
-        begin_again(*read);
+        ++read->failures;
+        mesh::retry_read(*read);
     } else if (read->local != local_part::failed && good_here(there.own, *read)) {
         from_disk(*read);
     } else {

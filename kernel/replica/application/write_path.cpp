@@ -31,6 +31,7 @@ void app_request::reset() {
     local = local_part::none;
     at.reset();
     is_void = false;
+    was_refused = false;
     disk_was_lost = false;
     failures = 0;
     disk_is_gone = false;

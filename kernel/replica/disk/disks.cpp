@@ -10,6 +10,7 @@
 #include "kernel/replica/machinery.hpp"
 #include "kernel/replica/mesh/disk_commands.hpp"
 #include "kernel/replica/mesh/mesh.hpp"
+#include "kernel/replica/mesh/pass_on.hpp"
 
 namespace lockstep::replica {
 
@@ -46,7 +47,11 @@ void disk_management::io_error(volume& target, failed_operation what, std::uint6
     all_.log(log_level::error, target,
              fmt::format("local {} IO error at sector {}: {}",
                          names.at(static_cast<std::size_t>(what)), sector, std::strerror(error)));
-    if (target.options.on_io_error == options::on_io_error::pass_on) {
+    const bool passes_on = target.options.on_io_error == options::on_io_error::pass_on;
+    if (passes_on && all_.mesh && mesh::pass_error_on(target, what, sector)) {
+        return;
+    }
+    if (passes_on && !all_.mesh) {
         target.at_peer.run.own_error |= target.at_peer.run.ended_there;
         target.at_peer.run.distrusts_checksums |= what != failed_operation::read;
         if (is_newest_copy(target, what)) {

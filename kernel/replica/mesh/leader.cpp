@@ -112,7 +112,7 @@ bool has_all_that_was_served(const office& ours, const report& said) {
         said.lineage[0] == ours.served
             ? !state::is_trailing(said.position)
             : state::comes_after(ours.roster.lineage, said.lineage[0], ours.served);
-    const bool has_kept_cache = said.position >= state::position_origin;
+    const bool has_kept_cache = said.position >= first_complete_rank;
     return ours.served == 0 ||
            (is_current && (has_kept_cache || ours.flushed_writes == ours.completed_writes));
 }

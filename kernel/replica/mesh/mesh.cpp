@@ -175,6 +175,7 @@ static void note_disk_lost(volume& target) {
     target.mesh.voters = {};
     target.mesh.left_outdated = 0;
     target.mesh.was_in_step = false;
+    target.mesh.resync_not_before = target.mesh.resync_delay = 0;
 }
 
 void set_disk(volume& target, disk next) {

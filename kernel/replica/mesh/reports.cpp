@@ -4,6 +4,7 @@
 #include "kernel/replica/mesh/leader.hpp"
 #include "kernel/replica/mesh/links.hpp"
 #include "kernel/replica/mesh/mesh.hpp"
+#include "kernel/replica/mesh/pass_on.hpp"
 #include "kernel/replica/mesh/primary_path.hpp"
 #include "kernel/replica/mesh/records.hpp"
 #include "kernel/replica/mesh/resyncs.hpp"
@@ -29,6 +30,7 @@ static report own_report(const volume& target) {
         return said;
     }
     said.bases = own.bases;
+    said.defers_resync = defers_resync(target);
     said.position = follows(target) ? 0 : own.position;
     said.size_sectors = target.size_sectors;
     said.capacity_sectors = own.capacity_sectors;

@@ -7,6 +7,7 @@
 #include "kernel/replica/mesh/links.hpp"
 #include "kernel/replica/mesh/mesh.hpp"
 #include "kernel/replica/mesh/open_writes.hpp"
+#include "kernel/replica/mesh/pass_on.hpp"
 #include "kernel/replica/mesh/peer_fencing.hpp"
 #include "kernel/replica/mesh/reconciliation.hpp"
 #include "kernel/replica/mesh/sizes.hpp"
@@ -232,7 +233,8 @@ void drive_resyncs(volume& target) {
     const bool is_busy = any_neighbour(target, [](const peer_volume& there, const report&) {
         return there.state.connection > connection::connected;
     });
-    if (!is_busy && recover_from_reconciliation(target) && target.mesh.told_is_current) {
+    if (!is_busy && recover_from_reconciliation(target) && target.mesh.told_is_current &&
+        !defers_resync(target)) {
         choose_source(target);
     }
 }

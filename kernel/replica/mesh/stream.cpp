@@ -2,6 +2,7 @@
 
 #include <cerrno>
 
+#include "kernel/replica/mesh/pass_on.hpp"
 #include "kernel/replica/mesh/pull_ahead.hpp"
 #include "kernel/replica/mesh/terms.hpp"
 
@@ -151,7 +152,7 @@ void check_complete(app_request& request) {
         writes.complete(request, EIO);
         writes.retire(request);
     } else if (request.is_void && !request.is_in_stream()) {
-        writes.begin_again(request);
+        retry_write(request);
     } else if (request.is_void || ours.service == service::waits) {
         writes.park(request);
     } else {

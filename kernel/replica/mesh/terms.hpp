@@ -14,6 +14,9 @@ using state::kinship;
 // DRBD's code for a request that is not valid.
 constexpr int code_invalid = 162;
 
+// From here to position_origin: a disk with all completed writes, but without an exact position.
+constexpr std::uint64_t first_complete_rank = state::position_origin - (std::uint64_t{1} << 32U);
+
 constexpr std::string_view client_has_disk =
     "the peer has a disk, and is configured without one here. Correct that, then: drbdadm adjust.";
 constexpr std::string_view primary_is_superseded =

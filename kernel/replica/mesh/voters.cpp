@@ -7,6 +7,7 @@
 #include "kernel/replica/mesh/leader.hpp"
 #include "kernel/replica/mesh/links.hpp"
 #include "kernel/replica/mesh/membership.hpp"
+#include "kernel/replica/mesh/pass_on.hpp"
 #include "kernel/replica/mesh/records.hpp"
 #include "kernel/replica/mesh/terms.hpp"
 
@@ -72,13 +73,13 @@ void note_sole_copy(volume& target) {
 
 // The nodes that could vote for this one, and those of them that are UpToDate.
 static std::pair<node_mask, node_mask> reachable_nodes(const volume& target) {
-    const bool has_vote = (target.has_disk() || target.mesh.is_witness) &&
+    const bool has_vote = (target.has_disk() || target.mesh.is_witness) && !defers_resync(target) &&
                           !is_newer_than_office(target, target.mesh.told);
     node_mask here = has_vote ? own_bit(target) : 0;
     node_mask up_to_date = target.has_disk(disk::up_to_date) ? own_bit(target) : 0;
     each_neighbour(target, [&](const peer_volume& there, const report& said) {
         const bool is_free = there.peer.mesh.heard->backed == 0 || backs_same(there.peer);
-        if ((there.mesh.is_client ? said.is_witness : has_disk(said)) &&
+        if ((there.mesh.is_client ? said.is_witness : has_disk(said) && !said.defers_resync) &&
             (!is_primary(*target.owner) || (is_free && !is_newer_than_office(target, said)))) {
             here |= bit_of(there);
             up_to_date |= disk_of(said) == disk::up_to_date ? bit_of(there) : 0;

@@ -341,7 +341,7 @@ void resync_runner::refused(peer_volume& target, const wire::block_ack& ack, boo
 }
 
 void resync_runner::count_failed(peer_volume& target, std::uint64_t sector, std::uint32_t size) {
-    // In a mesh the disk that has failed is detached, and that ends the resync.
+    // In a mesh an error ends the resync, or the block is requested again.
     if (target.own.disk != nullptr && !all_.mesh) {
         target.run.failed_bits += target.bits().count_in(sector, size / 512);
     }

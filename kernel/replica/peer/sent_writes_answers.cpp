@@ -116,6 +116,7 @@ void sent_writes::acknowledged(volume& target, command code, const wire::block_a
     }
     switch (code) {
     case command::neg_ack:
+        write->was_refused = true;
         half.net = net_part::failed;
         mark_out_of_sync(*write);
         tell_what_was_refused(*write);
