@@ -55,6 +55,7 @@ std::vector<std::pair<std::string, int>> setup_options() {
         {"al-stripes", required_argument},
         {"al-stripe-size-kB", required_argument},
         {"clear-bitmap", optional_argument},
+        {"force-resync", optional_argument},
         {"reset-bitmap", optional_argument},
         {"start", required_argument},
         {"stop", required_argument},

@@ -264,7 +264,7 @@ bool passes_option(const command& which, std::string_view option) {
     case passed_options::invalidate:
         return option == "reset-bitmap";
     case passed_options::new_current_uuid:
-        return option == "clear-bitmap";
+        return is_one_of(option, {"clear-bitmap", "force-resync"});
     case passed_options::create_md:
         return true;
     case passed_options::adjust:

@@ -227,7 +227,8 @@ std::optional<int> perform_in_mesh(session& run, const command& what, const subj
     }
     int worst = 0;
     for (const mesh_peer& each : peers) {
-        if (what.name == "verify" && !run.request.peer && is_diskless(each, on.row)) {
+        if ((what.name == "verify" || what.name == "invalidate-remote") && !run.request.peer &&
+            is_diskless(each, on.row)) {
             continue;
         }
         if (what.action != action::connect || run.request.peer ||

@@ -113,7 +113,7 @@ result<control::request> request_of(const invocation& asked) {
     made.volume = asked.volume.value_or(0);
     made.settings = asked.settings;
     made.set_defaults = asked.set_defaults;
-    made.force = asked.has("force");
+    made.force = asked.has("force") || asked.has("force-resync");
     made.by_intention = asked.has("diskless");
     made.peer_outdated = asked.has("peer-outdated");
     made.discard_my_data = asked.has("discard-my-data");

@@ -86,7 +86,7 @@ constexpr std::array resize_options{
     boolean("assume-clean"), number("al-stripes", 1, 1024, 1, '1', {}, fixed_layout),
     number("al-stripe-size-kB", 4, 16777216, 32, 'k', {}, fixed_layout)};
 constexpr std::array invalidate_options{boolean("reset-bitmap", {}, true)};
-constexpr std::array uuid_options{boolean("clear-bitmap")};
+constexpr std::array uuid_options{boolean("clear-bitmap"), boolean("force-resync", {}, true)};
 constexpr std::array verify_options{number("start", 0, max_sectors, 0, 's', "bytes"),
                                     number("stop", 0, max_sectors, 0, 's', "bytes")};
 constexpr std::array show_options{flag("show-defaults", 'D'), flag("json", 'j', true)};

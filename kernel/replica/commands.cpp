@@ -301,6 +301,11 @@ void resource::new_current_uuid(volume_number number, bool clear_bitmap, on_outc
     });
 }
 
+void resource::force_resync(volume_number number, const on_outcome& done) {
+    with_volume(*machinery_, number, done,
+                [&done](volume& target) { mesh::force_resync(target, done); });
+}
+
 void resource::resize(volume_number number, const disk_properties& properties,
                       const resize_arguments& arguments, on_outcome done) {
     machinery& all = *machinery_;

@@ -6,6 +6,7 @@
 
 #include "kernel/replica/command_target.hpp"
 #include "kernel/replica/machinery.hpp"
+#include "kernel/replica/mesh/disk_commands.hpp"
 #include "kernel/replica/mesh/links.hpp"
 #include "kernel/replica/option_checks.hpp"
 #include "kernel/replica/promotion.hpp"
@@ -137,8 +138,7 @@ void peer_handle::invalidate_remote(volume_number number, on_outcome done) {
     with_known_disk(all, number, done, [&all, &meant = peer_, done](volume& target) {
         const peer_volume& there = meant.of(target);
         if (all.mesh) {
-            done(refused(162, "invalidate-remote is possible for a pair only",
-                         "on the node that is to be overwritten: drbdadm invalidate"));
+            mesh::invalidate_remote(meant.of(target), done);
             return;
         }
         if (target.disk == nullptr) {

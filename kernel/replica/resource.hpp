@@ -118,6 +118,7 @@ public:
     // After this, the connected peers recognize any earlier snapshot; see checkpoints.hpp.
     void checkpoint(std::function<void()> done);
     void new_current_uuid(volume_number volume, bool clear_bitmap, on_outcome done);
+    void force_resync(volume_number volume, const on_outcome& done);
     // The disk may have grown: its devices as the host sees them now.
     void resize(volume_number volume, const disk_properties& properties,
                 const resize_arguments& arguments, on_outcome done);

@@ -48,7 +48,8 @@ auto fields_of(resize_reply& of) {
 template <class X>
 auto added_fields_of(X& of) {
     if constexpr (requires { of.to_you; }) {
-        return std::tie(of.voters.current, of.voters.next, of.to_you.has_no_vote, of.defers_resync);
+        return std::tie(of.voters.current, of.voters.next, of.to_you.has_no_vote, of.defers_resync,
+                        of.to_you.invalidates);
     } else if constexpr (requires { of.voters; }) {
         return std::tie(of.voters.current, of.voters.next);
     } else if constexpr (requires { of.primary_path; }) {

@@ -44,6 +44,7 @@ struct pair_report {
     bool skips_sync = false;  // new-current-uuid --clear-bitmap
     bool has_no_vote = false; // from version 2: the receiver is no tie-breaker
 
+    bool invalidates = false; // from version 2: invalidate-remote
     bool operator==(const pair_report&) const = default;
 };
 

@@ -102,6 +102,44 @@ void a_congested_peer_stays_while_the_quorum_needs_it(void**) {
     it.all_equal();
 }
 
+void invalidate_remote_overwrites_the_peer_from_this_node(void**) {
+    mesh_story it;
+    assert_true(it.write(0) == fate::done);
+    it.nodes[2]->data_disk(0).write_now(0, std::vector<std::byte>(4096));
+    assert_done(it.await([&](const auto& done) { it.peer(1, 2).invalidate_remote(0, done); }));
+    it.all_equal();
+    assert_int_not_equal(it.nodes[1]->status().volumes[0].at.values[1].sent_kib, 0);
+}
+
+void two_nodes_cannot_invalidate_each_other(void**) {
+    mesh_story it(hosts(2));
+    it.demote(0);
+    it.calm_down();
+    it.peer(0, 1).invalidate_remote(0, [](const auto&) {});
+    assert_true(says(it.await([&](const auto& done) { it.peer(1, 0).invalidate_remote(0, done); }),
+                     "has not invalidated"));
+    it.all_equal();
+}
+
+void force_resync_starts_only_the_first_sync(void**) {
+    mesh_story it({}, {});
+    it.adjust_all();
+    const auto force = [&](const auto& done) { it.engine(1).force_resync(0, done); };
+    assert_done(it.await(force));
+    it.all_equal();
+    assert_int_not_equal(it.received_kib(0), 0);
+    assert_true(says(it.await(force), "just created"));
+}
+
+void new_current_uuid_on_the_primary_reaches_all_disks(void**) {
+    mesh_story it;
+    const std::uint64_t before = it.generation(0);
+    assert_done(it.await([&](const auto& done) { it.engine(0).new_current_uuid(0, false, done); }));
+    assert_int_not_equal(it.generation(0), before);
+    it.all_equal();
+    assert_int_equal(it.generation(2), it.generation(0));
+}
+
 } // namespace
 
 int main() {
@@ -112,6 +150,10 @@ int main() {
         cmocka_unit_test(a_primary_pulls_ahead_of_a_congested_peer_and_resyncs_it),
         cmocka_unit_test(on_congestion_disconnect_drops_only_that_peer),
         cmocka_unit_test(a_congested_peer_stays_while_the_quorum_needs_it),
+        cmocka_unit_test(invalidate_remote_overwrites_the_peer_from_this_node),
+        cmocka_unit_test(two_nodes_cannot_invalidate_each_other),
+        cmocka_unit_test(force_resync_starts_only_the_first_sync),
+        cmocka_unit_test(new_current_uuid_on_the_primary_reaches_all_disks),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -253,7 +253,13 @@ void resource_target::commands::run_on_volume(const request& what, replica::volu
         return resource_.peer(peer_of(what))
             .verify(volume, what.start_sector, what.stop_sector, std::move(end));
     case command::new_current_uuid:
-        return resource_.new_current_uuid(volume, what.clear_bitmap, std::move(end));
+        if (what.force && what.clear_bitmap) {
+            return end(replica::refused(code_invalid_request,
+                                        "--force-resync and --clear-bitmap exclude each other",
+                                        "Give one of them."));
+        }
+        return what.force ? resource_.force_resync(volume, end)
+                          : resource_.new_current_uuid(volume, what.clear_bitmap, std::move(end));
     default:
         break;
     }

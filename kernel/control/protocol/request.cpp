@@ -66,7 +66,7 @@ constexpr std::array<command_row, 38> rows = {{
     {command::resume_io, "resume-io", minor_field},
     {command::outdate, "outdate", minor_field},
     {command::verify, "verify", peer_field | minor_field | verify_fields},
-    {command::new_current_uuid, "new-current-uuid", minor_field | clear_bitmap_field},
+    {command::new_current_uuid, "new-current-uuid", minor_field | clear_bitmap_field | force_field},
     {command::check_peer, "check-peer", none},
     {command::outdate_peer, "outdate-peer", none},
     {command::restart_engine, "restart-engine", none},

@@ -76,16 +76,109 @@ void invalidate(volume& target, bool reset_bitmap, const on_outcome& done) {
     }
 }
 
-void new_current_uuid(volume& target, bool clear_bitmap, const on_outcome& done) {
-    const bool all_are_blank = is_blank(target.mesh.lineage) &&
-                               !any_neighbour(target, [](const peer_volume&, const report& said) {
-                                   return has_disk(said) && !is_blank(said.lineage);
-                               });
-    if (!clear_bitmap || !all_are_blank) {
+static outcome may_invalidate_remote(const peer_volume& there) {
+    if (!there.connected()) {
+        return outcome_of(verdict::need_connection);
+    }
+    if (there.peer.link.rules.mesh_version < 2) {
+        return refused(code_invalid, "this peer does not support invalidate-remote in a mesh",
+                       "on the node that is to be overwritten: drbdadm invalidate");
+    }
+    if (!has_disk(*there.mesh.heard)) {
+        return outcome_of(verdict::no_remote_disk);
+    }
+    if (!there.own.has_disk(disk::up_to_date)) {
+        return outcome_of(verdict::no_up_to_date_disk);
+    }
+    return there.state.connection == connection::connected && is_complete(*there.mesh.heard)
+               ? outcome{}
+               : outcome_of(verdict::resync_running);
+}
+
+void invalidate_remote(peer_volume& there, const on_outcome& done) {
+    machinery& all = there.peer.all;
+    if (const outcome judged = may_invalidate_remote(there); !judged.ok) {
+        done(judged);
+        return;
+    }
+    there.mesh.invalidates = true;
+    const instant end = all.now() + deciseconds(there.peer.net.timeout_ds);
+    all.mesh->commands.emplace_back([&all, &other = there.peer, number = there.number,
+                                     link = there.peer.link.serial, end, done] {
+        peer_volume* const found = other.find(number);
+        outcome result;
+        if (found == nullptr || !found->connected() || other.link.serial != link) {
+            result = outcome_of(verdict::need_connection);
+        } else if (found->mesh.invalidates && all.now() < end) {
+            all.mesh->alarm.arm_earlier(end);
+            return false;
+        } else if (std::exchange(found->mesh.invalidates, false)) {
+            result = refused(code_invalid, other.label() + " has not invalidated its disk",
+                             "see its log");
+        }
+        all.defer([done, result] { done(result); });
+        return true;
+    });
+    look_again(all);
+}
+
+void invalidate_requested(peer_volume& from) {
+    const on_outcome report_end = [&other = from.peer](const outcome& end) {
+        other.log(log_level::notice, end.ok ? "invalidate-remote: this disk gets a full sync"
+                                            : "invalidate-remote is refused: " + end.text);
+    };
+    // Nodes that invalidate each other would leave no source.
+    if (any_neighbour(from.own, [](const peer_volume& each, const report&) {
+            return each.mesh.invalidates;
+        })) {
+        report_end(outcome_of(verdict::in_transient_state));
+        return;
+    }
+    invalidate(from.own, true, report_end);
+    from.mesh.is_chosen_source = from.own.state.disk == disk::inconsistent;
+}
+
+static bool all_are_blank(const volume& target) {
+    return is_blank(target.mesh.lineage) &&
+           !any_neighbour(target, [](const peer_volume&, const report& said) {
+               return has_disk(said) && !is_blank(said.lineage);
+           });
+}
+
+void force_resync(volume& target, const on_outcome& done) {
+    if (!target.owner->mesh || target.owner->is_mixed() || !target.has_disk() ||
+        !all_are_blank(target)) {
         done(refused(
-            151,
-            "with more than one peer, or with quorum, new-current-uuid only skips the first sync",
-            "give --clear-bitmap while all disks are just created, and connected"));
+            code_invalid,
+            "--force-resync needs a mesh of Lockstep nodes whose disks are all just created",
+            "use drbdadm primary --force, or drbdadm invalidate on the target"));
+    } else if (target.move != nullptr) {
+        done(outcome_of(verdict::in_transient_state));
+    } else {
+        declare_good(target);
+        finish_when_stored(*target.owner, done);
+    }
+}
+
+// Only a Primary makes generations that the quorum stands behind.
+static void start_generation(volume& target, const on_outcome& done) {
+    office& ours = target.mesh.office;
+    ours.generations_owed = 1;
+    ours.service = service::waits;
+    finish_when_stored(*target.owner, done);
+}
+
+void new_current_uuid(volume& target, bool clear_bitmap, const on_outcome& done) {
+    if (!clear_bitmap && target.mesh.office.service == service::runs && !target.owner->is_mixed()) {
+        start_generation(target, done);
+        return;
+    }
+    if (!clear_bitmap || !all_are_blank(target)) {
+        done(refused(151,
+                     "in a mesh, new-current-uuid only skips the first sync, or starts a "
+                     "generation on the Primary",
+                     "give --clear-bitmap while all disks are just created and connected, or no "
+                     "option on the Primary"));
         return;
     }
     if (target.move != nullptr ||

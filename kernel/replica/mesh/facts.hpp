@@ -91,6 +91,8 @@ struct peer_volume_facts {
     std::uint64_t resize_asked = 0;                 // the id of our last request in this connection
     std::optional<wire::resize_reply> resize_reply; // to that
     bool skips_sync = false;
+    bool is_chosen_source = false; // it has invalidated our disk
+    bool invalidates = false;      // invalidate-remote, until the peer reports Inconsistent
     bool is_behind = false; // by pull-ahead, until it reports that it has left the replica set
     bool has_differences = false; // found by a verify: only a resync clears the marks
     bool is_client = false;       // `bitmap no`

@@ -1,5 +1,6 @@
 #include "kernel/replica/mesh/reports.hpp"
 
+#include "kernel/replica/mesh/disk_commands.hpp"
 #include "kernel/replica/mesh/election.hpp"
 #include "kernel/replica/mesh/leader.hpp"
 #include "kernel/replica/mesh/links.hpp"
@@ -81,7 +82,8 @@ static void send_report(peer_volume& there) {
                    .is_equal = is_equal(there),
                    .is_left_out = is_left_out(there),
                    .skips_sync = there.mesh.skips_sync,
-                   .has_no_vote = there.mesh.has_no_vote};
+                   .has_no_vote = there.mesh.has_no_vote,
+                   .invalidates = there.mesh.invalidates};
     if (said == there.mesh.told || !can_send(there.peer.all)) {
         return;
     }
@@ -167,6 +169,9 @@ void report_received(peer_volume& there, const report& said) {
         forget_reports(there, connection::wf_report_params);
         return;
     }
+    const bool is_invalidated =
+        said.to_you.invalidates && !(there.mesh.heard && there.mesh.heard->to_you.invalidates);
+    there.mesh.invalidates &= disk_of(said) != disk::inconsistent;
     if (!std::exchange(there.mesh.heard, said)) {
         there.mesh.told.reset(); // it may not have had the volume then
     }
@@ -176,6 +181,9 @@ void report_received(peer_volume& there, const report& said) {
     next.peer_disk = peer_disk_of(there, said);
     next.sync_paused_peer = said.to_you.pauses;
     set_state(there, next);
+    if (is_invalidated) {
+        invalidate_requested(there);
+    }
     if (said.to_you.skips_sync) {
         skip_first_sync(there);
     }

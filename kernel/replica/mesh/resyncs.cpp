@@ -78,8 +78,8 @@ void choose_source(volume& target) {
     });
     // What a verify has found is forgotten only by a resync between those two.
     each_neighbour(target, [&](peer_volume& there, const report& said) {
-        if (best != nullptr && there.mesh.has_differences && can_be_source(there) &&
-            !is_ahead(*best->mesh.heard, said)) {
+        if (best != nullptr && (there.mesh.has_differences || there.mesh.is_chosen_source) &&
+            can_be_source(there) && !is_ahead(*best->mesh.heard, said)) {
             best = &there;
         }
     });
@@ -148,6 +148,7 @@ void finish_target(peer_volume& there) {
     }
     there.peer.resync.log_end(there);
     there.mesh.has_differences = false;
+    there.mesh.is_chosen_source = false;
     set_disk(target, disk::up_to_date);
     end_run(there);
     call_after_resync(there);
