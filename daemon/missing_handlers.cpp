@@ -1,5 +1,6 @@
 #include "daemon/missing_handlers.hpp"
 
+#include <bit>
 #include <utility>
 
 #include <fmt/format.h>
@@ -28,8 +29,12 @@ void missing_handlers::engine(const std::string& resource, const arbiter::engine
     known& checked = resources_[resource];
     const arbiter::engine_facts before = std::exchange(checked.engine, now);
     // An engine that has ended is nobody's alarm.
-    if (before.connected && !now.connected && now.running) {
+    if (before.connected && !now.connected && now.running && before.mesh.connected == 0) {
         call_later("disconnected", resource);
+    }
+    for (auto lost = before.mesh.connected & ~now.mesh.connected; lost != 0 && now.running;
+         lost &= lost - 1) {
+        call_later("disconnected", resource, std::to_string(std::countr_zero(lost)));
     }
     if (now.primary && !before.primary) {
         members_changed();
@@ -52,8 +57,9 @@ void missing_handlers::look_at_quorum() {
     }
 }
 
-void missing_handlers::call_later(const std::string& handler, const std::string& resource) {
-    due_[handler].insert(resource);
+void missing_handlers::call_later(const std::string& handler, const std::string& resource,
+                                  const std::string& peer) {
+    due_[handler].emplace(resource, peer);
     if (!call_.is_set()) {
         call_.set(call_after);
     }
@@ -62,16 +68,17 @@ void missing_handlers::call_later(const std::string& handler, const std::string&
 void missing_handlers::call_due() {
     for (const auto& [handler, resources] : std::exchange(due_, {})) {
         const std::set<std::string> have_it = with_handler_(handler);
-        for (const std::string& each : resources) {
+        for (const auto& [each, peer] : resources) {
             if (have_it.contains(each)) {
-                call(handler, each);
+                call(handler, each, peer);
             }
         }
     }
 }
 
-void missing_handlers::call(const std::string& handler, const std::string& resource) {
-    const std::string name = handler + " " + resource;
+void missing_handlers::call(const std::string& handler, const std::string& resource,
+                            const std::string& peer) {
+    const std::string name = handler + " " + resource + (peer.empty() ? "" : ":" + peer);
     if (calls_.contains(name)) {
         return; // people are being told already
     }
@@ -82,8 +89,12 @@ void missing_handlers::call(const std::string& handler, const std::string& resou
         }
         calls_.erase(name);
     };
-    auto child = child_process::start(loop_, {{drbdadm_, handler, resource}, {}, {}, limit},
-                                      std::move(hooks));
+    std::vector<std::string> environment;
+    if (!peer.empty()) {
+        environment.push_back("DRBD_PEER_NODE_ID=" + peer);
+    }
+    auto child = child_process::start(
+        loop_, {{drbdadm_, handler, resource}, {}, environment, limit}, std::move(hooks));
     if (child) {
         calls_[name] = *std::move(child);
     } else {

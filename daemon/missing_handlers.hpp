@@ -36,16 +36,19 @@ private:
     };
 
     void look_at_quorum();
-    void call_later(const std::string& handler, const std::string& resource);
+    // `peer`: the node id of a lost peer in a mesh.
+    void call_later(const std::string& handler, const std::string& resource,
+                    const std::string& peer = {});
     void call_due();
-    void call(const std::string& handler, const std::string& resource);
+    void call(const std::string& handler, const std::string& resource, const std::string& peer);
 
     qb_loop_t* const loop_;
     const std::string drbdadm_;
     const configured with_handler_;
     const std::function<bool()> has_majority_;
     std::map<std::string, known> resources_;
-    std::map<std::string, std::set<std::string>> due_;            // resources, by handler
+    // Resources and peers, by handler.
+    std::map<std::string, std::set<std::pair<std::string, std::string>>> due_;
     std::map<std::string, std::unique_ptr<child_process>> calls_; // by "HANDLER RESOURCE"
     loop_timer quorum_;
     loop_timer call_;

@@ -158,6 +158,7 @@ void node_daemon::facts(const std::string& resource, const engines::engine_facts
     if (const local_resource* const local = resources_->find(resource)) {
         engines::engine_facts told = now_is;
         told.primary &= !local->is_mesh(); // that calls quorum-lost itself
+        told.mesh.connected = local->is_mesh() ? told.mesh.connected : 0;
         handlers_->engine(resource, told);
     }
 }
