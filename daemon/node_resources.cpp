@@ -95,7 +95,7 @@ result<> node_daemon::serve_resources() {
 
 void node_daemon::serve(const configured_resource& configured, const resource_policy& policy,
                         bool dropped) {
-    const bool is_pair = configured.mesh.empty();
+    const bool is_pair = !configured.is_mesh;
     const auto peer = is_pair ? node_called(configured.peer_names) : node_id{0};
     if (!peer) {
         log_error(fmt::format("resource {}: its other host ({}) is no node of corosync's "
@@ -124,6 +124,7 @@ void node_daemon::serve(const configured_resource& configured, const resource_po
         terms.arbitration.mesh.push_back(
             {node_called(each.names).value_or(0), 1U << each.node_id, each.has_disk});
     }
+    terms.arbitration.is_single_host = configured.is_mesh && configured.mesh.empty();
     terms.has_disk = configured.has_disk;
     terms.policy = policy;
     for (promoter::service_step& each : terms.policy.services) {

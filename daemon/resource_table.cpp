@@ -89,7 +89,7 @@ result<configured_resources> read_resources(const std::string& file, const std::
         const auto* const peer = each->peer;
         known.all.push_back({each->name, peer != nullptr ? peer->names : std::vector<std::string>{},
                              protects(*each), says(each->net_options, "allow-two-primaries", "yes"),
-                             other_hosts(*each), has_disk(*each->me)});
+                             other_hosts(*each), has_disk(*each->me), each->is_mesh()});
     }
     if (!found.usable()) {
         return fail(found.text(), file, "drbdadm dump shows what is read");

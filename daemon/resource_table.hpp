@@ -22,8 +22,9 @@ struct configured_resource {
     std::vector<std::string> peer_names; // of the other host; empty: not exactly one
     bool protects = false; // protocol C and fencing resource-and-stonith: no write can be missed
     bool two_primaries = false; // allowed: who is primary is a cluster file system's matter
-    std::vector<configured_host> mesh{}; // the other hosts, if it has several connections
+    std::vector<configured_host> mesh{}; // the other hosts, in a mesh
     bool has_disk = true;
+    bool is_mesh = false;
 };
 
 struct configured_resources {

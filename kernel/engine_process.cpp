@@ -14,6 +14,7 @@
 #include <utility>
 
 #include "kernel/base/check.hpp"
+#include "kernel/base/drbd_mode.hpp"
 #include "kernel/base/process_protection.hpp"
 #include "kernel/device/keeper_jobs.hpp"
 #include "kernel/device/ublk_control.hpp"
@@ -266,9 +267,11 @@ result<> process::start_rooms() {
     helpers.limit_ms = settings_.helper_limit_s * 1000;
     helpers.environment = {"LOCKSTEP_RUNTIME_DIRECTORY=" + runtime_.root(),
                            "LOCKSTEP_HANDLER_LIMIT=engine"};
-    // The drbdadm of drbd-utils reads the configuration in the language that this says.
-    if (const char* version = std::getenv("DRBD_DRIVER_VERSION_OVERRIDE")) {
-        helpers.environment.push_back(std::string("DRBD_DRIVER_VERSION_OVERRIDE=") + version);
+    // These decide how the drbdadm of a handler reads the configuration.
+    for (const char* name : {"DRBD_DRIVER_VERSION_OVERRIDE", drbd_mode_variable}) {
+        if (const char* value = std::getenv(name)) {
+            helpers.environment.push_back(std::string(name) + "=" + value);
+        }
     }
     host::port_hooks& hooks = *this;
     ports_ = std::make_unique<host::replica_ports>(

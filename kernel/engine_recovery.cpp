@@ -51,6 +51,7 @@ std::vector<control::request> requests_for_nodes(const control::snapshot& before
     made.node_id = before.numbered->node_id;
     made.settings = before.numbered->settings;
     made.as_mesh = before.is_mesh;
+    made.is_drbd_9_mode = before.is_mesh && before.is_drbd_9_mode; // a pair must stay one
     std::vector<control::request> all = {made};
     for (const control::snapshot* view : before.views()) {
         const control::numbered_peer* const peer = view->named_peer();

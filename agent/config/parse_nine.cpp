@@ -167,11 +167,33 @@ void parser::end_connection() {
     connection_ = {};
 }
 
+// A pair has no use for a host without an address, so such a file needs no DRBD 9 mode.
+bool parser::has_drbd_9_form(const resource& owner) const {
+    const auto is_plain = [](const auto& host) {
+        return host->node_id && !host->proxy && host->stacked_on.empty();
+    };
+    const bool has_no_address = std::ranges::none_of(
+        owner.hosts, [](const auto& host) { return host->address.has_value(); });
+    return !owner.hosts.empty() && std::ranges::all_of(owner.hosts, is_plain) &&
+           (state_.doc.is_drbd_9_mode || (has_no_address && owner.hosts.size() != 2));
+}
+
 void parser::apply_connection(resource& owner) {
-    if (connections_.size() > 1 || state_.from_show) {
+    owner.has_drbd_9_form |=
+        connections_.size() > 1 || (!state_.from_show && has_drbd_9_form(owner));
+    if (owner.has_drbd_9_form && connections_.empty() && owner.hosts.size() == 2 &&
+        (owner.hosts[0]->address || owner.hosts[1]->address)) {
+        connection& implied = connections_.emplace_back();
+        implied.at = owner.start;
+        for (const auto& host : owner.hosts) {
+            implied.ends.push_back(
+                {host->names.empty() ? "" : host->names.front(), {}, {}, host->at});
+        }
+    }
+    if (owner.has_drbd_9_form || state_.from_show) {
         owner.connections = connections_;
     }
-    if (connections_.size() > 1) {
+    if (owner.has_drbd_9_form) {
         connections_.clear();
     }
     for (const connection& only : connections_) {
@@ -415,13 +437,14 @@ void parser::parse_mesh(resource& owner) {
     end_connection();
     const connection shared = std::move(connections_.back());
     connections_.pop_back();
-    if (!state_.stopped && (names.size() < 2 || names.size() > hosts_max)) {
+    if (!state_.stopped && (names.empty() || names.size() > hosts_max)) {
         state_.diag.error(
             start,
-            fmt::format("in resource {}: a connection-mesh of {} hosts; 2 to {} are possible",
+            fmt::format("in resource {}: a connection-mesh of {} hosts; 1 to {} are possible",
                         owner.name, names.size(), hosts_max));
         return;
     }
+    owner.has_drbd_9_form |= names.size() == 1;
     for (std::size_t one = 0; one < names.size() && names.size() <= hosts_max &&
                               connections_.size() < hosts_max * hosts_max;
          ++one) {

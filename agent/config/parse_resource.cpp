@@ -277,7 +277,7 @@ void parser::missing(const resource& owner, const host_section& host, std::strin
 }
 
 void parser::check_complete(const resource& owner, const host_section& host) {
-    if (!host.address) {
+    if (!host.address && !owner.is_mesh()) {
         missing(owner, host, "address");
     }
     if (!host.stacked_on.empty()) {

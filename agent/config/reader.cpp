@@ -10,6 +10,7 @@
 #include <fmt/format.h>
 
 #include "agent/config/parser.hpp"
+#include "kernel/base/drbd_mode.hpp"
 #include "kernel/base/owned_fd.hpp"
 #include "kernel/base/text_file.hpp"
 
@@ -185,6 +186,11 @@ reader::reader(document& into, diagnostics& found)
 reader::~reader() = default;
 
 result<> reader::read_file(const std::string& name) {
+    const result<bool> mode = is_drbd_9_mode();
+    if (!mode) {
+        return tl::unexpected(mode.error());
+    }
+    state_->doc.is_drbd_9_mode = *mode;
     const bool from_stdin = name == "-";
     auto text = from_stdin ? lockstep::read_text(STDIN_FILENO, "STDIN") : read_path(name, name);
     if (!text) {

@@ -125,7 +125,7 @@ struct resource {
     position start;
     std::vector<volume> volumes; // given at resource level, inherited by every host
     std::vector<std::unique_ptr<host_section>> hosts;
-    // Only if there are several: what the one of a pair says is in the resource and its hosts.
+    // Only of a mesh: what the one of a pair says is in the resource and its hosts.
     std::vector<connection> connections;
     option_list net_options;
     option_list disk_options;
@@ -149,7 +149,10 @@ struct resource {
     // It has errors of its own: document::set_aside takes it away.
     bool unusable = false;
 
-    bool is_mesh() const { return !connections.empty(); }
+    // It is configured as in DRBD 9, even if it has fewer than two connections.
+    bool has_drbd_9_form = false;
+
+    bool is_mesh() const { return has_drbd_9_form || !connections.empty(); }
 };
 
 enum class usage_count : unsigned char { yes, no, ask };
@@ -176,6 +179,7 @@ inline constexpr version_numbers compatible_version{8, 4, 11};
 struct document {
     // Of the driver that is in charge; require-drbd-module-version-... compares with it.
     version_numbers driver_version = compatible_version;
+    bool is_drbd_9_mode = false;                     // set by reader::read_file()
     std::vector<std::unique_ptr<source_file>> files; // all that were read, the first is the root
     global_options global;
     std::unique_ptr<resource> common;                 // null if there is none

@@ -50,7 +50,10 @@ int call_meta(const session& run, const subject& on, std::string_view command) {
     }
     command_words words = run.backend.meta(command, *on.row);
     if (on.row->is_in_mesh && (command == "create-md" || command == "set-max-peers")) {
-        words.push_back(given_max_peers(run).value_or(std::to_string(on.owner->hosts.size() - 1)));
+        // With spare slots, hosts can be added while the resource is up.
+        const std::size_t slots_min = run.doc.is_drbd_9_mode || on.owner->hosts.size() < 3 ? 3 : 1;
+        words.push_back(given_max_peers(run).value_or(
+            std::to_string(std::max(on.owner->hosts.size() - 1, slots_min))));
     }
     return call(run, *on.owner, std::move(words), patience::extended);
 }

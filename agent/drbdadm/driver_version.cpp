@@ -7,6 +7,7 @@
 #include <fmt/ranges.h>
 
 #include "agent/drbdadm/exit_code.hpp"
+#include "kernel/base/drbd_mode.hpp"
 
 namespace lockstep::drbdadm {
 
@@ -29,10 +30,15 @@ std::optional<config::version_numbers> parse(std::string_view text) {
     return out;
 }
 
-result<config::version_numbers> version_from(const char* variable) {
+result<config::version_numbers> version_from(const char* variable, config::version_numbers of_9) {
     const char* pretended = ::getenv(variable);
     if (pretended == nullptr || *pretended == '\0') {
-        return config::compatible_version;
+        return is_drbd_9_mode()
+            .map([of_9](bool is_9) { return is_9 ? of_9 : config::compatible_version; })
+            .map_error([](error why) {
+                why.code = exit_usage;
+                return why;
+            });
     }
     if (const auto version = parse(pretended)) {
         return *version;
@@ -44,11 +50,11 @@ result<config::version_numbers> version_from(const char* variable) {
 } // namespace
 
 result<config::version_numbers> driver_version() {
-    return version_from("DRBD_DRIVER_VERSION_OVERRIDE");
+    return version_from("DRBD_DRIVER_VERSION_OVERRIDE", {9, 1, 7});
 }
 
 result<config::version_numbers> tools_version() {
-    return version_from("DRBD_UTILS_VERSION_OVERRIDE");
+    return version_from("DRBD_UTILS_VERSION_OVERRIDE", {9, 29, 0});
 }
 
 std::string version_text(const config::version_numbers& version) {

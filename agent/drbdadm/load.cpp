@@ -131,7 +131,8 @@ result<> load_configuration(session& run, const std::string& file) {
 bool verify_address(session& run, const config::resource& owner) {
     if (run.doc.global.disable_ip_verification || run.request.dry_run == 1 ||
         !run.request.what->verifies_addresses || owner.ignored ||
-        (owner.stacked && !run.request.stacked) || config::have_local_address(*owner.me->address)) {
+        (owner.stacked && !run.request.stacked) || !owner.me->address ||
+        config::have_local_address(*owner.me->address)) {
         return true;
     }
     run.found.error(owner.me->at,

@@ -171,6 +171,14 @@ std::vector<mesh_step> plan_peers(const session& run, const config::resource& ow
         if (std::ranges::count(peers_of(owner), each.peer_node_id, &mesh_peer::node_id) == 0) {
             steps.push_back(
                 {stage::prerequisite, for_peer(run, "del-peer", owner, {each.peer_node_id})});
+            // Otherwise a removed host would count as a missing vote.
+            if (run.doc.is_drbd_9_mode &&
+                std::ranges::none_of(owner.hosts, [&each](const auto& host) {
+                    return host->node_id == each.peer_node_id;
+                })) {
+                steps.push_back({stage::prerequisite,
+                                 for_peer(run, "forget-peer", owner, {each.peer_node_id})});
+            }
         }
     }
     for (const mesh_peer& each : peers_of(owner)) {
@@ -183,10 +191,8 @@ std::vector<mesh_step> plan_peers(const session& run, const config::resource& ow
 
 int forget_peer(const session& run, const subject& on) {
     if (!on.owner->is_mesh() || !run.request.peer) {
-        fmt::print(
-            stderr,
-            "{}: forget-peer takes RESOURCE:NODE-ID, of a resource with three hosts or more\n",
-            run.request.program);
+        fmt::print(stderr, "{}: forget-peer takes RESOURCE:NODE-ID, in a mesh or in DRBD 9 mode\n",
+                   run.request.program);
         return exit_usage;
     }
     const auto named = meant_peers(run, *on.owner);

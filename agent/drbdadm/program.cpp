@@ -79,6 +79,9 @@ int perform_on(session& run, const subject& on) {
     if (!what.each_volume || on.row != nullptr) {
         return perform(run, what, on);
     }
+    if (what.action == action::up && on.owner->is_mesh() && on.owner->me->volumes.empty()) {
+        return perform_adjust(run, on);
+    }
     for (config::volume& row : on.owner->me->volumes) {
         const int code = perform(run, what, {on.owner, &row});
         if (code != 0) {

@@ -16,6 +16,7 @@
 #include "agent/drbdsetup/forced_promotion.hpp"
 #include "agent/drbdsetup/messages.hpp"
 #include "agent/drbdsetup/query_commands.hpp"
+#include "kernel/base/drbd_mode.hpp"
 
 namespace lockstep::drbdsetup {
 
@@ -132,6 +133,8 @@ result<control::request> request_of(const invocation& asked) {
         filled = fill_attach(asked, made);
     } else if (made.what == control::command::new_minor) {
         filled = fill_new_minor(asked, made);
+    } else if (made.what == control::command::set_node_id) {
+        filled = is_drbd_9_mode().map([&made](bool is_9) { made.is_drbd_9_mode = is_9; });
     }
     if (!filled) {
         return tl::unexpected<error>(filled.error());

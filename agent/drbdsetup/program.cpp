@@ -12,6 +12,7 @@
 #include "agent/drbdsetup/query_commands.hpp"
 #include "agent/drbdsetup/usage.hpp"
 #include "agent/drbdsetup/watch_commands.hpp"
+#include "kernel/base/drbd_mode.hpp"
 
 namespace lockstep::drbdsetup {
 
@@ -54,7 +55,10 @@ int help(const std::vector<std::string>& words, const std::string& program, cons
         return exit_usage;
     }
     const command_row* row = find_command(words[1]);
-    row = row != nullptr ? row : find_command_of_9(words[1]);
+    if (const command_row* const of_9 = find_command_of_9(words[1]);
+        of_9 != nullptr && (row == nullptr || is_drbd_9_mode().value_or(false))) {
+        row = of_9;
+    }
     if (row == nullptr) {
         terminal.print(general_usage(program) + "\nunknown command\n");
         return exit_usage;

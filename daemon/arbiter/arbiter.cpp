@@ -9,7 +9,7 @@ namespace lockstep::arbiter {
 struct arbiter::seat final : resource_ports {
     seat(arbiter& in, const resource_settings& settings)
         : of(in), name(settings.name), device(settings.fencing_device) {
-        if (settings.mesh.empty()) {
+        if (!settings.is_mesh()) {
             resource = &pair.emplace(settings, *this);
         } else {
             resource = &mesh.emplace(settings, *this);
@@ -47,7 +47,7 @@ arbiter::~arbiter() = default;
 
 void arbiter::serve(const resource_settings& settings) {
     auto& place = seats_[settings.name];
-    if (place && place->pair.has_value() == settings.mesh.empty()) {
+    if (place && place->pair.has_value() != settings.is_mesh()) {
         place->device = settings.fencing_device;
         place->resource->configure(settings);
         take_up();

@@ -110,6 +110,9 @@ struct resource_settings {
 
     // By then the engine has carried out what it was told.
     instant command_limit() const { return 30 * outdate_limit; }
+    bool is_single_host = false; // a mesh without other hosts
+
+    bool is_mesh() const { return is_single_host || !mesh.empty(); }
 };
 
 // What fence-peer tells the engine: the exit codes of DRBD's handlers.

@@ -27,7 +27,7 @@ arbiter::instant address_is_free_at(const address_situation& now) {
                                       (is_leased || is_connected ? expiry : now.settling_time));
         }
     };
-    if (now.resource.mesh.empty()) {
+    if (!now.resource.is_mesh()) {
         wait_for(now.resource.peer, now.engine.connected, now.engine.separated);
     }
     for (const arbiter::mesh_host& each : now.resource.mesh) {

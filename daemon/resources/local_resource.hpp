@@ -111,7 +111,7 @@ public:
 
     const std::string& name() const { return terms_.arbitration.name; }
     const resource_terms& terms() const { return terms_; }
-    bool is_mesh() const { return !terms_.arbitration.mesh.empty(); }
+    bool is_mesh() const { return terms_.arbitration.is_mesh(); }
     bool has_peer_among(const node_set& nodes) const;
     bool has_all_hosts() const; // of a mesh: connected, and with disks that are UpToDate
     const std::optional<arbiter::engine_facts>& engine() const { return engine_; }

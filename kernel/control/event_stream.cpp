@@ -106,7 +106,7 @@ event connection_event(const snapshot& from, with_statistics wanted) {
 event device_event(const snapshot& whole, const volume_snapshot& from, with_statistics wanted) {
     field_list fields(wanted);
     fields.info("backing_dev", backing_device_word(from));
-    fields.info("disk", state::name(from.state.disk));
+    fields.info("disk", disk_word(whole, from));
     fields.info("client", yes_no(from.client));
     fields.info("quorum", yes_no(from.has_quorum));
     fields.info("open", open_word(from));

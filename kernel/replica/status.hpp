@@ -53,6 +53,7 @@ struct volume_status {
     state::own_part state;
     options::disk_options disk_options;
     bool attached = false;
+    bool is_detaching = false; // Failed by a command, not by an error
     bool has_quorum = true;
     bool lacks_data = false;   // a Primary of a mesh reaches none that its users could go on with
     bool was_degraded = false; // degr-wfc-timeout is the one that counts

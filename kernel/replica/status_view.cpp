@@ -195,6 +195,7 @@ volume_status view_volume(const machinery& all, const volume& target) {
     out.minor = target.minor;
     out.state = target.state;
     out.lacks_data = all.mesh && (target.mesh.office.lacks_data || all.mesh->is_superseded);
+    out.is_detaching = target.state.disk == state::disk::failed && !target.io_error_seen;
     out.has_quorum = target.mesh.has_quorum;
 
     out.at.values.resize(target.at.size());

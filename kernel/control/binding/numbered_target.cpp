@@ -7,6 +7,7 @@
 
 #include "kernel/control/binding/commands.hpp"
 #include "kernel/control/binding/option_changes.hpp"
+#include "kernel/options/topology.hpp"
 #include "kernel/options/version_9.hpp"
 
 namespace lockstep::control {
@@ -135,6 +136,7 @@ snapshot numbered_target::look() const {
         seen = views.front();
         seen.further.assign(views.begin() + 1, views.end());
     }
+    seen.is_drbd_9_mode = is_drbd_9_mode_;
     return seen;
 }
 
@@ -149,10 +151,35 @@ bool numbered_target::is_in_mesh(const numbered_peer& peer) const {
     return look().is_mesh || peers_.size() > peers_.count(peer.node_id);
 }
 
+// In DRBD 9 mode a resource is a mesh before its first use, so that hosts can join it without a
+// reconnect. Two hosts stay a pair if one of their options needs that.
+bool numbered_target::starts_mesh(command what) const {
+    const auto fits_mesh = [](const auto& peer) {
+        return std::ranges::all_of(peer.second.settings, [](const option_setting& each) {
+            return options::check_topology(options::topology::mesh, each.name, each.value)
+                .has_value();
+        });
+    };
+    return is_drbd_9_mode_ && (what == command::attach || what == command::connect_peer) &&
+           !inner_.look().is_mesh && std::ranges::all_of(peers_, fits_mesh);
+}
+
 void numbered_target::execute(const request& what, on_reply done) {
     if (!node_ && what.what < command::set_node_id) {
         return inner_.execute(what, std::move(done));
     }
+    if (!starts_mesh(what.what)) {
+        return plan_and_run(what, std::move(done));
+    }
+    request begin = step(command::set_node_id);
+    begin.node_id = node_->node_id;
+    begin.as_mesh = true;
+    // A pair that cannot change now stays a pair.
+    inner_.execute(
+        begin, [this, what, done = std::move(done)](const reply&) { plan_and_run(what, done); });
+}
+
+void numbered_target::plan_and_run(const request& what, on_reply done) {
     result<plan> planned = plan_for(what);
     if (!planned) {
         return done(to_reply(planned.error()));
@@ -270,9 +297,10 @@ result<numbered_target::plan> numbered_target::resource_options(const request& w
             request change = step(command::resource_options);
             add_settings(change, options::section::resource, object::resource, kept);
             return plan{node_ ? std::deque{change} : std::deque{what, change},
-                        [this, kept, node_id = what.node_id] {
+                        [this, kept, node_id = what.node_id, is_9 = what.is_drbd_9_mode] {
                             if (!node_) {
                                 node_.emplace().node_id = *node_id;
+                                is_drbd_9_mode_ = is_9;
                             }
                             node_->settings = kept;
                         }};

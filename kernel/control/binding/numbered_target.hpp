@@ -30,6 +30,8 @@ private:
         std::function<void()> keep;
     };
 
+    bool starts_mesh(command what) const;
+    void plan_and_run(const request& what, on_reply done);
     result<plan> plan_for(const request& what);
     result<plan> plan_for_peer(const request& what, const numbered_peer& peer);
     result<plan> resource_options(const request& what);
@@ -50,6 +52,7 @@ private:
 
     target& inner_;
     std::function<void()> observed_;
+    bool is_drbd_9_mode_ = false;
     std::optional<numbered_node> node_;            // without a peer
     std::map<std::uint32_t, numbered_peer> peers_; // by node id
 };

@@ -51,6 +51,7 @@ volume_snapshot to_snapshot(const replica::volume_status& from, replica::peer_id
     made.volume = from.volume;
     made.minor = from.minor;
     made.state = from.state_towards(id);
+    made.is_detaching = from.is_detaching;
     made.has_quorum = from.has_quorum;
     made.attached = from.attached;
     made.disk = from.disk_options;

@@ -32,6 +32,7 @@ enum field : std::uint32_t {
     node_field = 1U << 13,
     peer_field = 1U << 14,
     keep_bitmap_field = 1U << 15,
+    mode_field = 1U << 16,
 };
 
 struct command_row {
@@ -72,7 +73,7 @@ constexpr std::array<command_row, 38> rows = {{
     {command::restart_engine, "restart-engine", none},
     {command::scrub, "scrub", minor_field | verify_fields},
     {command::restart_fence_handlers, "restart-fence-handlers", none},
-    {command::set_node_id, "set-node-id", node_field | settings_field},
+    {command::set_node_id, "set-node-id", node_field | settings_field | mode_field},
     {command::new_peer, "new-peer", peer_field | settings_field},
     {command::del_peer, "del-peer", peer_field | force_field},
     {command::new_path, "new-path", peer_field | address_fields},
@@ -161,6 +162,7 @@ void take_fields(json_fields& fields, std::uint32_t which, request& into) {
         into.discard_my_data = fields.boolean("discard-my-data", false);
         into.tentative = fields.boolean("tentative", false);
     }
+    into.is_drbd_9_mode = (which & mode_field) != 0 && fields.boolean("drbd-9-mode", false);
     into.keep_bitmap = (which & keep_bitmap_field) != 0 && fields.boolean("keep-bitmap", false);
     if ((which & clear_bitmap_field) != 0) {
         into.clear_bitmap = fields.boolean("clear-bitmap", false);
@@ -207,6 +209,7 @@ void put_fields(json& into, std::uint32_t which, const request& value) {
     put_flag(into, "peer-outdated", (which & peer_outdated_field) != 0 && value.peer_outdated);
     put_flag(into, "discard-my-data", (which & connect_flags) != 0 && value.discard_my_data);
     put_flag(into, "tentative", (which & connect_flags) != 0 && value.tentative);
+    put_flag(into, "drbd-9-mode", (which & mode_field) != 0 && value.is_drbd_9_mode);
     put_flag(into, "keep-bitmap", (which & keep_bitmap_field) != 0 && value.keep_bitmap);
     put_flag(into, "clear-bitmap", (which & clear_bitmap_field) != 0 && value.clear_bitmap);
     if ((which & resize_fields) != 0) {

@@ -107,6 +107,7 @@ struct request {
     bool keep_bitmap = false;                      // invalidate
     bool breaks_ties = true;                       // peer_device_options, within the engine
     bool as_mesh = false;                          // set_node_id, within the engine
+    bool is_drbd_9_mode = false;                   // set_node_id
     bool assume_clean = false;                     // resize
     bool assume_peer_has_space = false;            // resize
     std::uint64_t size_sectors = 0;                // resize; 0: as large as the disks allow

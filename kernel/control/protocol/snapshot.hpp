@@ -34,6 +34,7 @@ struct volume_snapshot {
     std::uint32_t minor = 0;
     state::volume_state state;
     bool attached = false;
+    bool is_detaching = false; // Failed by a command, not by an error
     bool has_quorum = true;
     bool client = false; // without a disk by intention: detach --diskless
     // Whether the device is open. Who has /dev/drbdN open is not known while it is published.
@@ -129,8 +130,9 @@ struct snapshot {
     bool suspended_no_data = false;
     bool suspended_fencing = false;
     bool suspended_quorum = false;
-    bool fails_io = false;  // until it is demoted
-    bool is_mesh = false;   // it has, or had, more than one peer or a quorum
+    bool fails_io = false; // until it is demoted
+    bool is_mesh = false;  // it has, or had, more than one peer or a quorum
+    bool is_drbd_9_mode = false;
     bool has_net = false;   // connect was given; the addresses and `net` mean something
     std::uint64_t link = 0; // counts the connections that were made
     // StandAlone: no, yes (it can't work with the peer), split-brain, superseded (the peer's data

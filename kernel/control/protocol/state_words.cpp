@@ -104,4 +104,9 @@ bool peer_is_client(const snapshot& whole, const volume_snapshot& volume) {
                               option_setting{"bitmap", "no"}) != 0;
 }
 
+std::string_view disk_word(const snapshot& whole, const volume_snapshot& volume) {
+    return whole.is_drbd_9_mode && volume.is_detaching ? "Detaching"
+                                                       : state::name(volume.state.disk);
+}
+
 } // namespace lockstep::control

@@ -33,4 +33,7 @@ in_flight in_flight_of(const snapshot& from);
 // The configuration gives it no disk: DRBD 9 says so by `bitmap no`.
 bool peer_is_client(const snapshot& whole, const volume_snapshot& volume);
 
+// 8.4 has no state Detaching, and shows Failed for it.
+std::string_view disk_word(const snapshot& whole, const volume_snapshot& volume);
+
 } // namespace lockstep::control
