@@ -49,7 +49,8 @@ int call_meta(const session& run, const subject& on, std::string_view command) {
         return exit_usage;
     }
     command_words words = run.backend.meta(command, *on.row);
-    if (on.row->is_in_mesh && (command == "create-md" || command == "set-max-peers")) {
+    if ((on.row->is_in_mesh && command == "create-md") || command.ends_with("-max-peers")) {
+        words.at(2) = "v09"; // a pair can use these, too
         // With spare slots, hosts can be added while the resource is up.
         const std::size_t slots_min = run.doc.is_drbd_9_mode || on.owner->hosts.size() < 3 ? 3 : 1;
         words.push_back(given_max_peers(run).value_or(

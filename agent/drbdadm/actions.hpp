@@ -28,9 +28,12 @@ struct mesh_step {
 };
 std::vector<mesh_step> plan_peers(const session& run, const config::resource& owner,
                                   const config::resource* running);
+// Gives a running pair its node ids, after which it can be adjusted as a mesh.
+int number_running_pair(const session& run, const config::resource& owner,
+                        const config::resource& running);
 
 // adjust.cpp
-int perform_adjust(session& run, const subject& on);
+int perform_adjust(session& run, const subject& on, bool is_retry = false);
 // Prints the resource's name if adjust would change anything.
 int list_if_adjustable(session& run, const subject& on);
 

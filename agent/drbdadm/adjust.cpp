@@ -214,7 +214,7 @@ int list_if_adjustable(session& run, const subject& on) {
     return 0;
 }
 
-int perform_adjust(session& run, const subject& on) {
+int perform_adjust(session& run, const subject& on, bool is_retry) {
     if (const auto refused = config::unsupported_options(*on.owner);
         !refused.empty() && !run.dry()) {
         for (const error& why : refused) {
@@ -228,14 +228,18 @@ int perform_adjust(session& run, const subject& on) {
         return exit_exec_error;
     }
     const config::resource* now = (*shown)->find_resource(on.owner->name);
-    const bool runs_otherwise = now != nullptr && now->me != nullptr &&
-                                (on.owner->is_mesh() ? now->me->node_id != on.owner->me->node_id
-                                                     : now->connections.size() > 1);
-    if (runs_otherwise) {
+    const bool runs = now != nullptr && now->me != nullptr;
+    if (runs && on.owner->is_mesh() && !now->me->node_id && !is_retry) {
+        const int code = number_running_pair(run, *on.owner, *now);
+        run.all_running = nullptr;
+        return code != 0 || run.dry() ? code : perform_adjust(run, on, true);
+    }
+    if (runs && (on.owner->is_mesh() ? now->me->node_id != on.owner->me->node_id
+                                     : now->connections.size() > 1)) {
         fmt::print(
             stderr,
-            "{}: {} can't change its node-id, or switch between a pair and a mesh, while it is up\n"
-            "Take it down first; for its metadata see replicas.md in the manual.\n",
+            "{}: {} can't change its node-id, or change from a mesh to a pair, while it is up\n"
+            "Take it down first, or use DRBD 9 mode: see replicas.md in the manual.\n",
             run.request.program, on.owner->name);
         return exit_config_invalid;
     }

@@ -173,6 +173,7 @@ constexpr std::array table{
     for_experts(per_resource("del-path", with_connection)),
     for_experts(per_resource("forget-peer", forget_peer)),
     for_experts(per_volume("set-max-peers", meta, passed_options::create_md)),
+    for_experts(per_volume("check-max-peers", meta, passed_options::create_md)),
     for_experts(per_volume("peer-device-options", disk_options, passed_options::disk_options)),
 
     for_engine("before-resync-target", true),

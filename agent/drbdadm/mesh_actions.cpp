@@ -58,7 +58,9 @@ bool needs_name(const config::option_list& wanted, const mesh_peer& peer,
 
 void plan_peer(const session& run, const config::resource& owner, const mesh_peer& peer,
                const config::connection* running, std::vector<mesh_step>& into) {
-    if (running != nullptr && !has_same_path(peer, *running)) {
+    if (running != nullptr && running->ends.empty()) {
+        into.push_back({stage::disk_prerequisite, for_path(run, "new-path", owner, peer)});
+    } else if (running != nullptr && !has_same_path(peer, *running)) {
         into.push_back({stage::prerequisite, for_peer(run, "del-peer", owner, {peer.node_id})});
         running = nullptr;
     }
@@ -187,6 +189,25 @@ std::vector<mesh_step> plan_peers(const session& run, const config::resource& ow
         plan_peer(run, owner, each, found != connections.end() ? &*found : nullptr, steps);
     }
     return steps;
+}
+
+// The first peer inherits the pair's bitmap. A wrong choice would only cost a full sync.
+int number_running_pair(const session& run, const config::resource& owner,
+                        const config::resource& running) {
+    const auto likeliness = [&](const mesh_peer& each) {
+        const bool has_its_address =
+            running.peer != nullptr && running.peer->address &&
+            config::same_address(*running.peer->address, *each.theirs->address);
+        return std::pair(has_its_address, std::ranges::none_of(each.theirs->host->volumes,
+                                                               &config::volume::diskless));
+    };
+    const std::vector<mesh_peer> peers = peers_of(owner);
+    const int code = call(run, owner, for_peer(run, "new-resource", owner, {*owner.me->node_id}),
+                          patience::medium);
+    return code != 0 || peers.empty()
+               ? code
+               : call(run, owner,
+                      new_peer(run, owner, *std::ranges::max_element(peers, {}, likeliness)));
 }
 
 int forget_peer(const session& run, const subject& on) {

@@ -253,7 +253,7 @@ result<> read_words(std::vector<std::string> words, invocation& into) {
 // How many bitmaps metadata of v09 shall have.
 result<> take_max_peers(invocation& call) {
     const std::string_view verb = call.command->name;
-    if (call.version != md_version::v09 || (verb != "create-md" && verb != "set-max-peers")) {
+    if (call.version != md_version::v09 || (verb != "create-md" && !verb.ends_with("-max-peers"))) {
         return {};
     }
     if (call.arguments.empty()) {
@@ -339,6 +339,7 @@ const std::vector<command_info>& commands() {
          true, false, true},
         {"forget-peer", nullptr, true, true, true},
         {"set-max-peers", "{max_peers}", false, false, true},
+        {"check-max-peers", "{max_peers}", false, false, false},
         {"repair-md", nullptr, false, false, true},
         {"dump-superblock", nullptr, false, false, false},
         {"hexdump-superblock", nullptr, false, false, false},

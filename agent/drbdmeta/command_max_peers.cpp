@@ -111,8 +111,8 @@ result<> widen(metadata& target, std::uint32_t peers) {
 
 outcome set_max_peers(const session& with) {
     if (with.call.version != md_version::v09) {
-        return stop(20, "set-max-peers is for v09: with drbdadm, write the third host into the "
-                        "configuration first\n");
+        return stop(20, fmt::format("{} is for v09: name that format, also for metadata of v08\n",
+                                    with.call.command->name));
     }
     with.expect_arguments(1);
     auto opened = metadata::open(with.call, with.out, with.minor);
@@ -129,6 +129,13 @@ outcome set_max_peers(const session& with) {
         return stop(1, "No valid meta data found: on a new disk create-md makes them\n");
     }
     const std::uint32_t peers = with.call.max_peers;
+    if (!with.call.command->modifies) {
+        return check_room_for(target, peers).map([&] {
+            with.out.print(fmt::format("{} has room for the bitmaps of {} peers.\n",
+                                       target.device().name(), peers));
+            return 0;
+        });
+    }
     return check_room_for(target, peers)
 
         .and_then([&] {

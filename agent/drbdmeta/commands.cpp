@@ -40,6 +40,7 @@ constexpr std::array handlers = {
     handler{"create-md", create_md},
     handler{"forget-peer", forget_peer},
     handler{"set-max-peers", set_max_peers},
+    handler{"check-max-peers", set_max_peers},
     handler{"repair-md", repair_md},
     handler{"dump-superblock", dump_superblock},
     handler{"hexdump-superblock", dump_superblock},
@@ -49,7 +50,7 @@ constexpr std::array handlers = {
 invocation with_version_as_found(const invocation& call, std::optional<unsigned> minor) {
     const std::string_view verb = call.command->name;
     if (std::getenv("LOCKSTEP_VERSION_AS_FOUND") == nullptr || call.version != md_version::v08 ||
-        verb == "create-md" || verb == "set-max-peers" || verb == "restore-md" ||
+        verb == "create-md" || verb.ends_with("-max-peers") || verb == "restore-md" ||
         verb == "verify-dump") {
         return call;
     }

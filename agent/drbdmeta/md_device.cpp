@@ -82,7 +82,9 @@ result<> md_device::open_exclusively() {
     int flags = O_RDWR | O_DIRECT | O_CLOEXEC;
     // Slots of one indexed device belong to different resources: there, only the minor's lock
     // tells users apart.
-    if (call_->where.kind != format::placement_kind::indexed) {
+    if (std::string_view(call_->command->name) == "check-max-peers") {
+        flags = O_RDONLY | O_DIRECT | O_CLOEXEC; // it is meant for an attached disk
+    } else if (call_->where.kind != format::placement_kind::indexed) {
         flags |= O_EXCL;
     }
     for (;;) {

@@ -41,8 +41,23 @@ static peer& unused_peer(machinery& all) {
     return *all.peers.back();
 }
 
-void resource::set_node_id(std::uint32_t own) {
+// A running pair can get its id later, on its way to a mesh.
+outcome resource::set_node_id(std::uint32_t own) {
+    const auto cannot_take_id = [own](const volume& each) {
+        if (!each.has_disk() || !each.disk->stored_form().is_v09()) {
+            return true;
+        }
+        const std::int32_t stored = each.disk->stored_form().records().node_id;
+        return stored >= 0 && std::cmp_not_equal(stored, own);
+    };
+    if (machinery_->node_id != own && mesh::any_volume(*machinery_, cannot_take_id)) {
+        return refused(
+            mesh::code_invalid,
+            "the resource runs without a node-id, and has no attached metadata of v09 for this one",
+            "Take it down first; see \"From a pair to a mesh\" in replicas.md.");
+    }
     machinery_->node_id = own;
+    return {};
 }
 
 outcome resource::become_mesh() {

@@ -525,7 +525,9 @@ void resource_target::commands::resource_options(const request& what, const on_r
 void resource_target::commands::change_peers(const request& what, const on_reply& done) {
     switch (what.what) {
     case command::set_node_id:
-        resource_.set_node_id(*what.node_id);
+        if (const replica::outcome set = resource_.set_node_id(*what.node_id); !set.ok) {
+            return done(to_reply(set));
+        }
         return done(what.as_mesh ? to_reply(resource_.become_mesh()) : reply{});
     case command::new_peer: {
         const auto name = std::ranges::find(what.settings, "_name", &option_setting::name);

@@ -209,11 +209,18 @@ result<numbered_target::plan> numbered_target::plan_for(const request& what) {
         if (node_ && node_->node_id == what.node_id) {
             return plan{}; // what is there already keeps its options
         }
-        if (const snapshot now = look(); node_ || now.has_net || !now.volumes.empty()) {
+        // A quorum would start the mesh before the former peer has its bitmap.
+        const snapshot now = look();
+        if (node_ || (now.volumes.empty() ? now.has_net : !what.settings.empty())) {
             return invalid("the resource runs with another node-id, or without one",
                            "Take it down first.");
         }
-        return resource_options(what);
+        return resource_options(what).map([&now](plan made) {
+            if (now.has_net) {
+                made.steps.push_back(step(command::disconnect));
+            }
+            return made;
+        });
     }
     if (!node_) {
         return invalid("the resource was made without a node-id",

@@ -58,13 +58,21 @@ static outcome may_begin(const volume& target) {
                        "the change needs a reconnect, and this Primary depends on its peer",
                        "demote it, or wait until it runs on a disk of its own that is UpToDate");
     }
-    if (is_primary(all) && target.options.fencing != options::fencing::dont_care) {
+    const bool peer_is_fenced =
+        !all.peer.link.up && target.at_peer.state.peer_disk <= disk::outdated;
+    if (is_primary(all) && target.options.fencing != options::fencing::dont_care &&
+        !peer_is_fenced) {
         return refused(code_invalid,
                        "the change needs a reconnect, and this Primary would fence its peer",
                        "demote it first");
     }
     if (target.disk == nullptr) {
         return {};
+    }
+    if (target.disk->stored_form().is_v09() && all.peer.node_ids &&
+        (nodes_with_bitmaps(target) & ~bit_of(target.at_peer)) != 0) {
+        return refused(code_invalid, "the disk's bitmap belongs to a node with another node-id",
+                       "take the resource down and up");
     }
     options::disk_options kept = target.options;
     kept.fencing = options::fencing::dont_care;

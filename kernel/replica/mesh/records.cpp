@@ -166,6 +166,11 @@ void take_over_from_pair(volume& target) {
     }
     target.log_suspended = false;
     load_records(target);
+    // The Primary of a pair needed no votes. The other hosts get theirs when they are in sync.
+    if (is_primary(*target.owner)) {
+        const auto self = static_cast<std::uint32_t>(own_bit(target));
+        target.mesh.voters = target.mesh.told.voters = {self, self};
+    }
 }
 
 bool is_written_to(const volume& target) {
