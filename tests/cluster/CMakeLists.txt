@@ -167,4 +167,13 @@ foreach(hosts IN ITEMS 2 3)
   add_test(NAME tls_${hosts}
            COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/tls_scenarios.py ${CMAKE_BINARY_DIR}/stage ${hosts})
   set_tests_properties(tls_${hosts} PROPERTIES LABELS cluster TIMEOUT 600)
+  add_test(NAME features_${hosts}
+           COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/features_scenarios.py ${CMAKE_BINARY_DIR}/stage ${hosts})
+  set_tests_properties(features_${hosts} PROPERTIES LABELS cluster TIMEOUT 600)
+endforeach()
+
+foreach(part IN ITEMS hosts pair)
+  add_test(NAME growth_${part}
+           COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/growth_scenarios.py ${CMAKE_BINARY_DIR}/stage ${part})
+  set_tests_properties(growth_${part} PROPERTIES LABELS cluster TIMEOUT 600)
 endforeach()

@@ -135,3 +135,18 @@ class Mesh:
     def returns(self, node):
         node.start()
         node.run("drbdadm", "up", "r0")
+
+
+class PairOrMesh(Mesh):
+    """For scenarios that run on two hosts and on three."""
+
+    count = 3
+
+    def text(self, options=QUORUM, net="", more=""):
+        return super().text(options if self.count > 2 else "", net, more)
+
+    def in_sync(self):
+        if self.count > 2:
+            super().in_sync()
+        for node in self.hosts if self.count == 2 else ():
+            node.wait_for("Connected", "UpToDate/UpToDate")

@@ -9,7 +9,7 @@ import sys
 import time
 
 from file_copies import copy_files
-from mesh import QUORUM, Mesh, status
+from mesh import PairOrMesh, status
 from nodes import Cluster, main, run_scenarios, until
 from pair import ended, expect, same
 
@@ -29,12 +29,7 @@ print(b"known plaintext" in seen, end="")
 """
 
 
-class Hosts(Mesh):
-    count = 3
-
-    def text(self, options=QUORUM, net="", more=""):
-        return super().text(options if self.count > 2 else "", net, more)
-
+class Hosts(PairOrMesh):
     def certify(self, node, name=None, options="", clock=""):
         self.alpha.shell(f"{clock} lockstep certificates {options} {name or node.name}")
         copy_files(self.alpha, f"/etc/lockstep-ca/{name or node.name}", node, "/etc/tlshd.d")
@@ -48,12 +43,6 @@ class Hosts(Mesh):
         self.each("drbdadm", "wait-connect", "r0")
         self.alpha.run("drbdadm", "primary", "--force", "r0")
         self.in_sync()
-
-    def in_sync(self):
-        if self.count > 2:
-            super().in_sync()
-        for node in self.hosts if self.count == 2 else ():
-            node.wait_for("Connected", "UpToDate/UpToDate")
 
     def leaks(self):
         return {"True": True, "False": False}[self.alpha.run("python3", "-c", CAPTURE)]
@@ -257,8 +246,8 @@ def program():
     with Cluster(f"tls{sys.argv[2]}", sys.argv[1]) as cluster:
         hosts = Hosts.started(cluster)
         hosts.count = int(sys.argv[2])
-        last = a_replaced_engine_keeps_tls if hosts.count == 2 else a_tiebreaker_gives_quorum_through_tls
-        return 1 if run_scenarios([*SCENARIOS, last], hosts) else 0
+        more = [a_tiebreaker_gives_quorum_through_tls] if hosts.count > 2 else []
+        return 1 if run_scenarios([*SCENARIOS, a_replaced_engine_keeps_tls, *more], hosts) else 0
 
 
 if __name__ == "__main__":

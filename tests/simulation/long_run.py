@@ -301,6 +301,7 @@ def main() -> int:
     parser.add_argument("--mesh", action="store_true", help="three to five replicas, with quorum")
     parser.add_argument("--maintenance", action="store_true", help="disks are restored, replaced and scrubbed")
     parser.add_argument("--varied", action="store_true", help="a mesh with fencing, or with protocol A or B")
+    parser.add_argument("--pass-on", action="store_true", help="a mesh whose disks fail often, under pass_on")
     parser.add_argument("--mixed", action="store_true", help="a mesh in the language of DRBD 9")
     parser.add_argument("--count", type=int, default=1_000_000, help="seeds (1000000)")
     parser.add_argument("--from", dest="first", metavar="SEED",
@@ -325,8 +326,8 @@ def main() -> int:
     if options.once_failed:
         return once_failed(runner, options.jobs)
     kinds = ("cluster", "wide", "growing", "commands", "recovering", "v09", "edges", "dense", "congested",
-             "foreign", "numbered", "swarm", "mesh", "varied", "mixed", "maintenance", "partial")
-    kind = [f"--{name}" for name in kinds if getattr(options, name)]
+             "foreign", "numbered", "swarm", "mesh", "varied", "mixed", "maintenance", "partial", "pass-on")
+    kind = [f"--{name}" for name in kinds if getattr(options, name.replace("-", "_"))]
     return run(options, kind, runner)
 
 

@@ -1,0 +1,106 @@
+"""Features that a pair and a mesh have alike.
+
+    features_scenarios.py STAGE 2|3     prints TAP
+"""
+
+import os
+import pathlib
+import sys
+
+from mesh import DISK, NAMES, PairOrMesh, status
+from nodes import Cluster, main, run_scenarios, until
+from pair import ended, expect, same
+from verified_load import KILL_ENGINE, VerifiedLoad
+
+
+class Hosts(PairOrMesh):
+    """The metadata are on a second disk, so that the data disk can fail alone."""
+
+    def text(self, disk="", **options):
+        return super().text(**options).replace("internal", "/dev/sdc1").replace("disk { ", f"disk {{ {disk}")
+
+    def begin(self, **options):
+        self.alpha.try_run("drbdsetup", "secondary", "0", "--force")  # ends the writer of a failed scenario
+        self.take_down(hosts=self.count, **options)
+        self.each("sh", "-c", "drbdadm --force create-md r0 && drbdadm up r0")
+        self.each("drbdadm", "wait-connect", "r0")
+        self.alpha.run("drbdadm", "primary", "--force", "r0")
+        self.in_sync()
+
+
+def a_killed_or_replaced_engine_is_a_pause(hosts):
+    hosts.begin()
+    alpha = hosts.alpha
+    alpha.run("drbdadm", "peer-device-options", "--c-max-rate=77M", "r0:beta" if hosts.count > 2 else "r0")
+    before = alpha.run("drbdsetup", "show", "r0")
+    with VerifiedLoad(alpha.shell, loops=2) as load:
+        for command in (KILL_ENGINE, KILL_ENGINE * 2, "drbdsetup restart-engine r0 && drbdsetup restart-engine r0"):
+            alpha.shell(command)
+            load.goes_on()
+    same(alpha.run("drbdsetup", "show", "r0"), before)
+    hosts.all_equal()
+
+
+def pass_on_hides_the_errors_of_one_disk(hosts):
+    hosts.begin(disk="on-io-error pass_on; ")
+    for primary in (hosts.alpha, hosts.beta):
+        primary.run("drbdadm", "primary", "r0")
+        writer = hosts.writer(primary)
+        pathlib.Path(f"{hosts.faults}.write").touch()
+        try:
+            until(lambda: status(hosts.beta)["devices"][0]["disk-state"] == "Inconsistent", "the disk is Inconsistent")
+            writer.wait_for_more(20)
+        finally:
+            os.unlink(f"{hosts.faults}.write")
+            writer.end()
+        hosts.has_all(primary)
+        primary.run("drbdadm", "secondary", "r0")
+        if hosts.count == 2:
+            hosts.beta.shell("drbdadm disconnect r0 && drbdadm connect r0")
+        hosts.all_equal()
+
+
+def the_primary_pulls_ahead_of_a_slow_peer(hosts):
+    hosts.begin(net="protocol A; on-congestion pull-ahead; congestion-fill 1M; ko-count 0; ")
+    hosts.beta.hang(hosts.faults, True)
+    try:
+        hosts.alpha.shell("for at in $(seq 150); do dd if=/dev/urandom of=/dev/drbd0 bs=128k seek=$at count=1 oflag=direct; done")
+        ended(hosts.alpha.try_run("drbdadm", "status", "r0"), 0, "replication:Ahead")
+    finally:
+        hosts.beta.hang(hosts.faults, False)
+    hosts.all_equal()
+
+
+def invalidate_remote_repairs_a_peer_by_checksums(hosts):
+    hosts.begin(net='csums-alg "sha1-ssse3"; data-integrity-alg "crct10dif-pclmul"; ')
+    hosts.beta.shell("dd if=/dev/urandom of=/dev/sdb1 bs=4k count=1 seek=9 oflag=direct")
+    hosts.alpha.run("drbdadm", "invalidate-remote", "r0:beta" if hosts.count > 2 else "r0")
+    hosts.all_equal()
+
+
+def retry_connect_works_or_is_named(hosts):
+    hosts.begin(net="rr-conflict retry-connect; ")
+    said = hosts.alpha.try_run("drbdadm", "-d", "adjust", "r0").stdout
+    expect("drbdsetup" not in said, said)
+    same("a pair reads it as disconnect" in said, hosts.count == 2)
+    same("retry-connect" in hosts.alpha.run("drbdsetup", "show", "r0"), hosts.count > 2)
+
+
+def program():
+    with Cluster(f"features{sys.argv[2]}", sys.argv[1], environment=["LOCKSTEP_ENGINE_OPTIONS=--recovery=yes"]) as cluster:
+        alpha, beta, gamma = map(cluster.node, NAMES)
+        hosts = Hosts(cluster)
+        hosts.count, hosts.faults = int(sys.argv[2]), beta.add_faulty_disk("sdb1", DISK // 2)
+        for node in (alpha, gamma):
+            node.add_disk("sdb1", DISK // 2)
+        for node in cluster.nodes:
+            node.add_disk("sdc1", 8 << 20)
+            node.start()
+        return 1 if run_scenarios([
+            a_killed_or_replaced_engine_is_a_pause, pass_on_hides_the_errors_of_one_disk,
+            the_primary_pulls_ahead_of_a_slow_peer, invalidate_remote_repairs_a_peer_by_checksums,
+            retry_connect_works_or_is_named], hosts) else 0
+
+
+if __name__ == "__main__":
+    main(program)
