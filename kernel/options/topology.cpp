@@ -12,6 +12,7 @@ constexpr std::array restriction_rows{
     restriction{"after-sb-1pri", topology::mesh, "disconnect, discard-secondary, consensus"},
     restriction{"after-sb-2pri", topology::mesh, "disconnect"},
     restriction{"rr-conflict", topology::mesh, "disconnect, retry-connect, call-pri-lost"},
+    restriction{"rr-conflict", topology::mesh_with_drbd_9, "disconnect, retry-connect"},
     restriction{"on-congestion", topology::mesh_with_drbd_9, "block"},
     restriction{"on-io-error", topology::mesh_with_drbd_9, "detach, call-local-io-error"},
 };

@@ -1,4 +1,5 @@
 lockstep_test(options_test SOURCES options_test.cpp DEPENDS kernel/options)
+lockstep_define_path(options_test LOCKSTEP_REPLICAS_PAGE doc/replicas.md)
 
 # No option is accepted in silence.
 add_executable(print_option_table print_table.cpp)

@@ -1,8 +1,11 @@
+#include <fstream>
 #include <set>
+#include <sstream>
 #include <string>
 
 #include "kernel/options/legacy.hpp"
 #include "kernel/options/table.hpp"
+#include "kernel/options/topology.hpp"
 #include "unit/cmocka.hpp"
 
 using namespace lockstep;
@@ -189,6 +192,18 @@ void every_spelling_of_8_3_leads_to_a_row(void**) {
     assert_null(find_legacy(command_83::disk, "rate"));
 }
 
+void the_manual_lists_the_limits_of_each_topology(void**) {
+    std::string table = "|---|\n";
+    for (const restriction& row : restrictions()) {
+        table += "| `" + std::string(row.option) +
+                 (row.from == topology::mesh ? "` | any mesh | " : "` | a mesh with DRBD 9 | ") +
+                 std::string(row.allowed) + " |\n";
+    }
+    std::stringstream page;
+    page << std::ifstream(LOCKSTEP_REPLICAS_PAGE).rdbuf();
+    assert_true(page.str().find(table + "\n") != std::string::npos);
+}
+
 } // namespace
 
 int main() {
@@ -208,6 +223,7 @@ int main() {
         cmocka_unit_test(secrets_longer_than_drbd_allows_are_refused),
         cmocka_unit_test(show_lines_carry_unit_and_default),
         cmocka_unit_test(every_spelling_of_8_3_leads_to_a_row),
+        cmocka_unit_test(the_manual_lists_the_limits_of_each_topology),
     };
     return cmocka_run_group_tests_name("options", tests, nullptr, nullptr);
 }
