@@ -93,6 +93,9 @@ private:
     void remove_device(replica::volume_number volume, std::uint32_t minor, on_done done) override;
     result<> set_addresses(replica::peer_id id, const std::string& local,
                            const std::string& peer) override;
+    result<> add_path(replica::peer_id id, const std::string& local,
+                      const std::string& peer) override;
+    std::size_t path_in_use(replica::peer_id id) const override;
     void clear_addresses(replica::peer_id id) override;
     std::string link_obstacle(replica::peer_id id) const override;
     std::string tls_failure(replica::peer_id id) const override;

@@ -62,10 +62,10 @@ std::vector<control::request> requests_for_nodes(const control::snapshot& before
         made.peer_node_id = peer->node_id;
         made.settings = peer->settings;
         all.push_back(made);
-        if (!peer->local_address.empty()) {
+        for (const control::network_path& path : peer->paths) {
             made.what = control::command::new_path;
-            made.local_address = peer->local_address;
-            made.peer_address = peer->peer_address;
+            made.local_address = path.local_address;
+            made.peer_address = path.peer_address;
             all.push_back(made);
         }
     }

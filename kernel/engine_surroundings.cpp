@@ -136,26 +136,30 @@ void process::remove_device(replica::volume_number volume, std::uint32_t minor, 
 
 result<> process::set_addresses(replica::peer_id id, const std::string& local,
                                 const std::string& peer) {
+    clear_addresses(id);
+    result<> set = add_path(id, local, peer);
+    if (!set) {
+        clear_addresses(id);
+    }
+    return set;
+}
+
+result<> process::add_path(replica::peer_id id, const std::string& local, const std::string& peer) {
     const auto ours = host::parse_socket_address(local);
     const auto theirs = host::parse_socket_address(peer);
     if (!ours || !theirs) {
         return tl::unexpected(!ours ? ours.error() : theirs.error());
     }
-    clear_addresses(id);
-    if (auto claimed = claims_.take("address-" + ours->text(), 102); !claimed) {
-        return claimed;
-    }
-    claimed_addresses_.emplace(id, "address-" + ours->text());
-    if (auto claimed = claims_.take("peer-" + theirs->text(), 103); !claimed) {
-        clear_addresses(id);
-        return claimed;
-    }
-    claimed_addresses_.emplace(id, "peer-" + theirs->text());
-    auto set = ports_->wire(id).set_addresses(*ours, *theirs);
-    if (!set) {
-        clear_addresses(id);
-    }
-    return set;
+    const auto claim = [this, id](const std::string& key, int code) {
+        return claims_.take(key, code).map([&] { claimed_addresses_.emplace(id, key); });
+    };
+    return claim("address-" + ours->text(), 102)
+        .and_then([&] { return claim("peer-" + theirs->text(), 103); })
+        .and_then([&] { return ports_->wire(id).add_path(*ours, *theirs); });
+}
+
+std::size_t process::path_in_use(replica::peer_id id) const {
+    return ports_->wire(id).path_in_use();
 }
 
 void process::clear_addresses(replica::peer_id id) {

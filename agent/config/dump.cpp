@@ -111,9 +111,16 @@ void host(writer& out, const host_section& row) {
 void connection_section(writer& out, const connection& row) {
     out.open("connection");
     for (const connection::end& one : row.ends) {
+        const bool is_first = (&one - row.ends.data()) % 2 == 0;
+        if (row.ends.size() > 2 && is_first) {
+            out.open("path");
+        }
         out.line(one.address ? fmt::format("host {} address {};", config_word(one.name),
                                            address_text(*one.address))
                              : fmt::format("host {};", config_word(one.name)));
+        if (row.ends.size() > 2 && !is_first) {
+            out.close();
+        }
     }
     options_section(out, "net", row.net_options);
     options_section(out, "disk", row.disk_options);

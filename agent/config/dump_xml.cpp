@@ -103,11 +103,18 @@ void connection_element(writer& out, const connection& row) {
     out.line("<connection>");
     out.enter();
     for (const connection::end& one : row.ends) {
+        const bool is_first = (&one - row.ends.data()) % 2 == 0;
+        if (row.ends.size() > 2 && is_first) {
+            out.line("<path>");
+        }
         const socket_address address = one.address.value_or(socket_address{});
         out.line(
             fmt::format(R"(<host name="{}"><address family="{}" port="{}">{}</address></host>)",
                         xml_text(one.name), xml_text(address.family), xml_text(address.port),
                         xml_text(address.host)));
+        if (row.ends.size() > 2 && !is_first) {
+            out.line("</path>");
+        }
     }
     section_element(out, "net", row.net_options);
     section_element(out, "disk", row.disk_options);

@@ -15,6 +15,7 @@ namespace lockstep::config {
 namespace {
 
 constexpr std::size_t hosts_max = 32;
+constexpr unsigned paths_max = 16;
 
 // "8.4" or "8.4.11"
 std::optional<version_numbers> version_of(std::string_view text) {
@@ -88,12 +89,14 @@ void parser::parse_connection(resource& owner) {
     if (state_.stopped || state_.from_show) {
         return;
     }
-    if (paths > 1) {
-        state_.diag.error(start, fmt::format("in resource {}: {} paths in one connection; one is "
-                                             "supported",
-                                             owner.name, paths));
+    owner.has_drbd_9_form |= paths > 1;
+    if (paths > paths_max) {
+        state_.diag.error(
+            start,
+            fmt::format("in resource {}: {} paths in one connection; at most {} are supported",
+                        owner.name, paths, paths_max));
     }
-    if (hosts != 2) {
+    if (hosts != 2 * std::max(paths, 1U)) {
         state_.diag.error(start, fmt::format("in resource {}: a connection has two hosts, but {} "
                                              "are given",
                                              owner.name, hosts));
@@ -279,8 +282,9 @@ void parser::complete_mesh(resource& owner) {
     };
     for (const auto& host : owner.hosts) {
         if (!host->node_id || host->proxy || !host->stacked_on.empty()) {
-            refuse(host->at, "with several connections, each host needs a node-id and must not use "
-                             "a proxy or be stacked");
+            refuse(host->at,
+                   "with several connections or paths, each host needs a node-id and must not use "
+                   "a proxy or be stacked");
         }
         for (volume& row : host->volumes) {
             row.is_in_mesh = true;
@@ -299,6 +303,11 @@ void parser::complete_mesh(resource& owner) {
         if (!hosts.contains(nullptr) && (hosts.size() != 2 || !seen.insert(hosts).second)) {
             refuse(each.at, "a connection needs two different hosts, and only one connection "
                             "between them is allowed");
+        }
+        for (std::size_t at = 0; each.ends.size() > 2 && at + 1 < each.ends.size(); at += 2) {
+            if (each.ends[at].host == each.ends[at + 1].host) {
+                refuse(each.ends[at].at, "a path needs two different hosts");
+            }
         }
         for (const connection::volume_options& one : each.volumes) {
             if (!owner.hosts.empty() && owner.hosts.front()->find_volume(one.volume) == nullptr) {

@@ -108,7 +108,7 @@ struct connection {
         position at;
     };
 
-    std::vector<end> ends;
+    std::vector<end> ends;         // two for each path
     bool only_names_hosts = false; // connection-mesh
     option_list net_options;
     option_list disk_options;

@@ -33,20 +33,55 @@ command_words new_peer(const session& run, const config::resource& owner, const 
                     connection_options(owner, peer));
 }
 
-command_words for_path(const session& run, std::string_view verb, const config::resource& owner,
-                       const mesh_peer& peer) {
-    return for_peer(
-        run, verb, owner,
-        {peer.node_id, peer.ours->address->setup_text(), peer.theirs->address->setup_text()});
+struct path {
+    const config::socket_address& ours;
+    const config::socket_address& theirs;
+
+    bool operator==(const path& other) const {
+        return config::same_address(ours, other.ours) && ours.port == other.ours.port &&
+               config::same_address(theirs, other.theirs) && theirs.port == other.theirs.port;
+    }
+};
+
+// In the output of `drbdsetup show`, this host comes first.
+std::vector<path> paths_of(const config::connection& by, const config::resource& owner) {
+    std::vector<path> all;
+    for (std::size_t at = 0; at + 1 < by.ends.size(); at += 2) {
+        const std::size_t own = by.ends[at + 1].host == owner.me ? 1 : 0;
+        all.push_back({*by.ends[at + own].address, *by.ends[at + 1 - own].address});
+    }
+    return all;
 }
 
-bool has_same_path(const mesh_peer& wanted, const config::connection& running) {
-    const auto is_same = [](const config::socket_address& one,
-                            const config::socket_address& other) {
-        return config::same_address(one, other) && one.port == other.port;
-    };
-    return running.ends.size() == 2 && is_same(*wanted.ours->address, *running.ends[0].address) &&
-           is_same(*wanted.theirs->address, *running.ends[1].address);
+command_words for_path(const session& run, std::string_view verb, const config::resource& owner,
+                       const mesh_peer& peer, const path& by) {
+    return for_peer(run, verb, owner, {peer.node_id, by.ours.setup_text(), by.theirs.setup_text()});
+}
+
+// A path is added to a running connection. To lose one, the peer is created again: then this
+// returns false.
+bool plan_paths(const session& run, const config::resource& owner, const mesh_peer& peer,
+                const config::connection* running, std::vector<mesh_step>& into) {
+    const std::vector<path> wanted = paths_of(*peer.by, owner);
+    const std::vector<path> present =
+        running != nullptr ? paths_of(*running, owner) : std::vector<path>{};
+    const bool stays =
+        running != nullptr && std::ranges::all_of(present, [&wanted](const path& each) {
+            return std::ranges::count(wanted, each) != 0;
+        });
+    if (running != nullptr && !stays) {
+        into.push_back({stage::prerequisite, for_peer(run, "del-peer", owner, {peer.node_id})});
+    }
+    if (!stays) {
+        into.push_back({stage::disk_prerequisite, new_peer(run, owner, peer)});
+    }
+    for (const path& each : wanted) {
+        if (!stays || std::ranges::count(present, each) == 0) {
+            into.push_back(
+                {stage::disk_prerequisite, for_path(run, "new-path", owner, peer, each)});
+        }
+    }
+    return stays;
 }
 
 // The engine checks the peer's certificate against its name.
@@ -58,15 +93,8 @@ bool needs_name(const config::option_list& wanted, const mesh_peer& peer,
 
 void plan_peer(const session& run, const config::resource& owner, const mesh_peer& peer,
                const config::connection* running, std::vector<mesh_step>& into) {
-    if (running != nullptr && running->ends.empty()) {
-        into.push_back({stage::disk_prerequisite, for_path(run, "new-path", owner, peer)});
-    } else if (running != nullptr && !has_same_path(peer, *running)) {
-        into.push_back({stage::prerequisite, for_peer(run, "del-peer", owner, {peer.node_id})});
+    if (!plan_paths(run, owner, peer, running, into)) {
         running = nullptr;
-    }
-    if (running == nullptr) {
-        into.push_back({stage::disk_prerequisite, new_peer(run, owner, peer)});
-        into.push_back({stage::disk_prerequisite, for_path(run, "new-path", owner, peer)});
     } else if (const auto wanted = connection_options(owner, peer);
                !same_options(options::object::connection, wanted, own_options(*running)) ||
                needs_name(wanted, peer, *running)) {
@@ -122,11 +150,17 @@ int perform_for_peer(const session& run, const command& what, const subject& on,
     if (what.name.ends_with("-gi")) {
         return print_generations(run, what, on, peer);
     }
+    if (what.name.ends_with("-path")) {
+        int worst = 0;
+        for (const path& each : paths_of(*peer.by, owner)) {
+            worst = std::max(worst, call(run, owner, for_path(run, what.name, owner, peer, each),
+                                         patience::medium));
+        }
+        return worst;
+    }
     command_words words = for_peer(run, what.name, owner, {peer.node_id});
     if (what.name == "new-peer") {
         words = new_peer(run, owner, peer);
-    } else if (what.name.ends_with("-path")) {
-        words = for_path(run, what.name, owner, peer);
     } else if (what.each_volume && what.name != "cstate") {
         words.push_back(std::to_string(on.row->number));
     }

@@ -85,8 +85,8 @@ struct watched {
 };
 
 std::string identity(const event& what) {
-    return fmt::format("{}/{}/{}", static_cast<int>(what.object), what.peer_node_id.value_or(0),
-                       what.volume.value_or(0));
+    return fmt::format("{}/{}/{}{}{}", static_cast<int>(what.object), what.peer_node_id.value_or(0),
+                       what.volume.value_or(0), what.local_address, what.peer_address);
 }
 
 result<> ask_for_events(engine_client& of) {

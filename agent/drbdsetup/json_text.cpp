@@ -98,6 +98,23 @@ json address_json(const std::string& normal) {
             {"family", normal.substr(0, family_end)}};
 }
 
+json paths_json(const control::snapshot& from) {
+    json all = json::array();
+    const auto add = [&all](const auto& path, bool is_established) {
+        all.push_back({{"this_host", address_json(path.local_address)},
+                       {"remote_host", address_json(path.peer_address)},
+                       {"established", is_established}});
+    };
+    if (const control::numbered_peer* const named = from.named_peer()) {
+        for (const control::network_path& each : named->paths) {
+            add(each, control::is_established(from, each));
+        }
+    } else if (!from.local_address.empty()) {
+        add(from, from.connection >= state::connection::wf_report_params);
+    }
+    return all;
+}
+
 json connection_json(const control::snapshot& from) {
     bool congested = false;
     const control::in_flight sectors = control::in_flight_of(from);
@@ -108,12 +125,6 @@ json connection_json(const control::snapshot& from) {
         peer_devices.push_back(peer_device_json(volume));
         peer_devices.back()["peer-client"] = control::peer_is_client(from, volume);
     }
-    const bool established = from.connection >= state::connection::wf_report_params;
-    const std::string& local = named != nullptr ? named->local_address : from.local_address;
-    json path = {
-        {"this_host", address_json(local)},
-        {"remote_host", address_json(named != nullptr ? named->peer_address : from.peer_address)},
-        {"established", established}};
     json all = {{"peer-node-id", named != nullptr ? named->node_id : 0},
                 {"name", named != nullptr ? named->name : "peer"},
                 {"connection-state", control::connection_word(from.connection)},
@@ -124,7 +135,7 @@ json connection_json(const control::snapshot& from) {
                 {"rs-in-flight", sectors.resync},
                 {"read-lease", from.read_lease_ms},
                 {"peer-read-lease", from.peer_read_lease_ms},
-                {"paths", local.empty() ? json::array() : json::array({path})},
+                {"paths", paths_json(from)},
                 {"peer_devices", peer_devices}};
     if (!from.security_warning.empty()) {
         all["security-warning"] = from.security_warning;
@@ -250,9 +261,10 @@ void put_options(json& into, const char* key, const shown_settings& entries) {
 json shown_connection(const control::snapshot& from, const control::numbered_peer& peer,
                       bool with_defaults) {
     json object = json::object();
-    if (!peer.local_address.empty()) {
-        object["path"] = {{"_this_host", shown_address(peer.local_address)},
-                          {"_remote_host", shown_address(peer.peer_address)}};
+    for (const control::network_path& each : peer.paths) {
+        json& shown = peer.paths.size() == 1 ? object["path"] : object["paths"].emplace_back();
+        shown = {{"_this_host", shown_address(each.local_address)},
+                 {"_remote_host", shown_address(each.peer_address)}};
     }
     if (!from.has_net) {
         object["_is_standalone"] = true;

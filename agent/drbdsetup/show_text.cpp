@@ -109,10 +109,10 @@ void show_connection(shown& out, const control::snapshot& from,
                      const control::numbered_peer& peer) {
     out.open("connection");
     out.line(fmt::format("_peer_node_id {};", peer.node_id));
-    if (!peer.local_address.empty()) {
+    for (const control::network_path& path : peer.paths) {
         out.open("path");
-        out.line(fmt::format("_this_host {};", shown_address(peer.local_address)));
-        out.line(fmt::format("_remote_host {};", shown_address(peer.peer_address)));
+        out.line(fmt::format("_this_host {};", shown_address(path.local_address)));
+        out.line(fmt::format("_remote_host {};", shown_address(path.peer_address)));
         out.close();
     }
     if (!from.has_net) {

@@ -161,14 +161,13 @@ event peer_device_event(const snapshot& whole, const volume_snapshot& from,
     return made;
 }
 
-event path_event(const snapshot& whole, const numbered_peer& from) {
+event path_event(const snapshot& whole, const network_path& from) {
     event made;
     made.object = event_object::path;
     name_peer(made, whole);
     made.local_address = from.local_address;
     made.peer_address = from.peer_address;
-    made.fields = {{"established",
-                    std::string(yes_no(whole.connection >= state::connection::wf_report_params))}};
+    made.fields = {{"established", std::string(yes_no(is_established(whole, from)))}};
     return made;
 }
 
@@ -206,8 +205,10 @@ bool is_nameless(const event& what) {
     return of_peer && !what.has_connection;
 }
 
-std::tuple<event_object, std::uint32_t, std::uint32_t> identity_of(const event& what) {
-    return {what.object, what.volume.value_or(0), what.peer_node_id.value_or(0)};
+std::tuple<event_object, std::uint32_t, std::uint32_t, std::string_view, std::string_view>
+identity_of(const event& what) {
+    return {what.object, what.volume.value_or(0), what.peer_node_id.value_or(0), what.local_address,
+            what.peer_address};
 }
 
 void order_of_destruction(std::vector<event>& events) {
@@ -243,9 +244,10 @@ std::vector<event> describe(const snapshot& from, std::int64_t time_us, with_sta
         }
     }
     for (const snapshot* each : views) {
-        if (const numbered_peer* peer = each->named_peer();
-            peer != nullptr && !peer->local_address.empty()) {
-            events.push_back(path_event(*each, *peer));
+        if (const numbered_peer* peer = each->named_peer()) {
+            for (const network_path& path : peer->paths) {
+                events.push_back(path_event(*each, path));
+            }
         }
     }
     if (from.numbered) {

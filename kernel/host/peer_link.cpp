@@ -23,6 +23,8 @@ constexpr int bulk_priority = 4;
 constexpr int interactive_priority = 6;
 
 constexpr instant listen_again_after = second;
+// The delay keeps both sockets on one path while that path works.
+constexpr instant other_paths_after = 200 * millisecond;
 
 void set_option(int socket, int level, int name, int value) {
     ::setsockopt(socket, level, name, &value, sizeof value);
@@ -76,13 +78,16 @@ struct peer_link::own_attempt : operation {
         own.cancelled = true;
         if (result < 0) {
             own.fd.reset();
-            of.setup_.attempt_failed(-result);
+            of.attempt_has_failed(-result);
         } else {
-            of.setup_.attempt_succeeded(of.hold(std::move(own.fd), true));
+            of.cancel_attempt();
+            of.setup_.attempt_succeeded(of.hold(std::move(own.fd), true, own.path));
         }
     }
 
     owned_fd fd;
+    std::size_t path = 0;
+    socket_address to; // the kernel reads it later
     bool cancelled = false;
 };
 
@@ -143,19 +148,19 @@ peer_link::~peer_link() {
 
 // --- addresses and listening ---
 
-result<owned_fd> peer_link::listening_socket() const {
-    owned_fd socket(::socket(local_->raw.ss_family, SOCK_STREAM | SOCK_CLOEXEC, IPPROTO_TCP));
+result<owned_fd> peer_link::listening_socket(const socket_address& at) const {
+    owned_fd socket(::socket(at.raw.ss_family, SOCK_STREAM | SOCK_CLOEXEC, IPPROTO_TCP));
     if (!socket.valid()) {
         return fail_errno(errno, "cannot make a TCP socket");
     }
     set_option(socket.get(), SOL_SOCKET, SO_REUSEADDR, 1);
     prepare(socket.get());
-    if (::bind(socket.get(), local_->get(), local_->size) != 0 || ::listen(socket.get(), 8) != 0) {
+    if (::bind(socket.get(), at.get(), at.size) != 0 || ::listen(socket.get(), 8) != 0) {
         const int error = errno;
-        const std::string where = local_->text();
+        const std::string where = at.text();
         auto failure =
             error == EADDRINUSE
-                ? fail("the port " + std::to_string(local_->port) + " is in use by another program",
+                ? fail("the port " + std::to_string(at.port) + " is in use by another program",
                        where, "find it with \"ss -ltnp\", or choose another port", 102)
                 : fail_errno(error, "cannot listen", where,
                              "is this an address of this machine, and its interface up?");
@@ -169,20 +174,28 @@ result<owned_fd> peer_link::listening_socket() const {
 
 result<> peer_link::set_addresses(const socket_address& local, const socket_address& peer) {
     close();
+    clear_addresses();
+    return add_path(local, peer);
+}
+
+result<> peer_link::add_path(const socket_address& local, const socket_address& peer) {
     if (local.raw.ss_family != peer.raw.ss_family) {
         return fail("the two addresses are of different families",
                     local.text() + ", " + peer.text(),
                     "give both nodes ipv4 or both ipv6 addresses", 103);
     }
-    local_ = local;
-    tls_failure_.clear();
-    peer_ = peer;
+    paths_.push_back({local, peer});
+    if (awaits_peer_) {
+        listen();
+        setup_.begin(timing());
+    }
     return {};
 }
 
 void peer_link::clear_addresses() {
-    local_.reset();
-    peer_.reset();
+    paths_.clear();
+    tls_failure_.clear();
+    path_in_use_ = last_good_path_ = 0;
 }
 
 void peer_link::prepare(int socket) const {
@@ -202,33 +215,38 @@ void peer_link::share_ports_with(peer_link& other) {
 }
 
 bool peer_link::is_reached_at(const std::string& address) const {
-    return local_ && local_->text() == address;
+    return std::ranges::any_of(
+        paths_, [&address](const path& each) { return each.local.text() == address; });
+}
+
+result<> peer_link::listen_at(const socket_address& at) {
+    for (const peer_link* each : group_) {
+        if (std::ranges::any_of(each->listeners_, [&at](const auto& one) {
+                return !one->closed && one->address == at.text();
+            })) {
+            return {};
+        }
+    }
+    return listening_socket(at).map([&](owned_fd socket) {
+        listeners_.push_back(std::make_unique<listener>(*this));
+        listeners_.back()->fd = std::move(socket);
+        listeners_.back()->address = at.text();
+        listeners_.back()->arm();
+    });
 }
 
 void peer_link::listen() {
     awaits_peer_ = true;
-    for (const peer_link* each : group_) {
-        if (std::ranges::any_of(each->listeners_, [this](const auto& one) {
-                return !one->closed && is_reached_at(one->address);
-            })) {
-            obstacle_.reset();
-            return;
+    const std::optional<error> before = std::exchange(obstacle_, std::nullopt);
+    for (const path& each : paths_) {
+        if (const result<> listens = listen_at(each.local); !listens) {
+            obstacle_ = listens.error();
+            loop_.set_timer(listen_timer_, loop_.now() + listen_again_after);
         }
     }
-    auto socket = listening_socket();
-    if (!socket) {
-        if (!obstacle_ || obstacle_->code != socket.error().code) {
-            log_(log_level::error, socket.error().text());
-        }
-        obstacle_ = socket.error();
-        loop_.set_timer(listen_timer_, loop_.now() + listen_again_after);
-        return;
+    if (obstacle_ && (!before || before->code != obstacle_->code)) {
+        log_(log_level::error, obstacle_->text());
     }
-    obstacle_.reset();
-    listeners_.push_back(std::make_unique<listener>(*this));
-    listeners_.back()->fd = std::move(*socket);
-    listeners_.back()->address = local_->text();
-    listeners_.back()->arm();
 }
 
 std::string peer_link::obstacle() const {
@@ -263,29 +281,32 @@ void peer_link::listen_timer_fired(timer& self) {
 
 void peer_link::accepted(const std::string& address, owned_fd socket,
                          const sockaddr_storage& from) {
-    const auto meant = std::ranges::find_if(group_, [&](const peer_link* each) {
-        return each->is_reached_at(address) && same_host(*each->peer_, from);
-    });
-    if (meant == group_.end()) {
-        if (strangers_.pass(loop_.now())) {
-            std::string text = "refused a connection from " + host_text(from) +
-                               (peer_ && group_.size() == 1 ? ": the peer is " + peer_->host
-                                                            : ", which is not a configured peer");
-            if (const std::uint64_t more = strangers_.take_withheld(); more != 0) {
-                text += " (and " + std::to_string(more) + " such lines before were not logged)";
+    for (peer_link* each : group_) {
+        for (std::size_t at = 0; at < each->paths_.size(); ++at) {
+            if (each->paths_[at].local.text() == address &&
+                same_host(each->paths_[at].peer, from)) {
+                each->setup_.accepted(each->hold(std::move(socket), false, at));
+                return;
             }
-            log_(log_level::warning, text);
         }
-        return;
     }
-    (*meant)->setup_.accepted((*meant)->hold(std::move(socket), false));
+    if (strangers_.pass(loop_.now())) {
+        std::string text =
+            "refused a connection from " + host_text(from) +
+            (paths_.size() == 1 && group_.size() == 1 ? ": the peer is " + paths_.front().peer.host
+                                                      : ", which is not a configured peer");
+        if (const std::uint64_t more = strangers_.take_withheld(); more != 0) {
+            text += " (and " + std::to_string(more) + " such lines before were not logged)";
+        }
+        log_(log_level::warning, text);
+    }
 }
 
 // --- open and close ---
 
 void peer_link::open(const options::net_options& net) {
     close();
-    if (!local_ || !peer_) {
+    if (paths_.empty()) {
         log_(log_level::error, "there are no addresses to connect with");
         return;
     }
@@ -313,7 +334,9 @@ link_timing peer_link::timing() const {
         net_.socket_check_timeout_ds != 0 ? net_.socket_check_timeout_ds : net_.ping_timeout_ds;
     made.check_delay = check_ds * (second / 10);
     made.may_hurry = net_.socket_check_timeout_ds == 0;
-    made.keeps_own = comes_before(*peer_, *local_);
+    // The two nodes may list the paths in different orders.
+    made.keeps_own = comes_before(std::ranges::min(paths_, comes_before, &path::peer).peer,
+                                  std::ranges::min(paths_, comes_before, &path::local).local);
     return made;
 }
 
@@ -414,8 +437,9 @@ void peer_link::want_receive(channel which) {
 
 // --- what link_setup asks for ---
 
-socket_id peer_link::hold(owned_fd socket, bool is_own) {
-    held_.push_back({++last_id_, std::move(socket), is_own});
+socket_id peer_link::hold(owned_fd socket, bool is_own, std::size_t by_path) {
+    last_good_path_ = by_path;
+    held_.push_back({++last_id_, std::move(socket), is_own, by_path});
     return last_id_;
 }
 
@@ -434,23 +458,53 @@ owned_fd peer_link::take(socket_id socket) {
 }
 
 void peer_link::start_attempt() {
+    attempt_on(last_good_path_);
+    if (paths_.size() > 1) {
+        only_tried_path_ = last_good_path_;
+        loop_.set_timer(other_paths_timer_, loop_.now() + other_paths_after);
+    }
+}
+
+void peer_link::attempt_other_paths() {
+    const std::optional<std::size_t> tried = std::exchange(only_tried_path_, std::nullopt);
+    for (std::size_t at = 0; tried && at < paths_.size(); ++at) {
+        if (at != tried) {
+            attempt_on(at);
+        }
+    }
+}
+
+void peer_link::attempt_has_failed(int error) {
+    attempt_other_paths();
+    if (std::ranges::all_of(attempts_, [](const auto& each) { return each->cancelled; })) {
+        cancel_attempt();
+        setup_.attempt_failed(error);
+    }
+}
+
+void peer_link::attempt_on(std::size_t index) {
+    const socket_address& local = paths_[index].local;
     attempts_.push_back(std::make_unique<own_attempt>(*this));
     own_attempt& made = *attempts_.back();
-    made.fd.reset(::socket(peer_->raw.ss_family, SOCK_STREAM | SOCK_CLOEXEC, IPPROTO_TCP));
+    made.path = index;
+    made.to = paths_[index].peer;
+    made.fd.reset(::socket(made.to.raw.ss_family, SOCK_STREAM | SOCK_CLOEXEC, IPPROTO_TCP));
     if (made.fd.valid()) {
         prepare(made.fd.get());
         // The peer knows us by our configured address; the port is any free one.
         set_option(made.fd.get(), IPPROTO_IP, IP_BIND_ADDRESS_NO_PORT, 1);
-        sockaddr_storage from = local_->raw;
+        sockaddr_storage from = local.raw;
         (from.ss_family == AF_INET ? reinterpret_cast<sockaddr_in&>(from).sin_port
                                    : reinterpret_cast<sockaddr_in6&>(from).sin6_port) = 0;
         // If the address is missing here, connect() says so, or the peer refuses the other one.
-        (void)::bind(made.fd.get(), reinterpret_cast<const sockaddr*>(&from), local_->size);
+        (void)::bind(made.fd.get(), reinterpret_cast<const sockaddr*>(&from), local.size);
     }
-    loop_.connect(made, made.fd.get(), peer_->get(), peer_->size);
+    loop_.connect(made, made.fd.get(), made.to.get(), made.to.size);
 }
 
 void peer_link::cancel_attempt() {
+    only_tried_path_.reset();
+    loop_.clear_timer(other_paths_timer_);
     for (const auto& one : attempts_) {
         if (!one->cancelled) {
             one->cancelled = true;
@@ -513,6 +567,7 @@ std::uint64_t peer_link::random_number() {
 
 void peer_link::established(socket_id data, socket_id meta, bool resolve_conflicts) {
     loop_.defer(sweep_later_);
+    path_in_use_ = find(data)->path;
     const std::array is_own{find(data)->is_own, find(meta)->is_own};
     tls_link::sockets pair{{take(data), take(meta)}, is_own, resolve_conflicts};
     for (std::size_t i = 0; i < pair.fds.size(); ++i) {
@@ -527,7 +582,8 @@ void peer_link::established(socket_id data, socket_id meta, bool resolve_conflic
     // Nobody is authenticated yet, so the real peer must still be able to connect.
     const instant limit = std::max<instant>(net_.timeout_ds * (second / 10), 2 * second);
     setup_.begin(timing(), limit);
-    tls_->add(std::move(pair), net_.peer_name.empty() ? peer_->host : net_.peer_name, limit);
+    tls_->add(std::move(pair),
+              net_.peer_name.empty() ? paths_[path_in_use_].peer.host : net_.peer_name, limit);
 }
 
 void peer_link::start_clear_text(tls_link::sockets pair) {

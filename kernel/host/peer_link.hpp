@@ -36,9 +36,17 @@ public:
 
     // Takes the addresses for open().
     result<> set_addresses(const socket_address& local, const socket_address& peer);
+    // A further path, also while the link is open. The link is made over any path that works.
+    result<> add_path(const socket_address& local, const socket_address& peer);
+    // Of the data socket of the last link, counted from 0.
+    std::size_t path_in_use() const { return path_in_use_; }
     void clear_addresses();
-    const std::optional<socket_address>& local() const { return local_; }
-    const std::optional<socket_address>& peer() const { return peer_; }
+    std::optional<socket_address> local() const {
+        return paths_.empty() ? std::nullopt : std::optional(paths_[path_in_use_].local);
+    }
+    std::optional<socket_address> peer() const {
+        return paths_.empty() ? std::nullopt : std::optional(paths_[path_in_use_].peer);
+    }
 
     // As link_ports::open_link() and its companions.
     void open(const options::net_options& net);
@@ -75,6 +83,11 @@ private:
         socket_id id;
         owned_fd fd;
         bool is_own; // this node has called connect
+        std::size_t path;
+    };
+    struct path {
+        socket_address local;
+        socket_address peer;
     };
 
     // link_setup's effects.
@@ -89,17 +102,22 @@ private:
     std::uint64_t random_number() override;
     instant now() override { return loop_.now(); }
     void log(replica::log_level level, std::string_view text) override {
-        log_(level, (peer_ ? peer_->text() + ": " : "") + std::string(text));
+        log_(level, (paths_.empty() ? "" : paths_[last_good_path_].peer.text() + ": ") +
+                        std::string(text));
     }
     void established(socket_id data, socket_id meta, bool resolve_conflicts) override;
 
     void listen();
     void stop_listening();
-    result<owned_fd> listening_socket() const;
+    result<owned_fd> listening_socket(const socket_address& at) const;
+    result<> listen_at(const socket_address& at);
+    void attempt_on(std::size_t index);
+    void attempt_other_paths();
+    void attempt_has_failed(int error);
     bool is_reached_at(const std::string& address) const;
     void accepted(const std::string& address, owned_fd socket, const sockaddr_storage& from);
     void prepare(int socket) const;
-    socket_id hold(owned_fd socket, bool is_own);
+    socket_id hold(owned_fd socket, bool is_own, std::size_t by_path);
     held_socket* find(socket_id socket);
     owned_fd take(socket_id socket);
     void sweep();
@@ -111,8 +129,10 @@ private:
     event_loop& loop_;
     link_user& user_;
     on_log log_;
-    std::optional<socket_address> local_;
-    std::optional<socket_address> peer_;
+    std::vector<path> paths_;
+    std::size_t path_in_use_ = 0;
+    std::size_t last_good_path_ = 0;             // it is tried first
+    std::optional<std::size_t> only_tried_path_; // in this attempt
     options::net_options net_;
     link_setup setup_{*this};
     bool open_ = false;
@@ -139,6 +159,8 @@ private:
     static void listen_timer_fired(timer& self);
     clock setup_timer_{*this, setup_timer_fired};
     clock listen_timer_{*this, listen_timer_fired};
+    clock other_paths_timer_{
+        *this, [](timer& self) { static_cast<clock&>(self).of.attempt_other_paths(); }};
     std::optional<error> obstacle_; // when listening was last tried
     rate_limit strangers_;
 };

@@ -3,11 +3,12 @@
     features_scenarios.py STAGE 2|3     prints TAP
 """
 
+import itertools
 import os
 import pathlib
 import sys
 
-from mesh import DISK, NAMES, PairOrMesh, status
+from mesh import DISK, NAMES, Mesh, PairOrMesh, status
 from nodes import Cluster, main, run_scenarios, until
 from pair import ended, expect, same
 from verified_load import KILL_ENGINE, VerifiedLoad
@@ -86,8 +87,45 @@ def retry_connect_works_or_is_named(hosts):
     same("retry-connect" in hosts.alpha.run("drbdsetup", "show", "r0"), hosts.count > 2)
 
 
+def a_connection_fails_over_between_paths(hosts):
+    def configure(*networks):
+        text = hosts.text(options="quorum majority;").split("connection-mesh")[0]
+        for pair in itertools.combinations(hosts.hosts, 2):
+            paths = ("".join(f"host {each.name} address {getattr(each, network)}:{port}; " for each in pair)
+                     for network, port in networks)
+            text += "connection { " + "".join(f"path {{ {each}}} " for each in paths) + "}\n"
+        for node in hosts.hosts:
+            node.write("/tmp/paths.conf", text + "}\n")
+            node.shell("drbdadm -c /tmp/paths.conf dump >/etc/drbd.conf")
+
+    def used():
+        return {path["this_host"]["address"] for each in status(hosts.beta)["connections"] for path in each["paths"]
+                if path["established"]}
+
+    hosts.take_down(hosts=hosts.count)
+    first = [("replication_address", 7789), ("replication_address", 7790)]
+    configure(*first)
+    hosts.each("sh", "-c", "dd if=/dev/zero of=/dev/sdc1 bs=1M count=8 conv=fsync && drbdadm create-md r0 && drbdadm up r0")
+    hosts.each("drbdadm", "wait-connect", "r0")
+    hosts.alpha.run("drbdadm", "primary", "--force", "r0")
+    configure(*first, ("address", 7789))
+    hosts.each("drbdadm", "adjust", "r0")
+    hosts.alpha.run("drbdsetup", "restart-engine", "r0")
+    same(hosts.alpha.run("drbdadm", "-d", "adjust", "r0"), "")
+    writer = hosts.writer(hosts.alpha)
+    for interface, other in (("eth1", hosts.beta.address), ("eth0", hosts.beta.replication_address)):
+        hosts.beta.run("ip", "link", "set", interface, "down")
+        until(lambda address=other: used() == {address}, "the other path is established")
+        Mesh.in_sync(hosts)
+        writer.wait_for_more(20)
+        hosts.beta.run("ip", "link", "set", interface, "up")
+    writer.end()
+    hosts.has_all(hosts.alpha)
+
+
 def program():
-    with Cluster(f"features{sys.argv[2]}", sys.argv[1], environment=["LOCKSTEP_ENGINE_OPTIONS=--recovery=yes"]) as cluster:
+    with Cluster(f"features{sys.argv[2]}", sys.argv[1], networks=2,
+                 environment=["LOCKSTEP_ENGINE_OPTIONS=--recovery=yes"]) as cluster:
         alpha, beta, gamma = map(cluster.node, NAMES)
         hosts = Hosts(cluster)
         hosts.count, hosts.faults = int(sys.argv[2]), beta.add_faulty_disk("sdb1", DISK // 2)
@@ -99,7 +137,7 @@ def program():
         return 1 if run_scenarios([
             a_killed_or_replaced_engine_is_a_pause, pass_on_hides_the_errors_of_one_disk,
             the_primary_pulls_ahead_of_a_slow_peer, invalidate_remote_repairs_a_peer_by_checksums,
-            retry_connect_works_or_is_named], hosts) else 0
+            retry_connect_works_or_is_named, a_connection_fails_over_between_paths], hosts) else 0
 
 
 if __name__ == "__main__":

@@ -143,7 +143,7 @@ def what_a_pair_cannot_have_is_refused_by_name(pair):
     for words, code, text in (
             ("new-peer r0 3 --_name=alpha", 10, "another node-id"),
             ("new-peer r0 32 --_name=gamma", 20, "from 0 to 31"),
-            ("new-path r0 1 10.78.1.11:7789 10.78.1.12:7789", 10, "one path"),
+            ("del-path r0 1 10.78.1.11:7789 10.78.1.12:7789", 10, "unknown path"),
             ("new-path r0 1 10.78.0.11:7789 10.78.0.12:7789", 10, "(173)"),
             ("del-path r0 1 10.78.0.11:7789 10.78.0.12:7789", 10, "(125)"),
             ("connect r0 1", 10, "(125)"),

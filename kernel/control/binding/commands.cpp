@@ -100,6 +100,7 @@ snapshot resource_target::commands::look_towards(const replica::resource_status&
                                                  replica::peer_id id) const {
     const path known = paths_.contains(id) ? paths_.at(id) : path{};
     snapshot seen = to_snapshot(status, places_, known.local, known.peer, id);
+    seen.path_in_use = static_cast<std::uint32_t>(around_.path_in_use(id));
     seen.link_waits_for = around_.link_obstacle(id);
     if (const std::string failure = around_.tls_failure(id); !failure.empty()) {
         seen.security_warning = failure + ".";
@@ -533,6 +534,11 @@ void resource_target::commands::change_peers(const request& what, const on_reply
         const auto name = std::ranges::find(what.settings, "_name", &option_setting::name);
         return done(to_reply(resource_.add_peer(*what.peer_node_id,
                                                 name != what.settings.end() ? name->value : "")));
+    }
+    case command::new_path: {
+        const result<> added =
+            around_.add_path(peer_of(what), what.local_address, what.peer_address);
+        return done(added ? reply{} : to_reply(added.error()));
     }
     case command::del_peer:
         resource_.peer(peer_of(what)).remove();

@@ -355,22 +355,25 @@ numbered_target::plan numbered_target::del_peer(const request& what, const numbe
 
 result<numbered_target::plan> numbered_target::change_path(const request& what,
                                                            numbered_peer peer) {
-    const bool is_known =
-        peer.local_address == what.local_address && peer.peer_address == what.peer_address;
+    const network_path meant{what.local_address, what.peer_address};
+    const bool is_known = std::ranges::count(peer.paths, meant) != 0;
     const bool is_added = what.what == command::new_path;
     if (is_added && is_known) {
         return fail("", {}, {}, code_path_exists);
     }
-    if (is_added && !peer.local_address.empty()) {
-        return invalid("a connection has one path",
-                       "Use bonding of the interfaces for a second one.");
+    if (is_added && peer.paths.size() == max_paths) {
+        return invalid(fmt::format("a connection has at most {} paths", max_paths),
+                       "Remove one first.");
     }
     const auto host_of = [](const std::string& address) {
         return address.substr(0, address.rfind(':'));
     };
+    const auto is_alike = [&](const network_path& each) {
+        return each.local_address == what.local_address &&
+               host_of(each.peer_address) == host_of(what.peer_address);
+    };
     for (const auto& [id, other] : peers_) {
-        if (is_added && other.local_address == what.local_address &&
-            host_of(other.peer_address) == host_of(what.peer_address)) {
+        if (is_added && id != peer.node_id && std::ranges::any_of(other.paths, is_alike)) {
             return invalid(
                 fmt::format("{} and {} come from one address to one port, and can't be told apart",
                             other.name, peer.name),
@@ -380,12 +383,16 @@ result<numbered_target::plan> numbered_target::change_path(const request& what,
     if (!is_added && !is_known) {
         return invalid("unknown path", "drbdsetup show prints the addresses.");
     }
-    if (has_net(peer)) {
+    if (!is_added && has_net(peer)) {
         return fail("the path is in use", {}, {}, code_still_connected);
     }
-    peer.local_address = is_added ? what.local_address : "";
-    peer.peer_address = is_added ? what.peer_address : "";
-    return plan{{}, [this, peer] { peers_[peer.node_id] = peer; }};
+    if (is_added) {
+        peer.paths.push_back(meant);
+    } else {
+        std::erase(peer.paths, meant);
+    }
+    return plan{has_net(peer) ? std::deque{what} : std::deque<request>{},
+                [this, peer] { peers_[peer.node_id] = peer; }};
 }
 
 result<numbered_target::plan> numbered_target::connect(const request& what,
@@ -393,17 +400,22 @@ result<numbered_target::plan> numbered_target::connect(const request& what,
     if (has_net(peer)) {
         return fail("", {}, {}, code_still_connected);
     }
-    if (peer.local_address.empty()) {
+    if (peer.paths.empty()) {
         return invalid("the peer has no path", "drbdsetup new-path gives it the addresses.");
     }
     request made = what;
     made.what = command::connect;
     made.node_id = node_->node_id;
     made.peer_node_id = peer.node_id;
-    made.local_address = peer.local_address;
-    made.peer_address = peer.peer_address;
     add_settings(made, options::section::net, object::connection, peer.settings);
-    return plan{{made}, {}};
+    plan all;
+    for (const network_path& each : peer.paths) {
+        made.local_address = each.local_address;
+        made.peer_address = each.peer_address;
+        all.steps.push_back(made);
+        made.what = command::new_path;
+    }
+    return all;
 }
 
 result<numbered_target::plan> numbered_target::net_options(const request& what,

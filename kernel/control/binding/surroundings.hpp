@@ -60,6 +60,12 @@ public:
     // if the connect was refused.
     virtual result<> set_addresses(replica::peer_id id, const std::string& local,
                                    const std::string& peer) = 0;
+    // Likewise for a further path, which may also be added to a running connection.
+    virtual result<> add_path(replica::peer_id /*id*/, const std::string& /*local*/,
+                              const std::string& /*peer*/) {
+        return fail("a connection has one path");
+    }
+    virtual std::size_t path_in_use(replica::peer_id /*id*/) const { return 0; }
     virtual void clear_addresses(replica::peer_id id) = 0;
     // Why the peer can't reach this node, which is waited for; empty: it can, or is not to.
     virtual std::string link_obstacle(replica::peer_id id) const = 0;

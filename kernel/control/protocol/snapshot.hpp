@@ -99,12 +99,20 @@ struct log_line {
     bool operator==(const log_line&) const = default;
 };
 
+constexpr std::size_t max_paths = 16;
+
+struct network_path {
+    std::string local_address;
+    std::string peer_address;
+
+    bool operator==(const network_path&) const = default;
+};
+
 // As DRBD 9's commands have described it; it lasts while there is no connection, and no disk.
 struct numbered_peer {
     std::uint32_t node_id = 0;
     std::string name;
-    std::string local_address; // of its path; empty: it has none
-    std::string peer_address;
+    std::vector<network_path> paths;
     std::vector<option_setting> settings; // those that were given, normalised
     std::map<std::uint32_t, std::vector<option_setting>> volume_settings;
 
@@ -140,6 +148,7 @@ struct snapshot {
     std::string gave_up;
     std::string local_address; // as given to connect: "ipv4:10.0.0.1:7789"
     std::string peer_address;
+    std::uint32_t path_in_use = 0; // of the named peer, while it is connected
     options::net_options net;
     options::resource_options options;
     std::uint32_t wire_version = 0; // agreed with the peer; 0 while not connected

@@ -75,8 +75,9 @@ constexpr auto resource_table = std::make_tuple(
     named{"suspended-fencing", &snapshot::suspended_fencing},
     named{"suspended-quorum", &snapshot::suspended_quorum}, named{"fails-io", &snapshot::fails_io},
     named{"is-mesh", &snapshot::is_mesh}, named{"drbd-9-mode", &snapshot::is_drbd_9_mode},
-    named{"has-net", &snapshot::has_net}, named{"link", &snapshot::link},
-    named{"gave-up", &snapshot::gave_up}, named{"local-address", &snapshot::local_address},
+    named{"path-in-use", &snapshot::path_in_use}, named{"has-net", &snapshot::has_net},
+    named{"link", &snapshot::link}, named{"gave-up", &snapshot::gave_up},
+    named{"local-address", &snapshot::local_address},
     named{"peer-address", &snapshot::peer_address}, named{"wire-version", &snapshot::wire_version},
     named{"is-encrypted", &snapshot::is_encrypted},
     named{"security-warning", &snapshot::security_warning},
@@ -87,9 +88,9 @@ constexpr auto resource_table = std::make_tuple(
     named{"link-waiting-for", &snapshot::link_waits_for},
     named{"keeper-pid", &snapshot::keeper_pid}, named{"keeper-fault", &snapshot::keeper_fault});
 
-constexpr auto peer_table = std::make_tuple(named{"name", &numbered_peer::name},
-                                            named{"local-address", &numbered_peer::local_address},
-                                            named{"peer-address", &numbered_peer::peer_address});
+constexpr auto peer_table = std::make_tuple(named{"name", &numbered_peer::name});
+constexpr auto path_table = std::make_tuple(named{"local-address", &network_path::local_address},
+                                            named{"peer-address", &network_path::peer_address});
 
 constexpr auto log_table =
     std::make_tuple(named{"time", &log_line::time_us}, named{"text", &log_line::text});
@@ -236,6 +237,11 @@ void put_numbered(json& into, const numbered_node& value) {
     }
     json& peer = into["peers"].emplace_back();
     put_all(peer, *value.peer, peer_table);
+    // The first path is where earlier releases have their only one.
+    for (const network_path& each : value.peer->paths) {
+        put_all(&each == value.peer->paths.data() ? peer : peer["more-paths"].emplace_back(), each,
+                path_table);
+    }
     peer["node-id"] = value.peer->node_id;
     peer["settings"] = settings_json(value.peer->settings);
     for (const auto& [volume, settings] : value.peer->volume_settings) {
@@ -248,6 +254,13 @@ void take_numbered(json_fields& from, numbered_node& into) {
     take_objects(from, "peers", 1, [&](json_fields& fields) {
         numbered_peer& peer = into.peer.emplace();
         take_all(fields, peer, peer_table);
+        const auto take_path = [&peer](json_fields& path) {
+            take_all(path, peer.paths.emplace_back(), path_table);
+        };
+        take_path(fields);
+        take_objects(fields, "more-paths", max_paths - 1, take_path);
+        std::erase_if(peer.paths,
+                      [](const network_path& each) { return each.local_address.empty(); });
         peer.node_id = take_node_id(fields, "node-id").value_or(0);
         take_settings(fields, peer.settings);
         take_objects(fields, "volumes", max_volume + 1, [&](json_fields& volume) {

@@ -109,4 +109,9 @@ std::string_view disk_word(const snapshot& whole, const volume_snapshot& volume)
                                                        : state::name(volume.state.disk);
 }
 
+bool is_established(const snapshot& whole, const network_path& path) {
+    return whole.connection >= state::connection::wf_report_params &&
+           &path - whole.named_peer()->paths.data() == whole.path_in_use;
+}
+
 } // namespace lockstep::control

@@ -36,4 +36,7 @@ bool peer_is_client(const snapshot& whole, const volume_snapshot& volume);
 // 8.4 has no state Detaching, and shows Failed for it.
 std::string_view disk_word(const snapshot& whole, const volume_snapshot& volume);
 
+// `path` is one of those of the named peer.
+bool is_established(const snapshot& whole, const network_path& path);
+
 } // namespace lockstep::control

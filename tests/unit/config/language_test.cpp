@@ -180,8 +180,9 @@ void a_connection_has_two_hosts_and_one_path(void**) {
     assert_good(with("{ " + a + b + "}"));
     assert_error(with("{ " + a + "}"), "x.conf:2: in resource r: a connection has two hosts, but 1 "
                                        "are given");
-    assert_error(with("{ path { " + a + b + "} path { host alpha; host beta; } }"),
-                 "2 paths in one connection; one is supported");
+    assert_good(with("{ path { " + a + b + "} path { host alpha; host beta; } }"));
+    assert_error(with("{ path { " + a + b + "} path { host beta; host beta; } }"),
+                 "a path needs two different hosts");
     const reading named = with("old_name { " + a + b + "}");
     assert_good(named);
     assert_says(named, "x.conf:2: in resource r: the name of a connection is deprecated");
