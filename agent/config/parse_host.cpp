@@ -118,16 +118,23 @@ bool parser::parse_host_statement(resource& owner, host_section& host) {
         once("tiebreaker");
         return parse_volume_statement(host.names, implicit_volume(host.volumes));
     }
-    if (token_.kind == token_kind::word && token_.text == "node-id") {
+    if (parse_node_id(owner, host)) {
         once("node-id");
+        return true;
+    }
+    return unknown("disk | device | address | meta-disk | flexible-meta-disk | volume | options | "
+                   "proxy | node-id");
+}
+
+bool parser::parse_node_id(const resource& owner, host_section& host) {
+    if (token_.kind == token_kind::word && token_.text == "node-id") {
         host.node_id = expect_number();
         bounded(*host.node_id, "node-id", 0, 31);
         claim_once("node-id", owner.name + ":" + *host.node_id);
         expect(';');
         return true;
     }
-    return unknown("disk | device | address | meta-disk | flexible-meta-disk | volume | options | "
-                   "proxy | node-id");
+    return false;
 }
 
 void parser::parse_host_address(const resource& owner, host_section& host, bool alternate) {
@@ -287,7 +294,7 @@ bool parser::parse_stacked_statement(resource& owner, host_section& host) {
         add_volume(host.volumes, parse_volume({}, true), host.stacked_on);
         return true;
     default:
-        return unknown("device | address | proxy | volume");
+        return parse_node_id(owner, host) || unknown("device | address | proxy | volume");
     }
 }
 

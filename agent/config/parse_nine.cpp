@@ -38,6 +38,20 @@ std::optional<version_numbers> version_of(std::string_view text) {
     return std::nullopt;
 }
 
+// A connection may also name a host without its domain, if that is unambiguous.
+host_section* host_called(const resource& owner, const std::string& name) {
+    std::vector<host_section*> with_domain;
+    for (const auto& host : owner.hosts) {
+        if (host->has_name(name)) {
+            return host.get();
+        }
+        if (!host->by_address && host->names_text().starts_with(name + ".")) {
+            with_domain.push_back(host.get());
+        }
+    }
+    return with_domain.size() == 1 ? with_domain.front() : nullptr;
+}
+
 } // namespace
 
 // False if the current word starts no statement of DRBD 9.
@@ -247,16 +261,17 @@ void parser::apply_connection_hosts(resource& owner) {
             continue; // a pair has no choice
         }
         for (connection::end& one : each.ends) {
-            const auto found = std::ranges::find_if(
-                owner.hosts, [&](const auto& row) { return row->has_name(one.name); });
-            if (found == owner.hosts.end()) {
+            host_section* const found = host_called(owner, one.name);
+            if (found == nullptr) {
                 state_.diag.error(one.at,
                                   fmt::format("in resource {}: the connection names host {}, for "
                                               "which there is no section 'on {} {{ ... }}'",
                                               owner.name, one.name, one.name));
                 continue;
             }
-            host_section& host = **found;
+            host_section& host = *found;
+            one.name =
+                host.has_name(one.name) || host.names.empty() ? one.name : host.names.front();
             if (host.address) {
                 claimed.insert(one.name + host.address->setup_text());
             }

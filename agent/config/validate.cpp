@@ -115,7 +115,8 @@ void validate(const document& doc, resource& owner, bool forgiving, diagnostics&
     if (owner.ignored) {
         return;
     }
-    if (contains(owner.become_primary_on, "both") &&
+    // DRBD 9 does not check that.
+    if (!owner.me->node_id && contains(owner.become_primary_on, "both") &&
         find_option(owner.net_options, "allow-two-primaries") == nullptr) {
         found.error(owner.start, fmt::format("in resource {}:\nbecome-primary-on is set to both, "
                                              "but allow-two-primaries is not set.",

@@ -117,6 +117,23 @@ void values_that_only_9_has_are_read_as_the_nearest(void**) {
     assert_string_equal(read_as("disk", "c-max-rate", "0").c_str(), "4194304k"); // no limit
 }
 
+void files_that_only_drbd_9_accepts_are_read(void**) {
+    const std::string head = "resource r { device minor 0; disk /dev/a; meta-disk internal; ";
+    for (const char* hosts :
+         {"on a { node-id 0; } }",
+          "on a { node-id 0; address 10.0.0.1:1; } connection-mesh { hosts a; } }"}) {
+        const reading single = read(head + hosts);
+        assert_true(single.valid() && single.first().is_mesh());
+    }
+    const std::string rest =
+        " { node-id 1; } connection { host a address 10.0.0.1:1; host b address 10.0.0.2:1; } }";
+    assert_true(read(head + "on a.example.org { node-id 0; } on b" + rest).valid());
+    assert_false(read(head + "on ab.example.org { node-id 0; } on b" + rest).valid());
+    assert_true(read(head + "stacked-on-top-of low { node-id 0; address 10.0.0.1:1; } on b { "
+                            "node-id 1; address 10.0.0.2:1; } }")
+                    .valid());
+}
+
 } // namespace
 
 int main() {
@@ -129,6 +146,7 @@ int main() {
         cmocka_unit_test(options_of_9_are_kept_and_their_absence_of_effect_is_said),
         cmocka_unit_test(the_answer_of_9s_drbdsetup_show_is_read),
         cmocka_unit_test(values_that_only_9_has_are_read_as_the_nearest),
+        cmocka_unit_test(files_that_only_drbd_9_accepts_are_read),
     };
     return cmocka_run_group_tests_name("config of DRBD 9", tests, nullptr, nullptr);
 }
