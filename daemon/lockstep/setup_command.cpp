@@ -19,9 +19,9 @@ result<setup::plan> planned(const setup::answers& wanted, const setup::survey& h
     if (!files) {
         return tl::unexpected(files.error());
     }
-    const setup::disk_use use = {wanted.disk_of(here.host), wanted.minor,
-                                 here.host == wanted.nodes[0].name,
-                                 here.file(setup::resource_file_of(wanted)).has_value()};
+    const setup::disk_use use = {
+        wanted.disk_of(here.host), wanted.minor, here.host == wanted.nodes[0].name,
+        here.file(setup::resource_file_of(wanted)).has_value(), wanted.is_mesh()};
     const result<setup::disk_content> disk =
         use.path.empty() ? setup::disk_content::nothing : setup::examine_disk(use);
     return disk.map([&](setup::disk_content content) {

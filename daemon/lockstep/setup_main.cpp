@@ -45,8 +45,8 @@ std::string name_of_this_host() {
 }
 
 void add_setup(CLI::App& program, daemon::setup_options& into) {
-    CLI::App* const made =
-        program.add_subcommand("setup", "sets up a pair, with or without a voter, interactively");
+    CLI::App* const made = program.add_subcommand(
+        "setup", "sets up a pair, with or without a voter, or three replicas");
     for (const setup::question& each : setup::questions_for(into.given)) {
         made->add_option(each.option, *each.answer, each.text);
     }

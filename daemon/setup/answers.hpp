@@ -7,17 +7,22 @@
 
 namespace lockstep::setup {
 
+// Of a mesh: two more hosts can join without new metadata.
+inline constexpr const char* bitmap_slots = "4";
+
 struct member {
     std::string name;
     std::string address;
     std::string disk;
+    std::string replication_address{}; // empty: `address`, which corosync uses
 };
 
 struct answers {
     std::string resource;
     std::string minor;
     std::string port;
-    // The first has the data, the second gets a copy, the third only votes, or is "none".
+    // The first has the data, the second gets a copy, and the third is "none", or votes, or has a
+    // disk too.
     std::array<member, 3> nodes;
     std::string failover; // manual, lockstepd, pacemaker
     std::string secure;   // yes, no
@@ -26,10 +31,16 @@ struct answers {
     std::span<const member> members() const {
         return {nodes.data(), nodes[2].name == "none" ? 2U : 3U};
     }
-    std::span<const member> replicas() const { return {nodes.data(), 2}; }
+    std::span<const member> replicas() const { return {nodes.data(), is_mesh() ? 3U : 2U}; }
+    bool is_mesh() const { return !nodes[2].disk.empty(); }
     // Empty: it has none.
     std::string disk_of(const std::string& node) const {
-        return node == nodes[0].name ? nodes[0].disk : node == nodes[1].name ? nodes[1].disk : "";
+        for (const member& each : replicas()) {
+            if (each.name == node) {
+                return each.disk;
+            }
+        }
+        return {};
     }
 };
 

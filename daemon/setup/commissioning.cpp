@@ -8,6 +8,7 @@
 #include <chrono>
 #include <cstdio>
 #include <thread>
+#include <utility>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -99,40 +100,53 @@ std::vector<command> missing_records(const answers& wanted) {
     return all;
 }
 
-bool has_given_up(const std::string& resource) {
-    const std::string connection = output_of({"drbdadm", "cstate", resource});
-    return connection.empty() || connection == "StandAlone\n";
+struct replica_states {
+    std::vector<std::string> disks; // the first is this node's
+    bool has_given_up = false;
+    std::string tls_failure;
+
+    bool are_all(std::string_view state) const {
+        return !disks.empty() && std::ranges::count(disks, state) == std::ssize(disks);
+    }
+};
+
+replica_states states_of(const std::string& resource) {
+    using pointer = nlohmann::json::json_pointer;
+    const auto status = nlohmann::json::parse(
+        output_of({"drbdsetup", "status", "--json", resource}), nullptr, false);
+    if (!status.contains(pointer("/0/connections/0"))) {
+        return {{}, true, {}};
+    }
+    replica_states found;
+    found.disks.push_back(status[0].value(pointer("/devices/0/disk-state"), "Diskless"));
+    for (const auto& each : status[0]["connections"]) {
+        found.disks.push_back(each.value(pointer("/peer_devices/0/peer-disk-state"), "DUnknown"));
+        found.has_given_up |= each.value("connection-state", "") == "StandAlone";
+        found.tls_failure = each.value("security-warning", found.tls_failure);
+    }
+    return found;
 }
 
 result<> connection_lost(const std::string& resource) {
     return fail("it does not connect to its peer", resource, "the log says why: journalctl -e");
 }
 
-void report_tls_failure(const std::string& resource, std::string& reported) {
-    const auto status = nlohmann::json::parse(
-        output_of({"drbdsetup", "status", "--json", resource}), nullptr, false);
-    const nlohmann::json::json_pointer warning("/0/connections/0/security-warning");
-    if (status.contains(warning) && status[warning] != reported) {
-        reported = status[warning];
-        tell("  " + reported);
-    }
-}
-
 // A first node that was installed anew meets a peer that has the data, and must not outrank it.
-result<> begin_sync_of_new_pair(const answers& wanted, bool brings_data) {
-    std::string disks;
-    std::string tls_failure;
-    wait_for(wanted.nodes[1].name, [&] {
-        report_tls_failure(wanted.resource, tls_failure);
-        disks = output_of({"drbdadm", "dstate", wanted.resource});
-        return !disks.ends_with("/DUnknown\n") || has_given_up(wanted.resource);
+result<> begin_first_sync(const answers& wanted, bool brings_data) {
+    replica_states now;
+    wait_for(wanted.nodes[1].name + (wanted.is_mesh() ? " and " + wanted.nodes[2].name : ""), [&] {
+        const replica_states before = std::exchange(now, states_of(wanted.resource));
+        if (!now.tls_failure.empty() && now.tls_failure != before.tls_failure) {
+            tell("  " + now.tls_failure);
+        }
+        return std::ranges::count(now.disks, "DUnknown") == 0 || now.has_given_up;
     });
-    if (has_given_up(wanted.resource)) {
+    if (now.has_given_up) {
         return connection_lost(wanted.resource);
     }
-    const bool is_new = brings_data || disks == "Inconsistent/Inconsistent\n";
+    const bool is_new = brings_data || now.are_all("Inconsistent");
     std::vector<command> commands;
-    if (wanted.failover == "lockstepd" && (is_new || disks.starts_with("UpToDate/"))) {
+    if (wanted.failover == "lockstepd" && (is_new || now.disks.front() == "UpToDate")) {
         commands = missing_records(wanted);
     }
     if (is_new) {
@@ -165,7 +179,7 @@ result<> join_the_others(const plan& what, const answers& wanted, const std::str
         }
     }
     if (host == wanted.nodes[0].name) {
-        return begin_sync_of_new_pair(wanted, what.brings_data);
+        return begin_first_sync(wanted, what.brings_data);
     }
     if (by_daemons) {
         wait_for(wanted.nodes[0].name, [&] { return has_record(cluster_now(), wanted.resource); });
@@ -175,7 +189,7 @@ result<> join_the_others(const plan& what, const answers& wanted, const std::str
 
 result<> follow_sync(const std::string& resource) {
     std::string told;
-    bool in_sync = false;
+    replica_states now;
     wait_for("the first sync; it goes on after Ctrl-C", [&] {
         constexpr std::string_view key = " done:";
         const std::string status = output_of({"drbdsetup", "status", resource});
@@ -187,13 +201,13 @@ result<> follow_sync(const std::string& resource) {
                 told = percent;
             }
         }
-        in_sync = output_of({"drbdadm", "dstate", resource}) == "UpToDate/UpToDate\n";
-        return in_sync || has_given_up(resource);
+        now = states_of(resource);
+        return now.are_all("UpToDate") || now.has_given_up;
     });
-    if (!in_sync) {
+    if (!now.are_all("UpToDate")) {
         return connection_lost(resource);
     }
-    tell("Both nodes are UpToDate.");
+    tell(now.disks.size() > 2 ? "All nodes are UpToDate." : "Both nodes are UpToDate.");
     return {};
 }
 

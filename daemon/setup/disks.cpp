@@ -15,6 +15,7 @@
 #include <nlohmann/json.hpp>
 
 #include "daemon/process/run_to_end.hpp"
+#include "daemon/setup/answers.hpp"
 
 namespace lockstep::setup {
 
@@ -100,6 +101,10 @@ result<disk_content> examine_disk(const disk_use& use) {
     }
     std::vector<std::string> words = {"drbdmeta", "--dry-run", use.minor,  "v08",
                                       use.path,   "internal",  "create-md"};
+    if (use.is_in_mesh) {
+        words[3] = "v09";
+        words.emplace_back(bitmap_slots);
+    }
     // Of these it knows the size, refuses what does not fit, and only asks about the rest.
     const std::set<std::string> measured = {"ext2", "ext3", "ext4", "xfs"};
     const bool has_data = !found->empty();

@@ -28,6 +28,7 @@ struct disk_use {
     std::string minor;
     bool keeps_data = false;    // else the first sync overwrites it
     bool is_configured = false; // the resource's file is there already
+    bool is_in_mesh = false;
 };
 
 // Writes nothing. An error: why it can't be taken without a loss.

@@ -56,18 +56,19 @@ std::string suggested_address(const std::string& node, const survey& here) {
                                                                          : known;
 }
 
-std::string wrong_address(const answers& so_far, std::size_t at, const survey& here) {
+std::string wrong_address(const answers& so_far, std::size_t at, const survey& here,
+                          std::string member::*field) {
     const member& node = so_far.nodes.at(at);
-    const bool is_six = so_far.nodes[0].address.find(':') != std::string::npos;
+    const bool is_six = (so_far.nodes[0].*field).find(':') != std::string::npos;
     in6_addr binary{};
-    if (::inet_pton(is_six ? AF_INET6 : AF_INET, node.address.c_str(), &binary) != 1) {
+    if (::inet_pton(is_six ? AF_INET6 : AF_INET, (node.*field).c_str(), &binary) != 1) {
         return fmt::format("it has to be an IPv{} address", is_six ? 6 : 4);
     }
     if (node.name == here.host &&
-        std::count(here.addresses.begin(), here.addresses.end(), node.address) == 0) {
+        std::count(here.addresses.begin(), here.addresses.end(), node.*field) == 0) {
         return fmt::format("this node has these: {}", fmt::join(here.addresses, " "));
     }
-    return is_used_before(so_far, at, &member::address) ? "another node has it" : "";
+    return is_used_before(so_far, at, field) ? "another node has it" : "";
 }
 
 void add_node(std::vector<question>& all, answers& into, std::size_t at, const std::string& option,
@@ -81,10 +82,17 @@ void add_node(std::vector<question>& all, answers& into, std::size_t at, const s
                    }});
     all.push_back({option + "-address", "Its IP address", &node.address,
                    [&node](const survey& here) { return suggested_address(node.name, here); },
-                   [&into, at](const survey& here) { return wrong_address(into, at, here); }});
-    if (at == 2) {
-        return;
-    }
+                   [&into, at](const survey& here) {
+                       return wrong_address(into, at, here, &member::address);
+                   }});
+    all.push_back({option + "-replication-address",
+                   "Its IP address in a separate replication network",
+                   &node.replication_address,
+                   {},
+                   [&into, at](const survey& here) {
+                       return wrong_address(into, at, here, &member::replication_address);
+                   },
+                   true});
     // No disk is ever taken that nobody has named.
     all.push_back({option + "-disk", "Its disk", &node.disk, [](const survey&) { return ""; },
                    [&node](const survey&) {
@@ -92,7 +100,8 @@ void add_node(std::vector<question>& all, answers& into, std::size_t at, const s
                                       consists_of(node.disk, "/._-:+=@", 255)
                                   ? ""
                                   : "it has to be a path below /dev, without blanks or quotes";
-                   }});
+                   },
+                   at == 2});
 }
 
 struct number_range {
@@ -131,7 +140,9 @@ question number_question(const std::string& option, const std::string& text, std
 
 std::string wrong_failover(const answers& so_far, const survey& here) {
     if (so_far.failover == "manual") {
-        return so_far.members().size() == 2 ? "" : "then a third node has nothing to vote on";
+        return so_far.members().size() == so_far.replicas().size()
+                   ? ""
+                   : "then a third node has nothing to vote on";
     }
     if (so_far.failover == "pacemaker") {
         return here.has_pacemaker && !here.cluster.empty() ? ""
@@ -222,7 +233,10 @@ result<> interview(answers& into, const survey& here, std::istream* person, std:
         into.secure = "no"; // scripts for earlier releases copy no keys
     }
     for (const question& each : questions_for(into)) {
-        if (each.answer == &into.nodes[2].address && into.members().size() == 2) {
+        if (each.is_optional && each.answer->empty()) {
+            continue;
+        }
+        if (each.option.starts_with("--third-") && into.members().size() == 2) {
             if (!each.answer->empty()) {
                 return fail("there is no third node", each.option, "name it by --third");
             }
@@ -233,6 +247,13 @@ result<> interview(answers& into, const survey& here, std::istream* person, std:
                                 : take(each, here);
         if (!answered) {
             return answered;
+        }
+    }
+    for (const member& each : into.members()) {
+        if (each.replication_address.empty() !=
+            (each.disk.empty() || into.nodes[0].replication_address.empty())) {
+            return fail("the replication addresses do not match the disks", each.name,
+                        "give one for each node with a disk, or for none");
         }
     }
     return {};

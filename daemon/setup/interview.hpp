@@ -20,6 +20,7 @@ struct question {
     // What is wrong with the answer; empty: nothing. Whatever passes can stand in a file or a
     // command as it is.
     std::function<std::string(const survey&)> objection;
+    bool is_optional = false; // it is only an option, and is never asked
 };
 
 // In their order; they refer to `into`.

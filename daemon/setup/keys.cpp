@@ -34,7 +34,10 @@ std::string copy_lines(const std::string& node, bool with_certificate, bool with
 std::vector<command> commands_for_keys(const answers& wanted, const survey& here) {
     std::vector<command> all;
     if (lacks_certificate(wanted, here)) {
-        all.push_back({"lockstep", "certificates", wanted.nodes[0].name, wanted.nodes[1].name});
+        all.push_back({"lockstep", "certificates"});
+        for (const member& each : wanted.replicas()) {
+            all.back().push_back(each.name);
+        }
         all.push_back(install_command(authority_directory, here.host, here.host));
     }
     if (lacks_corosync_key(wanted, here)) {

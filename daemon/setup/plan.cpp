@@ -32,15 +32,24 @@ plan plan_for(const answers& wanted, const survey& here, std::vector<planned_fil
     plan made{
         commands_for_keys(wanted, here), how_to_copy_keys(wanted, here), std::move(files), {}};
     if (!wanted.disk_of(here.host).empty()) {
+        command create{"drbdadm", "create-md", wanted.resource};
+        if (wanted.is_mesh()) {
+            create.push_back(std::string("--max-peers=") + bitmap_slots);
+        }
         if (disk == disk_content::nothing) {
-            made.commands.push_back({"drbdadm", "create-md", wanted.resource});
+            made.commands.push_back(create);
         } else if (disk == disk_content::data) {
-            made.commands.push_back({"drbdadm", "--force", "create-md", wanted.resource});
+            create.insert(create.begin() + 1, "--force");
+            made.commands.push_back(create);
             // Current before it meets its peer: then it is not overwritten even by one that was
             // told to be the first as well.
-            made.commands.push_back({"drbdmeta", "--force", wanted.minor, "v08",
-                                     wanted.disk_of(here.host), "internal", "set-gi",
+            made.commands.push_back({"drbdmeta", "--force", wanted.minor,
+                                     wanted.is_mesh() ? "v09" : "v08", wanted.disk_of(here.host),
+                                     "internal", "set-gi",
                                      fmt::format("{:016X}:0:0:0:1:1", here.generation)});
+            if (wanted.is_mesh()) {
+                made.commands.back().emplace_back("--node-id=0");
+            }
             made.brings_data = true;
         }
         made.commands.push_back({"drbdadm", "adjust", wanted.resource});
@@ -71,11 +80,13 @@ std::string text_of(const plan& what, const answers& wanted) {
     for (const command& each : what.commands) {
         text += fmt::format("    {}\n", fmt::join(each, " "));
     }
-    return text +
-           fmt::format(
-               "\nThen, unless the pair has data already, {} of {} is copied over {} of {}.\n",
-               wanted.nodes[0].disk, wanted.nodes[0].name, wanted.nodes[1].disk,
-               wanted.nodes[1].name);
+    return text + fmt::format("\nThen, unless the resource has data already, {} of {} is copied "
+                              "over {} of {}{}.\n",
+                              wanted.nodes[0].disk, wanted.nodes[0].name, wanted.nodes[1].disk,
+                              wanted.nodes[1].name,
+                              wanted.is_mesh() ? fmt::format(" and {} of {}", wanted.nodes[2].disk,
+                                                             wanted.nodes[2].name)
+                                               : "");
 }
 
 std::string what_comes_next(const answers& wanted) {

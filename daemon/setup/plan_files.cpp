@@ -22,7 +22,11 @@ std::string resource_text(const answers& wanted) {
         std::string(wanted.failover != "manual" ? "protocol C; ping-int 1; " : "") +
         (wanted.is_secure() ? "tls yes; " : "");
     text += net.empty() ? "" : "    net { " + net + "}\n";
-    if (wanted.failover != "manual") {
+    if (wanted.is_mesh()) {
+        // Pacemaker cannot stop a frozen service.
+        text += fmt::format("    options {{ quorum majority; {}}}\n",
+                            wanted.failover == "pacemaker" ? "on-no-quorum io-error; " : "");
+    } else if (wanted.failover != "manual") {
         text += "    disk { fencing resource-and-stonith; }\n";
         text += wanted.failover == "lockstepd"
                     ? "    handlers { fence-peer \"lockstep fence-peer\"; }\n"
@@ -32,10 +36,17 @@ std::string resource_text(const answers& wanted) {
                       "    }\n";
     }
     for (const member& each : wanted.replicas()) {
-        const bool is_six = each.address.find(':') != std::string::npos;
-        text +=
-            fmt::format("    on \"{}\" {{ disk \"{}\"; address {}:{}; }}\n", each.name, each.disk,
-                        is_six ? "ipv6 [" + each.address + "]" : each.address, wanted.port);
+        const std::string& address =
+            each.replication_address.empty() ? each.address : each.replication_address;
+        const bool is_six = address.find(':') != std::string::npos;
+        text += fmt::format(
+            "    on \"{}\" {{ {}disk \"{}\"; address {}:{}; }}\n", each.name,
+            wanted.is_mesh() ? fmt::format("node-id {}; ", &each - wanted.nodes.data()) : "",
+            each.disk, is_six ? "ipv6 [" + address + "]" : address, wanted.port);
+    }
+    if (wanted.is_mesh()) {
+        text += fmt::format("    connection-mesh {{ hosts \"{}\" \"{}\" \"{}\"; }}\n",
+                            wanted.nodes[0].name, wanted.nodes[1].name, wanted.nodes[2].name);
     }
     return text + "}\n";
 }
@@ -78,11 +89,13 @@ std::string pacemaker_text(const answers& wanted) {
     op notify timeout=90s interval=0 \
     op monitor role=Promoted interval=10s timeout=20s \
     op monitor role=Unpromoted interval=20s timeout=20s
-clone ms_{0} drbd_{0} meta promotable=true notify=true interleave=true clone-max=2
+clone ms_{0} drbd_{0} meta promotable=true notify=true interleave=true clone-max={3}
 location ms_{0}-with-disks ms_{0} resource-discovery=never \
-    rule -inf: #uname ne {1} and #uname ne {2}
+    rule -inf: #uname ne {1} and #uname ne {2}{4}
 )",
-                       wanted.resource, wanted.nodes[0].name, wanted.nodes[1].name);
+                       wanted.resource, wanted.nodes[0].name, wanted.nodes[1].name,
+                       wanted.replicas().size(),
+                       wanted.is_mesh() ? " and #uname ne " + wanted.nodes[2].name : "");
 }
 
 bool has_section(const std::string& settings, const std::string& resource) {

@@ -21,10 +21,10 @@ SCRAPE = ["python3", "-c", "import urllib.request as web; print(web.urlopen('htt
 
 
 @contextlib.contextmanager
-def new_nodes(*names):
-    with Cluster("setup", sys.argv[1]) as cluster:
+def new_nodes(*names, disks=2, networks=1):
+    with Cluster("setup", sys.argv[1], networks=networks) as cluster:
         nodes = [cluster.node(name) for name in names]
-        for node in nodes[:2]:
+        for node in nodes[:disks]:
             node.add_disk("sdb1", DISK)
         for node in nodes:
             node.start()
@@ -149,6 +149,27 @@ def a_secured_trio_fails_over():
         until(lambda: beta.state()[1].startswith("Primary"), "beta has taken over", 60)
 
 
+def three_replicas_on_their_own_network_keep_existing_data():
+    with ThreadPoolExecutor(3) as beside, new_nodes("alpha", "beta", "gamma", disks=3, networks=2) as nodes:
+        alpha, beta, gamma = nodes
+        alpha.shell("mkfs.ext4 -q -L kept /dev/sdb1 30M")
+        words = [*SCRIPTED, "--third", "gamma", "--third-disk", "/dev/sdb1", "--yes",
+                 *(f"--{rank}-replication-address={node.replication_address}"
+                   for rank, node in zip(("first", "second", "third"), nodes))]
+        ended(alpha.try_run(*words[:-1]), 1, "gamma", "each node with a disk")
+        runs = [beside.submit(node.run, *words, seconds=120) for node in nodes]
+        for node in nodes:
+            until(lambda here=node: "\nresource r0" in here.run("cat", "/etc/lockstep.conf"), "the files")
+            node.shell("corosync && { lockstepd >/dev/null 2>&1 & }")
+        for each in runs:
+            expect("All nodes are UpToDate" in each.result(), each.result())
+        status_says(alpha, "Safe: if this node died now, beta or gamma")
+        ended(alpha.try_run("drbdsetup", "show"), 0, gamma.replication_address)
+        ended(gamma.try_run("drbdadm", "check-max-peers", "--max-peers=2", "r0"), 20, "has room for 4 peers")
+        alpha.power_off()
+        until(lambda: any(each.try_run("e2label", "/dev/drbd0").stdout == "kept\n" for each in (beta, gamma)), "a takeover", 60)
+
+
 def a_trio_by_a_script_does_what_its_status_promises():
     with ThreadPoolExecutor(3) as beside, new_nodes("alpha", "beta", "gamma") as nodes:
         alpha, beta, gamma = nodes
@@ -202,5 +223,6 @@ if __name__ == "__main__":
         data_outlives_two_nodes_that_are_each_told_to_be_the_first,
         what_is_in_the_way_is_named_and_nothing_is_changed,
         a_secured_trio_fails_over, a_trio_by_a_script_does_what_its_status_promises,
+        three_replicas_on_their_own_network_keep_existing_data,
         a_cluster_of_pacemaker_is_found_and_takes_the_resource,
     ]) else 0)
