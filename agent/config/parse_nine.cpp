@@ -305,6 +305,14 @@ void parser::complete_mesh(resource& owner) {
             row.is_in_mesh = true;
         }
     }
+    const auto has_disk = [](const auto& host) {
+        return !std::ranges::all_of(host->volumes, &volume::diskless);
+    };
+    if (owner.hosts.size() > 1 && owner.connections.empty() &&
+        std::ranges::any_of(owner.hosts, has_disk)) {
+        refuse(owner.start,
+               "nothing connects its hosts: give them addresses, and add a connection-mesh");
+    }
     std::set<std::set<const host_section*>> seen;
     for (const connection& each : owner.connections) {
         std::set<const host_section*> hosts;

@@ -125,6 +125,9 @@ void files_that_only_drbd_9_accepts_are_read(void**) {
         const reading single = read(head + hosts);
         assert_true(single.valid() && single.first().is_mesh());
     }
+    assert_true(contains(
+        read(head + "on a { node-id 0; } on b { node-id 1; } on c { node-id 2; } }").text(),
+        "nothing connects its hosts"));
     const std::string rest =
         " { node-id 1; } connection { host a address 10.0.0.1:1; host b address 10.0.0.2:1; } }";
     assert_true(read(head + "on a.example.org { node-id 0; } on b" + rest).valid());
