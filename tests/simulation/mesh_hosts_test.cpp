@@ -59,6 +59,8 @@ void a_host_that_is_forgotten_has_no_vote_and_gets_everything_if_it_returns(void
     it.calm_down();
     assert_done(it.promote(0));
     assert_true(it.write(0, 1) == fate::done);
+    it.adjust(2, 3); // or node 3 may first sync from this stale disk
+    it.all_equal();
     it.adjust_all();
     it.all_equal();
     assert_int_equal(it.received_kib(3), it.nodes[0]->device_size(0) / 2);
