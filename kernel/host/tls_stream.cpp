@@ -109,7 +109,7 @@ result<> tls_stream::encrypt_batch(std::span<const replica::output_segment> segm
                 done = session_->encrypt(part);
                 continue;
             }
-            std::ranges::copy(part, gathered_.data() + filled);
+            std::copy_n(part.data(), part.size(), gathered_.data() + filled);
             filled = (filled + part.size()) % gathered_.size();
             if (filled == 0) {
                 done = session_->encrypt(gathered_);

@@ -62,7 +62,7 @@ BIO* session::new_transport(session& of) {
         BIO_meth_set_read_ex(made, [](BIO* self, char* into, std::size_t size, std::size_t* count) {
             const_byte_span& input = static_cast<session*>(BIO_get_data(self))->input_;
             *count = std::min(size, input.size());
-            std::ranges::copy(input.first(*count), reinterpret_cast<std::byte*>(into));
+            std::copy_n(input.data(), *count, reinterpret_cast<std::byte*>(into));
             input = input.subspan(*count);
             *count == 0 ? BIO_set_retry_read(self) : BIO_clear_retry_flags(self);
             return *count == 0 ? 0 : 1;
@@ -71,7 +71,7 @@ BIO* session::new_transport(session& of) {
             made, [](BIO* self, const char* from, std::size_t size, std::size_t* count) {
                 std::vector<std::byte>& output = static_cast<session*>(BIO_get_data(self))->output_;
                 const auto bytes = std::as_bytes(std::span(from, size));
-                output.insert(output.end(), bytes.begin(), bytes.end());
+                output.insert(output.end(), bytes.data(), bytes.data() + size);
                 *count = size;
                 return 1;
             });
