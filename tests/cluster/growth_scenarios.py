@@ -191,17 +191,21 @@ def a_check_names_the_room_and_an_early_adjust_changes_nothing(it, mesh):
     same(it.alpha.run("drbdadm", "cstate", "r0"), "Connected\n")
 
 
+def convert_metadata(it, node):
+    node.shell("drbdadm down r0 && drbdadm set-max-peers r0 && drbdadm up r0")
+    node.wait_for("Connected", "UpToDate/UpToDate")
+    it.until_record(node, in_sync=[1, 2])
+
+
 def it_becomes_a_mesh_with_one_switchover(it, mesh):
     with undisturbed(it, it.alpha):
-        it.beta.shell("drbdadm down r0 && drbdadm set-max-peers r0 && drbdadm up r0")
-        it.beta.wait_for("Connected", "UpToDate/UpToDate")
-        it.until_record(it.alpha, in_sync=[1, 2])
+        convert_metadata(it, it.beta)
     it.alpha.run("lockstep", "evict", "r0", "--to", "beta")
     with undisturbed(it, it.beta):
-        it.alpha.shell("drbdadm down r0 && drbdadm set-max-peers r0")
+        convert_metadata(it, it.alpha)
         install_file(mesh)
         it.gamma.run("drbdadm", "--force", "create-md", "r0")
-        for node in (it.beta, it.alpha, it.gamma):
+        for node in DICE.sample(mesh.nodes, 3):
             node.shell("drbdadm adjust r0 && lockstep reload")
         mesh.in_sync()
     received = sum(each["received"] for each in peer_devices(it.alpha).values())
