@@ -123,7 +123,7 @@ RULES = [
      "(said.nodes & bit_of(*each)) != 0", "true"),
     ("a new Primary makes two generations",
      "kernel/replica/mesh/leader.cpp", 4025, ["--mesh"],
-     "generations_of_new_office = 2", "generations_of_new_office = 1"),
+     "struct backer {", "#define generations_of_new_office 1U\nstruct backer {"),
     ("a new generation follows when a member is lost",
      "kernel/replica/mesh/leader.cpp", 31, ["--mesh"],
      "if ((ours.roster.recipients & ~next.recipients) != 0)", "if (false)"),
@@ -239,6 +239,18 @@ RULES = [
     ("a demotion waits for the new size of the Primary's disk",
      "kernel/replica/mesh/election.cpp", None, "simulation_mesh_resize",
      "each.resizing &&", "false &&"),
+    ("mesh features: a new engine knows the generation that only its peers had stored",
+     "kernel/replica/mesh/engine_restart.cpp", None, "simulation_mesh_restart",
+     "own.lineage = state::continued(own.lineage, last_generation);", ""),
+    ("mesh features: a new engine waits for its peers before it loses quorum",
+     "kernel/replica/mesh/engine_restart.cpp", None, "simulation_mesh_restart",
+     "return awaited != 0;", "return false;"),
+    ("mesh features: a disk that failed a request is equal to no other",
+     "kernel/replica/mesh/pass_on.cpp", 1, ["--mesh", "--pass-on"],
+     "return first_complete_rank + (random >> 32U);", "return before;"),
+    ("mesh features: pull-ahead spares a peer that the quorum needs",
+     "kernel/replica/mesh/pull_ahead.cpp", None, "simulation_mesh_policies",
+     "!is_dispensable(*each)", "false"),
 ]
 
 
