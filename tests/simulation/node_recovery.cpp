@@ -57,7 +57,7 @@ bool node::replace_engine(const std::function<void()>& killed,
         !has_sound_disks()) {
         return false;
     }
-    log(replica::log_level::notice, "THE ENGINE IS REPLACED");
+    log(replica::log_level::notice, "r0: THE ENGINE IS REPLACED");
     const replica::resource_status before = status();
     // Nobody can look at it before it is what it was.
     auto watcher = std::exchange(on_changed, {});
