@@ -90,6 +90,21 @@ void a_disk_that_waits_for_its_resync_has_no_vote(void**) {
     assert_false(it.nodes[0]->status().volumes[0].has_quorum);
 }
 
+void a_write_that_only_the_failing_primary_has_is_resynced_after_its_crash(void**) {
+    failing_disks it;
+    it.cut_off(0, true);
+    it.submit(0, 0, mesh_world::operation::write, 80, 8, true);
+    it.run_for(replica::milliseconds(50));
+    it.set_errors(0, false, true);
+    it.submit(0, 0, mesh_world::operation::write, 0, 8, true);
+    it.run_for(replica::milliseconds(100));
+    it.kill(0);
+    it.set_errors(0, false, false);
+    it.cut_off(0, false);
+    it.adjust_all();
+    it.all_equal();
+}
+
 } // namespace
 
 int main() {
@@ -99,6 +114,7 @@ int main() {
         cmocka_unit_test(the_errors_of_the_last_disk_reach_the_application),
         cmocka_unit_test(a_write_that_all_disks_fail_leaves_one_of_them_usable),
         cmocka_unit_test(a_disk_that_waits_for_its_resync_has_no_vote),
+        cmocka_unit_test(a_write_that_only_the_failing_primary_has_is_resynced_after_its_crash),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -61,11 +61,23 @@ void roster_received(peer_volume& from, const wire::roster& offered) {
     look_again(from.peer.all);
 }
 
+// The activity log stops counting for a disk that leaves. Peers may still miss what it has written.
+static void mark_own_open_writes(volume& target) {
+    const auto& stream = target.owner->mesh->stream;
+    for (app_request* each = stream.front(); each != nullptr && target.has_disk();
+         each = stream.after(*each)) {
+        if (each->target == &target && each->local != local_part::none) {
+            target.disk->mark_for_all(each->sector, each->sectors());
+        }
+    }
+}
+
 void leave_roster(volume& target) {
     if (!follows(target)) {
         return;
     }
     give_up_open_writes(target);
+    mark_own_open_writes(target);
     target.mesh.roster = {};
     target.mesh.told_is_current = false;
     end_runs(target);
