@@ -11,7 +11,7 @@
 namespace lockstep::replica::mesh {
 
 constexpr unsigned write_attempts_max = 3;
-constexpr instant resync_delay_max = seconds(600);
+constexpr instant resync_delay_max = seconds(120);
 
 static bool has_other_good_disk(const volume& target) {
     if (follows(target)) {
@@ -22,12 +22,14 @@ static bool has_other_good_disk(const volume& target) {
     });
 }
 
-// Errors of requests that were in flight together count once.
+// Errors of requests that were in flight together count once, as do those within one delay.
 static void delay_next_resync(volume& target) {
     volume_facts& own = target.mesh;
     const instant now = target.owner->now();
-    if (follows(target) ||
-        std::ranges::any_of(target.at, [](const peer_volume* each) { return is_target(*each); })) {
+    const bool is_in_use =
+        follows(target) ||
+        std::ranges::any_of(target.at, [](const peer_volume* each) { return is_target(*each); });
+    if (is_in_use && now >= own.resync_not_before) {
         const instant delay = now > own.resync_not_before + resync_delay_max ? 0 : own.resync_delay;
         own.resync_not_before = now + delay;
         own.resync_delay = std::clamp(2 * delay, seconds(1), resync_delay_max);
