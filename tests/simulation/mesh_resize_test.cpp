@@ -204,6 +204,27 @@ void no_write_completes_while_a_disk_that_misses_it_is_up_to_date(void**) {
     it.all_equal();
 }
 
+void a_resize_does_not_hide_a_lost_cache_from_a_diskless_primary(void**) {
+    mesh_story it(hosts(2, 1));
+    it.demote(0);
+    assert_done(it.promote(2));
+    it.submit(2, 0, mesh_world::operation::write, 0, 8);
+    it.calm_down();
+    it.cut_off(2, true);
+    it.nodes[0]->crash(true);
+    it.kill(1);
+    it.adjust_all();
+    for (const unsigned id : {0U, 1U}) {
+        it.nodes[id]->grow_device(0, 2048);
+    }
+    assert_done(it.await([&](const auto& done) {
+        it.engine(0).resize(0, it.nodes[0]->properties_now(0), {}, done);
+    }));
+    it.cut_off(2, false);
+    it.calm_down();
+    assert_true(it.write(2) == fate::failed);
+}
+
 } // namespace
 
 int main() {
@@ -219,6 +240,7 @@ int main() {
         cmocka_unit_test(whatever_is_typed_at_whichever_moment_it_says_what_has_become_of_it),
         cmocka_unit_test(the_node_that_waits_for_it_is_a_source_meanwhile),
         cmocka_unit_test(no_write_completes_while_a_disk_that_misses_it_is_up_to_date),
+        cmocka_unit_test(a_resize_does_not_hide_a_lost_cache_from_a_diskless_primary),
     };
     return cmocka_run_group_tests_name("simulation_mesh_resize", tests, nullptr, nullptr);
 }

@@ -219,9 +219,9 @@ private:
 
             ask(target, primary, phase::ordering);
         } else {
-            // Another node may do the same just now.
-            target.mesh.position = std::max(target.mesh.position, state::position_origin) + 1 +
-                                   (all.world.random_number() >> 32U);
+            // Another node may do the same just now. A crashed disk keeps its low rank: an absent
+            // Primary must still see that unflushed writes may be lost.
+            target.mesh.position += 1 + (all.world.random_number() >> 32U);
             target.mesh.told_is_current = false;
             enter(target, phase::leaving_others);
         }
