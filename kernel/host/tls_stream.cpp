@@ -71,7 +71,7 @@ bool tls_stream::deliver(const_byte_span& received) {
             give_up(count.error());
         } else if (*count == 0) {
             break;
-        } else if (target.empty()) {
+        } else if (user_ == nullptr || target.empty()) {
             undelivered_ = const_byte_span(decrypted_).first(*count);
         } else {
             user_->received_in_place(which_, *count);
