@@ -298,6 +298,22 @@ void a_promotion_that_waits_does_not_keep_a_disk_from_its_language(void**) {
     it.all_equal();
 }
 
+void the_vote_of_a_primary_that_has_died_since_outdates_no_survivor(void**) {
+    for (unsigned moment = 0; moment < 100; ++moment) {
+        mesh_story it(mixed(4));
+        const auto outdated = it.watch_log(2, "disk( Consistent -> Outdated )");
+        it.between(1, 2).faults.delay_max = replica::milliseconds(4);
+        it.between(1, 2).break_connection(); // their reconnect is a transaction of all nodes
+        const auto greeted = it.watch_log(1, "Handshake successful");
+        while (*greeted == 0) {
+            it.run_for(replica::milliseconds(1) / 10);
+        }
+        it.run_for(moment * replica::milliseconds(1) / 5);
+        it.kill(0);
+        assert_int_equal(*outdated, 0);
+    }
+}
+
 } // namespace
 
 int main() {
@@ -323,6 +339,7 @@ int main() {
         cmocka_unit_test(a_disk_remembers_its_crash_until_it_is_synced),
         cmocka_unit_test(protocol_a_keeps_a_mesh_from_taking_up_the_language),
         cmocka_unit_test(a_promotion_that_waits_does_not_keep_a_disk_from_its_language),
+        cmocka_unit_test(the_vote_of_a_primary_that_has_died_since_outdates_no_survivor),
     };
     return cmocka_run_group_tests_name("simulation_mesh_mixed", tests, nullptr, nullptr);
 }

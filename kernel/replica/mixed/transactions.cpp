@@ -83,6 +83,12 @@ void outdate_if_apart(machinery& all, const wire::twopc_request& commit) {
         (commit.flags & wire::twopc_flag::primary_incapable) != 0 || primaries_here(all) != 0) {
         return;
     }
+    // The Primary may have voted before we lost it, and be dead now. Our own round finds that out.
+    const resource_facts& own = facts_of(all);
+    if (own.owes_round && own.lost_primary && commit.first == mask_of(own.lost_primary->node_id) &&
+        commit.initiator != own.lost_primary->node_id) {
+        return;
+    }
     outdate_disks(all);
 }
 
