@@ -315,6 +315,30 @@ void a_survivor_that_loses_its_source_is_not_overwritten_from_a_crashed_disk(voi
     }
 }
 
+void a_difference_ends_when_both_disks_were_resynced_from_a_third(void**) {
+    mesh_settings given;
+    given.each.net.verify_alg = "crc32c";
+    mesh_story it(given);
+    assert_true(it.write(0) == fate::done);
+    it.demote(0);
+    it.calm_down();
+    it.nodes[2]->data_disk(0).write_now(0, std::vector<std::byte>(4096));
+    assert_done(it.await([&](const auto& done) { it.peer(1, 2).verify(0, 0, 256, done); }));
+    it.calm_down();
+    assert_done(it.promote(0));
+    assert_done(it.disconnect(1, 2));
+    for (const unsigned id : {1U, 2U}) {
+        assert_int_not_equal(it.marked_kib(2, 1), 0);
+        assert_done(it.disconnect(id, 0));
+        assert_true(it.write(0, 5) == fate::done);
+        it.between(1, 2).faults.cut = true;
+        it.adjust_all();
+    }
+    it.between(1, 2).faults.cut = false;
+    it.calm_down();
+    it.all_equal();
+}
+
 } // namespace
 
 int main() {
@@ -340,6 +364,7 @@ int main() {
         cmocka_unit_test(a_difference_between_secondaries_stays_marked_when_they_connect_again),
         cmocka_unit_test(a_target_is_good_only_when_it_has_the_writes_that_its_source_has_had),
         cmocka_unit_test(a_survivor_that_loses_its_source_is_not_overwritten_from_a_crashed_disk),
+        cmocka_unit_test(a_difference_ends_when_both_disks_were_resynced_from_a_third),
     };
     return cmocka_run_group_tests_name("simulation_mesh_resync", tests, nullptr, nullptr);
 }

@@ -76,7 +76,7 @@ void choose_source(volume& target) {
             best = &there;
         }
     });
-    // What a verify has found is forgotten only by a resync between those two.
+    // A resync between the two disks that a verify has compared clears the record of both.
     each_neighbour(target, [&](peer_volume& there, const report& said) {
         if (best != nullptr && (there.mesh.has_differences || there.mesh.is_chosen_source) &&
             can_be_source(there) && !is_ahead(*best->mesh.heard, said)) {
@@ -87,6 +87,18 @@ void choose_source(volume& target) {
         best->mesh.run = random_id(*target.owner);
         set_replication(*best, connection::starting_sync_t);
     }
+}
+
+// Blocks that differ from a third disk are fetched too, because this disk may have the bad copy.
+bool mark_known_differences(peer_volume& source) {
+    bool has_marked = false;
+    for (const peer_volume* third : source.own.at) {
+        if (third != &source && third->mesh.has_differences) {
+            source.own.disk->share_marks(third->peer.id);
+            has_marked = true;
+        }
+    }
+    return has_marked;
 }
 
 void give_up_data(peer_volume& there) {
@@ -104,6 +116,7 @@ void give_up_data(peer_volume& there) {
         target.disk->mark_for_all(0, target.size_sectors);
         keeps_writes = false;
     }
+    keeps_writes &= !mark_known_differences(there);
     set_disk(target, disk::inconsistent);
     if (keeps_writes) {
         target.mesh.reconciles_to = {said.lineage[0], said.position};
@@ -147,7 +160,9 @@ void finish_target(peer_volume& there) {
         return;
     }
     there.peer.resync.log_end(there);
-    there.mesh.has_differences = false;
+    for (peer_volume* each : target.at) {
+        each->mesh.has_differences = false; // a third disk keeps its own record of them
+    }
     there.mesh.is_chosen_source = false;
     set_disk(target, disk::up_to_date);
     end_run(there);

@@ -205,6 +205,15 @@ void online_verify::read_done(peer_request& request, int error) {
     if (!current) {
         return;
     }
+    if (error != 0 && all_.mesh) {
+        // As for a block that the peer cannot read: on-io-error handles the disk.
+        ++target.run.skipped_bits;
+        peer_.link.send(channel::meta, target.number, command::ov_result,
+                        wire::block_ack{sector, wire::block_id_skipped, size, ++target.sequence});
+        compared(target, sector, size, true);
+        tick(target);
+        return;
+    }
     conclude(target, sector, size, same);
 }
 
@@ -337,8 +346,8 @@ void online_verify::end(peer_volume& target) {
              fmt::format("Online verify done: {} block(s) of 4 KiB out of sync", found));
     if (target.run.skipped_bits > 0) {
         all_.log(log_level::notice, target,
-                 fmt::format("{} block(s) were not compared: the peer leaves out what lies near "
-                             "a write. Verify again when less is written",
+                 fmt::format("{} block(s) were not compared: they were unreadable, or near a write "
+                             "on DRBD 9. Check the log for I/O errors, and verify again",
                              target.run.skipped_bits));
     }
     // The difference may have been repaired from a third disk.
