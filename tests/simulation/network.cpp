@@ -5,6 +5,7 @@
 #include <cerrno>
 
 #include "node.hpp"
+#include "trace_digest.hpp"
 
 namespace lockstep::simulation {
 
@@ -181,6 +182,7 @@ void network::pump(connection& link, unsigned side, std::size_t which) {
     if (which == 0) {
         speak_dialect(out.sent, bytes);
     }
+    trace({events_.now(), side, which}, bytes);
     out.sent += size;
     if (tamper) {
         tamper(side, static_cast<channel>(which), bytes);

@@ -1,4 +1,5 @@
 #include "node.hpp"
+#include "trace_digest.hpp"
 
 #include <algorithm>
 #include <cstdlib>
@@ -244,6 +245,7 @@ void node::submit(std::unique_ptr<client_request> request) {
 
 void node::io_done(replica::io_request& request, int error) {
     const replica_scope scope(false);
+    trace({events_.now(), side_, request.offset, static_cast<std::uint64_t>(error)});
     // Reported at once to the model: a crash right after it must not take it back. The memory of
     // the request goes with the event after this one.
     const auto found = clients_.find(&request);
@@ -278,6 +280,10 @@ void node::submit(replica::disk_request& request) {
     const replica_scope scope(false);
     disk& device = request.device == replica::backing::data ? data_disk(request.volume)
                                                             : metadata_disk(request.volume);
+    const bool has_data = request.op == replica::disk_request::operation::write;
+    trace({events_.now(), side_, static_cast<std::uint64_t>(request.op), request.offset,
+           request.size, request.fua ? 1U : 0U},
+          {request.memory, has_data ? request.size : 0});
     device.submit(request, *this, incarnation_);
 }
 
@@ -360,6 +366,7 @@ void node::changed() {
 
 void node::log(replica::log_level, std::string_view text) {
     const replica_scope scope(false);
+    trace({events_.now(), side_}, std::as_bytes(std::span(text)));
     if (on_log) {
         on_log(side_, text);
     }

@@ -19,6 +19,7 @@
 #include <fmt/format.h>
 
 #include "random_run.hpp"
+#include "trace_digest.hpp"
 
 namespace {
 
@@ -152,6 +153,8 @@ int main(int argc, char** argv) try {
         ->check(
             CLI::IsMember({"resync", "demote", "alone", "forget", "detach", "takeover", "lie"}));
     app.add_flag("--verbose", options.verbose, "print the logs of both nodes");
+    app.add_flag_callback(
+        "--digest", [] { trace_digest = 0; }, "print a digest of each run, to compare two builds");
     app.add_flag("--ignore-flush", options.ignore_flush, "sabotage: disks do not flush");
     app.add_flag("--ignore-fua", options.ignore_fua, "sabotage: disks do not honour FUA");
     for (const char* each : {"--growing", "--commands", "--edges", "--swarm", "--foreign",
@@ -187,6 +190,10 @@ int main(int argc, char** argv) try {
         const auto result = options.maintenance ? run_maintenance(options)
                             : options.partial   ? run_partial_failures(options)
                                                 : run(options);
+        if (trace_digest) {
+            fmt::print("# digest of seed {}: {:016x}\n", options.seed,
+                       std::exchange(*trace_digest, 0));
+        }
         ++all.runs;
         all.requests += result.requests;
         all.crashes += result.crashes;
