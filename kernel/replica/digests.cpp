@@ -43,12 +43,13 @@ wire::digest digest_of(std::string_view algorithm, const_byte_span data) {
     if (algorithm.empty()) {
         return digest;
     }
-    if (algorithm.starts_with("crc32c")) {
+    const std::string_view name = options::without_driver(algorithm);
+    if (name == "crc32c") {
         digest.size = 4;
         store_little(digest.bytes.data(), crc32c(data));
         return digest;
     }
-    if (algorithm.starts_with("crct10dif")) {
+    if (name == "crct10dif") {
         digest.size = 2;
         store_little(digest.bytes.data(), crc_t10dif(data));
         return digest;
