@@ -59,7 +59,8 @@ void check_certificates(const std::set<std::string>& own_names, doctor::findings
                 "the certificate, its CA or a revocation list expires within {} days; then no new "
                 "connection is possible",
                 days + 1),
-            "renew it with lockstep certificates");
+            "renew a certificate with lockstep certificates; get a new revocation list from its "
+            "CA");
     }
 }
 
