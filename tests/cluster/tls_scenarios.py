@@ -27,6 +27,15 @@ while len(seen) < 32768:
     seen += tap.recv(1 << 17)
 print(b"known plaintext" in seen, end="")
 """
+# Writes a forged record into the engine's connections.
+GARBAGE = """
+import contextlib, ctypes, os, re, subprocess
+PIDFD_GETFD = 438
+for pid, number in re.findall(r'engine",pid=(\\d+),fd=(\\d+)', subprocess.getoutput("ss -tpn state established")):
+    with contextlib.suppress(OSError):
+        copy = ctypes.CDLL(None).syscall(PIDFD_GETFD, os.pidfd_open(int(pid)), int(number), 0)
+        os.write(copy, bytes.fromhex("17 0303 0020") + bytes(32))
+"""
 
 
 class Hosts(PairOrMesh):
@@ -190,6 +199,14 @@ def stalled_handshakes_do_not_keep_the_peer_out(hosts):
     expect("handshake timed out" not in alpha.run("cat", "/run/lockstep/r0.log"), "the peer got in only after a timeout")
 
 
+def one_corrupt_record_costs_no_connect_interval(hosts):
+    hosts.begin(TLS + "connect-int 120; ")
+    hosts.alpha.run("python3", "-c", GARBAGE)
+    until(lambda: "TLS" in hosts.beta.shell("sed -n '/Resync done/,$p' /run/lockstep/r0.log"), "the failure is logged")
+    hosts.in_sync()
+    same(hosts.are_encrypted(), {True})
+
+
 def an_expiry_is_announced(hosts):
     hosts.begin()
     expect("expires" not in hosts.beta.try_run("lockstep", "doctor").stdout, "a new certificate causes a warning")
@@ -247,7 +264,8 @@ def program():
         hosts = Hosts.started(cluster)
         hosts.count = int(sys.argv[2])
         more = [a_tiebreaker_gives_quorum_through_tls] if hosts.count > 2 else []
-        return 1 if run_scenarios([*SCENARIOS, a_replaced_engine_keeps_tls, *more], hosts) else 0
+        return 1 if run_scenarios([*SCENARIOS, one_corrupt_record_costs_no_connect_interval, a_replaced_engine_keeps_tls,
+                                   *more], hosts) else 0
 
 
 if __name__ == "__main__":
