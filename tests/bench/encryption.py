@@ -1,5 +1,6 @@
 """The cost of TLS: one pair, connected in turns with and without it."""
 
+import copy
 import functools
 import os
 
@@ -41,5 +42,31 @@ def tls(bench):
     large = bench.compare(targets, "write", "1M", 8)
     bench.row("TLS, write 1M depth 8", large["yes"][1], "MiB/s", "clear text", large["no"][1], None)
     bench.row("TLS, write 1M depth 8", large["yes"][1], "MiB/s", "openssl speed of AES-128-GCM", cipher_mib_per_second(), None)
+    for each in both:
+        each.stop()
+    if bench.released_stage:
+        clear_text(bench)
+
+
+def clear_text(bench):
+    """This build without TLS against a release from before TLS. Both pairs take turns on the same two files."""
+    released = copy.copy(bench)
+    released.stage = os.path.abspath(bench.released_stage)
+    left, right = both = Engine(bench, "left-clear", 7893, 7894), Engine(bench, "right-clear", 7894, 7893)
+
+    def started_from(build):
+        for each in both:
+            each.stop()
+            each.bench = build
+            each.environment["LOCKSTEP_ENGINE"] = f"{build.stage}/usr/lib/lockstep/lockstep-engine"
+            each.bring_up()
+        synced(left, right, "C")
+        return left.uri()
+
+    targets = {name: functools.partial(started_from, build) for name, build in (("now", bench), ("then", released))}
+    for kind, block, depth in (("randwrite", "4k", 1), ("randwrite", "4k", 32), ("write", "1M", 8)):
+        seen = bench.compare(targets, kind, block, depth)
+        bench.row(f"without TLS, {kind} {block} depth {depth}", seen["now"][0], "iops", "the release before TLS",
+                  seen["then"][0], 0.95)
     for each in both:
         each.stop()
