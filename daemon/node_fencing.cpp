@@ -14,8 +14,6 @@ namespace {
 
 // Where each half of a cluster wants to fence the other, the one that serves nobody waits.
 constexpr std::chrono::seconds second_in_a_race{2};
-// Two nodes cannot fail over without their devices, so "Safe" needs a recent check.
-constexpr std::chrono::seconds two_node_monitor_interval{10};
 
 } // namespace
 
@@ -23,9 +21,6 @@ result<> node_daemon::find_devices(const std::vector<settings::statement>& docum
     auto plan = fencing::read_plan(document, settings_.policy_file);
     if (!plan) {
         return tl::unexpected(plan.error());
-    }
-    if (cluster_.nodes.size() == 2 && !plan->has_explicit_interval) {
-        plan->monitor_interval = two_node_monitor_interval;
     }
     std::map<node_id, std::string> names;
     for (const corosync::cluster_node& each : cluster_.nodes) {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "kernel/engine_process.hpp"
+#include "kernel/state/fence_answer.hpp"
 
 namespace lockstep::engine {
 
@@ -280,6 +281,9 @@ void process::helper_called(const replica::helper_call& call) {
 }
 
 void process::helper_ended(const replica::helper_call& call, int exit_code) {
+    if (call.name == "fence-peer" && !state::fence_answer_of(exit_code) && target_ != nullptr) {
+        target_->count_fence_peer_failure();
+    }
     std::optional<std::uint32_t> minor;
     if (const auto found = devices_.find(call.volume); call.for_volume && found != devices_.end()) {
         minor = found->second.minor;

@@ -33,12 +33,15 @@ control::snapshot target::look() const {
     for (const auto& each : log_.lines()) {
         seen.log.push_back({each.time_us, std::string(each.text())});
     }
+    seen.fence_peer_failures = fence_peer_failures_;
     keeper_.probe();
     if (keeper_.is_gone()) {
         seen.keeper_fault = "has died";
     } else {
         seen.keeper_pid = static_cast<std::uint32_t>(keeper_.pid());
         seen.keeper_fault = keeper_.silent_for() > keeper_silence_max ? "does not answer" : "";
+        seen.keeper_silent_ms =
+            static_cast<std::uint32_t>(keeper_.silent_for() / host::millisecond);
     }
     return seen;
 }

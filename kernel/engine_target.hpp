@@ -47,6 +47,7 @@ public:
     void force_down(on_reply done);
     // `secondary --force`, from the loop.
     void demote_by_force() { loop_.defer(demotion_); }
+    void count_fence_peer_failure() { ++fence_peer_failures_; }
 
 private:
     struct patience : host::timer {
@@ -76,6 +77,7 @@ private:
     const host::recent_log& log_;
     host::helper_calls& helpers_;
     host::keeper& keeper_;
+    std::uint32_t fence_peer_failures_ = 0;
     std::function<void()> options_changed_;
     bool busy_ = false;
     std::deque<std::function<void()>> waiting_;

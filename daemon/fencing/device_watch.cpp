@@ -13,6 +13,8 @@ namespace {
 
 using health = device_facts::health;
 
+constexpr std::chrono::seconds overdue_margin{4};
+
 // All that the plan adds to the options of a device.
 std::vector<device_use> uses_of(const plan& all, const std::string& device) {
     std::vector<device_use> found;
@@ -28,12 +30,15 @@ std::vector<device_use> uses_of(const plan& all, const std::string& device) {
 } // namespace
 
 device_watch::device_watch(qb_loop_t* loop, const plan& settings, hooks calls)
-    : loop_(loop), plan_(settings), calls_(std::move(calls)), later_(loop, [this] {
-          at_ = 0;
-          // An agent may have been installed meanwhile.
-          std::erase_if(agents_, [](const auto& each) { return !each.second; });
-          next();
-      }) {
+    : loop_(loop), plan_(settings), calls_(std::move(calls)),
+      later_(loop,
+             [this] {
+                 at_ = 0;
+                 // An agent may have been installed meanwhile.
+                 std::erase_if(agents_, [](const auto& each) { return !each.second; });
+                 next();
+             }),
+      overdue_(loop, [this] { report_overdue(); }) {
     for (const device& each : plan_.devices) {
         facts_.push_back({each.name, each.agent, health::unknown, std::nullopt, {}});
     }
@@ -48,6 +53,7 @@ void device_watch::pause(bool still) {
         return;
     }
     if (still) {
+        overdue_.cancel();
         run_.reset();
     } else if (!later_.is_set()) {
         next();
@@ -115,6 +121,10 @@ void device_watch::tell_misfits(const std::string& agent) {
 }
 
 void device_watch::ask_device(const device& of) {
+    asked_at_ = std::chrono::steady_clock::now();
+    if (const auto usual = usual_times_.find(at_); usual != usual_times_.end()) {
+        overdue_.set(2 * usual->second + overdue_margin);
+    }
     run_ = std::make_unique<agent_run>(loop_, of.agent, input_to_monitor(of), plan_.limit,
                                        [this](const agent_end& end) {
                                            found(at_, end);
@@ -123,9 +133,24 @@ void device_watch::ask_device(const device& of) {
                                        });
 }
 
+// The agent runs on until its limit, and a late success withdraws this report.
+void device_watch::report_overdue() {
+    device_facts& facts = facts_[at_];
+    if (std::exchange(facts.is, health::broken) != health::broken) {
+        facts.complaint = "its check takes much longer than usual";
+        calls_.problem(
+            fmt::format("fence device {} does not answer: {}", facts.name, facts.complaint));
+    }
+}
+
 // One failure may be a session that somebody else had.
 void device_watch::found(std::size_t at, const agent_end& end) {
     const bool good = is_good_monitor(end.exit_code, end.has_complained);
+    overdue_.cancel();
+    if (good) {
+        auto& usual = usual_times_[at];
+        usual = std::max(usual - usual / 16, std::chrono::steady_clock::now() - asked_at_);
+    }
     if (!good && !std::exchange(again_, true)) {
         return;
     }

@@ -2,6 +2,7 @@
 // each device now and then whether it works. One at a time, for some devices serve only one.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <functional>
 #include <map>
@@ -43,6 +44,7 @@ private:
     void next();
     void ask_agent(const device& of);
     void ask_device(const device& of);
+    void report_overdue();
     void found(std::size_t at, const agent_end& end);
     void tell_misfits(const std::string& agent);
 
@@ -56,6 +58,10 @@ private:
     bool again_ = false;                                          // it has failed once
     bool paused_ = false;
     daemon::loop_timer later_;
+    daemon::loop_timer overdue_;
+    std::chrono::steady_clock::time_point asked_at_;
+    // By device: how long its slower good checks take. It is unknown before the first one.
+    std::map<std::size_t, std::chrono::steady_clock::duration> usual_times_;
     std::unique_ptr<agent_run> run_;
 };
 

@@ -50,11 +50,10 @@ struct plan {
     std::string source; // the file that names the devices; empty: none does
     std::vector<device> devices;
     std::vector<fenced_node> nodes;
-    power action = power::reboot;               // or off
-    unsigned retries = 1;                       // of all methods of a node, after the first time
-    std::chrono::seconds limit{60};             // of each run of an agent
-    std::chrono::seconds monitor_interval{300}; // 0: the devices are not looked at
-    bool has_explicit_interval = false;
+    power action = power::reboot;             // or off
+    unsigned retries = 1;                     // of all methods of a node, after the first time
+    std::chrono::seconds limit{60};           // of each run of an agent
+    std::chrono::seconds monitor_interval{8}; // 0: the devices are not looked at
     bool pacemaker = true; // its fencer is asked first, where it runs and has a device for the node
 
     const device* find_device(const std::string& name) const;

@@ -74,7 +74,6 @@ private:
             seconds(of, 1, made_.limit);
         } else if (name == "monitor-interval") {
             seconds(of, 0, made_.monitor_interval);
-            made_.has_explicit_interval = true;
         } else if (name == "pacemaker") {
             made_.pacemaker = take(settings::flag_of(of)).value_or(true);
         } else if (name == "cluster-conf") {

@@ -41,21 +41,37 @@ void resource_watch::examine(const daemon::local_resource& resource,
         found_.faults.push_back(
             {"service", resource_, resource.doubt(), {}, supervision::severity::degraded});
     } else {
-        for (const promoter::step_facts& each : resource.services().steps) {
-            // A restart may begin and end between two examinations.
-            const bool was_restarted =
-                std::exchange(restarts_[each.name], each.restarts) < each.restarts;
-            if (resource.is_primary() && !each.problem.empty() &&
-                (was_restarted || each.state != promoter::step_state::running) &&
-                !resource.is_in_maintenance()) {
-                found_.faults.push_back(
-                    {"service", resource_, each.name + " has failed: " + each.problem, see_log});
-            }
-        }
+        examine_steps(resource);
     }
     for (const supervision::remedy& each : found_.remedies) {
         ports_.problem(fmt::format("resource {}: {}", resource_, each.reason));
         apply(each);
+    }
+}
+
+void resource_watch::examine_steps(const daemon::local_resource& resource) {
+    for (const promoter::step_facts& each : resource.services().steps) {
+        // A restart may begin and end between two examinations.
+        const bool was_restarted =
+            std::exchange(restarts_[each.name], each.restarts) < each.restarts;
+        if (resource.is_primary() && !each.problem.empty() &&
+            (was_restarted || each.state != promoter::step_state::running) &&
+            !resource.is_in_maintenance()) {
+            found_.faults.push_back(
+                {"service", resource_, each.name + " has failed: " + each.problem, see_log});
+        } else if (each.was_slow) {
+            found_.faults.push_back(
+                {"service", resource_,
+                 "the monitor of " + each.name + " was unusually slow within the last minute",
+                 supervision::check_load, supervision::severity::recovered});
+        }
+        if (each.lease_was_restarted) {
+            found_.faults.push_back(
+                {"address-lease", resource_,
+                 "lockstep-address was restarted for " + each.name + " within the last minute",
+                 "If it recurs, see journalctl -u lockstepd there",
+                 supervision::severity::recovered});
+        }
     }
 }
 

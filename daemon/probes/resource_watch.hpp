@@ -29,6 +29,7 @@ public:
     bool take_reload_request() { return std::exchange(wants_reload_, false); }
 
 private:
+    void examine_steps(const daemon::local_resource& resource);
     void examine_interfaces(const daemon::local_resource& resource);
     void examine_settings(const daemon::local_resource& resource);
     void note_peer_addresses(const arbiter::resource_settings& hosts);

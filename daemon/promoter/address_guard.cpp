@@ -52,6 +52,9 @@ void address_guard::start(std::function<void(const std::string&)> started) {
         keep_running();
         started({});
     } else {
+        if (check_.is_set()) { // a monitor has noticed it before the timer
+            restart_.note();
+        }
         started_ = std::move(started);
         launch();
     }
@@ -64,6 +67,9 @@ void address_guard::keep_running() {
     if (is_running()) {
         check_.set(guard_check_interval);
     } else {
+        log_("restarting lockstep-address for " + address_.address +
+             ", because it has died or hangs");
+        restart_.note();
         launch();
     }
 }

@@ -9,6 +9,7 @@
 #include <string>
 
 #include "daemon/promoter/program_slot.hpp"
+#include "daemon/promoter/recent_event.hpp"
 #include "daemon/promoter/service_settings.hpp"
 
 namespace lockstep::promoter {
@@ -24,6 +25,7 @@ public:
     void forget_caller() { started_ = nullptr; }
     void stop();
     bool is_running() const { return pid() != 0 && !is_stalled(); }
+    bool was_restarted() const { return restart_.is_recent(); }
 
 private:
     void keep_running();
@@ -39,6 +41,7 @@ private:
     std::function<void(const std::string&)> started_;
     program_slot starter_;
     daemon::loop_timer check_;
+    recent_event restart_;
 };
 
 // The in-kernel DRBD cannot give that proof, so its addresses are permanent.

@@ -99,7 +99,9 @@ chain_facts service_chain::facts() const {
     all.state = sequence_.state(now);
     all.waits_until = sequence_.waits_until(now);
     for (std::size_t at = 0; at < steps_.size(); ++at) {
-        all.steps.push_back(sequence_.at(at));
+        step_facts& step = all.steps.emplace_back(sequence_.at(at));
+        step.was_slow = runners_[at]->was_slow();
+        step.lease_was_restarted = runners_[at]->lease_was_restarted();
     }
     all.failure = sequence_.failure();
     return all;

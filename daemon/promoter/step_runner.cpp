@@ -36,6 +36,7 @@ step_runner::step_runner(qb_loop_t* loop, const service_step& step, hooks calls)
 
 void step_runner::run(verb what, bool is_probe) {
     what_ = what;
+    began_ = steady_clock::now();
     try_again_.cancel();
     if (guard_) {
         guard_->forget_caller();
@@ -105,7 +106,19 @@ void step_runner::run_program(bool is_probe) {
               [this](const program_slot::program_end& end) { tell(end_of(step_, what_, end)); });
 }
 
+void step_runner::time_monitor() {
+    const auto took = steady_clock::now() - began_;
+    const auto usual = usual_monitor_time_.value_or(took);
+    if (took > 2 * usual + std::chrono::seconds(1)) {
+        slow_monitor_.note();
+    }
+    usual_monitor_time_ = usual + (took - usual) / 4;
+}
+
 void step_runner::tell(const step_end& how) {
+    if (what_ == verb::look && how.how != kind::failed) {
+        time_monitor();
+    }
     if (how.how == kind::done && what_ != verb::stop) {
         if (const auto* const unit = std::get_if<unit_step>(&step_.what)) {
             main_processes_.watch(unit_.members.empty() ? std::vector{unit->unit} : unit_.members);

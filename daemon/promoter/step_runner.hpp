@@ -11,6 +11,7 @@
 #include "daemon/promoter/collective_unit.hpp"
 #include "daemon/promoter/mounted.hpp"
 #include "daemon/promoter/program_slot.hpp"
+#include "daemon/promoter/recent_event.hpp"
 #include "daemon/promoter/service_settings.hpp"
 #include "daemon/promoter/step_sequence.hpp"
 #include "daemon/promoter/unit_watch.hpp"
@@ -32,9 +33,12 @@ public:
     // Takes the place of what runs, of which nobody hears. Ends within the step's limit and a few
     // seconds.
     void run(verb what, bool is_probe);
+    bool was_slow() const { return slow_monitor_.is_recent(); }
+    bool lease_was_restarted() const { return guard_ && guard_->was_restarted(); }
 
 private:
     void tell(const step_end& how);
+    void time_monitor();
     void ask_about_unit(const std::string& name, bool is_probe);
     void run_program(bool is_probe);
     void start_mount(const mount_step& mount);
@@ -54,6 +58,9 @@ private:
     collective_unit unit_; // if the step is one
     unit_watch main_processes_;
     std::optional<address_guard> guard_;
+    std::chrono::steady_clock::time_point began_;
+    std::optional<std::chrono::steady_clock::duration> usual_monitor_time_; // a moving average
+    recent_event slow_monitor_;
 
     // Of a mount that is busy.
     std::chrono::steady_clock::time_point stop_until_;

@@ -75,6 +75,9 @@ struct step_facts {
     step_state state = step_state::unknown;
     unsigned restarts = 0; // in place, lately
     std::string problem;   // why it failed last, since the chain was asked to start
+    // Both within the last minute:
+    bool was_slow = false;            // a monitor took much longer than usual
+    bool lease_was_restarted = false; // lockstep-address had died or hung
 };
 
 struct chain_failure {

@@ -25,6 +25,7 @@ constexpr instant errors_transient_for = 70 * second;
 constexpr instant errors_forgiven_every = 3600 * second;
 constexpr instant late_answer = 100 * millisecond;
 constexpr std::uint64_t late_disk_ms = 600; // between two samples
+constexpr std::uint32_t late_keeper_ms = 800;
 constexpr unsigned doublings_max = 6;
 
 constexpr const char* check_disk = "Check the disk and dmesg there";
@@ -148,7 +149,30 @@ diagnosis engine_supervisor::examine(const engine_sample& sample, const engine_c
              "writes wait for the fence-peer handler, which does not ask lockstepd",
              "Check the fence-peer line of drbd.conf with lockstep doctor"});
     }
+    report_brief_faults(state, now, found);
     return found;
+}
+
+void engine_supervisor::report_brief_faults(const snapshot& state, instant now, diagnosis& found) {
+    if (!state.keeper_fault.empty()) {
+        keeper_stall_shown_until_ = 0;
+    } else if (state.keeper_silent_ms >= late_keeper_ms) {
+        keeper_stall_shown_until_ = now + recovery_shown_for;
+    }
+    if (now < keeper_stall_shown_until_) {
+        found.faults.push_back({"keeper", resource_,
+                                "the keeper has stalled within the last minute", check_load,
+                                severity::recovered});
+    }
+    const auto before = std::exchange(fence_peer_failures_, state.fence_peer_failures);
+    if (before && *before < state.fence_peer_failures) {
+        fence_peer_failure_shown_until_ = now + recovery_shown_for;
+    }
+    if (now < fence_peer_failure_shown_until_ && !fence_handler_is_stuck_) {
+        found.faults.push_back({"fence-handler", resource_,
+                                "the fence-peer handler has failed within the last minute",
+                                "The engine's log there has its exit code", severity::recovered});
+    }
 }
 
 void engine_supervisor::examine_speed(const engine_sample& sample, instant now, diagnosis& found) {

@@ -93,6 +93,7 @@ private:
     };
 
     void examine_speed(const engine_sample& sample, instant now, diagnosis& found);
+    void report_brief_faults(const control::snapshot& state, instant now, diagnosis& found);
     void examine_keeper(const control::snapshot& state, const engine_context& context,
                         diagnosis& found) const;
     void examine_disk(const control::snapshot& state, const control::volume_snapshot& volume,
@@ -105,6 +106,9 @@ private:
     backoff restart_{2 * second};
     slowness speed_;
     instant stall_shown_until_ = 0;
+    instant keeper_stall_shown_until_ = 0;
+    instant fence_peer_failure_shown_until_ = 0;
+    std::optional<std::uint32_t> fence_peer_failures_; // of the last sample
     backoff fence_handler_{5 * second};
     instant distrusted_until_ = 0; // an engine that stalls repeatedly may fail a takeover
     bool fence_handler_is_stuck_ = false;

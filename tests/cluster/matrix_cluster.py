@@ -151,7 +151,7 @@ class MatrixCluster(CorosyncCluster):
                          quorum="two_node: 1" if topology.nodes == 2 else "", **options)
         self.topology = topology
         self.faulty = faulty
-        self.default_checks = False  # of the fencing device
+        self.policy = POLICY
         self.faulty_handler = faulty_handler
         self.switch = PowerSwitch(self)
 
@@ -180,9 +180,8 @@ class MatrixCluster(CorosyncCluster):
 
     def lockstep_conf(self):
         nodes = " ".join(f"node {each} {{ device switch; }}" for each in self.names)
-        checks = "limit 5;" if self.default_checks else "monitor-interval 5; limit 5;"
-        return POLICY + self.topology.fenced * (
-            f"fencing {{ action off; {checks} {nodes}\n"
+        return self.policy + self.topology.fenced * (
+            f"fencing {{ action off; limit 5; {nodes}\n"
             f"    device switch {{ agent fence_power; ip {self.switch.address}; }} }}\n")
 
     def start(self):

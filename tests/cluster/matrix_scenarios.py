@@ -102,16 +102,17 @@ ROWS = [
     Row("engine", "flaps", flapping(stopped("lockstep-engine")), 12, 3, warned=("engine",)),
     Row("keeper", "dies", killed("lockstep-keeper"), 3, 1, warned=("keeper",)),
     Row("keeper", "hangs", stopped("lockstep-keeper"), 3, 1, warned=("keeper",)),
-    Row("keeper", "brief", briefly(stopped("lockstep-keeper")), 0, 0, undisturbed=True),
-    Row("fence-handler", "dies", faults.handler_fails_once("kill -KILL $$"), None, DETECTION + 1),
+    Row("keeper", "brief", briefly(stopped("lockstep-keeper")), 0, 0, undisturbed=True, warned=("keeper",)),
+    Row("fence-handler", "dies", faults.handler_fails_once("kill -KILL $$"), None, DETECTION + 1,
+        warned=("fence-handler",)),
     Row("fence-handler", "hangs", faults.handler_fails_once("sleep 1000"), None, DETECTION + 7, warned=("fence-handler",)),
     *process_rows("lockstepd", "lockstepd", faults.daemon_ended),
     *process_rows("corosync", "corosync", faults.daemon_ended),
-    Row("address-lease", "dies", killed("lockstep-address"), 0, None, undisturbed=True),
-    Row("address-lease", "hangs", stopped("lockstep-address"), 2, None, undisturbed=True),
+    Row("address-lease", "dies", killed("lockstep-address"), 0, None, undisturbed=True, warned=("address-lease",)),
+    Row("address-lease", "hangs", stopped("lockstep-address"), 2, None, undisturbed=True, warned=("address-lease",)),
     Row("service", "dies", killed("commit_log"), 10, None, warned=("service",)),
     Row("service", "hangs", stopped("commit_log"), 14, None, warned=("service",)),
-    Row("service", "brief", briefly(stopped("commit_log")), 2.5, None, undisturbed=True),
+    Row("service", "brief", briefly(stopped("commit_log")), 2.5, None, undisturbed=True, warned=("service",)),
     Row("service", "broken", faults.service_broken, 11, None, ("service",)),
     Row("fencing-device", "dies", faults.switch_fails("broken"), 0, None, ("fencing-device",), undisturbed=True),
     Row("fencing-device", "hangs", faults.switch_fails("hung"), 0, None, ("fencing-device",), undisturbed=True),
@@ -153,7 +154,7 @@ class Cell:
             self.suspects = set(cluster.names)
         self.cuts_all_links = role == "primary" and row.part in ("node", "replication", "engine")
         self.out_of_sync = [set()]
-        self.silent_monitors = {"status", "check_drbd", "metrics"} if row.named + row.warned else set()
+        self.silent_monitors = {"status", "check_drbd", "metrics"}
 
     def ask_monitors(self, status):
         nodes = self.suspects if self.row.fault.endswith("everywhere") else [self.victim.name]
@@ -242,7 +243,8 @@ def run_cell(stage, name):
     with MatrixCluster(f"matrix-{zlib.crc32(name.encode()):x}", stage, topology,
                        device and (ROLES[role], device), row.part == "fence-handler", transport=transport,
                        ring="replication_address" if row.fault == "dies-alone" else "address") as cluster:
-        cluster.default_checks = topology.nodes == 2 and (row.part, row.fault) != ("fencing-device", "hangs")
+        if (row.part, row.fault) == ("service", "brief"):  # only a monitor that runs during a stall can see it
+            cluster.policy = cluster.policy.replace("command log {", "command log { monitor-interval 1;")
         cluster.start()
         with Client(cluster) as client:
             print(f"# outage: {Cell(cluster, client, role, row).judge():.1f} s")

@@ -161,8 +161,10 @@ struct snapshot {
     std::string link_waits_for;           // why the peer can't reach this node, in words
     std::uint32_t keeper_pid = 0;         // 0: it has died, or the engine is too old to tell
     std::string keeper_fault;             // in words; empty while it answers
-    std::vector<volume_snapshot> volumes; // by volume number
-    std::vector<log_line> log;            // its last errors, warnings and notices, the oldest first
+    std::uint32_t keeper_silent_ms = 0;
+    std::uint32_t fence_peer_failures = 0; // calls of that handler that gave no valid answer
+    std::vector<volume_snapshot> volumes;  // by volume number
+    std::vector<log_line> log; // its last errors, warnings and notices, the oldest first
 
     // What is said above of a peer is of the first one. The same towards each other, without the
     // log.

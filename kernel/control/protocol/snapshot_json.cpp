@@ -86,7 +86,9 @@ constexpr auto resource_table = std::make_tuple(
     named{"peer-was-met", &snapshot::peer_was_met},
     named{"peer-read-lease-ms", &snapshot::peer_read_lease_ms},
     named{"link-waiting-for", &snapshot::link_waits_for},
-    named{"keeper-pid", &snapshot::keeper_pid}, named{"keeper-fault", &snapshot::keeper_fault});
+    named{"keeper-pid", &snapshot::keeper_pid}, named{"keeper-fault", &snapshot::keeper_fault},
+    named{"keeper-silent-ms", &snapshot::keeper_silent_ms},
+    named{"fence-peer-failures", &snapshot::fence_peer_failures});
 
 constexpr auto peer_table = std::make_tuple(named{"name", &numbered_peer::name});
 constexpr auto path_table = std::make_tuple(named{"local-address", &network_path::local_address},

@@ -235,6 +235,22 @@ void a_monitor_that_refuses_its_arguments_is_broken(void**) {
     contains(its.problems, "cannot read the key file");
 }
 
+void a_hung_device_is_reported_before_its_agent_reaches_the_limit(void**) {
+    world its;
+    its.settings.monitor_interval = 1s;
+    its.settings.limit = 3600s;
+    its.node_called("beta", {"switch"});
+    its.start();
+    const auto found = [&] { return its.under_test->facts().devices.at(0).is; };
+    its.until([&] { return found() == health::good; });
+    const auto script = its.directory / "switch.monitor";
+    its.put("switch.monitor", "while [ -e " + script.string() + " ]; do sleep 0.1; done");
+    its.until([&] { return found() == health::broken; });
+    contains(its.problems, "fence device switch does not answer");
+    std::filesystem::remove(script);
+    its.until([&] { return found() == health::good; });
+}
+
 } // namespace
 
 int main() {
@@ -253,6 +269,7 @@ int main() {
         cmocka_unit_test(a_pacemaker_that_can_not_be_asked_is_told_of),
         cmocka_unit_test(what_pacemaker_has_fenced_counts_until_somebody_joins),
         cmocka_unit_test(a_monitor_that_refuses_its_arguments_is_broken),
+        cmocka_unit_test(a_hung_device_is_reported_before_its_agent_reaches_the_limit),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

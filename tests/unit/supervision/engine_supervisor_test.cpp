@@ -114,6 +114,20 @@ void an_ended_fault_is_shown_for_a_minute(void**) {
     assert_true(recent.added_to({}, {1, 2}).empty());
 }
 
+void a_brief_fault_of_keeper_or_handler_is_listed_for_a_minute(void**) {
+    watched it;
+    it.sample.state->keeper_silent_ms = 1000;
+    it.sample.state->fence_peer_failures = 1;
+    assert_int_equal(it.count(action::kill_engine, 1), 0);
+    it.sample.state->keeper_silent_ms = 0;
+    const diagnosis found = it.supervisor.examine(it.sample, it.context, it.now + 50 * second);
+    assert_int_equal(found.faults.size(), 2);
+    assert_string_equal(found.faults[0].part.c_str(), "keeper");
+    assert_string_equal(found.faults[1].part.c_str(), "fence-handler");
+    assert_true(found.obstacle.empty());
+    assert_true(it.supervisor.examine(it.sample, it.context, it.now + 70 * second).faults.empty());
+}
+
 } // namespace
 
 int main() {
@@ -125,6 +139,7 @@ int main() {
         cmocka_unit_test(a_disk_that_keeps_failing_is_given_up),
         cmocka_unit_test(one_stall_is_not_slow_but_many_are),
         cmocka_unit_test(an_ended_fault_is_shown_for_a_minute),
+        cmocka_unit_test(a_brief_fault_of_keeper_or_handler_is_listed_for_a_minute),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }
