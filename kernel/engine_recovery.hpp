@@ -1,5 +1,5 @@
 // What an engine leaves for the one that takes its place, and how that one gets there; see
-// kernel/replica/recovery.hpp for why it may.
+// kernel/replica/pair/recovery.hpp for why it may.
 //
 // The note is the resource's status as drbdsetup gets it, which any later version reads. It is true
 // at every moment: written at each change, and not there while no engine could go on.

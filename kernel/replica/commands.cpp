@@ -14,8 +14,8 @@
 #include "kernel/replica/mesh/mesh.hpp"
 #include "kernel/replica/mesh/resize.hpp"
 #include "kernel/replica/option_checks.hpp"
-#include "kernel/replica/promotion.hpp"
-#include "kernel/replica/recovery.hpp"
+#include "kernel/replica/pair/promotion.hpp"
+#include "kernel/replica/pair/recovery.hpp"
 #include "kernel/replica/scrub/scrub.hpp"
 
 namespace lockstep::replica {

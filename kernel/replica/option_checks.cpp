@@ -9,8 +9,8 @@
 #include "kernel/options/digests.hpp"
 #include "kernel/replica/digests.hpp"
 #include "kernel/replica/machinery.hpp"
+#include "kernel/replica/mesh/drbd9/mixed.hpp"
 #include "kernel/replica/mesh/mesh.hpp"
-#include "kernel/replica/mixed/mixed.hpp"
 
 namespace lockstep::replica {
 

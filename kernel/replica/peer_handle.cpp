@@ -9,7 +9,7 @@
 #include "kernel/replica/mesh/disk_commands.hpp"
 #include "kernel/replica/mesh/links.hpp"
 #include "kernel/replica/option_checks.hpp"
-#include "kernel/replica/promotion.hpp"
+#include "kernel/replica/pair/promotion.hpp"
 
 namespace lockstep::replica {
 

@@ -61,7 +61,7 @@ struct transition_context {
     bool suspend_without_data = false;      // on-no-data-accessible suspend-io
     // Ours: under resource-and-stonith, which counts here also without a disk, a Primary freezes,
     // too, when one of the two disks is missing while the connection stands
-    // (kernel/replica/fencing.hpp). The in-kernel DRBD does not.
+    // (kernel/replica/pair/fencing.hpp). The in-kernel DRBD does not.
     bool fence_disks = false;
     // Our STATE of the handshake is out, and the connection is not yet made: role and disk changes
     // have to wait.

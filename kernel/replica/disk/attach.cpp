@@ -12,7 +12,7 @@
 #include "kernel/replica/machinery.hpp"
 #include "kernel/replica/mesh/records.hpp"
 #include "kernel/replica/mesh/sizes.hpp"
-#include "kernel/replica/promotion.hpp"
+#include "kernel/replica/pair/promotion.hpp"
 #include "kernel/state/attach_state.hpp"
 #include "kernel/state/size_agreement.hpp"
 

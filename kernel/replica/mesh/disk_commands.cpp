@@ -1,5 +1,7 @@
 #include "kernel/replica/mesh/disk_commands.hpp"
 
+#include "kernel/replica/mesh/drbd9/hearing.hpp"
+#include "kernel/replica/mesh/drbd9/mixed.hpp"
 #include "kernel/replica/mesh/election.hpp"
 #include "kernel/replica/mesh/follower.hpp"
 #include "kernel/replica/mesh/leader.hpp"
@@ -10,8 +12,6 @@
 #include "kernel/replica/mesh/standing.hpp"
 #include "kernel/replica/mesh/terms.hpp"
 #include "kernel/replica/mesh/voters.hpp"
-#include "kernel/replica/mixed/hearing.hpp"
-#include "kernel/replica/mixed/mixed.hpp"
 
 namespace lockstep::replica::mesh {
 

@@ -1,5 +1,6 @@
 #include "kernel/replica/mesh/election.hpp"
 
+#include "kernel/replica/mesh/drbd9/mixed.hpp"
 #include "kernel/replica/mesh/follower.hpp"
 #include "kernel/replica/mesh/mesh.hpp"
 #include "kernel/replica/mesh/peer_fencing.hpp"
@@ -7,7 +8,6 @@
 #include "kernel/replica/mesh/quorum_lease.hpp"
 #include "kernel/replica/mesh/standing.hpp"
 #include "kernel/replica/mesh/terms.hpp"
-#include "kernel/replica/mixed/mixed.hpp"
 
 namespace lockstep::replica::mesh {
 

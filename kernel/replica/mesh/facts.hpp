@@ -4,7 +4,7 @@
 #include <optional>
 #include <vector>
 
-#include "kernel/replica/mixed/facts.hpp"
+#include "kernel/replica/mesh/drbd9/facts.hpp"
 #include "kernel/replica/object_pool.hpp"
 #include "kernel/replica/outcome.hpp"
 #include "kernel/replica/request.hpp"

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include "kernel/replica/mesh/drbd9/links.hpp"
+#include "kernel/replica/mesh/drbd9/primary.hpp"
 #include "kernel/replica/mesh/follower.hpp"
 #include "kernel/replica/mesh/links.hpp"
 #include "kernel/replica/mesh/membership.hpp"
@@ -11,8 +13,6 @@
 #include "kernel/replica/mesh/sizes.hpp"
 #include "kernel/replica/mesh/terms.hpp"
 #include "kernel/replica/mesh/voters.hpp"
-#include "kernel/replica/mixed/links.hpp"
-#include "kernel/replica/mixed/primary.hpp"
 
 namespace lockstep::replica::mesh {
 

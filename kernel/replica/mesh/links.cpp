@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "kernel/replica/mesh/drbd9/mixed.hpp"
 #include "kernel/replica/mesh/election.hpp"
 #include "kernel/replica/mesh/follower.hpp"
 #include "kernel/replica/mesh/mesh.hpp"
@@ -10,7 +11,6 @@
 #include "kernel/replica/mesh/reports.hpp"
 #include "kernel/replica/mesh/terms.hpp"
 #include "kernel/replica/mesh/voters.hpp"
-#include "kernel/replica/mixed/mixed.hpp"
 
 namespace lockstep::replica::mesh {
 

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "kernel/replica/mesh/drbd9/mixed.hpp"
 #include "kernel/replica/mesh/election.hpp"
 #include "kernel/replica/mesh/follower.hpp"
 #include "kernel/replica/mesh/leader.hpp"
@@ -19,7 +20,6 @@
 #include "kernel/replica/mesh/terms.hpp"
 #include "kernel/replica/mesh/verifies.hpp"
 #include "kernel/replica/mesh/voters.hpp"
-#include "kernel/replica/mixed/mixed.hpp"
 
 namespace lockstep::replica::mesh {
 

@@ -1,8 +1,8 @@
 #include "kernel/replica/mesh/open_writes.hpp"
 
+#include "kernel/replica/mesh/drbd9/busy_source.hpp"
 #include "kernel/replica/mesh/resyncs.hpp"
 #include "kernel/replica/mesh/terms.hpp"
-#include "kernel/replica/mixed/busy_source.hpp"
 
 namespace lockstep::replica::mesh {
 

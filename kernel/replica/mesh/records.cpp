@@ -2,10 +2,10 @@
 
 #include <fmt/format.h>
 
+#include "kernel/replica/mesh/drbd9/mixed.hpp"
 #include "kernel/replica/mesh/follower.hpp"
 #include "kernel/replica/mesh/links.hpp"
 #include "kernel/replica/mesh/terms.hpp"
-#include "kernel/replica/mixed/mixed.hpp"
 
 namespace lockstep::replica::mesh {
 

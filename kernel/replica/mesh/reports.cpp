@@ -1,6 +1,7 @@
 #include "kernel/replica/mesh/reports.hpp"
 
 #include "kernel/replica/mesh/disk_commands.hpp"
+#include "kernel/replica/mesh/drbd9/links.hpp"
 #include "kernel/replica/mesh/election.hpp"
 #include "kernel/replica/mesh/leader.hpp"
 #include "kernel/replica/mesh/links.hpp"
@@ -11,7 +12,6 @@
 #include "kernel/replica/mesh/resyncs.hpp"
 #include "kernel/replica/mesh/standing.hpp"
 #include "kernel/replica/mesh/terms.hpp"
-#include "kernel/replica/mixed/links.hpp"
 
 namespace lockstep::replica::mesh {
 

@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "kernel/replica/mesh/drbd9/mixed.hpp"
 #include "kernel/replica/mesh/leader.hpp"
 #include "kernel/replica/mesh/records.hpp"
 #include "kernel/replica/mesh/resyncs.hpp"
@@ -11,7 +12,6 @@
 #include "kernel/replica/mesh/standing.hpp"
 #include "kernel/replica/mesh/terms.hpp"
 #include "kernel/replica/mesh/voters.hpp"
-#include "kernel/replica/mixed/mixed.hpp"
 
 namespace lockstep::replica::mesh {
 

@@ -1,11 +1,11 @@
 #include "kernel/replica/mesh/verifies.hpp"
 
+#include "kernel/replica/mesh/drbd9/proposals.hpp"
 #include "kernel/replica/mesh/mesh.hpp"
 #include "kernel/replica/mesh/open_writes.hpp"
 #include "kernel/replica/mesh/resyncs.hpp"
 #include "kernel/replica/mesh/standing.hpp"
 #include "kernel/replica/mesh/terms.hpp"
-#include "kernel/replica/mixed/proposals.hpp"
 
 namespace lockstep::replica::mesh {
 

@@ -8,10 +8,10 @@
 
 #include "kernel/replica/digests.hpp"
 #include "kernel/replica/machinery.hpp"
+#include "kernel/replica/mesh/drbd9/meeting.hpp"
+#include "kernel/replica/mesh/drbd9/mixed.hpp"
 #include "kernel/replica/mesh/links.hpp"
 #include "kernel/replica/mesh/mesh.hpp"
-#include "kernel/replica/mixed/meeting.hpp"
-#include "kernel/replica/mixed/mixed.hpp"
 #include "kernel/replica/peer/peer_settings.hpp"
 
 namespace lockstep::replica {

@@ -19,7 +19,7 @@
 #include <string_view>
 #include <vector>
 
-#include "kernel/replica/peer/two_phase_commit.hpp"
+#include "kernel/replica/pair/two_phase_commit.hpp"
 #include "kernel/replica/timers.hpp"
 #include "kernel/state/handshake.hpp"
 #include "kernel/state/numbered_handshake.hpp"

@@ -1,9 +1,9 @@
 #include "kernel/replica/peer/peer.hpp"
 
 #include "kernel/replica/machinery.hpp"
+#include "kernel/replica/mesh/drbd9/resyncs.hpp"
 #include "kernel/replica/mesh/links.hpp"
 #include "kernel/replica/mesh/open_writes.hpp"
-#include "kernel/replica/mixed/resyncs.hpp"
 #include <fmt/format.h>
 
 namespace lockstep::replica {

@@ -2,12 +2,12 @@
 
 #include "kernel/replica/digests.hpp"
 #include "kernel/replica/machinery.hpp"
+#include "kernel/replica/mesh/drbd9/busy_source.hpp"
+#include "kernel/replica/mesh/drbd9/hearing.hpp"
 #include "kernel/replica/mesh/follower.hpp"
 #include "kernel/replica/mesh/open_writes.hpp"
 #include "kernel/replica/mesh/reports.hpp"
 #include "kernel/replica/mesh/resize.hpp"
-#include "kernel/replica/mixed/busy_source.hpp"
-#include "kernel/replica/mixed/hearing.hpp"
 #include "kernel/replica/scrub/scrub.hpp"
 
 namespace lockstep::replica {

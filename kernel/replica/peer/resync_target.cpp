@@ -4,8 +4,8 @@
 
 #include "kernel/replica/digests.hpp"
 #include "kernel/replica/machinery.hpp"
+#include "kernel/replica/mesh/drbd9/busy_source.hpp"
 #include "kernel/replica/mesh/open_writes.hpp"
-#include "kernel/replica/mixed/busy_source.hpp"
 #include "kernel/replica/peer/resync.hpp"
 
 namespace lockstep::replica {

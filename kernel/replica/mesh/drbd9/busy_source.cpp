@@ -1,0 +1,37 @@
+#include "kernel/replica/mesh/drbd9/busy_source.hpp"
+
+#include "kernel/replica/mesh/open_writes.hpp"
+
+namespace lockstep::replica::mixed {
+
+bool read_instead(peer_volume& source, const wire::block_ack& cancelled) {
+    peer& from = source.peer;
+    peer_request* const asked =
+        peer_requests::find_asked(source, cancelled.sector, peer_request::kind::resync_request);
+    const bool knows_open_writes = from.all.mesh->leader == &from &&
+                                   facts_of(from).settled_through > facts_of(from).unlisted_through;
+    if (asked == nullptr || from.link.rules.has_resync_dagtag() || !knows_open_writes ||
+        mesh::has_open_write(source.own, asked->sector, asked->sectors())) {
+        return false;
+    }
+    asked->block_id = block_id_of_read;
+    from.link.send(channel::data, source.number, command::data_request,
+                   wire::block_request{asked->sector, block_id_of_read, asked->size, 0});
+    return true;
+}
+
+void tell_in_sync(const peer_request& written) {
+    const peer_volume& source = *written.target;
+    if (source.peer.requests.current(written)) {
+        source.peer.link.send(channel::meta, source.number, command::peers_in_sync,
+                              wire::peers_in_sync{written.sector,
+                                                  own_bit(source.own) | bit_of(source),
+                                                  written.size});
+    }
+}
+
+void note_unlisted_writes(peer& primary) {
+    facts_of(primary).unlisted_through = primary.mesh.received_through;
+}
+
+} // namespace lockstep::replica::mixed

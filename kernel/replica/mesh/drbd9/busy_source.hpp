@@ -1,0 +1,23 @@
+// Without RESYNC_DAGTAG, DRBD 9 cancels each resync request within 128 MiB of a write that is under
+// way, so from a busy Primary a resync would never end. Such blocks are read, as a node without a
+// disk would.
+//
+// A read is in no order with the Primary's writes. It counts only if all earlier writes to these
+// blocks have had their PEER_ACK, and none has arrived before the answer.
+#pragma once
+
+#include "kernel/replica/mesh/drbd9/terms.hpp"
+
+namespace lockstep::replica::mixed {
+
+// Of such a DATA_REQUEST. A Secondary makes no others.
+inline constexpr std::uint64_t block_id_of_read = wire::block_id_resync - 2;
+
+// False: the request stays cancelled, and is made again later.
+bool read_instead(peer_volume& source, const wire::block_ack& cancelled);
+// In the place of RS_WRITE_ACK, for which the source does not wait.
+void tell_in_sync(const peer_request& written);
+// The Primary may have begun writes by now that are not among the open ones.
+void note_unlisted_writes(peer& primary);
+
+} // namespace lockstep::replica::mixed

@@ -1,0 +1,14 @@
+// The packets of DRBD 9 that are not about blocks, as a node of a mixed mesh takes them.
+#pragma once
+
+#include "kernel/replica/mesh/drbd9/terms.hpp"
+
+namespace lockstep::replica::mixed {
+
+// False: it is none of these.
+bool packet_received(peer& from, const wire::header& head, const_byte_span payload);
+
+// The first sync is skipped, and no STATE says so.
+void take_for_equal(peer_volume& there);
+
+} // namespace lockstep::replica::mixed

@@ -1,0 +1,176 @@
+#include "kernel/replica/mesh/drbd9/links.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "kernel/replica/mesh/drbd9/resyncs.hpp"
+#include "kernel/replica/mesh/drbd9/transactions.hpp"
+#include "kernel/replica/mesh/links.hpp"
+
+namespace lockstep::replica::mixed {
+
+namespace {
+
+// For the packet that explains it, or mends it.
+constexpr instant time_to_settle = milliseconds(300);
+constexpr instant time_to_reconcile = seconds(2);
+constexpr instant time_to_return = seconds(10);
+
+bool are_alike(const peer_volume& there) {
+    const report& said = *there.mesh.heard;
+    return is_good(there.own) && is_good(said) && said.lineage[0] == there.own.mesh.lineage[0];
+}
+
+bool could_be_made_even(const peer_volume& there) {
+    const volume& target = there.own;
+    const report& said = *there.mesh.heard;
+    const node_mask ours = primaries_here(*target.owner);
+    if (facts_of(there).is_even || facts_of(there).run || !target.has_disk() || !has_disk(said)) {
+        return false;
+    }
+    if (ours == own_bit(target) || ours == bit_of(there)) {
+        return ours == own_bit(target) || is_good(said);
+    }
+    if (ours != primaries_there(there) || is_target(target)) {
+        return false;
+    }
+    return ours != 0 ? are_alike(there) : is_good(target) || is_good(said);
+}
+
+void note_left_outdated(peer_volume& there) {
+    mesh::office& ours = there.own.mesh.office;
+    const node_mask left = bit_of(there) & ours.roster.recipients & ~ours.dropped;
+    there.own.mesh.left_outdated |= left;
+    if (left != 0 && ours.service == mesh::service::runs &&
+        std::exchange(there.mesh.must_be_fenced, false)) {
+        ours.spared |= left;
+    }
+}
+
+bool has_lost_disk(const peer_volume& there) {
+    return !there.mesh.is_client && there.mesh.heard && !has_disk(*there.mesh.heard);
+}
+
+void propose_parting(peer& other) {
+    machinery& all = other.all;
+    auto wanted = state::state_change{}.with(connection::disconnecting);
+    const bool outdates_peer =
+        is_primary(all) && mesh::parting_outdates(other) && !other.any_volume(has_lost_disk);
+    const bool outdates_self = all.mesh->leader == &other && mesh::leaves_outdated(all);
+    if (outdates_peer) {
+        wanted = wanted.with_peer(disk::outdated);
+    } else if (outdates_self) {
+        wanted = wanted.with(disk::outdated);
+    }
+    transaction made;
+    // The Primary may lose its disk meanwhile, and tells of its next generation before it tells of
+    // that.
+    made.judge = [&other, outdates = outdates_peer || outdates_self](const transaction&) {
+        return !outdates || (mesh::parting_outdates(other) && is_stored(other.all)) ? vote::yes
+                                                                                    : vote::retry;
+    };
+    made.ended = [&other, outdates_peer, outdates_self](vote result) {
+        if (result == vote::retry) {
+            facts_of(other).has_asked_to_part = false;
+            return;
+        }
+        if (result == vote::yes && outdates_peer) {
+            other.each_volume(note_left_outdated);
+        } else if (result == vote::yes && outdates_self) {
+            outdate_disks(other.all);
+        }
+        // Our last word would be lost with a connection that we close.
+        other.mesh.parts_at = other.all.now() + deciseconds(other.net.ping_timeout_ds);
+    };
+    facts_of(other).has_asked_to_part = true;
+    propose(all, &other, wanted, std::move(made));
+}
+
+} // namespace
+
+void connect_anew(peer& other, std::string_view why) {
+    if (other.link.up) {
+        other.log(log_level::info, fmt::format("reconnecting: {}", why));
+        other.retries.expected_until = other.all.now() + time_to_return;
+        mesh::drop_link(other, connection::unconnected, {});
+    }
+}
+
+void put_off(peer& other, std::string_view why) {
+    retry_facts& retries = other.retries;
+    if (std::exchange(retries.why, why) != why) {
+        other.log(log_level::notice, fmt::format("not connecting yet: {}", why));
+    }
+    retries.pause = std::min(retries.pause + milliseconds(500), seconds(other.net.connect_int_s));
+    retries.not_before = other.all.now() + retries.pause;
+}
+
+void hasten_attempts(machinery& all) {
+    for (peer* each : all.peers) {
+        each->retries.not_before = each->retries.pause = 0;
+    }
+    look_again(all);
+}
+
+bool expects_peer(machinery& all) {
+    return std::ranges::any_of(all.peers, [&all](const peer* each) {
+        return each->has_net && !has_come(all, each->retries.expected_until);
+    });
+}
+
+void watch(peer_volume& there) {
+    machinery& all = there.peer.all;
+    instant& since = facts_of(there).is_odd_since;
+    since = could_be_made_even(there) ? std::min(since, all.now()) : never;
+    const bool may_reconcile = facts_of(all).lost_primary && are_alike(there);
+    if (since != never &&
+        has_come(all, since + (may_reconcile ? time_to_reconcile : time_to_settle))) {
+        connect_anew(there.peer, "the two disks have to be compared");
+    }
+}
+
+void consider_parting(peer& other, transaction& open) {
+    mesh::peer_parts(other);
+    const state::volume_state named = state::apply({}, change_in(open.request));
+    const bool is_relied_on =
+        named.peer_disk == disk::outdated && other.handshake.peer_is_lockstep();
+    open.judge = [&all = other.all, is_relied_on](const transaction&) -> std::optional<vote> {
+        // A disk that is gone may come back as UpToDate, and our YES could overtake the news of its
+        // loss.
+        if (is_relied_on && any_volume(all, [](const volume& each) {
+                return !each.mesh.is_client && !each.has_disk();
+            })) {
+            return vote::retry;
+        }
+        return is_stored(all) ? std::optional(vote::yes) : std::nullopt;
+    };
+    open.ended = [&other, named](vote result) {
+        if (result == vote::yes) {
+            if (named.disk == disk::outdated) {
+                other.each_volume(note_left_outdated);
+            } else if (named.peer_disk == disk::outdated && !is_primary(other.all)) {
+                outdate_disks(other.all);
+            }
+            mesh::drop_link(other, connection::tear_down, {});
+        } else if (!other.mesh.stands_alone) {
+            other.mesh.parts_at = never;
+        }
+    };
+}
+
+void drive_link(peer& other) {
+    machinery& all = other.all;
+    if (has_come(all, other.mesh.parts_at)) {
+        mesh::drop_link(other, connection::tear_down, {});
+    } else if (other.retries.is_put_off && has_come(all, other.retries.not_before)) {
+        other.retries.is_put_off = false;
+        other.sockets.open_link(other.net);
+    } else if (other.mesh.stands_alone && other.is_connected() &&
+               !facts_of(other).has_asked_to_part && is_stored(all) && may_propose(all)) {
+        propose_parting(other);
+    }
+}
+
+} // namespace lockstep::replica::mixed

@@ -1,0 +1,19 @@
+// What a PREPARE means to this node.
+//
+//   connect, disconnect, promote     meeting.hpp, links.hpp, secondary.hpp
+//   verify                           between disks that are even, unless a third node is Primary
+//   invalidate                       the two connect anew
+//   attach                           likewise, unless one of the two is Primary
+//   resize, invalidate-remote        refused
+//   all else                         nothing: STATE tells of it
+#pragma once
+
+#include "kernel/replica/mesh/drbd9/terms.hpp"
+
+namespace lockstep::replica::mixed {
+
+void give_meaning(machinery& all, transaction& open);
+// False: another transaction has to end first.
+bool propose_verify(peer_volume& there, const on_outcome& done);
+
+} // namespace lockstep::replica::mixed

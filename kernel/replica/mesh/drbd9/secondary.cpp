@@ -1,0 +1,277 @@
+#include "kernel/replica/mesh/drbd9/secondary.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "kernel/replica/mesh/drbd9/comparison.hpp"
+#include "kernel/replica/mesh/drbd9/links.hpp"
+#include "kernel/replica/mesh/drbd9/resyncs.hpp"
+#include "kernel/replica/mesh/drbd9/telling.hpp"
+#include "kernel/replica/mesh/mesh.hpp"
+#include "kernel/replica/mesh/open_writes.hpp"
+#include "kernel/replica/mesh/records.hpp"
+#include "kernel/replica/mesh/resyncs.hpp"
+
+namespace lockstep::replica::mixed {
+
+namespace {
+
+void update_roster(volume& target) {
+    wire::roster& roster = target.mesh.roster;
+    const peer* const leader = target.owner->mesh->leader;
+    const bool followed = mesh::follows(target);
+    roster = {};
+    if (leader != nullptr && target.has_disk()) {
+        roster.id = 1;
+        // An Outdated disk stays a whole image of some moment.
+        roster.recipients = target.state.disk != disk::outdated ? own_bit(target) : 0;
+        roster.in_step = is_good(target) ? own_bit(target) : 0;
+        each_neighbour(target, [&roster](const peer_volume& there, const report& said) {
+            roster.in_step |= is_good(said) ? bit_of(there) : 0;
+        });
+    }
+    target.mesh.told_is_current &= followed == mesh::follows(target);
+}
+
+void set_leader(machinery& all, peer* next) {
+    facts_of(all).leader_leaves_at = never;
+    if (all.mesh->leader == next) {
+        return;
+    }
+    for (auto& [number, each] : all.volumes) {
+        mesh::give_up_open_writes(*each);
+    }
+    all.mesh->leader = next;
+    for (auto& [number, each] : all.volumes) {
+        update_roster(*each);
+    }
+    hasten_attempts(all);
+}
+
+peer* neighbour_with_id(const machinery& all, std::uint32_t node_id) {
+    const auto found = std::ranges::find_if(all.peers, [node_id](const peer* each) {
+        return each->is_connected() && each->node_ids->peer == node_id;
+    });
+    return found != all.peers.end() ? *found : nullptr;
+}
+
+// A node without a disk may know a generation that no disk has stored.
+bool has_older_data(const peer_volume& there) {
+    const bool may_be_stored = std::ranges::any_of(there.own.at, [](const peer_volume* each) {
+        const auto& said = each->mesh.heard;
+        return each->peer.is_configured && !each->mesh.is_client &&
+               (!said || !has_disk(*said) || said->lineage[0] == each->own.mesh.lineage[0]);
+    });
+
+    return (there.own.has_disk() || may_be_stored) && there.mesh.heard &&
+           is_good(*there.mesh.heard) &&
+           mesh::kinship_of(there.own.mesh, *there.mesh.heard) == kinship::newer;
+}
+
+// The first write may come before the COMMIT, so we follow from our YES on.
+std::optional<vote> judge_promotion(machinery& all, const transaction& open) {
+    peer* const candidate = neighbour_with_id(all, open.request.initiator);
+    peer* const leader = all.mesh->leader;
+    if (is_primary(all)) {
+        return vote::no;
+    }
+    if (leader != nullptr && leader != candidate) {
+        // It may be dead, or just demoted.
+        return has_come(all, open.since + leader->handshake.patience()) ? std::optional(vote::no)
+                                                                        : std::nullopt;
+    }
+    if (all.mesh->fence.handler_runs) {
+        return vote::retry; // it could bar the candidate afterwards
+    }
+    if (candidate == nullptr || open.others != vote::yes) {
+        return vote::yes;
+    }
+    if (candidate != open.parent || any_volume(all, has_odd_neighbour)) {
+        return vote::retry;
+    }
+    if (candidate->any_volume(has_older_data)) {
+        return vote::no;
+    }
+    set_leader(all, candidate);
+    return is_stored(all) ? std::optional(vote::yes) : std::nullopt;
+}
+
+bool is_in_doubt(const volume& target) {
+    const resource_facts& own = facts_of(*target.owner);
+    return own.lost_primary && !is_syncing(target) && (own.owes_round || has_odd_neighbour(target));
+}
+
+bool can_be_reconciled(const peer_volume& there, sync_role own) {
+    const auto& said = there.mesh.heard;
+    return said && there.state.connection == connection::connected && is_good(there.own) &&
+           is_good(*said) && said->lineage[0] == there.own.mesh.lineage[0] &&
+           local_obstacle(there, own).empty();
+}
+
+} // namespace
+
+void set_peer_role(peer& other, role next) {
+    machinery& all = other.all;
+    other.common.peer_role = next;
+    other.each_volume([next](peer_volume& each) {
+        state::peer_part now = each.state;
+        now.peer_role = next;
+        mesh::set_state(each, now);
+    });
+    if (next == role::primary) {
+        set_leader(all, &other);
+        facts_of(all).lost_primary.reset();
+    } else if (all.mesh->leader == &other) {
+        facts_of(all).leader_leaves_at = all.now() + deciseconds(other.net.ping_timeout_ds);
+    }
+    look_again(all);
+}
+
+void consider_promotion(machinery& all, transaction& open) {
+    if (all.mesh->leader != nullptr) {
+        all.mesh->leader->keepalive.probe();
+    }
+    open.judge = [&all](const transaction& judged) { return judge_promotion(all, judged); };
+    open.ended = [&all, candidate = open.request.initiator](vote result) {
+        if (peer* const leader = all.mesh->leader;
+            leader != nullptr && leader->node_ids->peer == candidate) {
+            set_peer_role(*leader, result == vote::yes ? role::primary : role::secondary);
+        }
+    };
+}
+
+void lose_leader(machinery& all) {
+    const peer& lost = *all.mesh->leader;
+    set_leader(all, nullptr);
+    if (lost.common.peer_role != role::primary) {
+        return;
+    }
+    facts_of(all).lost_primary = {lost.mesh.received_through, lost.node_ids->peer};
+    for (peer* each : all.peers) {
+        facts_of(*each).was_told_dagtag = false;
+        each->each_volume([](peer_volume& there) { facts_of(there).is_even = false; });
+    }
+}
+
+void follow(machinery& all) {
+    const instant end = facts_of(all).leader_leaves_at;
+    if (end != never) {
+        all.mesh->polls = true;
+        if (all.mesh->open_writes.empty() || has_come(all, end)) {
+            set_leader(all, nullptr);
+        }
+    }
+}
+
+bool has_odd_neighbour(const volume& target) {
+    return is_good(target) &&
+           any_neighbour(target, [](const peer_volume& there, const report& said) {
+               return is_good(said) && !facts_of(there).is_even && !facts_of(there).run;
+           });
+}
+
+void judge_standing(volume& target) {
+    machinery& all = *target.owner;
+    const bool is_alone = primaries_here(all) == 0;
+    bool is_behind = false;
+    each_neighbour(target, [&](peer_volume& there, const report& said) {
+        const bool is_same = said.lineage[0] == target.mesh.lineage[0];
+        bool& is_even = facts_of(there).is_even;
+        is_even &= is_good(target) && is_good(said) && (is_same || !is_alone);
+        is_behind |= has_disk(said) && !facts_of(there).run &&
+                     mesh::kinship_of(said, target.mesh) == kinship::newer;
+        if (is_even) {
+            mesh::clear_marks(there);
+        }
+        if (is_even && is_same) {
+            target.mesh.bases.at(there.peer.node_ids->peer) = said.lineage[0];
+        }
+        if (target.mesh.is_client && all.mesh->leader == &there.peer &&
+            target.mesh.lineage[0] != said.lineage[0]) {
+            target.mesh.lineage = state::remembering(
+                state::continued(target.mesh.lineage, said.lineage[0]), said.bases);
+        }
+    });
+    if (is_good(target) && is_alone && is_behind) {
+        mesh::set_disk(target, disk::outdated);
+    } else if (is_good(target)) {
+        mesh::set_disk(target,
+                       is_alone && is_in_doubt(target) ? disk::consistent : disk::up_to_date);
+    }
+    if (is_good(target) && !is_alone) {
+        target.mesh.position = state::position_origin; // what a crash has taken was never completed
+        target.mesh.was_in_step = true;
+    }
+    if (!is_primary(all)) {
+        update_roster(target);
+    }
+}
+
+void read_on_when_stored(peer_volume& there) {
+    if (there.own.has_disk()) {
+        mesh::update_records(there.own);
+        there.peer.handshake.read_on_when_stored(there);
+    }
+}
+
+void take_generation(peer_volume& leader, node_mask weak) {
+    volume& target = leader.own;
+    const std::uint64_t next = leader.mesh.heard->lineage[0];
+    if (!is_good(target) || next == target.mesh.lineage[0] ||
+        is_blank(leader.mesh.heard->lineage)) {
+        return;
+    }
+    if ((weak & own_bit(target)) != 0) {
+        note_left_out(leader);
+        return;
+    }
+    target.mesh.lineage =
+        state::remembering(state::continued(target.mesh.lineage, next), leader.mesh.heard->bases);
+    for (peer_volume* each : target.at) {
+        facts_of(*each).is_even &= (weak & bit_of(*each)) == 0;
+    }
+    read_on_when_stored(leader);
+}
+
+void note_left_out(peer_volume& leader) {
+    outdate(leader.own);
+    connect_anew(leader.peer, "the peer has written without this node");
+}
+
+// DRBD 9 acts on our PEER_DAGTAG only if it has lost the Primary by then, so it gets an answer.
+void reconcile(peer& other) {
+    const std::optional<wire::peer_dagtag> own = facts_of(other.all).lost_primary;
+    peer_facts& known = facts_of(other);
+    if (!own || !other.is_connected() || primaries_here(other.all) != 0) {
+        return;
+    }
+    const bool has_heard = known.dagtag && known.dagtag->node_id == own->node_id;
+    sync_role sync = sync_role::none;
+    if (has_heard && known.dagtag->position != own->position) {
+        sync = known.dagtag->position < own->position ? sync_role::source : sync_role::target;
+    }
+    if (other.any_volume(
+            [sync](const peer_volume& each) { return !can_be_reconciled(each, sync); })) {
+        known.dagtag.reset();
+        return;
+    }
+    if (!known.was_told_dagtag && (has_heard || other.handshake.peer_is_lockstep()) &&
+        is_stored(other.all)) {
+        other.each_volume(tell);
+        known.was_told_dagtag = true;
+        other.link.send(channel::data, wire::whole_resource, command::peer_dagtag, *own);
+    }
+    if (has_heard && known.was_told_dagtag && other.is_connected()) {
+        known.dagtag.reset();
+        other.each_volume([sync](peer_volume& each) {
+            if (sync == sync_role::none) {
+                facts_of(each).is_even = true;
+            } else if (each.connected()) {
+                begin_resync(each, sync);
+            }
+        });
+        look_again(other.all);
+    }
+}
+
+} // namespace lockstep::replica::mixed

@@ -1,0 +1,79 @@
+#include "kernel/replica/pair/continuity.hpp"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "kernel/replica/machinery.hpp"
+
+namespace lockstep::replica {
+
+using state::connection;
+using state::disk;
+
+namespace {
+
+bool has_disk(const volume& target) {
+    return target.disk != nullptr && target.state.disk >= disk::inconsistent;
+}
+
+bool is_in_sync(const volume& target) {
+    return has_disk(target) && target.at_peer.state.connection >= connection::connected &&
+           target.state.disk == disk::up_to_date &&
+           target.at_peer.state.peer_disk == disk::up_to_date;
+}
+
+// Without the bit of the role. Another disk, or one that was changed meanwhile, has another one.
+std::string line_of(const volume& target) {
+    return fmt::format("{}:{:016X}\n", target.number, target.disk->generation().current & ~1ULL);
+}
+
+} // namespace
+
+continuity::continuity(machinery& all) : all_(all), kept_(all.world.kept_note()) {}
+
+void continuity::look() {
+    const auto everywhere = [this](auto holds) {
+        return std::ranges::all_of(all_.volumes,
+                                   [&](const auto& entry) { return holds(*entry.second); });
+    };
+    const bool in_sync = everywhere(is_in_sync);
+    const bool some_fail = !everywhere(
+        [](const volume& each) { return each.state.disk != disk::failed || !each.io_error_seen; });
+    unbroken_ = in_sync ? all_.peer.net.protocol == options::protocol::c
+                        : unbroken_ && everywhere(has_disk);
+    if (unbroken_ && in_sync) {
+        keep(generations());
+    } else if (in_sync || some_fail) {
+        keep({});
+    }
+}
+
+void continuity::disk_attached() {
+    const bool complete = std::ranges::all_of(
+        all_.volumes, [](const auto& entry) { return has_disk(*entry.second); });
+    unbroken_ |= complete && kept_ == generations();
+}
+
+bool continuity::has_all(const volume& target) const {
+    const disk own =
+        target.state.disk == disk::negotiating ? target.negotiated_disk : target.state.disk;
+    return own > disk::outdated && ("\n" + kept_).find("\n" + line_of(target)) != std::string::npos;
+}
+
+std::string continuity::generations() const {
+    std::string text;
+    for (const auto& [number, each] : all_.volumes) {
+        text += line_of(*each);
+    }
+    return text;
+}
+
+void continuity::keep(const std::string& note) {
+    if (note != kept_) {
+        kept_ = note;
+        all_.world.keep_note(note);
+    }
+}
+
+} // namespace lockstep::replica

@@ -1,0 +1,221 @@
+#include "kernel/replica/pair/generations.hpp"
+
+#include <memory>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "kernel/replica/machinery.hpp"
+#include "kernel/state/attach_state.hpp"
+#include "kernel/state/generation.hpp"
+
+namespace lockstep::replica {
+
+using state::connection;
+using state::disk;
+using state::role;
+
+namespace {
+
+bool fences_disks(const volume& target) {
+    return target.options.fencing == options::fencing::resource_and_stonith;
+}
+
+// The peer has what this node has, or is brought to it: no generation is due any more.
+bool peer_keeps_up(const state::volume_state& before, const state::volume_state& after) {
+    const bool is_back = before.connection < connection::connected &&
+                         after.connection >= connection::connected &&
+                         after.peer_disk >= disk::inconsistent;
+    // So it is when its disk was gone, and was resynced while all was frozen. With a generation of
+    // our own now the two would take each other for strangers when they part.
+    const bool in_sync = after.connection >= connection::connected &&
+                         after.disk == disk::up_to_date && after.peer_disk == disk::up_to_date;
+    // A resync brings the peer to this generation; of a later one that would not hear.
+    return is_back || in_sync || is_sync_source(after.connection);
+}
+
+void present_by_peer(volume& target, const state::volume_state& before,
+                     const state::volume_state& after) {
+    if (target.at_peer.uuids) {
+        target.effective_generation = state::presented_by_peer(
+            before, after, target.effective_generation, target.at_peer.uuids->current);
+    }
+    // With its own disk back as Outdated, and no other, it still completes nothing.
+    const bool is_useless = after.disk == disk::outdated && after.peer_disk != disk::up_to_date;
+    if (after.role != role::primary || (after.disk >= disk::inconsistent && !is_useless)) {
+        target.presented_before = 0;
+    }
+}
+
+void present_by_disk(volume& target, const state::volume_state& before,
+                     const state::volume_state& after) {
+    const std::uint64_t own = target.disk->super.uuids.current;
+    target.effective_generation =
+        state::presented_after_change(before, after, target.effective_generation, own);
+    if (!loses_data(before, after)) {
+        return;
+    }
+    if (target.unstored.current != 0) {
+        target.effective_generation = target.unstored.before.current;
+    }
+    // Our detach may still be on its way through the peer, which has made a generation for us
+    // already: what we go on with without our disk.
+    const auto& there = target.at_peer.uuids;
+    const std::uint64_t by_peer =
+        there ? state::made_upon_ours(after, own, there->current, there->bitmap) : 0;
+    if (by_peer != 0) {
+        target.presented_before = std::exchange(target.effective_generation, by_peer);
+    }
+}
+
+} // namespace
+
+void generations::at_change(volume& target, const state::volume_state& before,
+                            const state::volume_state& after) {
+    // Demoted with errors it has told nobody that anything was written.
+    target.generation_is_idle &=
+        after.role != role::primary || after.suspended_fencing || after.disk < disk::inconsistent;
+    target.new_generation_due &= !peer_keeps_up(before, after);
+    present_by_peer(target, before, after);
+    if (target.disk == nullptr || after.disk <= disk::attaching) {
+        return;
+    }
+    const bool peer_was_out = target.disk->super.has(format::md_flag::peer_out_dated);
+    set_flags(target, after);
+    present_by_disk(target, before, after);
+    go_on(target, before, after, peer_was_out);
+}
+
+void generations::set_flags(volume& target, const state::volume_state& after) const {
+    auto flags = state::flags_to_store(after, state::unpack_flags(target.disk->super.flags),
+                                       target.crashed_primary, fences_disks(target));
+    flags.was_up_to_date &= all_.leaving_outdated == 0;
+    flags.peer_outdated &= !target.at_peer.may_catch_up();
+    const bool may_differ = target.disk->bits.weight() != 0;
+    target.disk->set_flags(
+        state::pack(flags) |
+        (may_differ ? target.disk->super.flags & format::md_flag::has_differences : 0));
+}
+
+// What is written from now on may be on this disk only.
+void generations::go_on(volume& target, const state::volume_state& before,
+                        const state::volume_state& after, bool peer_was_out) {
+    state::volume_state known = after;
+    // It is not in this volume that it writes; or it makes the generations for that itself.
+    if (target.at_peer.lacks_it() || all_.peer.is_numbered()) {
+        known.peer_role = role::unknown;
+    }
+    switch (state::generation_after(before, known, target.disk->generation())) {
+    case state::new_generation::now:
+        make_new(target);
+        target.generation_is_idle = state::diskless_peer_is_promoted(before, after);
+        break;
+    case state::new_generation::when_resumed:
+        target.new_generation_due = true;
+        break;
+    case state::new_generation::no:
+        break;
+    }
+    const bool goes_on_without_target = fences_disks(target) && after.role == role::primary &&
+                                        is_syncing(before.connection) && !peer_was_out &&
+                                        target.disk->super.has(format::md_flag::peer_out_dated);
+    if (goes_on_without_target) {
+        // It has a base already: only that flag tells of what it writes from now on.
+        store(target, [](bool) {});
+    }
+    if (state::may_be_written_alone(after)) {
+        note_broken_sync(target);
+    }
+    if (state::writes_before_sync(after, target.disk->generation())) {
+        target.disk->set_generation(
+            state::ahead_of_peer(target.disk->generation(), all_.world.random_number()));
+        target.generation_is_idle = after.suspended_fencing;
+        store(target, [](bool) {});
+    }
+}
+
+void generations::store_all(const std::function<void(bool)>& done) {
+    auto left = std::make_shared<std::size_t>(1);
+    auto failed = std::make_shared<bool>(false);
+    const auto one_less = [left, failed, done](bool stored) {
+        *failed = *failed || !stored;
+        if (--*left == 0) {
+            done(!*failed);
+        }
+    };
+    for (auto& [number, each] : all_.volumes) {
+        if (each->disk != nullptr && each->state.disk >= disk::inconsistent) {
+            ++*left;
+            each->disk->store_superblock(one_less);
+        }
+    }
+    one_less(true);
+}
+
+void generations::make_new(volume& target) {
+    // Of a disk that is being attached the generation is not known yet; it gets a new one where it
+    // needs that, when it is there. So does one that has failed, which would not keep it.
+    if (target.disk == nullptr || target.attaching != nullptr ||
+        target.state.disk == disk::failed) {
+        return;
+    }
+    begin(target, state::new_current(target.disk->generation(), all_.world.random_number(),
+                                     target.state.role));
+}
+
+void generations::begin(volume& target, const state::generation& next) {
+    target.new_generation_due = false;
+    target.generation_is_idle = false;
+    local_disk& own = *target.disk;
+    if (target.unstored.current == 0) {
+        target.unstored.before = own.generation();
+    }
+    own.set_generation(next);
+    own.store_after_peer_writes();
+    all_.peer.writes.generation_made(target);
+    target.effective_generation = own.super.uuids.current;
+    target.unstored.current = own.super.uuids.current;
+    all_.log(log_level::info, target,
+             fmt::format("new current UUID {}", state::text(own.generation()).view()));
+    store(target, [](bool) {});
+    if (target.at_peer.connected()) {
+        all_.states.send_uuids(target.at_peer);
+    }
+}
+
+void generations::make_due() {
+    for (auto& [number, each] : all_.volumes) {
+        if (each->new_generation_due) {
+            make_new(*each);
+        }
+    }
+}
+
+void generations::store(volume& target, std::function<void(bool)> done) {
+    ++target.generation_stores;
+    const volume_number number = target.number;
+    target.disk->store_superblock([this, number, done = std::move(done)](bool stored) {
+        if (volume* found = all_.find(number)) {
+            --found->generation_stores;
+            found->retry_overlaps |= !found->peer_waiting_overlap.empty(); // a generation_probe
+            if (stored && found->generation_stores == 0 && found->unstored.current != 0) {
+                if (state::identity(found->effective_generation) ==
+                    state::identity(found->unstored.before.current)) {
+                    found->effective_generation = found->unstored.current; // with its last breath
+                }
+                found->unstored.current = 0;
+            }
+            all_.writes.gate_moved();
+        }
+        done(stored);
+    });
+}
+
+void generations::note_broken_sync(volume& target) {
+    if (target.has_disk() && target.disk->sync_is_unbroken()) {
+        target.disk->set_sync_unbroken(false);
+        store(target, [](bool) {});
+    }
+}
+
+} // namespace lockstep::replica

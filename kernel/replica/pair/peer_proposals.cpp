@@ -1,0 +1,90 @@
+#include "kernel/replica/pair/peer_proposals.hpp"
+
+#include "kernel/replica/machinery.hpp"
+
+namespace lockstep::replica {
+
+using state::connection;
+using state::disk;
+using state::state_change;
+
+namespace {
+
+void consider_demotion(peer& from) {
+    from.commits.when_ended([&from](const wire::twopc_request* commit) {
+        if (commit != nullptr) {
+            from.all.states.change_all(state_change{}.with_peer(state::role::secondary),
+                                       state::change_kind::hard);
+        }
+    });
+    from.commits.answer(vote::yes);
+}
+
+// `invalidate --reset-bitmap=no`, by which DRBD 9 mends what a verify has found.
+void consider_resync(peer& from, volume_number number, bool as_source) {
+    const auto if_possible = [&from, number, as_source]() -> peer_volume* {
+        peer_volume* const found = from.find(number);
+        if (found == nullptr || found->own.resizing || found->own.move != nullptr) {
+            return nullptr;
+        }
+        const auto source = as_source ? found->whole_state() : mirrored(found->whole_state());
+        const bool is_possible = source.connection == connection::connected &&
+                                 source.disk == disk::up_to_date &&
+                                 source.peer_disk >= disk::inconsistent;
+        return is_possible ? found : nullptr;
+    };
+    from.commits.when_ended([&from, as_source, if_possible](const wire::twopc_request* commit) {
+        if (commit == nullptr) {
+            return;
+        }
+        if (peer_volume* const found = if_possible()) {
+            const auto next = as_source ? connection::wf_bitmap_s : connection::wf_bitmap_t;
+            from.all.states.change(*found, state_change{}.with(next), state::change_kind::hard);
+        } else {
+            from.sent.connect_again("the resync that was agreed on is not possible any more");
+        }
+    });
+    from.commits.answer(if_possible() != nullptr ? vote::yes : vote::no);
+}
+
+void consider_as_request(peer& from, volume_number about, const state_change& asked) {
+    from.commits.when_ended([&from](const wire::twopc_request* commit) {
+        if (from.common.connection == connection::tear_down) {
+            from.all.states.peer_left();
+        } else if (commit == nullptr && !from.commits.has_refused()) {
+            from.all.states.drop_link(connection::network_failure,
+                                      "the peer has aborted an agreed state change");
+        }
+    });
+    from.all.commands.proposal_received(about, asked);
+}
+
+} // namespace
+
+void consider_proposal(peer& from, const wire::header& head, const wire::twopc_request& request) {
+    const bool resizes = head.code == wire::command::twopc_prepare_resize;
+    const state_change asked = change_in(request);
+    const state::volume_state named = state::apply({}, asked);
+    const bool connects = !resizes && head.volume == wire::whole_resource &&
+                          named.connection == connection::wf_report_params;
+    if (connects) {
+        from.connecting.proposed(named.role);
+    } else if (from.connecting.is_open()) {
+        from.commits.answer(vote::retry);
+    } else if (resizes) {
+        from.resizes.proposed(head.volume, request);
+    } else if (asked == state_change{} || asked == state_change{}.with(disk::negotiating) ||
+               (head.volume != wire::whole_resource && from.find(head.volume) == nullptr &&
+                named.connection < connection::connected)) {
+        from.commits.answer(vote::yes);
+    } else if (asked == state_change{}.with(state::role::secondary)) {
+        consider_demotion(from);
+    } else if (named.connection == connection::wf_bitmap_s ||
+               named.connection == connection::wf_bitmap_t) {
+        consider_resync(from, head.volume, named.connection == connection::wf_bitmap_t);
+    } else {
+        consider_as_request(from, head.volume, asked);
+    }
+}
+
+} // namespace lockstep::replica

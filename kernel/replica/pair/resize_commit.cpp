@@ -1,0 +1,109 @@
+#include "kernel/replica/pair/resize_commit.hpp"
+
+#include <bit>
+#include <utility>
+
+#include "kernel/replica/machinery.hpp"
+
+namespace lockstep::replica {
+
+// The vote of a node without a disk: the largest device that DRBD 9 has, 1 PiB.
+static constexpr std::uint64_t no_limit = std::uint64_t{1} << 41U;
+
+resize_commit::resize_commit(peer& with) : peer_(with), all_(with.all) {}
+
+void resize_commit::link_lost() {
+    agreed_.reset();
+    if (asking_) {
+        std::exchange(asking_, nullptr)(false);
+    }
+}
+
+// Of the part that is new: the Primary with the lowest id, or else who has asked.
+bool resize_commit::is_source(wire::node_mask primaries, bool is_initiator) const {
+    return primaries == 0 ? is_initiator
+                          : std::cmp_equal(std::countr_zero(primaries), peer_.node_ids->own);
+}
+
+void resize_commit::ask(volume_number about, std::uint64_t sectors, std::uint16_t flags,
+                        const std::function<void(bool)>& then) {
+    const auto again = [=, this] { ask(about, sectors, flags, then); };
+    const peer_volume* const target = peer_.find(about);
+    if (target == nullptr || !target->connected()) {
+        then(false);
+        return;
+    }
+    if (!peer_.commits.is_free()) {
+        peer_.commits.when_free(again);
+        return;
+    }
+    asking_ = then;
+    peer_.commits.prepare_resize(about, sectors, flags,
+                                 [this, about, again](vote given, const wire::twopc_reply& reply) {
+                                     const auto asker = std::exchange(asking_, nullptr);
+                                     peer_volume* const found = peer_.find(about);
+                                     if (given != vote::yes || found == nullptr || !found->sizes) {
+                                         peer_.commits.abort();
+                                         given == vote::retry ? again() : asker(false);
+                                         return;
+                                     }
+                                     found->sizes->disk = reply.third < no_limit ? reply.third : 0;
+                                     agreed_ = about;
+                                     primaries_ = reply.primaries;
+                                     asker(true);
+                                 });
+}
+
+bool resize_commit::commit(peer_volume& target) {
+    if (agreed_ != target.number) {
+        return false;
+    }
+    agreed_.reset();
+    if (all_.common.role == state::role::primary) {
+        primaries_ |= wire::mask_of(peer_.node_ids->own);
+    }
+    target.numbered.is_source_of_new_part = is_source(primaries_, true);
+    peer_.commits.commit_resize(primaries_, target.own.size_sectors);
+    return true;
+}
+
+void resize_commit::end(volume_number about) {
+    if (agreed_ == about) {
+        agreed_.reset();
+        peer_.commits.abort();
+    }
+}
+
+void resize_commit::proposed(volume_number about, const wire::twopc_request& request) {
+    const peer_volume* const target = peer_.find(about);
+    if (target == nullptr || target->state.connection != state::connection::connected ||
+        target->run.helper_running || target->own.move != nullptr ||
+        request.first >= wire::sectors_max) {
+        peer_.commits.answer_resize(vote::no, 0, false);
+        return;
+    }
+    const bool has_disk = target->own.has_disk(state::disk::negotiating);
+    const std::uint64_t most = has_disk ? all_.sizes.capacity_now(target->own) : no_limit;
+    peer_.commits.when_ended([this, about, request, most](const wire::twopc_request* commit) {
+        peer_volume* const found = peer_.find(about);
+        if (commit == nullptr || found == nullptr) {
+            return;
+        }
+        if (commit->second == 0 || commit->second > most) {
+            peer_.drop_link(state::connection::protocol_error,
+                            "TWOPC_COMMIT of a size that exceeds the local disk");
+            return;
+        }
+        wire::sizes agreed = found->sizes.value_or(wire::sizes{});
+        agreed.disk = agreed.current = commit->second;
+        agreed.user = request.first;
+        agreed.flags =
+            static_cast<std::uint16_t>(request.second >> 48U) & wire::size_flag::no_resync;
+        found->numbered.is_source_of_new_part = is_source(commit->first, false);
+        all_.sizes.received(*found, agreed);
+    });
+    peer_.commits.answer_resize(vote::yes, most,
+                                has_disk && all_.common.role == state::role::primary);
+}
+
+} // namespace lockstep::replica
