@@ -2,19 +2,13 @@
 
 #include "kernel/replica/mesh/links.hpp"
 #include "kernel/replica/mesh/terms.hpp"
+#include "kernel/state/split_brain_policy.hpp"
 
 namespace lockstep::replica::mesh {
 
-using options::after_split_brain;
-
-// Where neither has changed anything, all pairs of the two sides have to choose alike.
-static victim without_changes(const peer_volume& there, const report& said) {
-    const bool has_own = there.bits().weight() != 0;
-    const bool has_theirs = (said.marked & own_bit(there.own)) != 0;
-    if (has_own) {
-        return has_theirs ? victim::nobody : victim::peer;
-    }
-    return has_theirs || there.own.mesh.lineage[0] < said.lineage[0] ? victim::self : victim::peer;
+// If neither disk has changes, all pairs of the two sides have to choose alike.
+static bool loses_tie(const peer_volume& there, const report& said) {
+    return there.own.mesh.lineage[0] < said.lineage[0];
 }
 
 victim victim_of(const peer_volume& there) {
@@ -33,7 +27,7 @@ victim victim_of(const peer_volume& there) {
         !is_primary(other.all) && !follows(there.own) && there.bits().weight() == 0;
     const bool peer_can_yield = !is_used_there && (said.marked & own_bit(there.own)) == 0;
     if (own_can_yield) {
-        return peer_can_yield ? without_changes(there, said) : victim::self;
+        return peer_can_yield && !loses_tie(there, said) ? victim::peer : victim::self;
     }
     return peer_can_yield ? victim::peer : victim::nobody;
 }
@@ -49,20 +43,20 @@ victim victim_by_policy(const peer_volume& there, const report& said, bool is_us
     const peer& other = there.peer;
     const bool is_used_here = is_primary(other.all) || follows(there.own);
 
-    if (is_used_here != is_used_there &&
-        other.net.after_sb_1pri == after_split_brain::discard_secondary) {
-        return is_used_here ? victim::peer : victim::self;
+    state::handshake_input input;
+    input.after_sb_0pri = other.net.after_sb_0pri;
+    input.after_sb_1pri = other.net.after_sb_1pri;
+    input.self.role = is_used_here ? state::role::primary : state::role::secondary;
+    // A report tells only whether blocks are marked.
+    input.self.bits = there.bits().weight() != 0 ? 1 : 0;
+    input.peer.bits = (said.marked & own_bit(there.own)) != 0 ? 1 : 0;
+    input.resolve_conflicts = loses_tie(there, said);
+    const state::survivor kept =
+        state::by_policy(input, (is_used_here ? 1 : 0) + (is_used_there ? 1 : 0)).who;
+    if (kept == state::survivor::nobody) {
+        return victim::nobody;
     }
-    if (is_used_here != is_used_there && other.net.after_sb_1pri == after_split_brain::consensus &&
-        other.net.after_sb_0pri == after_split_brain::discard_zero_changes) {
-        const victim unused = is_used_here ? victim::peer : victim::self;
-        return without_changes(there, said) == unused ? unused : victim::nobody;
-    }
-    if (!is_used_here && !is_used_there &&
-        other.net.after_sb_0pri == after_split_brain::discard_zero_changes) {
-        return without_changes(there, said);
-    }
-    return victim::nobody;
+    return kept == state::survivor::self ? victim::peer : victim::self;
 }
 
 void refuse_split_brain(peer_volume& there) {
