@@ -1,5 +1,7 @@
 #include "kernel/replica/machinery.hpp"
 #include "kernel/replica/mesh/mesh.hpp"
+#include "kernel/replica/pair/control.hpp"
+#include "kernel/replica/pair/plane.hpp"
 #include "kernel/replica/scrub/job.hpp"
 
 #include <algorithm>
@@ -20,10 +22,10 @@ machinery::machinery(std::string given_name, ports& out, memory_pools pools,
                      const options::resource_options& given, std::uint32_t read_lease_ms)
     : name(std::move(given_name)), world(out), incarnation(out.now() | 1), memory(pools),
       resource_options(given), application_pool(pools.application_requests_max, pools.filling),
-      peer_pool(pools.peer_requests_max, pools.filling), continuity(*this),
-      peer(*this, only_peer, read_lease_ms), states(*this), generations(*this), helpers(*this),
-      fencing(*this), disks(*this), writes(*this), reads(*this), moves(*this), sizes(*this),
-      order(*this), commands(*this), removal(*this), suspension(*this), checkpoints(*this),
+      peer_pool(pools.peer_requests_max, pools.filling), peer(*this, only_peer, read_lease_ms),
+      helpers(*this), disks(*this), writes(*this), reads(*this), moves(*this), order(*this),
+      removal(*this), suspension(*this), checkpoints(*this), plane(&pair::plane()),
+      pair(std::make_unique<pair_control>(*this)),
       idle_deadline_(clock, [this] { answer_idle(false); }) {}
 
 machinery::~machinery() = default;
@@ -38,7 +40,7 @@ bool machinery::idle() const {
 void machinery::wait_idle(std::function<void(bool)> done) {
     hurry_peers();
     waiting_idle_.push_back(std::move(done));
-    if (!idle() && common.suspended() && !fencing.superseded() && !mesh) {
+    if (!idle() && common.suspended() && !pair->fencing.superseded() && !mesh) {
         answer_idle(false);
     } else if (!idle_deadline_.armed()) {
         idle_deadline_.arm(now() + idle_wait_max);
@@ -59,13 +61,6 @@ volume* machinery::find(volume_number number) const {
     return found == volumes.end() ? nullptr : found->second.get();
 }
 
-bool machinery::awaits_data() const {
-    return resource_options.on_no_data_accessible == options::on_no_data::suspend_io &&
-           std::ranges::any_of(volumes, [](const auto& entry) {
-               return entry.second->at_peer.whole_state().primary_without_data();
-           });
-}
-
 // What was noted in the volume during the event.
 void machinery::settle(volume& target) {
     if (std::exchange(target.check_gate, false)) {
@@ -73,7 +68,7 @@ void machinery::settle(volume& target) {
     }
     if (std::exchange(target.retry_overlaps, false)) {
         // The peer's first: ours may have lost against one of them.
-        peer.writes.retry_overlaps(target);
+        peer_writes::retry_overlaps(target);
         writes.retry_overlaps(target);
     }
     if (std::exchange(target.retry_written, false)) {
@@ -82,7 +77,7 @@ void machinery::settle(volume& target) {
     if (std::exchange(target.retry_slots, false)) {
         writes.retry_slots(target);
         if (std::exchange(target.peer_wants_slot, false)) {
-            peer.writes.retry_log(target);
+            peer_writes::retry_log(target);
         }
     }
     if (std::exchange(target.retry_data, false)) {
@@ -118,7 +113,7 @@ void machinery::settle() {
         run_deferred();
         const bool mesh_has_moved =
             mesh && mesh::settle(*this, std::exchange(is_first_round, false));
-        peer.lease.settle();
+        pair->reads.settle();
         for (auto& [number, each] : volumes) {
             settle(*each);
             disks.maybe_release(*each);
@@ -127,14 +122,14 @@ void machinery::settle() {
         if (!waiting_idle_.empty() && idle()) {
             answer_idle(true);
         }
-        peer.handshake.settle();
+        pair->handshake.settle();
         if (scrub_job && !scrub_job->proceed()) {
             scrub_job.reset();
         }
         removal.settle();
         suspension.settle();
         writes.serve_waiting();
-        peer.reads.serve_waiting();
+        peer_reads::serve_waiting(*this);
         for (replica::peer* each : peers) {
             each->link.resume_receiving();
         }
@@ -189,7 +184,7 @@ void machinery::log(log_level level, const volume& about, std::string_view text)
 }
 
 void machinery::log(log_level level, const peer_volume& about, std::string_view text) const {
-    mesh&& about.peer.node_ids
+    plane->identifies_peers&& about.peer.node_ids
         ? log(level, about.own, fmt::format("{}: {}", about.peer.label(), text))
         : log(level, about.own, text);
 }

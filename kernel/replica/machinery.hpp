@@ -18,15 +18,10 @@
 #include "kernel/replica/application/read_path.hpp"
 #include "kernel/replica/application/write_path.hpp"
 #include "kernel/replica/checkpoints.hpp"
+#include "kernel/replica/control_plane.hpp"
 #include "kernel/replica/disk/disks.hpp"
 #include "kernel/replica/helpers.hpp"
 #include "kernel/replica/mesh/facts.hpp"
-#include "kernel/replica/pair/command_queue.hpp"
-#include "kernel/replica/pair/continuity.hpp"
-#include "kernel/replica/pair/fencing.hpp"
-#include "kernel/replica/pair/generations.hpp"
-#include "kernel/replica/pair/size_changes.hpp"
-#include "kernel/replica/pair/state_changes.hpp"
 #include "kernel/replica/peer/peer.hpp"
 #include "kernel/replica/ports.hpp"
 #include "kernel/replica/resource.hpp"
@@ -37,6 +32,8 @@
 #include "kernel/replica/volume_removal.hpp"
 
 namespace lockstep::replica {
+
+struct pair_control;
 
 namespace scrub {
 class job;
@@ -69,19 +66,13 @@ public:
     std::map<volume_number, std::unique_ptr<volume>> volumes;
 
     // In the order in which they may be constructed: each only stores the reference.
-    replica::continuity continuity;
     replica::peer peer; // the first one: a pair has no other
-    state_changes states;
-    replica::generations generations;
     replica::helpers helpers;
-    replica::fencing fencing;
     disk_management disks;
     write_path writes;
     read_path reads;
     metadata_moves moves;
-    size_changes sizes;
     resync_order order;
-    command_queue commands;
     volume_removal removal;
     replica::suspension suspension;
     replica::checkpoints checkpoints;
@@ -90,8 +81,10 @@ public:
     std::vector<std::unique_ptr<replica::peer>> later_peers;
     std::vector<replica::peer*> peers{&peer}; // all, by peer_id
     std::uint64_t arrivals = 0;               // of their requests
-    // Null in a pair. In a mesh states, generations, fencing and commands have nothing to decide.
-    std::unique_ptr<mesh::resource_facts> mesh;
+    const control_plane* plane;
+    // It outlives the change to a mesh, because its handlers and stores may still be running.
+    std::unique_ptr<pair_control> pair;
+    std::unique_ptr<mesh::resource_facts> mesh; // null in a pair
     bool is_mixed() const { return mesh && mesh->mixed; }
     std::unique_ptr<scrub::job> scrub_job;
     // Gives the volume a peer volume for each of them that has none.
@@ -101,14 +94,7 @@ public:
 
     volume* find(volume_number number) const;
     instant now() const { return world.now(); }
-    // A Primary whose data does not count any more is being demoted: what is frozen will never be
-    // written.
-    bool fails_all() const { return demoting() && fencing.superseded(); }
-    bool fails_all(const volume& target) const {
-        return mesh ? target.mesh.office.service == mesh::service::fails : fails_all();
-    }
-    // I/O is to be frozen until some data is back that nobody has now.
-    bool awaits_data() const;
+    bool fails_all(const volume& target) const { return plane->writes.fails_all(target); }
 
     // Runs `action` at the end of the event.
     void defer(std::function<void()> action) { deferred_.push_back(std::move(action)); }
@@ -118,7 +104,6 @@ public:
 
     // No request of the application is taken any more: the last ones end, to become Secondary.
     bool demoting() const { return demotions > 0; }
-    unsigned promotions = 0; // of a pair, under way
     // They may overlap, and one may fail while the other still counts on an idle device.
     unsigned demotions = 0;
     // That demotion does not wait for what is frozen, whenever it comes to that.
@@ -171,7 +156,7 @@ bool peer::any_volume(Holds holds) const {
 
 // Those of a pair are the volume's, which the peer may change.
 inline const options::disk_options& peer_volume::sync_options() const {
-    return own_sync_options && peer.all.mesh ? *own_sync_options : own.options;
+    return own_sync_options && peer.all.plane->identifies_peers ? *own_sync_options : own.options;
 }
 
 } // namespace lockstep::replica

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "kernel/state/transition.hpp"
+
 namespace lockstep::replica {
 
 outcome refused(int code, std::string text, std::string remedy) {
@@ -19,6 +21,18 @@ outcome no_such_volume() {
 
 outcome no_disk() {
     return refused(138, "Device does not have a disk-config", "attach the disk first");
+}
+
+outcome outcome_of(state::verdict result) {
+    outcome out;
+    out.ok = result >= state::verdict::success;
+    out.is_state_change = true;
+    out.code = static_cast<int>(result);
+    if (!out.ok) {
+        out.text = state::text(result);
+        out.remedy = state::remedy(result);
+    }
+    return out;
 }
 
 } // namespace lockstep::replica

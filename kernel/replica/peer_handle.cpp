@@ -6,15 +6,11 @@
 
 #include "kernel/replica/command_target.hpp"
 #include "kernel/replica/machinery.hpp"
-#include "kernel/replica/mesh/disk_commands.hpp"
-#include "kernel/replica/mesh/links.hpp"
 #include "kernel/replica/option_checks.hpp"
-#include "kernel/replica/pair/promotion.hpp"
 
 namespace lockstep::replica {
 
 using state::connection;
-using state::disk;
 using state::role;
 using state::verdict;
 
@@ -29,17 +25,13 @@ void peer_handle::link_established(bool resolve_conflicts) {
 
 void peer_handle::link_lost(channel, int error) {
     machinery& all = peer_.all;
-    const bool was_up = peer_.link.up;
-    peer_.commits.peer_closed();
-    peer_.connecting.peer_closed();
-    if (was_up && !peer_.link.up) {
-        all.settle(); // it was waited for
+    if (all.plane->links.closed_by_peer(peer_)) {
+        all.settle();
         return;
     }
     if (peer_.common.connection == connection::disconnecting) {
         peer_.disconnect_at_once({}, parting::by_command);
-    } else if (peer_.common.connection == connection::tear_down) {
-        all.states.peer_left();
+
     } else {
         const std::string what = error == 0 ? "the peer closed the connection"
                                             : std::generic_category().message(std::abs(error));
@@ -92,8 +84,7 @@ outcome peer_handle::connect(const connect_arguments& arguments) {
     if (!peer_.is_configured) {
         peer_.node_ids = arguments.node_ids;
     }
-    outcome begun =
-        all.mesh ? mesh::connect(peer_, arguments.net) : begin_connecting(all, arguments.net);
+    outcome begun = all.plane->commands.connect(peer_, arguments.net);
     if (begun.ok) {
         all.settle();
     }
@@ -108,7 +99,7 @@ void peer_handle::disconnect(bool force, on_outcome done) {
         done({});
         return;
     }
-    all.mesh ? mesh::disconnect(peer_, std::move(done)) : disconnect_politely(all, std::move(done));
+    all.plane->commands.disconnect(peer_, std::move(done));
     all.settle();
 }
 
@@ -127,40 +118,14 @@ void peer_handle::check_peer(on_outcome done) {
 }
 
 void peer_handle::outdate_peer() {
-    if (!peer_.all.mesh) {
-        peer_.all.fencing.peer_is_excluded();
-    }
+    peer_.all.plane->commands.outdate_peer(peer_);
     peer_.all.settle();
 }
 
 void peer_handle::invalidate_remote(volume_number number, on_outcome done) {
     machinery& all = peer_.all;
     with_known_disk(all, number, done, [&all, &meant = peer_, done](volume& target) {
-        const peer_volume& there = meant.of(target);
-        if (all.mesh) {
-            mesh::invalidate_remote(meant.of(target), done);
-            return;
-        }
-        if (target.disk == nullptr) {
-            done(no_disk());
-            return;
-        }
-        if (there.connected() && there.state.peer_disk < disk::inconsistent) {
-            done(outcome_of(verdict::no_remote_disk));
-            return;
-        }
-        if (!there.connected() && all.common.role == role::primary) {
-            target.disk->bits.set_all();
-            target.disk->bits.mark_all_dirty();
-            target.disk->store_bitmap([](bool) {});
-            if (there.handshake_sent && !there.lacks_it()) {
-                meant.sent.connect_again("invalidate-remote: the peer has an earlier bitmap");
-            }
-            done({});
-            return;
-        }
-        all.commands.change_volume(target, state::state_change{}.with(connection::starting_sync_s),
-                                   done);
+        all.plane->commands.invalidate_remote(meant.of(target), done);
     });
 }
 
@@ -170,9 +135,9 @@ void peer_handle::pause_sync(volume_number number, on_outcome done) {
             done(refused(134, "Sync-pause flag is already set", "resume-sync clears it"));
             return;
         }
-        done(outcome_of(peer_.all.states.change(peer_.of(target),
-                                                state::state_change{}.with_paused_user(true),
-                                                state::change_kind::soft)));
+        done(outcome_of(peer_.all.plane->states.change(peer_.of(target),
+                                                       state::state_change{}.with_paused_user(true),
+                                                       state::change_kind::soft)));
     });
 }
 
@@ -191,16 +156,16 @@ void peer_handle::resume_sync(volume_number number, on_outcome done) {
                                        : "nothing is paused"));
             return;
         }
-        done(outcome_of(peer_.all.states.change(peer_.of(target),
-                                                state::state_change{}.with_paused_user(false),
-                                                state::change_kind::soft)));
+        done(outcome_of(peer_.all.plane->states.change(
+            peer_.of(target), state::state_change{}.with_paused_user(false),
+            state::change_kind::soft)));
     });
 }
 
 void peer_handle::verify(volume_number number, std::uint64_t start_sector,
                          std::uint64_t stop_sector, on_outcome done) {
     with_volume(peer_.all, number, done, [&](volume& target) {
-        peer_.verify.start(peer_.of(target), start_sector, stop_sector, std::move(done));
+        peer_.verify.start(peer_.of(target), start_sector, stop_sector, done);
     });
 }
 

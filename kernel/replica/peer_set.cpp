@@ -61,7 +61,7 @@ outcome resource::set_node_id(std::uint32_t own) {
 }
 
 outcome resource::become_mesh() {
-    outcome begun = mesh::begin(*machinery_);
+    outcome begun = replica::become_mesh(*machinery_);
     machinery_->settle();
     return begun;
 }
@@ -76,7 +76,7 @@ outcome resource::add_peer(std::uint32_t node_id, std::string host_name) {
     LOCKSTEP_CHECK(all.node_id && node_id != all.node_id && node_id < wire::nodes_max);
     replica::peer* added = peer_with_id(all, node_id);
     if (added == nullptr) {
-        if (outcome begun = all.peer.node_ids ? mesh::begin(all) : outcome{}; !begun.ok) {
+        if (outcome begun = all.peer.node_ids ? replica::become_mesh(all) : outcome{}; !begun.ok) {
             return begun;
         }
         added = &unused_peer(all);
@@ -103,6 +103,7 @@ void peer_handle::remove() {
     }
     peer_.each_volume([](peer_volume& each) {
         each.mesh = {};
+        each.has_differences = false;
         each.own_sync_options.reset();
     });
     if (all.mesh) {
@@ -122,7 +123,7 @@ void resource::forget_peer(std::uint32_t node_id, on_outcome done) {
                })) {
         judged = outcome_of(state::verdict::in_transient_state);
     } else {
-        judged = mesh::begin(all);
+        judged = replica::become_mesh(all);
     }
     if (!judged.ok) {
         done(judged);

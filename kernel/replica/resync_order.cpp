@@ -78,14 +78,17 @@ void resync_order::look() {
     for (std::size_t rounds = 0; moved && rounds <= all_.volumes.size(); ++rounds) {
         moved = false;
         for (auto& [number, each] : all_.volumes) {
-            if (each->state.disk == disk::diskless && !each->at_peer.state.sync_paused_after) {
+            if (each->state.disk == disk::diskless &&
+                std::ranges::none_of(each->at, [](const peer_volume* there) {
+                    return there->state.sync_paused_after;
+                })) {
                 continue;
             }
             const bool wait = !may_sync(*each);
             for (peer_volume* there : each->at) {
                 if (wait != there->state.sync_paused_after) {
-                    all_.states.change(*there, state::state_change{}.with_paused_after(wait),
-                                       state::change_kind::hard);
+                    all_.plane->states.change(*there, state::state_change{}.with_paused_after(wait),
+                                              state::change_kind::hard);
                     moved = true;
                 }
             }

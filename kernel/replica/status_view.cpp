@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "kernel/replica/machinery.hpp"
+#include "kernel/replica/pair/control.hpp"
 
 namespace lockstep::replica {
 namespace {
@@ -24,7 +25,7 @@ bool lacks_quorum(const volume& target) {
 }
 
 std::string waiting_for(const machinery& all, const volume& target) {
-    if ((target.state.suspended_fencing && all.fencing.superseded()) ||
+    if ((target.state.suspended_fencing && all.pair->fencing.superseded()) ||
         (all.mesh && all.mesh->is_superseded)) {
         return "frozen: another node has newer data; stop the users of the device and demote this "
                "node";
@@ -33,7 +34,7 @@ std::string waiting_for(const machinery& all, const volume& target) {
         return "no quorum: too few of the other nodes are connected";
     }
     if (target.state.suspended_fencing) {
-        return (all.mesh ? all.mesh->fence.handler_runs : all.fencing.asking())
+        return (all.mesh ? all.mesh->fence.handler_runs : all.pair->fencing.asking())
                    ? "waiting for the fence-peer handler"
                    : "frozen: the fence-peer handler gave no usable answer; "
                      "connect the peer or use resume-io";
@@ -49,7 +50,7 @@ std::string waiting_for(const machinery& all, const volume& target) {
         target.mesh.office.service == mesh::service::waits) {
         return "waiting for the other nodes to store the new replica set";
     }
-    if (all.mesh ? !all.mesh->held_reads.empty() : all.peer.lease.holds(target)) {
+    if (all.mesh ? !all.mesh->held_reads.empty() : all.pair->reads.holds(target)) {
         return "reads wait for the peer to answer (read lease)";
     }
     if (all.now() < target.mesh.resync_not_before && !target.has_disk(state::disk::up_to_date)) {
@@ -90,7 +91,7 @@ std::string waiting_for(const machinery& all, const volume& target) {
     if (target.leaving) {
         return "a detach waits for the peer's disk to complete all writes";
     }
-    if (all.commands.waiting()) {
+    if (all.pair->commands.waiting()) {
         return "waiting for the peer to answer a state change";
     }
     if (target.at_peer.bitmap_out || target.at_peer.bitmap_in) {
@@ -153,7 +154,7 @@ peer_volume_status view_peer_volume(const peer_volume& there) {
     out.out_of_sync_kib = there.own.disk != nullptr ? there.bits().weight() * 4 : 0;
     out.has_differences =
         out.out_of_sync_kib != 0 &&
-        (there.peer.all.mesh ? there.mesh.has_differences
+        (there.peer.all.mesh ? there.has_differences
                              : there.own.disk->super.has(format::md_flag::has_differences));
     out.changed_since = changed_since(there);
     out.peer_changes = there.peer_changes;
@@ -179,7 +180,7 @@ peer_status view_peer(const peer& other) {
     out.net = other.net;
     out.is_encrypted = other.security.is_encrypted();
     out.security_warning = other.security.warning();
-    out.read_lease_ms = other.lease.in_force_ms();
+    out.read_lease_ms = other.all.pair->reads.in_force_ms();
     out.peer_read_lease_ms = other.lease.peer_length_ms();
     if (other.link.up && other.link.rules.version >= wire::version_min) {
         out.protocol_version = other.link.rules.version;

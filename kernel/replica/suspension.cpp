@@ -11,7 +11,7 @@ namespace lockstep::replica {
 namespace {
 
 // Longer than the default timeout x ko-count, after which a silent peer is dropped.
-constexpr unsigned drain_seconds_max = 60;
+constexpr unsigned suspend_seconds_max = 60;
 // DRBD's code for an interrupted command.
 constexpr int error_interrupted = 129;
 
@@ -37,7 +37,7 @@ outcome not_drained(const machinery& all) {
         error_interrupted,
         fmt::format("I/O on {} is suspended, but {} has not completed earlier writes within {} s",
                     all.name, waits_for_local_disk(all) ? "the local disk" : "a peer",
-                    drain_seconds_max),
+                    suspend_seconds_max),
         "take no snapshot yet: check drbdadm status --statistics, then repeat suspend-io or run "
         "resume-io");
 }
@@ -48,14 +48,14 @@ suspension::suspension(machinery& all)
     : all_(all), deadline_(all.clock, [this] { answer(not_drained(all_)); }) {}
 
 void suspension::suspend(on_outcome done) {
-    const outcome changed = outcome_of(all_.states.change_all(
-        state::state_change{}.with_suspended_user(true), state::change_kind::soft));
+    const outcome changed = outcome_of(all_.plane->states.change_all(
+        all_, state::state_change{}.with_suspended_user(true), state::change_kind::soft));
     if (!changed.ok || (!waits_for_local_disk(all_) && !waits_for_peer(all_))) {
         done(changed);
         return;
     }
     waiting_.push_back(std::move(done));
-    deadline_.arm_earlier(all_.now() + seconds(drain_seconds_max));
+    deadline_.arm_earlier(all_.now() + seconds(suspend_seconds_max));
     all_.hurry_peers();
 }
 

@@ -4,11 +4,9 @@
 #include <utility>
 
 #include "kernel/replica/machinery.hpp"
-#include "kernel/replica/mesh/reports.hpp"
 
 namespace lockstep::replica {
 
-using state::connection;
 using state::disk;
 using state::role;
 
@@ -54,28 +52,20 @@ void volume_removal::remove(volume_number number, on_outcome done) {
         return;
     }
     all_.find(number)->removing = true;
-    all_.peer.handshake.when_over([this, number, done = std::move(done)] { ask(number, done); });
+    all_.plane->commands.after_handshake(
+        all_, [this, number, done = std::move(done)] { ask(number, done); });
 }
 
 void volume_removal::ask(volume_number number, const on_outcome& done) {
-    volume& target = *all_.find(number);
-    if (all_.mesh || !target.at_peer.connected()) {
+    all_.plane->commands.prepare_removal(*all_.find(number), [this, number, done] {
         leaving_.push_back({number, done});
-        return;
-    }
-    all_.commands.change_volume(target, state::state_change{}.with(connection::wf_report_params),
-                                [this, number, done](const outcome&) {
-                                    leaving_.push_back({number, done});
-                                });
+    });
 }
 
 // A promotion came in between: the peer learns of the volume as of a new one.
 void volume_removal::stay(volume& target, const on_outcome& done) {
     target.removing = false;
-    if (!all_.mesh && all_.peer.link.up && !all_.peer.handshake.before_parameters() &&
-        !target.at_peer.connected()) {
-        all_.peer.handshake.send_added(target.at_peer);
-    }
+    all_.plane->commands.volume_added(target);
     done(may_leave(all_, target));
 }
 
@@ -94,9 +84,7 @@ void volume_removal::settle() {
             stay(target, one.done);
             continue;
         }
-        if (all_.mesh) {
-            mesh::tell_of_removal(target);
-        }
+        all_.plane->commands.volume_removed(target);
         all_.order.forget(target);
         all_.volumes.erase(one.number);
         all_.world.changed();

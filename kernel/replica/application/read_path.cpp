@@ -4,41 +4,18 @@
 #include <cstring>
 
 #include "kernel/replica/machinery.hpp"
-#include "kernel/replica/mesh/leader.hpp"
-#include "kernel/replica/mesh/pass_on.hpp"
-#include "kernel/replica/mesh/quorum_lease.hpp"
-#include "kernel/replica/mesh/stream.hpp"
 
 namespace lockstep::replica {
 
-using state::disk;
 using wire::command;
 
 bool read_path::good_here(const volume& target, const app_request& read) const {
-    if (!target.has_disk() || read.local == local_part::failed) {
-        return false;
-    }
-    if (all_.mesh) {
-        return mesh::own_disk_is_in_step(target);
-    }
-    // One on its way to UpToDate is good where nothing is out of sync. Of any other nobody knows
-    // here what it lacks: a Primary that was replaced would read what is old. Nor does a second
-    // Primary send what it writes as long as no resync runs, and it may have been demoted since.
-    const bool is_resynced =
-        good_peer(target) != nullptr && is_sync_target(target.at_peer.state.connection);
-    const bool marks_tell =
-        target.state.disk == disk::inconsistent && (is_resynced || target.errors_noted);
-    return target.state.disk == disk::up_to_date ||
-           (marks_tell && !target.disk->bits.any_in(read.sector, read.sectors()));
+    return target.has_disk() && read.local != local_part::failed &&
+           all_.plane->reads.own_disk_has(read);
 }
 
 peer_volume* read_path::good_peer(const volume& target) const {
-    if (all_.mesh) {
-        return mesh::peer_to_read_from(target);
-    }
-    const bool is_good = all_.peer.link.up && target.at_peer.connected() &&
-                         target.at_peer.state.peer_disk == disk::up_to_date;
-    return is_good ? target.at.front() : nullptr;
+    return all_.plane->reads.peer_to_read_from(target);
 }
 
 void read_path::begin_again(app_request& read) {
@@ -85,18 +62,13 @@ bool read_path::prefer_peer(volume& target, const app_request& read) {
 
 void read_path::start(app_request& read) {
     volume& target = *read.target;
-    if (all_.mesh) {
-        mesh::read_begins(read);
-    }
+    all_.plane->reads.read_begins(read);
     if (good_here(target, read) && !prefer_peer(target, read)) {
         from_disk(read);
     } else if (good_peer(target) != nullptr) {
         from_peer(read);
-    } else if (all_.mesh) {
-        mesh::retry_read(read);
     } else {
-        target.waiting_data.push_back(read);
-        all_.writes.fail_waiting(target, EIO);
+        all_.plane->reads.no_source(read);
     }
 }
 
@@ -104,9 +76,7 @@ void read_path::from_disk(app_request& read) {
     read.started = true;
     read.local = local_part::pending;
     read.target->counters.read_sectors += read.sectors();
-    if (!all_.mesh) {
-        all_.peer.lease.read_begins();
-    }
+    all_.plane->reads.local_read_begins(read);
     all_.writes.submit_local(read);
 }
 
@@ -123,17 +93,15 @@ void read_path::from_peer(app_request& read) {
 
 void read_path::local_done(app_request& read) {
     if (read.local == local_part::done) {
-        all_.mesh ? mesh::read_ended(read) : all_.peer.lease.read_ended(read);
+        all_.plane->reads.read_locally(read);
         return;
     }
     // Whatever the policy did with the disk: the peer may have the data.
     volume& target = *read.target;
     if (good_peer(target) != nullptr) {
         from_peer(read);
-    } else if (all_.mesh) {
-        mesh::retry_read(read);
     } else {
-        finish(read, EIO);
+        all_.plane->reads.last_source_failed(read);
     }
 }
 
@@ -190,7 +158,7 @@ void read_path::reply_received(peer_volume& there, const wire::data_header& head
     --there.counters.net_pending;
     --there.counters.pending_reads;
     read->at[there.peer.id].net = net_part::acknowledged;
-    all_.mesh ? mesh::read_ended(*read) : finish(*read, 0);
+    all_.plane->reads.read_remotely(*read);
 }
 
 void read_path::refused(peer_volume& there, const wire::block_ack& ack) {
@@ -204,21 +172,7 @@ void read_path::refused(peer_volume& there, const wire::block_ack& ack) {
     --there.counters.net_pending;
     --there.counters.pending_reads;
     read->at[there.peer.id].net = net_part::failed;
-    if (all_.mesh) {
-        mesh::drop_member(there.own, wire::mask_of(there.peer.node_ids->peer));
-        ++read->failures;
-        mesh::retry_read(*read);
-    } else if (read->local != local_part::failed && good_here(there.own, *read)) {
-        from_disk(*read);
-    } else {
-        finish(*read, EIO);
-    }
-}
-
-void read_path::link_lost() {
-    for (auto& [number, target] : all_.volumes) {
-        peer_lost(target->at_peer);
-    }
+    all_.plane->reads.peer_failed(*read, there);
 }
 
 void read_path::peer_lost(peer_volume& there) {

@@ -25,20 +25,18 @@ public:
     void reply_received(peer_volume& there, const wire::data_header& head, std::uint32_t size,
                         const buffer_ref& data);
     void refused(peer_volume& there, const wire::block_ack& ack);
-    // The connection is gone: unanswered reads begin again.
-    void link_lost();
-    // The peer does not have this volume any more.
+    // The connection or the peer's volume is gone: unanswered reads begin again.
     void peer_lost(peer_volume& there);
+    bool good_here(const volume& target, const app_request& read) const;
+    void from_disk(app_request& read);
     void finish(app_request& read, int error);
     static void begin_again(app_request& read);
 
 private:
-    bool good_here(const volume& target, const app_request& read) const;
     bool prefer_peer(volume& target, const app_request& read);
     // Null: no peer has the data.
     peer_volume* good_peer(const volume& target) const;
     bool leave_memory_to_disk(app_request& read);
-    void from_disk(app_request& read);
     void from_peer(app_request& read);
 
     machinery& all_;

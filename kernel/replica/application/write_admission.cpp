@@ -14,10 +14,11 @@ bool must_wait(const volume& target, const app_request& write) {
     if (target.in_flight.overlaps(write.sector, write.sectors())) {
         return true;
     }
-    const machinery& all = *target.owner;
-    peer_request* each = all.peer.net.allow_two_primaries && !all.peer.link.resolve_conflicts
-                             ? target.peer_waiting_overlap.front()
-                             : nullptr;
+    peer_request* each = target.peer_waiting_overlap.front();
+    if (each == nullptr || !each->target->peer.net.allow_two_primaries ||
+        each->target->peer.link.resolve_conflicts) {
+        return false;
+    }
     while (each != nullptr && !(each->what == peer_request::kind::write &&
                                 each->sector < write.sector + write.sectors() &&
                                 write.sector < each->sector + each->sectors())) {
@@ -26,13 +27,8 @@ bool must_wait(const volume& target, const app_request& write) {
     return each != nullptr;
 }
 
-// No slot of the log comes free then, perhaps until a resync has ended: so a write that waits for
-// one must not keep its blocks from that.
-bool is_halted(const volume& target) {
-    const machinery& all = *target.owner;
-    return !all.fails_all(target) &&
-           (target.state.suspended() ||
-            (all.mesh && target.mesh.office.service == mesh::service::waits));
+bool lacks_trim(const peer* other) {
+    return other->link.up && !other->handshake.before_parameters() && !other->link.rules.has_trim();
 }
 
 } // namespace
@@ -42,8 +38,7 @@ void write_path::start_write(app_request& write) {
     // A discard that our disk can't do is advisory: it is left out on both sides.
     if (write.op == io_request::operation::discard &&
         ((target.has_disk() && !target.disk->frees_space()) ||
-         (all_.peer.link.up && !all_.peer.handshake.before_parameters() &&
-          !all_.peer.link.rules.has_trim()))) {
+         std::ranges::any_of(all_.peers, lacks_trim))) {
         write.local = local_part::done;
         complete(write, 0);
         retire(write);
@@ -81,7 +76,8 @@ void write_path::enter_log(app_request& write) {
         go(write);
         return;
     }
-    if (is_halted(target)) {
+    // A slot may come free only after a resync, which this write must not keep from its blocks.
+    if (all_.plane->writes.is_halted(target) && !all_.fails_all(target)) {
         hold(write);
         return;
     }
@@ -122,7 +118,7 @@ void write_path::log_committed(volume& target) {
         target.waiting_log.remove(*write);
         go(*write);
     }
-    all_.peer.writes.log_committed(target);
+    peer_writes::log_committed(target);
 }
 
 void write_path::retry_slots(volume& target) {

@@ -4,7 +4,6 @@
 #include <cerrno>
 
 #include "kernel/replica/machinery.hpp"
-#include "kernel/replica/mesh/stream.hpp"
 
 namespace lockstep::replica {
 
@@ -90,7 +89,6 @@ void write_path::submit(io_request& request) {
 }
 
 void write_path::pump(volume& target) {
-    const std::uint32_t version = all_.peer.link.rules.version;
     while (io_request* request = target.io_first) {
         if (all_.fails_all(target)) {
             target.io_first = request->next;
@@ -99,10 +97,8 @@ void write_path::pump(volume& target) {
             io_part_done(*request, EIO);
             continue;
         }
-        // The other Primary goes on without a disk that is about to be detached: what it writes
-        // is not to be missed by a read of ours.
         if (target.pauses_for_size() || target.state.suspended() ||
-            all_.commands.asks_to_detach(target) || !takes_requests(target, version)) {
+            !all_.plane->writes.takes_new_requests(target)) {
             return;
         }
         if (!cut_part(target, *request)) {
@@ -134,20 +130,7 @@ bool write_path::cut_part(volume& target, io_request& from) {
         constexpr std::uint64_t extent_bytes = std::uint64_t{format::al_extent_sectors} * 512;
         const std::uint64_t left_in_extent = extent_bytes - offset % extent_bytes;
         size = static_cast<std::uint32_t>(std::min<std::uint64_t>(size, left_in_extent));
-        const bool has_data =
-            from.op == io_request::operation::read || from.op == io_request::operation::write;
-        const bool zeroes_as_data = from.op == io_request::operation::write_zeroes &&
-                                    all_.peer.link.up && !all_.peer.sent.peer_takes_zeroes();
-        if (all_.is_mixed() && from.op == io_request::operation::write_zeroes) {
-            size = std::min(size, max_io_bytes); // some peer may need them as data
-        } else if (!all_.mesh && (has_data || zeroes_as_data)) {
-            // Without a link as the last peer took it: it may come back before this is written.
-            size = std::min({size, max_io_bytes,
-                             all_.peer.link.up && !all_.peer.handshake.before_parameters()
-                                 ? all_.peer.link.rules.data_bytes()
-                             : all_.peer.has_net ? all_.peer.link.last_data_bytes
-                                                 : max_io_bytes});
-        }
+        size = std::min(size, all_.plane->writes.part_bytes_max(target, from.op));
     }
     part->at.grow_to(all_.peers.size());
     part->target = &target;
@@ -184,58 +167,11 @@ void write_path::start(app_request& request) {
         all_.reads.start(request);
         return;
     case io_request::operation::flush:
-        all_.mesh ? mesh::start_flush(request) : start_flush(request);
+        all_.plane->writes.start_flush(request);
         return;
     default:
         start_write(request);
         return;
-    }
-}
-
-// --- flush ---
-
-void write_path::start_flush(app_request& flush) {
-    volume& target = *flush.target;
-    if (target.failing_handler || target.at_peer.probe.holds_up(target.at_peer)) {
-        target.waiting_data.push_back(flush); // the peer does not know yet that it alone counts
-        return;
-    }
-    if (!sends_data(target.at_peer.state) && !target.has_disk(disk::up_to_date)) {
-        // What was acknowledged before may be gone with the peer, so nothing is durable.
-        target.waiting_data.push_back(flush);
-        fail_waiting(target, EIO);
-        return;
-    }
-    flush.started = true;
-    if (std::exchange(target.writes_lost, false)) {
-        complete(flush, EIO);
-        retire(flush);
-        return;
-    }
-    // With protocol C a flush covers the peer too: it waits until the peer has acknowledged (and
-    // so, if it is one of ours, flushed) all epochs. Without a good disk of our own that is all
-    // that counts, whatever the protocol.
-    const bool has_disk = target.has_disk();
-    // Alone it promises something once our generation says that we went on alone.
-    flush.at[only_peer].lacks_it = !all_.peer.link.up || !sends_data(target.at_peer.state);
-    const bool ask_peer = sends_data(target.at_peer.state) && all_.peer.link.up &&
-                          all_.peer.sent.needs_peer_flush(target);
-    // Either can end at once; the count keeps the request alive until both were begun.
-    flush.local = has_disk ? local_part::pending : local_part::none;
-    flush.at[only_peer].net = net_part::none;
-    if (ask_peer) {
-        all_.peer.transfers.send_empty_writes();
-    }
-    if (ask_peer && all_.peer.transfers.wait_for_all(flush)) {
-        flush.at[only_peer].net = net_part::sent;
-        all_.hurry_peers();
-    } else {
-        all_.peer.transfers.close_current();
-    }
-    if (has_disk) {
-        submit_local(flush);
-    } else {
-        check_complete(flush);
     }
 }
 
@@ -268,76 +204,13 @@ void write_path::go(app_request& write) {
     // A change of the size waits for one that has lost a conflict, and still holds the log.
     const bool is_awaited = write.on_disk_only && write.extent_held;
     if ((target.pauses_for_size() && !is_awaited) || target.state.suspended() ||
-        !takes_requests(target, all_.peer.link.rules.version)) {
+        !all_.plane->writes.takes_requests(target)) {
         // The state changed while the write waited. In the middle of a handshake it would be
         // neither in the bitmap that the peer was told of, nor sent.
         hold(write);
         return;
     }
-    if (all_.mesh) {
-        mesh::start_write(write);
-        return;
-    }
-    if (target.failing_handler || (write.fua && target.at_peer.probe.holds_up(target.at_peer))) {
-        hold(write); // the peer does not know yet that it has to note what our disk lacks
-        return;
-    }
-    const bool local = target.has_disk();
-    if (local && !target.disk->says_primary()) {
-        hold(write); // the promotion is being stored
-        return;
-    }
-    if (!local && all_.commands.asks_to_part()) {
-        hold(write); // a peer that has agreed hears no more that it has to note what our disk lacks
-        return;
-    }
-    if (all_.peer.link.up && sends_data(target.at_peer.state)) {
-        all_.peer.congestion.check(target.at_peer);
-    }
-    const bool reaches_peer = all_.peer.sent.peer_gets_writes(target);
-    const bool remote = reaches_peer && all_.peer.sent.fits_link(write);
-    // What only a disk that is not UpToDate has would be lost in the next resync.
-    const bool kept = (local && target.state.disk == disk::up_to_date) ||
-                      (remote && target.at_peer.state.peer_disk == disk::up_to_date);
-    if (!kept && reaches_peer && !remote) {
-        complete(write, EIO);
-        retire(write);
-        return;
-    }
-    if (!kept) {
-        hold(write);
-        fail_waiting(target, EIO);
-        return;
-    }
-    if (all_.peer.conflicts.writes_over(write)) {
-        // The other Primary's write came while ours waited: it goes first.
-        target.in_flight.erase(write.interval);
-        target.waiting_overlap.push_front(write);
-        return;
-    }
-    if (remote && !all_.peer.transfers.make_room()) {
-        hold(write);
-        return;
-    }
-    if (reaches_peer && !remote) {
-        all_.peer.sent.connect_again(sent_writes::does_not_fit);
-    }
-    write.started = true;
-    write.on_disk_only = false;
-    target.counters.written_sectors += write.sectors();
-    if (local) {
-        write.local = local_part::pending;
-        write.disk_is_gone = false;
-    }
-    if (remote) {
-        all_.peer.sent.send(write);
-    } else {
-        all_.peer.sent.mark_out_of_sync(write);
-        all_.peer.sent.tell_out_of_sync(write);
-    }
-    if (local) {
-        submit_local(write);
-    }
+    all_.plane->writes.start_write(write);
 }
 
 void write_path::assign_block_id(app_request& request) {

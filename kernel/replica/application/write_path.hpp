@@ -57,8 +57,8 @@ public:
     void disk_given_up(volume& target);
     // Fails what waits in vain: nobody has the data and I/O is not to be suspended.
     void fail_waiting(volume& target, int error);
-    // resume-io: whoever still has no data to work with gets an error.
-    void give_up_waiting();
+    void end_waiting(volume& target, int error);
+    void end_queued(volume& target, int error);
     void submit_local(app_request& request);
     // Writes and reads of the application that are under way.
     static bool idle(const volume& target);
@@ -66,17 +66,9 @@ public:
 private:
     bool cut_part(volume& target, io_request& from);
     void start(app_request& request);
-    void start_flush(app_request& flush);
     void start_write(app_request& write);
     void enter_log(app_request& write);
     void go(app_request& write);
-    void lean_flush_on_peer(app_request& flush);
-    bool kept_nowhere(const app_request& write) const;
-    bool flushed_by_peer_only(const app_request& request) const;
-    bool is_kept(const app_request& write) const;
-    bool gate_closed(const app_request& request) const;
-    void end_waiting(volume& target, int error);
-    void end_queued(volume& target, int error);
     void io_part_done(io_request& request, int error);
     void reject(io_request& request, int error);
 

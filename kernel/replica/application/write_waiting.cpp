@@ -47,7 +47,7 @@ void write_path::retry_waiting_data(volume& target) {
         return;
     }
     if (target.pauses_for_size() || target.state.suspended() ||
-        !takes_requests(target, all_.peer.link.rules.version)) {
+        !all_.plane->writes.takes_requests(target)) {
         return;
     }
     intrusive_list<app_request, in_waiting> waiting;
@@ -76,21 +76,11 @@ void write_path::serve_waiting() {
 void write_path::fail_waiting(volume& target, int error) {
     if (all_.resource_options.on_no_data_accessible == options::on_no_data::suspend_io) {
         // Frozen until a disk or a peer with the data is back (or resume-io by hand).
-        all_.states.change_all(state::state_change{}.with_suspended_no_data(true),
-                               state::change_kind::hard);
+        all_.plane->states.change_all(all_, state::state_change{}.with_suspended_no_data(true),
+                                      state::change_kind::hard);
         return;
     }
     end_waiting(target, error);
-}
-
-void write_path::give_up_waiting() {
-    for (auto& [number, each] : all_.volumes) {
-        if (!each->has_disk(disk::up_to_date) &&
-            !(all_.peer.link.up && sends_data(each->at_peer.state))) {
-            end_waiting(*each, EIO);
-            end_queued(*each, EIO);
-        }
-    }
 }
 
 // What came while I/O was frozen and was not begun.
@@ -124,10 +114,8 @@ void write_path::disk_given_up(volume& target) {
             each->local = local_part::failed;
             if (each->op == io_request::operation::read) {
                 all_.reads.disk_given_up(*each);
-            } else if (each->postponed) {
-                all_.peer.conflicts.begin_behind(*each);
             } else {
-                check_complete(*each);
+                all_.plane->writes.local_part_ended(*each);
             }
         }
         each = following;

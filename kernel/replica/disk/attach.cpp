@@ -10,9 +10,6 @@
 #include "kernel/replica/disk/attach_job.hpp"
 #include "kernel/replica/logical_block.hpp"
 #include "kernel/replica/machinery.hpp"
-#include "kernel/replica/mesh/records.hpp"
-#include "kernel/replica/mesh/sizes.hpp"
-#include "kernel/replica/pair/promotion.hpp"
 #include "kernel/state/attach_state.hpp"
 #include "kernel/state/size_agreement.hpp"
 
@@ -21,9 +18,6 @@ namespace lockstep::replica {
 using state::disk;
 
 namespace {
-
-constexpr int error_already_attached = 124;
-constexpr int error_connected = 151;
 
 format::placement placement_of(const disk_properties& properties) {
     switch (properties.where) {
@@ -35,21 +29,6 @@ format::placement placement_of(const disk_properties& properties) {
         return {format::placement_kind::indexed, properties.index};
     }
     return {};
-}
-
-// A Secondary connects anew for it (meet_again). A Primary can't, and all that it writes would wait
-// for the comparison.
-bool is_never_compared(const machinery& all) {
-    return !all.mesh && all.peer.link.rules.peer_is_drbd_9 && !all.peer.is_numbered() &&
-           all.common.role == state::role::primary;
-}
-
-error never_compared() {
-    return {"DRBD 9 compares disks only when it connects, and a diskless Primary cannot disconnect "
-            "from its only data",
-            {},
-            "demote this node first: drbdadm secondary",
-            error_connected};
 }
 
 } // namespace
@@ -71,11 +50,6 @@ void disk_management::attach(volume& target, const disk_properties& properties,
                      "detach it first, or leave it as it is"));
         return;
     }
-    if (target.at_peer.connected() && is_never_compared(all_)) {
-        const error why = never_compared();
-        done(refused(why.code, why.what, why.remedy));
-        return;
-    }
     if (target.removing) {
         done(refused(127, "Device minor not allocated", "it is being removed: create it again"));
         return;
@@ -86,11 +60,8 @@ void disk_management::attach(volume& target, const disk_properties& properties,
                      "look at the kernel's log for that disk; attach when it has answered"));
         return;
     }
-    if (target.at_peer.owes_comparison) {
-        // Its answer, and the bitmap behind that, would be taken for those to this attach.
-        done(refused(error_already_attached,
-                     "the peer has not yet answered to the disk that was attached before",
-                     "look at the peer; attach when it has answered, or after drbdadm disconnect"));
+    if (const outcome allowed = all_.plane->disks.may_attach(target); !allowed.ok) {
+        done(allowed);
         return;
     }
     const auto job_place =
@@ -100,8 +71,8 @@ void disk_management::attach(volume& target, const disk_properties& properties,
         return;
     }
     target.options = options;
-    const auto verdict = all_.states.change(target, state::state_change{}.with(disk::attaching),
-                                            state::change_kind::soft);
+    const auto verdict = all_.plane->states.change(
+        target, state::state_change{}.with(disk::attaching), state::change_kind::soft);
     if (verdict < state::verdict::success) {
         outcome result;
         result.ok = false;
@@ -150,8 +121,8 @@ void disk_management::fail_attach(volume& target, const error& why) {
     }
     let_waiting_begin(*job);
     all_.log(log_level::error, target, "attach failed: " + why.text());
-    all_.states.change(target, state::state_change{}.with(disk::diskless),
-                       state::change_kind::hard);
+    all_.plane->states.change(target, state::state_change{}.with(disk::diskless),
+                              state::change_kind::hard);
     local_disk& gone = *target.disk;
     all_.bury(std::move(target.disk));
     if (job->request.under_way()) {
@@ -179,51 +150,12 @@ void disk_management::superblock_read(volume& target, int error) {
     }
 }
 
-bool disk_management::fits_generation(volume& target) {
-    if (all_.mesh) {
-        return true; // it is not used before it is in step
-    }
-    const std::uint64_t own = target.disk->super.uuids.current;
-    const bool alone = target.at_peer.state.peer_disk != disk::up_to_date;
-    const bool lacks_writes =
-        target.peer_is_ahead && alone && target.state.role == state::role::primary;
-    // The peer has made a generation for what was to come without this disk, and nothing came.
-    const bool nothing_since = target.presented_before != 0 && !target.peer_is_ahead &&
-                               state::identity(target.presented_before) == state::identity(own);
-    // The Primary judges that one itself: what it had told a restarted engine may be an old disk's.
-    const bool goes_on_from_it = target.state.role != state::role::primary &&
-                                 target.disk->super.uuids.bitmap != 0 &&
-                                 state::identity(target.disk->super.uuids.bitmap) ==
-                                     state::identity(target.effective_generation);
-    if (!lacks_writes && (nothing_since || goes_on_from_it ||
-                          state::may_attach_generation(target.at_peer.whole_state(),
-                                                       target.effective_generation, own))) {
-        return true;
-    }
-    fail_attach(target, {fmt::format("Can only attach to the data we lost last (see kernel "
-                                     "log): this disk has {:016X}, in use is {:016X}",
-                                     own, target.effective_generation),
-                         {},
-                         "demote this node first, or attach the disk that was lost",
-                         state::error_wrong_generation});
-    return false;
-}
-
-// Without a disk a node takes the size of its peer. That of a disk which has never had data binds
-// nobody.
-static std::uint64_t size_to_keep(const volume& target) {
-    const peer_volume& there = target.at_peer;
-    const bool peer_is_blank = there.state.peer_disk == disk::inconsistent && there.uuids &&
-                               there.uuids->current == state::uuid_just_created;
-    return peer_is_blank && target.state.role != state::role::primary ? 0 : target.size_sectors;
-}
-
 bool disk_management::prepare(volume& target) {
     local_disk& own = *target.disk;
     attach_job& job = *target.attaching;
     const auto found = format::pair_superblock::decode(
         {job.buffer.get(), format::block_bytes},
-        {own.properties.node_id, own.properties.peer_node_id, all_.mesh != nullptr});
+        {own.properties.node_id, own.properties.peer_node_id, all_.plane->identifies_peers});
     if (!found) {
         fail_attach(target, found.error());
         return false;
@@ -237,34 +169,17 @@ bool disk_management::prepare(volume& target) {
         return false;
     }
     own.layout = *layout;
-    if (const auto opened = all_.mesh ? mesh::open_records(target) : result<>{}; !opened) {
+    if (const auto opened = all_.plane->disks.superblock_loaded(target); !opened) {
         fail_attach(target, opened.error());
         return false;
     }
-    // It was stored after all before the disk was lost, and means nothing.
-    const std::uint64_t undone = std::exchange(target.unstored.current, 0);
-    if (undone != 0 && state::identity(undone) == state::identity(own.super.uuids.current)) {
-        own.set_generation(target.unstored.before);
-        job.undone_generation = undone;
-    }
-    if (target.given_up_in_sync &&
-        state::missed_end_of_sync(own.generation(), *target.given_up_in_sync)) {
-        // With its base, what is left of the marks would look like changes of its own.
-        own.set_generation(state::finish_sync_source(own.generation()));
-    }
-    if (!fits_generation(target)) {
-        return false;
-    }
+
     state::size_facts facts;
     facts.own_disk = own.layout.data_sectors_max;
-    facts.peer_disk = target.at_peer.sizes ? target.at_peer.sizes->disk : 0;
     facts.last_agreed = own.super.la_size_sectors;
-    facts.user = all_.mesh ? mesh::size_at_attach(target) : target.options.size_sectors;
-    if (all_.mesh && target.state.role == state::role::primary) {
-        facts.peer_disk = target.size_sectors; // the others may have grown without this disk
-    }
+    const std::uint64_t size_min = all_.plane->disks.size_limits(target, facts);
     const auto flags = state::unpack_flags(own.super.flags);
-    const auto size_error = state::check_attach_size(facts, size_to_keep(target), flags.consistent);
+    const auto size_error = state::check_attach_size(facts, size_min, flags.consistent);
     if (size_error != state::size_error::none) {
         fail_attach(target, {std::string(state::text(size_error)),
                              {},
@@ -291,10 +206,7 @@ bool disk_management::prepare(volume& target) {
     own.log =
         std::make_unique<activity_log>(activity_log::slots_for(target.options.al_extents, ring),
                                        ring, 0, all_.memory.log_slots_max);
-    const options::fencing policy = found->remembers_fencing() && !all_.mesh
-                                        ? options::fencing::resource_only
-                                        : target.options.fencing;
-    job.judged = state::state_on_attach(flags, target.at_peer.whole_state(), policy);
+    job.judged = all_.plane->disks.judge_flags(target, flags);
     return true;
 }
 
@@ -343,7 +255,9 @@ void disk_management::bitmap_loaded(volume& target) {
     // The new part of a disk that has grown is marked, and nobody has written there.
     const bool has_changes =
         own.bits.weight() != 0 || job.judged.set_all_bits || job.judged.crashed_primary;
-    target.at_peer.marked_by_command |= job.new_size > own.super.la_size_sectors && !has_changes;
+    if (job.new_size > own.super.la_size_sectors && !has_changes) {
+        all_.plane->disks.grew_without_changes(target);
+    }
     if (!own.resize_bitmaps(job.new_size, bitmap::fill::set)) {
         fail_attach(target, {"there is no memory for the bitmap", {}, "free some memory", 122});
         return;
@@ -359,9 +273,7 @@ void disk_management::bitmap_loaded(volume& target) {
     }
     target.crashed_primary = job.judged.crashed_primary;
     target.was_degraded = job.judged.was_degraded;
-    if (all_.mesh) {
-        mesh::load_records(target);
-    }
+    all_.plane->disks.bitmap_loaded(target);
     all_.log(log_level::info, target,
              fmt::format("{} KB ({} bits) marked out-of-sync by on disk bit-map.",
                          own.bits.weight() * 4, own.bits.weight()));
@@ -371,11 +283,6 @@ void disk_management::bitmap_loaded(volume& target) {
     std::uint32_t flags = own.super.flags & ~format::md_flag::al_clean;
     flags = target.options.al_updates ? flags & ~format::md_flag::al_disabled
                                       : flags | format::md_flag::al_disabled;
-    if (target.at_peer.connected() &&
-        state::peer_may_catch_up(target.at_peer.whole_state(), own.generation(),
-                                 target.options.fencing)) {
-        flags &= ~format::md_flag::peer_out_dated;
-    }
     own.super.flags = flags;
     own.mark_superblock();
     // The bitmap and the log are good before the superblock says where they end. The attach may be
@@ -420,24 +327,10 @@ void disk_management::metadata_stored(volume& target, bool stored) {
 
 void disk_management::finish_attach(volume& target) {
     local_disk& own = *target.disk;
-    // Judged as it is now: a peer that is connected meanwhile, or was told in the handshake that
-    // there is no disk, has not seen our identifiers, so they are compared first; one that is not
-    // there any more can't vouch for them.
-    auto& judged = target.attaching->judged;
-    judged.negotiate =
-        !all_.mesh && (target.at_peer.connected() ||
-                       (target.at_peer.handshake_sent && !target.at_peer.lacks_it()));
-    if (!fits_generation(target)) {
+    if (const auto fits = all_.plane->disks.metadata_stored(target, target.attaching->judged);
+        !fits) {
+        fail_attach(target, fits.error());
         return;
-    }
-    if (judged.negotiate && is_never_compared(all_)) {
-        fail_attach(target, never_compared());
-        return;
-    }
-    if (!judged.negotiate && !all_.mesh) {
-        judged.disk =
-            state::worth_alone(judged.disk, target.effective_generation, own.super.uuids.current);
-        judged.disk = target.peer_is_ahead ? std::min(judged.disk, disk::outdated) : judged.disk;
     }
     auto job = std::move(target.attaching);
     take_block_of_disk(target);
@@ -445,23 +338,7 @@ void disk_management::finish_attach(volume& target) {
         target.size_sectors = job->new_size;
         all_.world.size_changed(target.number, target.size_sectors);
     }
-    if (!all_.mesh && !target.at_peer.connected() && own.bits.bits() > 0 &&
-        own.bits.weight() == own.bits.bits()) {
-        target.log_suspended = true;
-        all_.log(log_level::info, target, "Suspended AL updates");
-    }
-    target.negotiated_disk = job->judged.disk;
-    target.at_peer.negotiated_peer_disk = job->judged.peer_disk;
-    state::state_change wanted;
-    if (job->judged.negotiate) {
-        wanted = wanted.with(disk::negotiating);
-    } else {
-        wanted = wanted.with(job->judged.disk);
-        if (target.at_peer.state.connection < state::connection::connected) {
-            wanted = wanted.with_peer(job->judged.peer_disk);
-        }
-    }
-    const auto verdict = all_.states.change(target, wanted, state::change_kind::hard);
+    const auto verdict = all_.plane->disks.enter_service(target, job->judged);
     if (verdict < state::verdict::success) {
         target.attaching = std::move(job);
         fail_attach(target, {std::string(state::text(verdict)),
@@ -473,13 +350,10 @@ void disk_management::finish_attach(volume& target) {
     all_.log(log_level::info, target,
              fmt::format("attached to UUIDs {}", state::text(own.generation()).view()));
     read_path::disk_attached(target);
-    all_.continuity.disk_attached();
+    all_.plane->disks.attached(target);
     job->done({});
     let_waiting_begin(*job);
-    if (target.at_peer.connected() && all_.peer.link.rules.peer_is_drbd_9 &&
-        !all_.peer.is_numbered()) {
-        all_.defer([this] { meet_again(all_); });
-    }
+    all_.plane->disks.attach_reported(target);
 }
 
 } // namespace lockstep::replica

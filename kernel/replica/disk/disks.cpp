@@ -8,29 +8,10 @@
 
 #include "kernel/replica/disk/attach_job.hpp"
 #include "kernel/replica/machinery.hpp"
-#include "kernel/replica/mesh/disk_commands.hpp"
-#include "kernel/replica/mesh/mesh.hpp"
-#include "kernel/replica/mesh/pass_on.hpp"
 
 namespace lockstep::replica {
 
 using state::disk;
-
-// The only current copy stays UpToDate, or the next resync would overwrite it with the peer's older
-// data. A peer that has refused a write is behind, even before its STATE reports that.
-static bool is_newest_copy(const volume& target, disk_management::failed_operation what) {
-    const peer_volume& peer = target.at_peer;
-    const bool is_frozen = target.state.suspended_fencing || target.state.suspended_no_data;
-    // A second Primary writes to this disk even while our own I/O is frozen.
-    const bool peer_may_have_all =
-        is_frozen && !peer.lacks_completed && peer.state.peer_role != state::role::primary;
-    const bool peer_is_behind =
-        peer.has_refused ||
-        (peer.state.peer_disk != disk::up_to_date &&
-         (what == disk_management::failed_operation::read || !sends_data(peer.state)));
-    return target.state.disk == disk::up_to_date && !peer_may_have_all &&
-           target.disk->generation().bitmap != 0 && peer_is_behind;
-}
 
 static void report_detached(volume& target) {
     for (auto& each : std::exchange(target.waiting_detached, {})) {
@@ -48,32 +29,12 @@ void disk_management::io_error(volume& target, failed_operation what, std::uint6
              fmt::format("local {} IO error at sector {}: {}",
                          names.at(static_cast<std::size_t>(what)), sector, std::strerror(error)));
     const bool passes_on = target.options.on_io_error == options::on_io_error::pass_on;
-    if (passes_on && all_.mesh && mesh::pass_error_on(target, what, sector)) {
-        return;
-    }
-    if (passes_on && !all_.mesh) {
-        target.at_peer.run.own_error |= target.at_peer.run.ended_there;
-        target.at_peer.run.distrusts_checksums |= what != failed_operation::read;
-        if (is_newest_copy(target, what)) {
-            all_.log(log_level::warning, target,
-                     "this disk holds the only current copy, so it stays attached despite the bad "
-                     "block");
-            return;
-        }
-        if (target.state.disk > disk::inconsistent) {
-            // Which of the writes before a failed flush are lost nobody knows.
-            target.errors_noted =
-                what != failed_operation::flush && target.state.disk == disk::up_to_date;
-            all_.states.change(target, state::state_change{}.with(disk::inconsistent),
-                               state::change_kind::hard);
-            if (target.state.disk == disk::inconsistent) {
-                all_.generations.store(target, [](bool) {});
-            }
-        }
+    if (passes_on && all_.plane->disks.pass_error_on(target, what, sector)) {
         return;
     }
     target.io_error_seen = true;
-    all_.states.change(target, state::state_change{}.with(disk::failed), state::change_kind::hard);
+    all_.plane->states.change(target, state::state_change{}.with(disk::failed),
+                              state::change_kind::hard);
 }
 
 void disk_management::metadata_error(volume& target, std::string_view what, int error) {
@@ -83,7 +44,8 @@ void disk_management::metadata_error(volume& target, std::string_view what, int 
     all_.log(log_level::error, target,
              fmt::format("meta data IO error, {}: {}. Detaching.", what, std::strerror(error)));
     target.io_error_seen = true;
-    all_.states.change(target, state::state_change{}.with(disk::failed), state::change_kind::hard);
+    all_.plane->states.change(target, state::state_change{}.with(disk::failed),
+                              state::change_kind::hard);
 }
 
 void disk_management::timed_out(volume& target) {
@@ -101,8 +63,8 @@ void disk_management::timed_out(volume& target) {
     target.io_error_seen = true;
     target.detach_forced = true;
     if (target.state.disk > disk::failed) {
-        all_.states.change(target, state::state_change{}.with(disk::failed),
-                           state::change_kind::hard);
+        all_.plane->states.change(target, state::state_change{}.with(disk::failed),
+                                  state::change_kind::hard);
     } else if (!target.failing_handler) {
         store_before_detach(target); // it hangs while its last metadata is stored
     }
@@ -139,12 +101,12 @@ void disk_management::detach(volume& target, bool force, on_outcome done) {
     if (force) {
         const bool failed_already = target.state.disk == disk::failed;
         target.detach_forced = true;
-        all_.states.change(target, state::state_change{}.with(disk::failed),
-                           state::change_kind::hard);
+        all_.plane->states.change(target, state::state_change{}.with(disk::failed),
+                                  state::change_kind::hard);
         if (failed_already) {
             // Those that were left to the disk until now are not waited for any longer.
             all_.writes.disk_given_up(target);
-            all_.peer.writes.disk_given_up(target);
+            peer_writes::disk_given_up(target);
         }
         // Behind what the change itself has put off: whoever uses the disk lets go of it first.
         all_.defer([this, number, wait_released] {
@@ -154,45 +116,10 @@ void disk_management::detach(volume& target, bool force, on_outcome done) {
         });
         return;
     }
-    if (all_.mesh) {
-        const outcome allowed = mesh::may_detach(target);
-        if (allowed.ok) {
-            mesh::set_disk(target, disk::failed);
-        }
-        allowed.ok ? wait_released(target) : done(allowed);
-        return;
-    }
-    const auto judged = [this, number, done, wait_released](const outcome& result) {
-        volume* found = all_.find(number);
-        if (!result.ok || found == nullptr) {
-            if (found != nullptr) {
-                found->leaving = false;
-                all_.writes.gate_moved();
-            }
-            done(result);
-            return;
-        }
-        wait_released(*found);
-    };
-    lean_on_peer(target, [this, number, judged] {
-        volume* found = all_.find(number);
-        if (found != nullptr && found->disk != nullptr) {
-            all_.commands.change_volume(*found, state::state_change{}.with(disk::failed), judged);
-        } else {
-            judged({}); // it has failed meanwhile
-        }
+    all_.plane->disks.detach(target, [this, number, done, wait_released](const outcome& result) {
+        volume* const found = all_.find(number);
+        result.ok&& found != nullptr ? wait_released(*found) : done(result);
     });
-}
-
-// Of what a Primary has acknowledged nothing may be on its own disk alone when that is let go.
-void disk_management::lean_on_peer(volume& target, std::function<void()> then) {
-    const bool counted = all_.common.role == state::role::primary && target.counts_here();
-    if (!counted || !all_.peer.link.up || !sends_data(target.at_peer.state)) {
-        then();
-        return;
-    }
-    target.leaving = true; // what ends from now on waits for the peer itself
-    all_.peer.transfers.when_acknowledged(std::move(then));
 }
 
 void disk_management::disk_failed(volume& target) {
@@ -225,13 +152,9 @@ void disk_management::disk_failed(volume& target) {
 }
 
 void disk_management::store_before_detach(volume& target) {
-    if (!all_.mesh) {
-        all_.states.send_state(target.at_peer);
-        target.at_peer.may_cache |= all_.peer.link.up && sends_data(target.at_peer.state);
-        all_.peer.resync.abandon(target.at_peer);
-    }
+    all_.plane->disks.before_release(target);
     all_.writes.disk_given_up(target);
-    all_.peer.writes.disk_given_up(target);
+    peer_writes::disk_given_up(target);
     if (target.disk == nullptr) {
         return;
     }
@@ -289,8 +212,8 @@ void disk_management::maybe_release(volume& target) {
     all_.bury(std::move(target.disk));
     target.log_suspended = false;
     target.leaving = false;
-    all_.states.change(target, state::state_change{}.with(disk::diskless),
-                       state::change_kind::hard);
+    all_.plane->states.change(target, state::state_change{}.with(disk::diskless),
+                              state::change_kind::hard);
     report_detached(target);
     all_.writes.state_moved(target);
 }

@@ -28,6 +28,8 @@ class machinery;
 struct volume;
 class local_disk;
 
+constexpr int error_already_attached = 124;
+
 class disk_management {
 public:
     enum class failed_operation : std::uint8_t { read, write, flush };
@@ -53,14 +55,12 @@ private:
     void fail_attach(volume& target, const error& why);
     void give_up_attach(volume& target, const std::string& why);
     void superblock_read(volume& target, int error);
-    bool fits_generation(volume& target);
     bool prepare(volume& target);
     void read_bitmap(volume& target);
     void bitmap_chunk_read(volume& target, int error);
     void bitmap_loaded(volume& target);
     void metadata_stored(volume& target, bool stored);
     void finish_attach(volume& target);
-    void lean_on_peer(volume& target, std::function<void()> then);
     void store_before_detach(volume& target);
 
     machinery& all_;

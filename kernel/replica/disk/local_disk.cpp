@@ -60,13 +60,6 @@ void local_disk::set_flags(std::uint32_t flags) {
     }
 }
 
-void local_disk::note_differences() {
-    if (!all_.mesh && !super.has(format::md_flag::has_differences)) {
-        set_flags(super.flags | format::md_flag::has_differences);
-        store_superblock([](bool) {});
-    }
-}
-
 bool local_disk::sync_is_unbroken() const {
     return super.unbroken_sync != 0 && super.unbroken_sync == super.uuids.bitmap;
 }
@@ -306,7 +299,7 @@ void local_disk::write_superblock() {
 
 void local_disk::store_after_peer_writes() {
     ++peer_waits_;
-    all_.peer.writes.when_written(owner_, [this, alive = std::weak_ptr(alive_)] {
+    peer_writes::when_written(owner_, [this, alive = std::weak_ptr(alive_)] {
         if (!alive.expired() && --peer_waits_ == 0 && std::exchange(super_due_, false) &&
             !abandoned_) {
             write_superblock_now();
@@ -396,7 +389,7 @@ void local_disk::superblock_written(int error) {
         done(error == 0);
     }
     if (!abandoned_ && log != nullptr) {
-        all_.peer.writes.log_committed(owner_);
+        peer_writes::log_committed(owner_);
     }
     if (super_dirty_ && !super_writing_ && !abandoned_ && !super_held_) {
         write_superblock();

@@ -59,8 +59,6 @@ public:
     // Changes memory and marks the superblock; store_superblock() tells when it is durable.
     void set_generation(const state::generation& value);
     void set_flags(std::uint32_t flags);
-    // In a pair: the marked blocks were found to differ. A resync clears the flag.
-    void note_differences();
     std::span<const std::uint64_t> past_generations() const {
         return on_disk_.is_v09() ? on_disk_.past() : super.uuids.history;
     }

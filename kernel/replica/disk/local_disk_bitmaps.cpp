@@ -10,6 +10,9 @@ namespace lockstep::replica {
 
 using page_copy = std::array<std::byte, bitmap::page_size>;
 
+// The slot of `bits`, which also tracks the dirty pages of the other bitmaps.
+constexpr peer_id main_bitmap{};
+
 static page_copy full_page(std::uint64_t bits) {
     page_copy page{};
     format::set_bits(page, 0, 0, std::min(bits, bitmap::bits_per_page));
@@ -18,7 +21,7 @@ static page_copy full_page(std::uint64_t bits) {
 
 result<> local_disk::keep_bitmap(peer_id id, std::uint32_t index) {
     kept_bitmap made{&bits, nullptr, index};
-    if (id != only_peer) {
+    if (id != main_bitmap) {
         made.owned = std::make_unique<bitmap>();
         made.bits = made.owned.get();
         if (!made.bits->resize(bits.device_sectors(), bitmap::fill::clear)) {
@@ -80,7 +83,7 @@ void local_disk::load_page(std::uint64_t page, std::byte* stored) {
     }
     bool others_lack_all =
         format::gather_peer_bitmap(piece, on_disk_.bitmaps(), kept_.front().index, bits_from(page));
-    if (keeps_bitmap(only_peer)) {
+    if (keeps_bitmap(main_bitmap)) {
         bits.load_page(page, piece.first(bitmap::page_size));
     } else {
         others_lack_all &=
@@ -95,7 +98,7 @@ void local_disk::load_page(std::uint64_t page, std::byte* stored) {
 void local_disk::begin_page_write(std::uint64_t page, std::byte* into) {
     const byte_span piece(into, stored_page_bytes());
     bits.begin_page_write(page, piece.first(bitmap::page_size));
-    if (!keeps_bitmap(only_peer)) {
+    if (!keeps_bitmap(main_bitmap)) {
         std::ranges::copy(full_page(bits_from(page)), into);
     }
     format::spread_peer_bitmap(piece, on_disk_.bitmaps(), kept_.front().index, bits_from(page));

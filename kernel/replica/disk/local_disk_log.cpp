@@ -3,7 +3,6 @@
 
 #include "kernel/replica/disk/local_disk.hpp"
 #include "kernel/replica/machinery.hpp"
-#include "kernel/replica/mesh/open_writes.hpp"
 
 namespace lockstep::replica {
 
@@ -18,11 +17,9 @@ void local_disk::pump_log() {
         write_log_block();
         return;
     }
-    if (all_.mesh) {
-        for (const std::uint64_t extent : transaction_.evicted) {
-            mesh::log_forgets(owner_, extent * format::al_extent_sectors,
-                              format::al_extent_sectors);
-        }
+    for (const std::uint64_t extent : transaction_.evicted) {
+        all_.plane->disks.log_forgets(owner_, extent * format::al_extent_sectors,
+                                      format::al_extent_sectors);
     }
     log_phase_ = log_phase::flushing;
     log_flush_clears_ = bits.clears();

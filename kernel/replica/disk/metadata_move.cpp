@@ -6,7 +6,6 @@
 #include <fmt/format.h>
 
 #include "kernel/replica/machinery.hpp"
-#include "kernel/replica/mesh/open_writes.hpp"
 
 namespace lockstep::replica {
 namespace {
@@ -31,14 +30,6 @@ bool same_places(const format::geometry& a, const format::geometry& b) {
     return a.superblock_offset == b.superblock_offset &&
            a.activity_log_offset == b.activity_log_offset && a.bitmap_offset == b.bitmap_offset &&
            a.striping == b.striping && a.md_size_sectors == b.md_size_sectors;
-}
-
-// It may drain as well, and acknowledges nothing of ours if both have stopped reading.
-bool waits_for_other_primary(const volume& target) {
-    const state::peer_part& there = target.at_peer.state;
-    return !target.owner->mesh && there.peer_role == state::role::primary &&
-           there.peer_disk >= state::disk::inconsistent && target.disk->log != nullptr &&
-           target.disk->log->used() > 0;
 }
 
 void describe(format::superblock& super, const format::geometry& layout) {
@@ -106,7 +97,7 @@ void metadata_moves::begin(volume& target, const disk_properties& properties,
     job.layout = layout;
     job.done = std::move(done);
     job.deadline.arm(all_.now() + seconds(1));
-    if (!waits_for_other_primary(target)) {
+    if (!all_.plane->disks.move_needs_links(target)) {
         stop_reading(target);
     }
     // The activity log is held until the peer has acknowledged the epochs.
@@ -152,19 +143,13 @@ void metadata_moves::renew_log(volume& target, const options::disk_options& want
 
 void metadata_moves::end(volume& target) {
     LOCKSTEP_CHECK(target.move != nullptr);
-    const auto late = target.move->late_sizes;
     for (std::size_t index = 0; index < target.move->held_links; ++index) {
         all_.peers[index]->link.release_data();
     }
-    target.move.reset();
+    const auto ended = std::move(target.move);
     all_.writes.state_moved(target);
-    all_.peer.writes.retry_log(target);
-    all_.defer([this, number = target.number, late, serial = all_.peer.link.serial] {
-        volume* found = all_.find(number);
-        if (late && found != nullptr && all_.peer.link.up && all_.peer.link.serial == serial) {
-            all_.sizes.received(found->at_peer, *late);
-        }
-    });
+    peer_writes::retry_log(target);
+    all_.plane->disks.move_ended(target, *ended);
 }
 
 void metadata_moves::proceed(volume& target) {
@@ -172,7 +157,7 @@ void metadata_moves::proceed(volume& target) {
         target.move->now != metadata_move_job::phase::draining) {
         return;
     }
-    if (!waits_for_other_primary(target)) {
+    if (!all_.plane->disks.move_needs_links(target)) {
         stop_reading(target);
     }
     if (!target.disk->quiet()) {
@@ -180,9 +165,7 @@ void metadata_moves::proceed(volume& target) {
         return;
     }
     target.move->deadline.cancel();
-    if (all_.mesh) {
-        mesh::log_forgets(target, 0, target.size_sectors);
-    }
+    all_.plane->disks.log_forgets(target, 0, target.size_sectors);
     target.move->now = metadata_move_job::phase::moving;
     start(target);
 }

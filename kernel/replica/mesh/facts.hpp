@@ -93,11 +93,10 @@ struct peer_volume_facts {
     bool skips_sync = false;
     bool is_chosen_source = false; // it has invalidated our disk
     bool invalidates = false;      // invalidate-remote, until the peer reports Inconsistent
-    bool is_behind = false; // by pull-ahead, until it reports that it has left the replica set
-    bool has_differences = false; // found by a verify: only a resync clears the marks
-    bool is_client = false;       // `bitmap no`
-    bool has_no_vote = false;     // a client with `tiebreaker no`
-    bool must_be_fenced = false;  // if it is lost
+    bool is_behind = false;      // by pull-ahead, until it reports that it has left the replica set
+    bool is_client = false;      // `bitmap no`
+    bool has_no_vote = false;    // a client with `tiebreaker no`
+    bool must_be_fenced = false; // if it is lost
     // We have left a Primary as Outdated during this connection. A report may be older than that,
     // so only a resync, which the peer has to answer, makes this disk good again.
     bool cannot_vouch = false;

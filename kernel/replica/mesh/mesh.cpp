@@ -20,6 +20,7 @@
 #include "kernel/replica/mesh/terms.hpp"
 #include "kernel/replica/mesh/verifies.hpp"
 #include "kernel/replica/mesh/voters.hpp"
+#include "kernel/replica/state_log.hpp"
 
 namespace lockstep::replica::mesh {
 
@@ -43,77 +44,6 @@ outcome check_options(const options::disk_options& options, options::topology in
                        "give it to net-options");
     }
     return as_refusal(options::check_topology(in, options));
-}
-
-static outcome may_begin(const volume& target) {
-    const machinery& all = *target.owner;
-    const bool is_changing = (target.disk != nullptr && !target.has_disk()) ||
-                             target.move != nullptr || target.resizing || target.removing ||
-                             target.leaving;
-    if (is_changing || all.commands.waiting() || all.demoting() || all.promotions > 0) {
-        return refused(code_invalid, "another command is under way", "try again when it has ended");
-    }
-    if (is_primary(all) && (all.common.suspended() || !target.has_disk(disk::up_to_date))) {
-        return refused(code_invalid,
-                       "the change needs a reconnect, and this Primary depends on its peer",
-                       "demote it, or wait until it runs on a disk of its own that is UpToDate");
-    }
-    const bool peer_is_fenced =
-        !all.peer.link.up && target.at_peer.state.peer_disk <= disk::outdated;
-    if (is_primary(all) && target.options.fencing != options::fencing::dont_care &&
-        !peer_is_fenced) {
-        return refused(code_invalid,
-                       "the change needs a reconnect, and this Primary would fence its peer",
-                       "demote it first");
-    }
-    if (target.disk == nullptr) {
-        return {};
-    }
-    if (target.disk->stored_form().is_v09() && all.peer.node_ids &&
-        (nodes_with_bitmaps(target) & ~bit_of(target.at_peer)) != 0) {
-        return refused(code_invalid, "the disk's bitmap belongs to a node with another node-id",
-                       "take the resource down and up");
-    }
-    options::disk_options kept = target.options;
-    kept.fencing = options::fencing::dont_care;
-    return target.disk->stored_form().is_v09()
-               ? check_options(kept)
-               : refused(code_invalid, needs_v09().what, needs_v09().remedy);
-}
-
-outcome begin(machinery& all) {
-    if (all.mesh) {
-        return {};
-    }
-    if (!all.node_id) {
-        return refused(code_invalid, "more than two hosts, and quorum, need node-ids",
-                       "give each host a node-id, and take the resource down and up");
-    }
-    outcome verdict = all.peer.has_net ? check_options(all.peer.net) : outcome{};
-    for (const auto& [number, each] : all.volumes) {
-        verdict = verdict.ok ? may_begin(*each) : verdict;
-    }
-    if (!verdict.ok) {
-        return verdict;
-    }
-    if (all.peer.link.up) {
-        all.peer.drop_link(connection::network_failure, "the pair becomes a mesh");
-        all.run_deferred();
-    }
-    all.mesh = std::make_unique<resource_facts>(all);
-    all.world.keep_note({});
-    if (is_primary(all)) {
-        all.mesh->claim = all.mesh->backed = random_id(all);
-    }
-    for (auto& [number, each] : all.volumes) {
-        each->at_peer.state.peer_disk = disk::unknown;
-        each->options.fencing = options::fencing::dont_care; // the connections have it
-
-        if (each->disk != nullptr) {
-            take_over_from_pair(*each);
-        }
-    }
-    return {};
 }
 
 void drive_commands(machinery& all) {
@@ -221,7 +151,7 @@ void set_state(peer_volume& there, state::peer_part next) {
     }
     const state::volume_state before = there.whole_state();
     there.state = next;
-    all.states.log_change(there, before, there.whole_state());
+    log_change(there, before, there.whole_state());
     there.peer.resync.at_change(there, before, there.whole_state());
     there.peer.verify.at_change(there, before, there.whole_state());
     all.defer([&all] { all.order.look(); });

@@ -32,9 +32,6 @@ outcome check_options(const options::net_options& net,
 outcome check_options(const options::disk_options& options,
                       options::topology in = options::topology::mesh);
 
-// A pair becomes a mesh, until its engine ends. Its connection is made anew.
-outcome begin(machinery& all);
-
 // At the end of each event. True: it has looked, and more may follow from that.
 bool settle(machinery& all, bool is_first_round);
 void drive_commands(machinery& all);

@@ -172,7 +172,7 @@ void restore_marks(peer_volume& there) {
 }
 
 void clear_marks(peer_volume& there) {
-    if (there.bits().weight() == 0 || there.mesh.has_differences ||
+    if (there.bits().weight() == 0 || there.has_differences ||
         there.state.connection > connection::connected) {
         return;
     }

@@ -5,17 +5,13 @@
 #include "kernel/replica/mesh/engine_restart.hpp"
 #include "kernel/replica/mesh/leader.hpp"
 #include "kernel/replica/mesh/terms.hpp"
+#include "kernel/state/fence_answer.hpp"
 
 namespace lockstep::replica::mesh {
 
 namespace {
 
-enum class fence_answer : std::uint8_t {
-    inconsistent = 3,
-    outdated = 4,
-    unreachable = 5,
-    shot = 7
-};
+using state::fence_answer;
 
 node_mask bit_of_peer(const peer& other) {
     return other.node_ids ? mask_of(other.node_ids->peer) : 0;
@@ -61,10 +57,12 @@ node_mask current_nodes(const machinery& all) {
 
 // A disk that was just attached can't know what a peer that nobody reaches has written since.
 bool gives_consent(const machinery& all, int exit_code) {
-    switch (static_cast<fence_answer>(exit_code)) {
+    switch (state::fence_answer_of(exit_code).value_or(fence_answer::primary)) {
+    case fence_answer::primary:
+        return false;
     case fence_answer::inconsistent:
     case fence_answer::outdated:
-    case fence_answer::shot:
+    case fence_answer::powered_off:
         return true;
     case fence_answer::unreachable:
         return !any_volume(all, [](const volume& each) {

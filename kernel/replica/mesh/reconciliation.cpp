@@ -11,7 +11,7 @@ bool is_reconciliation(const peer_volume& source) {
     return target.mesh.was_in_step && target.has_disk(disk::consistent) && !follows(target) &&
            said.roster == 0 && said.lineage[0] == target.mesh.lineage[0] &&
            std::min(said.position, target.mesh.position) >= first_complete_rank &&
-           said.size_sectors == target.size_sectors && !source.mesh.has_differences;
+           said.size_sectors == target.size_sectors && !source.has_differences;
 }
 
 bool recover_from_reconciliation(volume& target) {

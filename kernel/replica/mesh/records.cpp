@@ -131,7 +131,7 @@ void load_records(volume& target) {
         if ((record.flags & peer_flag::full_sync) != 0) {
             each->bits().set_all();
         }
-        each->mesh.has_differences =
+        each->has_differences =
             (record.flags & peer_flag::has_differences) != 0 && each->bits().weight() != 0;
         if ((record.flags & peer_flag::device_seen) != 0) {
             traces.went_on |= record.bitmap_uuid != 0;
@@ -203,7 +203,7 @@ static void update_peer_records(const volume& target, format::superblock_v09& st
             // On disk a bitmap that is nobody's is full, and an attach stores what it sets.
             std::uint32_t& flags = stored.peers.at(each->peer.node_ids->peer).flags;
             flags &= ~(peer_flag::full_sync | peer_flag::has_differences);
-            flags |= each->mesh.has_differences ? peer_flag::has_differences : 0;
+            flags |= each->has_differences ? peer_flag::has_differences : 0;
             flags |= each->mesh.heard && has_disk(*each->mesh.heard) ? peer_flag::device_seen : 0;
         }
     }

@@ -41,7 +41,7 @@ static report own_report(const volume& target) {
         // What is left of a resync keeps its marks: the Primary hears of them anew when that ends.
         const node_mask both = own_bit(target) | bit_of(*each);
         const bool are_kept =
-            (each->mesh.has_differences && follows(target)) ||
+            (each->has_differences && follows(target)) ||
             (is_syncing(each->state.connection) && (own.roster.in_step & both) == both &&
              target.owner->mesh->leader != &each->peer && !is_primary(*target.owner));
         said.marked |= each->bits().weight() != 0 && !are_kept ? bit_of(*each) : 0;
@@ -199,7 +199,6 @@ void forget_reports(peer_volume& there, connection next) {
     }
     end_run(there);
     peer_volume_facts kept;
-    kept.has_differences = there.mesh.has_differences;
     kept.is_client = there.mesh.is_client;
     kept.has_no_vote = there.mesh.has_no_vote;
     kept.must_be_fenced = there.mesh.must_be_fenced;

@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "kernel/replica/disk/volume_size.hpp"
 #include "kernel/replica/mesh/drbd9/mixed.hpp"
 #include "kernel/replica/mesh/leader.hpp"
 #include "kernel/replica/mesh/records.hpp"
@@ -179,7 +180,7 @@ private:
             room = std::min(room, reply->capacity_sectors);
         }
         if (phase_ == phase::measuring) {
-            return decide(target, std::min(room, target.owner->sizes.capacity_now(target)));
+            return decide(target, std::min(room, capacity_now(target)));
         }
         // The Primary may have found more room by now.
         wanted_ = is_first_ ? wanted_ : target.size_sectors;
@@ -319,7 +320,7 @@ void resize(volume& target, const resize_arguments& arguments, on_outcome done) 
 
 void resize_requested(peer_volume& from, const wire::resize_request& request) {
     volume& target = from.own;
-    const std::uint64_t capacity = target.has_disk() ? target.owner->sizes.capacity_now(target) : 0;
+    const std::uint64_t capacity = target.has_disk() ? capacity_now(target) : 0;
     const on_outcome answer = [&to = from.peer, serial = from.peer.link.serial,
                                number = target.number, id = request.id,
                                capacity](const outcome& result) {

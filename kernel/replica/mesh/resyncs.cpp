@@ -78,7 +78,7 @@ void choose_source(volume& target) {
     });
     // A resync between the two disks that a verify has compared clears the record of both.
     each_neighbour(target, [&](peer_volume& there, const report& said) {
-        if (best != nullptr && (there.mesh.has_differences || there.mesh.is_chosen_source) &&
+        if (best != nullptr && (there.has_differences || there.mesh.is_chosen_source) &&
             can_be_source(there) && !is_ahead(*best->mesh.heard, said)) {
             best = &there;
         }
@@ -93,7 +93,7 @@ void choose_source(volume& target) {
 bool mark_known_differences(peer_volume& source) {
     bool has_marked = false;
     for (const peer_volume* third : source.own.at) {
-        if (third != &source && third->mesh.has_differences) {
+        if (third != &source && third->has_differences) {
             source.own.disk->share_marks(third->peer.id);
             has_marked = true;
         }
@@ -161,7 +161,7 @@ void finish_target(peer_volume& there) {
     }
     there.peer.resync.log_end(there);
     for (peer_volume* each : target.at) {
-        each->mesh.has_differences = false; // a third disk keeps its own record of them
+        each->has_differences = false; // a third disk keeps its own record of them
     }
     there.mesh.is_chosen_source = false;
     set_disk(target, disk::up_to_date);
@@ -202,7 +202,7 @@ void drive_source(peer_volume& there) {
         !target.has_disk(disk::up_to_date)) {
         if (is_sync_source(there.state.connection) && is_complete(*there.mesh.heard)) {
             there.peer.resync.log_end(there);
-            there.mesh.has_differences = false;
+            there.has_differences = false;
         }
         end_run(there);
     } else if (there.state.connection == connection::starting_sync_s) {

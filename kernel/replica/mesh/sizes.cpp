@@ -1,5 +1,6 @@
 #include "kernel/replica/mesh/sizes.hpp"
 
+#include "kernel/replica/disk/volume_size.hpp"
 #include "kernel/replica/logical_block.hpp"
 #include "kernel/replica/mesh/terms.hpp"
 
@@ -24,8 +25,8 @@ void change_size(volume& target, std::uint64_t sectors, bool is_clean,
     target.mesh.capacity_sectors = layout->data_sectors_max;
     target.mesh.told_is_current = false;
     all.moves.begin(target, measured, *layout,
-                    [&all, &target, sectors, is_clean, end](const result<>& moved) {
-                        moved ? all.sizes.change(target, sectors, is_clean, end) : end(false);
+                    [&target, sectors, is_clean, end](const result<>& moved) {
+                        moved ? set_size(target, sectors, is_clean, end) : end(false);
                     });
 }
 
@@ -73,7 +74,7 @@ void follow_size(volume& target) {
         });
         if (best != nullptr && best->size_sectors != target.size_sectors) {
             take_block_of_data(target, best->block_bytes);
-            target.owner->sizes.change(target, best->size_sectors, true, [](bool) {});
+            set_size(target, best->size_sectors, true, [](bool) {});
         }
     }
 }

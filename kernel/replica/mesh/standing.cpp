@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "kernel/replica/disk/volume_size.hpp"
 #include "kernel/replica/mesh/follower.hpp"
 #include "kernel/replica/mesh/leader.hpp"
 #include "kernel/replica/mesh/links.hpp"
@@ -55,7 +56,7 @@ void refuse_if_unfit(peer_volume& there, const report& said) {
         refuse_split_brain(there);
     } else if (!is_blank(said.lineage) && found != kinship::newer &&
                said.size_sectors > target.size_sectors &&
-               said.size_sectors > other.all.sizes.capacity_now(target)) {
+               said.size_sectors > capacity_now(target)) {
         part(other,
              fmt::format("volume {} has {} KiB there, and our disk is too small for that. Enlarge "
                          "it, then: drbdadm connect.",

@@ -5,7 +5,7 @@
 
 #include <fmt/format.h>
 
-#include "kernel/replica/machinery.hpp"
+#include "kernel/replica/pair/control.hpp"
 
 namespace lockstep::replica {
 
@@ -92,18 +92,6 @@ vote vote_of(verdict result) {
 
 } // namespace
 
-outcome outcome_of(verdict result) {
-    outcome out;
-    out.ok = result >= verdict::success;
-    out.is_state_change = true;
-    out.code = static_cast<int>(result);
-    if (!out.ok) {
-        out.text = state::text(result);
-        out.remedy = state::remedy(result);
-    }
-    return out;
-}
-
 command_queue::command_queue(machinery& all)
     : all_(all), retry_(all.clock, [this] {
           if (active_) {
@@ -131,7 +119,7 @@ void command_queue::next() {
 }
 
 bool command_queue::needs_peer(const job& current) const {
-    if (!all_.peer.link.up || !all_.peer.is_connected() || all_.peer.connecting.is_open()) {
+    if (!all_.peer.link.up || !all_.peer.is_connected() || all_.pair->connecting.is_open()) {
         return false;
     }
     if (!current.whole_resource) {
@@ -169,7 +157,7 @@ void command_queue::begin(job& current) {
     // What we would refuse ourselves the peer is not bothered with.
     const verdict own = judge(current);
     if (own == verdict::in_transient_state && !std::exchange(current.waited, true)) {
-        all_.peer.handshake.when_over([this] { all_.defer([this] { begin(jobs_.front()); }); });
+        all_.pair->handshake.when_over([this] { all_.defer([this] { begin(jobs_.front()); }); });
         return;
     }
     if (own < verdict::success || own == verdict::nothing_to_do) {
@@ -211,15 +199,15 @@ void command_queue::begin(job& current) {
 
 verdict command_queue::judge(const job& current) const {
     if (current.whole_resource) {
-        return all_.states.try_change_all(current.wanted);
+        return all_.pair->states.try_change_all(current.wanted);
     }
     const volume* target = all_.find(current.number);
     return target == nullptr ? verdict::unknown_error
-                             : all_.states.try_change(*target, current.wanted);
+                             : all_.pair->states.try_change(*target, current.wanted);
 }
 
 void command_queue::propose(job& current) {
-    two_phase_commit& commits = all_.peer.commits;
+    two_phase_commit& commits = all_.pair->commits;
     if (!commits.is_free()) {
         commits.when_free([this] { begin(jobs_.front()); });
         return;
@@ -256,12 +244,12 @@ bool command_queue::disturbs_resize(const volume* target, const state::state_cha
 
 verdict command_queue::apply(const job& current) {
     if (current.whole_resource) {
-        return all_.states.change_all(current.wanted, state::change_kind::soft);
+        return all_.pair->states.change_all(current.wanted, state::change_kind::soft);
     }
     volume* target = all_.find(current.number);
     return target == nullptr
                ? verdict::unknown_error
-               : all_.states.change(*target, current.wanted, state::change_kind::soft);
+               : all_.pair->states.change(*target, current.wanted, state::change_kind::soft);
 }
 
 bool command_queue::leaves_peer(const job& current) const {
@@ -330,8 +318,8 @@ bool command_queue::asks_to_detach(const volume& target) const {
 
 void command_queue::reply_received(std::int32_t code) {
     if (!active_ || !jobs_.front().sent) {
-        all_.states.drop_link(connection::protocol_error,
-                              "the peer sent an unexpected state change reply");
+        all_.pair->states.drop_link(connection::protocol_error,
+                                    "the peer sent an unexpected state change reply");
         return;
     }
     job& current = jobs_.front();
@@ -362,16 +350,16 @@ void command_queue::reply_received(std::int32_t code) {
     const verdict own = apply(current);
     if (own < verdict::success && leaves_peer(current)) {
         // The peer waits for the end of this connection: they meet anew.
-        all_.states.drop_link(connection::network_failure,
-                              "the agreed disconnect is no longer possible");
+        all_.pair->states.drop_link(connection::network_failure,
+                                    "the agreed disconnect is no longer possible");
     } else if (own == verdict::no_up_to_date_disk && starts_full_sync(current.wanted)) {
-        all_.states.drop_link(
+        all_.pair->states.drop_link(
             connection::network_failure,
             "the peer has agreed to a full sync, whose source has had an error since");
     } else if (all_.peer.is_numbered() && leaves_peer(current)) {
         current.is_committed = true;
-        all_.peer.commits.await_close(
-            [this] { all_.states.disconnect_at_once({}, parting::by_command); });
+        all_.pair->commits.await_close(
+            [this] { all_.pair->states.disconnect_at_once({}, parting::by_command); });
         return;
     }
     finish(own);
@@ -409,7 +397,7 @@ void command_queue::answer(volume_number number, bool is_connection, verdict res
                                                 state::text(result), static_cast<int>(result)));
     }
     if (all_.peer.is_numbered()) {
-        all_.peer.commits.answer(vote_of(result));
+        all_.pair->commits.answer(vote_of(result));
     } else if (is_connection && all_.peer.link.rules.has_ack_flags()) {
         all_.peer.link.send(channel::meta, 0, command::conn_st_chg_reply,
                             wire::state_reply{static_cast<std::int32_t>(result)});
@@ -431,8 +419,8 @@ void command_queue::answer_when_stored(volume_number number, bool is_connection,
         answer(number, is_connection, result);
         return;
     }
-    all_.generations.store_all([this, number, is_connection, result, after_demotion,
-                                serial = all_.peer.link.serial](bool stored) {
+    all_.pair->generations.store_all([this, number, is_connection, result, after_demotion,
+                                      serial = all_.peer.link.serial](bool stored) {
         if (!all_.peer.link.up || all_.peer.link.serial != serial) {
             return;
         }
@@ -467,7 +455,7 @@ void command_queue::request_received(volume& target, const wire::state_request& 
         return;
     }
     if (peer_removes(target, *wanted)) {
-        all_.peer.handshake.peer_removes(target.at_peer);
+        all_.pair->handshake.peer_removes(target.at_peer);
         answer(target.number, false, verdict::success);
         return;
     }
@@ -475,8 +463,9 @@ void command_queue::request_received(volume& target, const wire::state_request& 
     const auto after = state::apply(target.at_peer.whole_state(), *wanted);
     const bool leaves = after.connection < connection::connected && names_connection(*wanted);
     const bool after_demotion = overtakes_demotion(all_, *wanted);
-    const verdict result = leaves ? all_.states.change_all(*wanted, state::change_kind::soft)
-                                  : all_.states.change(target, *wanted, state::change_kind::soft);
+    const verdict result =
+        leaves ? all_.pair->states.change_all(*wanted, state::change_kind::soft)
+               : all_.pair->states.change(target, *wanted, state::change_kind::soft);
     answer_when_stored(target.number, false, result, after_demotion);
     if (target.disk != nullptr) {
         target.disk->store_superblock([](bool) {});
@@ -515,7 +504,7 @@ void command_queue::proposal_received(volume_number about, const state::state_ch
     } else {
         const bool after_demotion = overtakes_demotion(all_, *wanted);
         answer_when_stored(about, false, grant_role(*wanted), after_demotion);
-        all_.generations.store_all([](bool) {});
+        all_.pair->generations.store_all([](bool) {});
     }
 }
 
@@ -533,8 +522,8 @@ verdict command_queue::grant_role(const state::state_change& wanted) {
             meant = each.get();
         }
     }
-    return meant != nullptr ? all_.states.change(*meant, wanted, state::change_kind::soft)
-                            : all_.states.change_all(wanted, state::change_kind::soft);
+    return meant != nullptr ? all_.pair->states.change(*meant, wanted, state::change_kind::soft)
+                            : all_.pair->states.change_all(wanted, state::change_kind::soft);
 }
 
 void command_queue::connection_request_received(const wire::state_request& request) {
@@ -548,7 +537,7 @@ void command_queue::connection_request_received(const wire::state_request& reque
         answer(0, true, verdict::not_supported);
         return;
     }
-    verdict result = all_.states.change_all(*wanted, state::change_kind::soft);
+    verdict result = all_.pair->states.change_all(*wanted, state::change_kind::soft);
     if (all_.volumes.empty() && result >= verdict::success) {
         all_.peer.common.connection = connection::tear_down;
         result = verdict::success;

@@ -84,6 +84,4 @@ private:
     timer retry_;
 };
 
-outcome outcome_of(state::verdict result);
-
 } // namespace lockstep::replica

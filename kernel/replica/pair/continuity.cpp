@@ -4,7 +4,7 @@
 
 #include <fmt/format.h>
 
-#include "kernel/replica/machinery.hpp"
+#include "kernel/replica/pair/control.hpp"
 
 namespace lockstep::replica {
 

@@ -5,34 +5,24 @@
 
 #include <fmt/format.h>
 
-#include "kernel/replica/machinery.hpp"
+#include "kernel/replica/pair/control.hpp"
+#include "kernel/state/fence_answer.hpp"
 
 namespace lockstep::replica {
 
 using state::connection;
 using state::disk;
+using state::fence_answer;
 using state::role;
 
 namespace {
 
 constexpr instant reconnect_within = 5 * nanoseconds_per_second;
 
-// What an exit code says of who was asked about; empty: the handler is broken.
+// Empty: the handler has failed.
 std::string_view meaning(int exit_code) {
-    switch (exit_code) {
-    case 3:
-        return "peer is inconsistent or worse";
-    case 4:
-        return "peer was fenced";
-    case 5:
-        return "peer is unreachable, assumed to be dead";
-    case 6:
-        return "peer is active";
-    case 7:
-        return "peer was stonithed";
-    default:
-        return {};
-    }
+    const auto answer = state::fence_answer_of(exit_code);
+    return answer ? state::text(*answer) : "";
 }
 
 bool peer_is_good(const volume& target) {
@@ -131,14 +121,15 @@ bool fencing::has_unconfirmed_disk() const {
 }
 
 void fencing::confirm_disks(std::function<void(bool)> done) {
-    all_.helpers.call_for_resource("fence-disk", "unconfirmed-disk",
-                                   [done = std::move(done)](int exit_code) {
-                                       done(exit_code != 6 && !meaning(exit_code).empty());
-                                   });
+    all_.helpers.call_for_resource(
+        "fence-disk", "unconfirmed-disk", [done = std::move(done)](int exit_code) {
+            done(state::fence_answer_of(exit_code) != fence_answer::primary &&
+                 !meaning(exit_code).empty());
+        });
 }
 
 void fencing::peer_is_excluded() {
-    if (!all_.peer.is_connected() && !all_.peer.handshake.state_sent()) {
+    if (!all_.peer.is_connected() && !all_.pair->handshake.state_sent()) {
         all_.log(log_level::notice, "the cluster manager reports that the peer's disk is Outdated");
         take_peer_for(disk::outdated);
     }
@@ -151,8 +142,8 @@ void fencing::not_even_consistent() {
         return;
     }
     unanswered_ = true;
-    all_.states.change_all(state::state_change{}.with_suspended_fencing(false),
-                           state::change_kind::hard);
+    all_.pair->states.change_all(state::state_change{}.with_suspended_fencing(false),
+                                 state::change_kind::hard);
     if (!all_.common.suspended()) {
         all_.peer.transfers.give_up_peer();
         all_.writes.thawed();
@@ -295,8 +286,8 @@ void fencing::fail_frozen_requests() {
 
 void fencing::end_superseded() {
     if (std::exchange(superseded_, false)) {
-        all_.states.change_all(state::state_change{}.with_suspended_fencing(false),
-                               state::change_kind::hard);
+        all_.pair->states.change_all(state::state_change{}.with_suspended_fencing(false),
+                                     state::change_kind::hard);
     }
 }
 
@@ -319,8 +310,8 @@ void fencing::disk_lost(subject about, std::string_view reason) {
         of(about) = standing::open;
         // The loss has frozen it, but the end of a handshake just before it thaws only now.
         if (all_.common.role == role::primary && all_.peer.link.up) {
-            all_.states.change_all(state::state_change{}.with_suspended_fencing(true),
-                                   state::change_kind::hard);
+            all_.pair->states.change_all(state::state_change{}.with_suspended_fencing(true),
+                                         state::change_kind::hard);
         }
         pose(about, reason, {});
     }
@@ -334,8 +325,8 @@ void fencing::peer_is_newer() {
     }
     supersede();
     change_condition(subject::peer);
-    all_.states.change_all(state::state_change{}.with_suspended_fencing(true),
-                           state::change_kind::hard);
+    all_.pair->states.change_all(state::state_change{}.with_suspended_fencing(true),
+                                 state::change_kind::hard);
     all_.log(log_level::error, "the peer has newer data: I/O stays frozen until this node is "
                                "demoted, and is lost then");
 }
@@ -362,15 +353,15 @@ void fencing::thaw_if_settled() {
                    return entry.second->at_peer.lacks_it() || good(*entry.second);
                });
     };
-    if (!all_.common.suspended_fencing || !all_.peer.all_volumes_met() || all_.awaits_data() ||
-        superseded_ || holds() || !settled(subject::peer_disk, peer_is_good) ||
-        !settled(subject::own_disk, own_is_good)) {
+    if (!all_.common.suspended_fencing || !all_.peer.all_volumes_met() ||
+        all_.pair->awaits_data() || superseded_ || holds() ||
+        !settled(subject::peer_disk, peer_is_good) || !settled(subject::own_disk, own_is_good)) {
         return;
     }
-    all_.generations.make_due();
+    all_.pair->generations.make_due();
     all_.peer.transfers.send_again(); // not yet done if there was no data when they connected
-    all_.states.change_all(state::state_change{}.with_suspended_fencing(false),
-                           state::change_kind::hard);
+    all_.pair->states.change_all(state::state_change{}.with_suspended_fencing(false),
+                                 state::change_kind::hard);
     all_.writes.thawed();
 }
 
@@ -399,7 +390,7 @@ void fencing::answered(std::uint64_t helper, int exit_code) {
                                                exit_code));
     } else if (ended.condition != condition(ended.about) ||
                (ended.about == subject::peer &&
-                (all_.peer.is_connected() || all_.peer.handshake.state_sent()))) {
+                (all_.peer.is_connected() || all_.pair->handshake.state_sent()))) {
         all_.log(log_level::notice,
                  fmt::format("Ignoring fence-peer exit code {} ({}): things have changed meanwhile",
                              exit_code, said));
@@ -411,38 +402,41 @@ void fencing::answered(std::uint64_t helper, int exit_code) {
     // Who is told that he is out, or is told nothing, is not helped by what else is known of the
     // peer by now.
     for (const auto& each : ended.waiting) {
-        each(exit_code == 6                   ? consent::refused
-             : !said.empty() && peer_is_out() ? consent::given
-                                              : consent::open);
+        each(state::fence_answer_of(exit_code) == fence_answer::primary ? consent::refused
+             : !said.empty() && peer_is_out()                           ? consent::given
+                                                                        : consent::open);
     }
 }
 
 void fencing::take_peer_answer(int exit_code) {
     all_.log(log_level::notice,
              fmt::format("fence-peer helper returned {} ({})", exit_code, meaning(exit_code)));
-    if (exit_code == 6) {
+    if (state::fence_answer_of(exit_code) == fence_answer::primary) {
         outdate_self();
         return;
     }
-    if (exit_code == 5 && !std::ranges::any_of(all_.volumes, [](const auto& entry) {
-            return own_is_good(*entry.second);
-        })) {
+    if (state::fence_answer_of(exit_code) == fence_answer::unreachable &&
+        !std::ranges::any_of(all_.volumes,
+                             [](const auto& entry) { return own_is_good(*entry.second); })) {
         all_.log(log_level::warning, "peer unreachable, doing nothing since disk != UpToDate");
         return;
     }
-    if (exit_code == 7 && policy() != options::fencing::resource_and_stonith) {
+    if (state::fence_answer_of(exit_code) == fence_answer::powered_off &&
+        policy() != options::fencing::resource_and_stonith) {
         all_.log(log_level::error, "fence-peer() = 7 && fencing != Stonith !!!");
     }
     const bool is_no_news = peer_is_out(); // no change of state follows, which would thaw
-    take_peer_for(exit_code == 3 ? disk::inconsistent : disk::outdated);
+    take_peer_for(state::fence_answer_of(exit_code) == fence_answer::inconsistent
+                      ? disk::inconsistent
+                      : disk::outdated);
     if (is_no_news && all_.common.suspended_fencing && !superseded_) {
-        all_.states.thaw_alone();
+        all_.pair->states.thaw_alone();
     }
 }
 
 void fencing::take_peer_for(disk what) {
-    const auto verdict =
-        all_.states.change_all(state::state_change{}.with_peer(what), state::change_kind::soft);
+    const auto verdict = all_.pair->states.change_all(state::state_change{}.with_peer(what),
+                                                      state::change_kind::soft);
     if (verdict < state::verdict::success) {
         all_.log(log_level::error, fmt::format("cannot mark the peer as {}: {}", state::name(what),
                                                state::text(verdict)));
@@ -455,8 +449,8 @@ void fencing::outdate_self() {
         if (each->state.disk <= disk::outdated) {
             continue;
         }
-        const auto verdict = all_.states.change(*each, state::state_change{}.with(disk::outdated),
-                                                state::change_kind::soft);
+        const auto verdict = all_.pair->states.change(
+            *each, state::state_change{}.with(disk::outdated), state::change_kind::soft);
         if (verdict < state::verdict::success) {
             all_.log(log_level::error, *each,
                      fmt::format("not outdated: {} I/O stays frozen; stop the users of the device, "
@@ -475,14 +469,14 @@ void fencing::go_on_from_refused_writes() {
     for (auto& [number, each] : all_.volumes) {
         if (each->at_peer.has_refused && own_is_good(*each) &&
             each->disk->generation().bitmap == 0) {
-            all_.generations.make_new(*each);
+            all_.pair->generations.make_new(*each);
         }
     }
 }
 
 void fencing::take_disk_answer(subject about, int exit_code) {
     const char* which = about == subject::own_disk ? "our own disk" : "the peer's disk";
-    if (exit_code == 6) {
+    if (state::fence_answer_of(exit_code) == fence_answer::primary) {
         all_.log(log_level::error,
                  fmt::format("going on without {} was refused (6): I/O stays frozen; stop the "
                              "users of the device, and demote this node",

@@ -5,7 +5,7 @@
 
 #include <fmt/format.h>
 
-#include "kernel/replica/machinery.hpp"
+#include "kernel/replica/pair/control.hpp"
 #include "kernel/state/attach_state.hpp"
 #include "kernel/state/generation.hpp"
 
@@ -179,7 +179,7 @@ void generations::begin(volume& target, const state::generation& next) {
              fmt::format("new current UUID {}", state::text(own.generation()).view()));
     store(target, [](bool) {});
     if (target.at_peer.connected()) {
-        all_.states.send_uuids(target.at_peer);
+        all_.pair->states.send_uuids(target.at_peer);
     }
 }
 

@@ -5,7 +5,7 @@
 #include <fmt/format.h>
 
 #include "kernel/replica/logical_block.hpp"
-#include "kernel/replica/machinery.hpp"
+#include "kernel/replica/pair/control.hpp"
 #include "kernel/replica/peer/handshake.hpp"
 #include "kernel/state/attach_state.hpp"
 
@@ -32,7 +32,7 @@ static bool is_unusable_for_primary(const peer_volume& target, const wire::uuids
            (uuids.flags & wire::uuid_flag::inconsistent) != 0;
 }
 
-void handshake::uuids_received(peer_volume& target, const wire::uuids& uuids) {
+void volume_handshake::uuids_received(peer_volume& target, const wire::uuids& uuids) {
     target.uuids = uuids;
     target.uuids_are_old = false;
     if (target.own.presented_before != 0 &&
@@ -41,7 +41,7 @@ void handshake::uuids_received(peer_volume& target, const wire::uuids& uuids) {
     }
     if (!state::may_connect_generation(target.whole_state(), target.own.effective_generation,
                                        uuids.current)) {
-        all_.sizes.peer_is_refused(target.own);
+        all_.pair->sizes.peer_is_refused(target.own);
         peer_.disconnect_at_once(fmt::format("Can only connect to data with current UUID={:016X}",
                                              target.own.effective_generation));
         return;
@@ -49,13 +49,13 @@ void handshake::uuids_received(peer_volume& target, const wire::uuids& uuids) {
     // One that had made a generation for us when it was lost had flushed what that stands for.
     if ((target.lost_writes || target.lacks_completed) && uuids.bitmap == 0 &&
         state::depends_on_new_peer(target.whole_state())) {
-        all_.sizes.peer_is_refused(target.own);
+        all_.pair->sizes.peer_is_refused(target.own);
         peer_.disconnect_at_once("The peer has lost writes that only the detached local disk has: "
                                  "attach that disk first, or demote this node");
         return;
     }
     if (target.is_out_for_lost_disk && state::depends_on_new_peer(target.whole_state())) {
-        all_.sizes.peer_is_refused(target.own);
+        all_.pair->sizes.peer_is_refused(target.own);
         peer_.disconnect_at_once("The detached local disk records the peer as Outdated: attach "
                                  "that disk first, or demote this node");
         return;
@@ -76,7 +76,7 @@ void handshake::uuids_received(peer_volume& target, const wire::uuids& uuids) {
                                            uuids.current);
     if (presented != target.own.effective_generation) {
         state::volume_state soon = target.whole_state();
-        if (all_.commands.asks_for_role()) {
+        if (all_.pair->commands.asks_for_role()) {
             soon.role = role::primary; // the peer's consent comes by the other channel
         }
         if (state::made_upon_ours(soon, target.own.effective_generation, uuids.current,
@@ -91,7 +91,7 @@ void handshake::uuids_received(peer_volume& target, const wire::uuids& uuids) {
 // With the first write after a first sync that was skipped DRBD 9 begins a new generation, though
 // its peer is there and has the write, too. Who stays behind meets a split brain when the Primary
 // has died.
-void handshake::follow_generation(peer_volume& target, const wire::uuids& uuids) {
+void volume_handshake::follow_generation(peer_volume& target, const wire::uuids& uuids) {
     const state::volume_state& now = target.whole_state();
     const bool both_have_all = now.connection == connection::connected &&
                                now.disk == disk::up_to_date && now.peer_disk == disk::up_to_date &&
@@ -111,7 +111,7 @@ void handshake::follow_generation(peer_volume& target, const wire::uuids& uuids)
 }
 
 // What was sent first by DRBD 9 is known: now ours.
-void handshake::peer_was_heard(peer_volume& target) {
+void volume_handshake::peer_was_heard(peer_volume& target) {
     if (std::exchange(target.hears_first, false) && !target.handshake_due) {
         send_generation(target);
     }
@@ -120,7 +120,7 @@ void handshake::peer_was_heard(peer_volume& target) {
 // A resync has begun there whose SYNC_UUID we never took, since the connection or our disk was
 // gone. DRBD 9.3.3 stands still, with its whole node, when it corrects that (by its rule
 // "sync-source-missed-start"): so we are what we would be if the packet had come.
-void handshake::take_missed_start(peer_volume& target) {
+void volume_handshake::take_missed_start(peer_volume& target) {
     const wire::uuids& peer = *target.uuids;
     state::handshake_input input;
     input.self.uuids = target.own.disk->generation();
@@ -135,7 +135,7 @@ void handshake::take_missed_start(peer_volume& target) {
     target.own.disk->store_superblock([](bool) {});
 }
 
-void handshake::skip_initial_sync(peer_volume& target, const wire::uuids& uuids) {
+void volume_handshake::skip_initial_sync(peer_volume& target, const wire::uuids& uuids) {
     local_disk& own = *target.own.disk;
     const bool offered = (uuids.flags & wire::uuid_flag::skip_initial_sync) != 0;
     if (!state::may_skip_initial_sync(target.whole_state(), own.generation(),
@@ -148,16 +148,16 @@ void handshake::skip_initial_sync(peer_volume& target, const wire::uuids& uuids)
         state::accept_skipped_sync(own.generation(), uuids.current, target.own.state.role));
     own.store_bitmap([](bool) {});
     own.store_superblock([](bool) {});
-    all_.states.change(target,
-                       state::state_change{}.with(disk::up_to_date).with_peer(disk::up_to_date),
-                       state::change_kind::hard);
+    all_.pair->states.change(
+        target, state::state_change{}.with(disk::up_to_date).with_peer(disk::up_to_date),
+        state::change_kind::hard);
     // An older STATE of ours may be on its way to the peer.
-    all_.states.send_state(target);
+    all_.pair->states.send_state(target);
 }
 
-bool handshake::peer_was_restarted(const peer_volume& target) const {
-    return target.incarnation != 0 && peer_incarnation_ != 0 &&
-           target.incarnation != peer_incarnation_;
+bool volume_handshake::peer_was_restarted(const peer_volume& target) const {
+    return target.incarnation != 0 && peer_.handshake.peer_incarnation() != 0 &&
+           target.incarnation != peer_.handshake.peer_incarnation();
 }
 
 // The resync of a new part begins without a word of its target. Until that has taken a block of it,
@@ -168,13 +168,13 @@ static bool is_older_than_resync(const peer_volume& target, const state::peer_st
            facts.bits_left >= target.run.total_bits && !target.peer.sent.is_settling(target.own);
 }
 
-void handshake::state_received(peer_volume& target, const wire::state_word& word) {
+void volume_handshake::state_received(peer_volume& target, const wire::state_word& word) {
     peer_was_heard(target); // without a disk it has no UUIDS
     target.owes_comparison = false;
     ++target.states_received;
     if (is_sync_source(target.state.connection) &&
         state::unpack(word.bits).connection == connection::ahead) {
-        peer_.resync.overtaken(target);
+        all_.pair->resyncs.overtaken(target);
     }
     state::peer_state_facts facts = facts_of(target, word);
     if (presents_other_data(target, facts.reported)) {
@@ -188,11 +188,12 @@ void handshake::state_received(peer_volume& target, const wire::state_word& word
     const bool in_full_sync =
         there == connection::starting_sync_s || there == connection::starting_sync_t ||
         there == connection::sync_source || there == connection::paused_sync_s;
-    if (in_full_sync && all_.commands.asks_for_sync(target.own)) {
+    if (in_full_sync && all_.pair->commands.asks_for_sync(target.own)) {
         // The peer has agreed to our wish, and its answer comes by the other channel: this is no
         // sync that we have to compare anything for.
-        all_.commands.when_answered([this, word, number = target.own.number,
-                                     serial = peer_.link.serial, count = target.states_received] {
+        all_.pair->commands.when_answered([this, word, number = target.own.number,
+                                           serial = peer_.link.serial,
+                                           count = target.states_received] {
             peer_volume* const found = peer_.find(number);
             if (found != nullptr && peer_.link.up && peer_.link.serial == serial &&
                 found->states_received == count) {
@@ -217,7 +218,7 @@ void handshake::state_received(peer_volume& target, const wire::state_word& word
     }
     if (is_sync_source(target.state.connection) && there == connection::connected &&
         facts.reported.disk == disk::inconsistent) {
-        peer_.resync.target_gave_up(target);
+        all_.pair->resyncs.target_gave_up(target);
     }
     if (is_older_than_resync(target, facts)) {
         facts.reported.connection = connection::wf_sync_uuid;
@@ -227,8 +228,8 @@ void handshake::state_received(peer_volume& target, const wire::state_word& word
                       view.meaning == state::peer_state_meaning::verify_ended;
     if (ends) {
         // What else has changed there in the same moment it does not say again.
-        all_.states.change(target, state::role_and_pause_of(facts.reported),
-                           state::change_kind::hard);
+        all_.pair->states.change(target, state::role_and_pause_of(facts.reported),
+                                 state::change_kind::hard);
     }
     switch (view.meaning) {
     case state::peer_state_meaning::closing:
@@ -242,7 +243,7 @@ void handshake::state_received(peer_volume& target, const wire::state_word& word
         if (view.all_synced) {
             peer_.resync.finish(target);
         } else {
-            peer_.resync.finish_if_settled(target);
+            all_.pair->resyncs.finish_if_settled(target);
         }
         return;
     case state::peer_state_meaning::verify_ended:
@@ -257,7 +258,7 @@ void handshake::state_received(peer_volume& target, const wire::state_word& word
         }
         finish_state(target, facts, view, view.connection);
         if (peer_.is_numbered()) {
-            peer_.reports.follow_resync(target, there);
+            all_.pair->reports.follow_resync(target, there);
         }
         return;
     case state::peer_state_meaning::handshake:
@@ -280,8 +281,8 @@ void handshake::state_received(peer_volume& target, const wire::state_word& word
     }
 }
 
-bool handshake::decide(peer_volume& target, const state::peer_state_facts& facts, bool& take_over,
-                       connection& next) {
+bool volume_handshake::decide(peer_volume& target, const state::peer_state_facts& facts,
+                              bool& take_over, connection& next) {
     local_disk& own = *target.own.disk;
     state::handshake_input input = input_of(target, facts);
     const auto missed_end = state::after_missed_end_of_sync(input.self, input.peer, input);
@@ -317,7 +318,7 @@ bool handshake::decide(peer_volume& target, const state::peer_state_facts& facts
                                                : std::string(decision.rule),
                          decision.text()));
     if (decision.amendment != state::amendment::none) {
-        peer_.reports.amend(target, decision.amendment);
+        all_.pair->reports.amend(target, decision.amendment);
         peer_.drop_link(connection::network_failure,
                         "the UUIDs do not show which disk is newer: reconnecting");
         return false;
@@ -335,36 +336,36 @@ bool handshake::decide(peer_volume& target, const state::peer_state_facts& facts
                                decision.refusal != state::refusal::source_inconsistent &&
                                !input.demotion_refused;
         // Who only wanted to know is done; the other waits for a connection that is meant.
-        switch (state::on_refusal(facts, is_mutual, peer_tentative_ && !tentative_)) {
+        switch (state::on_refusal(facts, is_mutual, peer_.handshake.is_dry_run_of_peer_only())) {
         case state::refusal_consequence::disconnect:
             if (decision.refusal == state::refusal::target_is_primary) {
-                all_.fencing.peer_is_newer();
+                all_.pair->fencing.peer_is_newer();
             }
             peer_.disconnect_at_once(fmt::format("{} {}", decision.text(), decision.remedy()),
                                      decision.refusal == state::refusal::split_brain
                                          ? parting::split_brain
-                                     : all_.fencing.superseded() ? parting::superseded
-                                                                 : parting::refused);
+                                     : all_.pair->fencing.superseded() ? parting::superseded
+                                                                       : parting::refused);
             return false;
         case state::refusal_consequence::drop:
             peer_.drop_link(connection::broken_pipe, decision.text());
             return false;
         case state::refusal_consequence::fail_own_disk:
             target.own.io_error_seen = false;
-            all_.states.change(target, state::state_change{}.with(disk::failed),
-                               state::change_kind::hard);
+            all_.pair->states.change(target, state::state_change{}.with(disk::failed),
+                                     state::change_kind::hard);
             return false;
         case state::refusal_consequence::peer_attach_aborted:
             // It decides alike, and drops its disk; but first it has to hear of ours.
-            all_.states.send_uuids(target);
-            all_.states.send_state(target);
-            all_.states.change(target, state::state_change{}.with_peer(disk::diskless),
-                               state::change_kind::hard);
+            all_.pair->states.send_uuids(target);
+            all_.pair->states.send_state(target);
+            all_.pair->states.change(target, state::state_change{}.with_peer(disk::diskless),
+                                     state::change_kind::hard);
             return false;
         }
     }
     if (state::marks_need_generation(input, decision) && !target.own.peer_is_ahead) {
-        all_.generations.make_new(target.own);
+        all_.pair->generations.make_new(target.own);
         peer_.drop_link(
             connection::network_failure,
             "the peer may lack blocks that are marked here: reconnecting to resync them");
@@ -392,8 +393,8 @@ bool handshake::decide(peer_volume& target, const state::peer_state_facts& facts
 // All bits are set and stored before the state says that a full sync runs; until then a crash
 // leaves FULL_SYNC behind. The peer, whose disk may be faster, goes on meanwhile: its STATE and its
 // bitmap are of the state that follows, and are looked at after it.
-void handshake::mark_all(peer_volume& target, const state::peer_state_facts& facts,
-                         connection decided) {
+void volume_handshake::mark_all(peer_volume& target, const state::peer_state_facts& facts,
+                                connection decided) {
     local_disk& own = *target.own.disk;
     all_.log(log_level::notice, target,
              "Writing the whole bitmap, full sync required after drbd_sync_handshake.");
@@ -437,9 +438,9 @@ void handshake::mark_all(peer_volume& target, const state::peer_state_facts& fac
 
 // A change of role waits for the end of a handshake, since the peer decides by the role that it was
 // sent. This one follows from the decision, which the peer makes alike; it hears of it afterwards.
-bool handshake::demote_victim() {
-    const auto verdict = all_.states.change_all(state::state_change{}.with(role::secondary),
-                                                state::change_kind::by_handshake);
+bool volume_handshake::demote_victim() {
+    const auto verdict = all_.pair->states.change_all(state::state_change{}.with(role::secondary),
+                                                      state::change_kind::by_handshake);
     if (verdict < state::verdict::success) {
         return false;
     }
@@ -447,7 +448,8 @@ bool handshake::demote_victim() {
     return true;
 }
 
-void handshake::call_handlers(peer_volume& target, const state::handshake_decision& decision) {
+void volume_handshake::call_handlers(peer_volume& target,
+                                     const state::handshake_decision& decision) {
     if (decision.handlers.initial_split_brain) {
         all_.helpers.call_for_volume("initial-split-brain", target.own, {});
     }
@@ -473,14 +475,14 @@ void handshake::call_handlers(peer_volume& target, const state::handshake_decisi
 // It was restarted, and may have lost its cache; but it has flushed all that we had sent. (An
 // in-kernel peer says so before it flushes.) What it had cached before that matters only to a node
 // that is to live on its disk.
-bool handshake::has_all_that_was_sent(const peer_volume& target) const {
-    return peer_is_lockstep_ && target.own.state.suspended_fencing &&
+bool volume_handshake::has_all_that_was_sent(const peer_volume& target) const {
+    return peer_.handshake.peer_is_lockstep() && target.own.state.suspended_fencing &&
            peer_.transfers.epochs_open() == 0 &&
            (!target.may_cache || target.own.has_disk(disk::up_to_date));
 }
 
-void handshake::finish_state(peer_volume& target, const state::peer_state_facts& facts,
-                             const state::peer_state_view& view, connection next) {
+void volume_handshake::finish_state(peer_volume& target, const state::peer_state_facts& facts,
+                                    const state::peer_state_view& view, connection next) {
     if (state::cannot_thaw(target.whole_state(), view, next, target.own.new_generation_due) &&
         !has_all_that_was_sent(target)) {
         all_.log(log_level::error, target,
@@ -489,16 +491,17 @@ void handshake::finish_state(peer_volume& target, const state::peer_state_facts&
         // Frozen for fencing it has completed nothing since. Between our own nodes the blocks that
         // are marked now say enough, and a generation would look like changes if it crashed.
         const bool marks_tell =
-            peer_is_lockstep_ && target.own.state.suspended_fencing && target.own.disk != nullptr &&
+            peer_.handshake.peer_is_lockstep() && target.own.state.suspended_fencing &&
+            target.own.disk != nullptr &&
             (target.bits().weight() > 0 || target.own.state.disk == disk::up_to_date);
         if (!marks_tell) {
-            all_.generations.make_new(target.own);
+            all_.pair->generations.make_new(target.own);
             target.own.generation_is_idle = target.own.state.suspended_fencing;
         }
-        all_.states.change_all(state::state_change{}.with_suspended_no_data(false),
-                               state::change_kind::hard);
+        all_.pair->states.change_all(state::state_change{}.with_suspended_no_data(false),
+                                     state::change_kind::hard);
         if (!all_.common.suspended()) {
-            all_.generations.make_due(); // the other volumes go on as well
+            all_.pair->generations.make_due(); // the other volumes go on as well
         }
         // Frozen for fencing it stays so: nobody has said that the peer is out, and nothing that it
         // lacks is completed before it is back as sync target, or fenced.
@@ -522,7 +525,7 @@ void handshake::finish_state(peer_volume& target, const state::peer_state_facts&
     target.primary_may_refuse |=
         state::frozen_primary_connects(target.whole_state(), facts.reported, next);
     // (The in-kernel DRBD says so of a disk that it was about to sync, too.)
-    if (peer_is_lockstep_ && state::goes_on_with_ours(facts.reported)) {
+    if (peer_.handshake.peer_is_lockstep() && state::goes_on_with_ours(facts.reported)) {
         target.own_behind = false;
     }
     const state::volume_state before = target.whole_state();
@@ -530,20 +533,20 @@ void handshake::finish_state(peer_volume& target, const state::peer_state_facts&
     // still hold, our own state is taken anew.
     state::peer_state_facts fresh = facts;
     fresh.own = target.whole_state();
-    target.incarnation = peer_incarnation_;
+    target.incarnation = peer_.handshake.peer_incarnation();
     // A disk that was not compared, since the peer has none, is worth what it would be alone.
     const bool not_compared =
         target.own.state.disk == disk::negotiating && facts.reported.disk < disk::negotiating;
     disk negotiated = target.own.negotiated_disk;
     if (not_compared) {
-        const auto alone = all_.states.context(&target.own).negotiating;
+        const auto alone = all_.pair->states.context(&target.own).negotiating;
         negotiated = alone ? alone->disk : disk::diskless;
     }
     if (target.numbered.disk_is_untold) {
         negotiated = disk::negotiating; // the peer may have one by the time that it hears of ours
     }
     const auto adoption = state::adopt_peer_state(fresh, view, next, negotiated);
-    const auto verdict = all_.states.change(target, adoption.wanted, adoption.kind);
+    const auto verdict = all_.pair->states.change(target, adoption.wanted, adoption.kind);
     if (verdict < state::verdict::success) {
         peer_.disconnect_at_once(
             fmt::format("the peer's state was rejected: {}", state::text(verdict)));
@@ -551,20 +554,20 @@ void handshake::finish_state(peer_volume& target, const state::peer_state_facts&
     }
     if (agrees && target.own.disk != nullptr && !peer_.is_numbered() &&
         state::peer_begins_to_write(target.whole_state(), target.own.disk->generation())) {
-        all_.generations.make_new(target.own);
+        all_.pair->generations.make_new(target.own);
     }
     if (not_compared && target.own.state.disk == disk::outdated) {
-        all_.states.send_state(target); // the peer takes what is negotiated for good
+        all_.pair->states.send_state(target); // the peer takes what is negotiated for good
     }
     if (state::peer_must_hear(before, target.whole_state(), facts.reported)) {
-        all_.states.send_uuids(target);
-        all_.states.send_state(target);
+        all_.pair->states.send_uuids(target);
+        all_.pair->states.send_state(target);
     }
     if (!comparing()) {
-        deadline_.cancel();
+        peer_.handshake.cancel_deadline();
         // Either's word was for this comparison, not for that of a disk which comes later.
-        discard_my_data_ = false;
-        peer_discards_ = false;
+        peer_.handshake.set_discard_my_data(false);
+        peer_.handshake.forget_peer_discards();
     }
     if (target.own.disk != nullptr && target.own.disk->superblock_dirty()) {
         target.own.disk->store_superblock([](bool) {});

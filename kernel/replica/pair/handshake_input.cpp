@@ -1,6 +1,6 @@
 // What the rules of kernel/state are told about two nodes, and what they say. Nothing is changed
 // here.
-#include "kernel/replica/machinery.hpp"
+#include "kernel/replica/pair/control.hpp"
 #include "kernel/replica/peer/handshake.hpp"
 
 namespace lockstep::replica {
@@ -14,8 +14,8 @@ static bool attaches_disk(const peer_volume& target) {
     return target.connected() && target.state.peer_disk == disk::diskless;
 }
 
-state::peer_state_facts handshake::facts_of(const peer_volume& target,
-                                            const wire::state_word& word) const {
+state::peer_state_facts volume_handshake::facts_of(const peer_volume& target,
+                                                   const wire::state_word& word) const {
     state::peer_state_facts facts;
     facts.own = target.whole_state();
     facts.reported = state::unpack(word.bits);
@@ -30,8 +30,8 @@ state::peer_state_facts handshake::facts_of(const peer_volume& target,
     return facts;
 }
 
-state::handshake_input handshake::input_of(const peer_volume& target,
-                                           const state::peer_state_facts& facts) const {
+state::handshake_input volume_handshake::input_of(const peer_volume& target,
+                                                  const state::peer_state_facts& facts) const {
     const local_disk& own = *target.own.disk;
     state::handshake_input input;
     input.self.uuids = own.generation();
@@ -40,27 +40,27 @@ state::handshake_input handshake::input_of(const peer_volume& target,
     input.self.bits = peer_attaches ? own.bits.weight() : target.last_sent_bits;
     input.self.sync_is_unbroken =
         peer_attaches ? tells_of_unbroken_sync(target) : target.last_sent_unbroken;
-    input.self.discard_my_data = discard_my_data_;
+    input.self.discard_my_data = peer_.handshake.discard_my_data();
     input.self.crashed_primary = target.own.crashed_primary;
     input.self.disk = target.own.state.disk == disk::negotiating ? target.own.negotiated_disk
                                                                  : target.own.state.disk;
     // As it was sent: a demotion by the policy may have come in between, for another volume.
     input.self.role = demoted_in_link_ == peer_.link.serial ? role::primary : target.own.state.role;
     input.self.peer_is_out = target.last_sent_peer_disk == disk::outdated;
-    input.self.has_stayed =
-        told_stayed_ || (peer_attaches ? tells_of_staying(target) : target.last_sent_stayed);
+    input.self.has_stayed = (peer_.handshake.own_rules() & has_stayed) != 0 ||
+                            (peer_attaches ? tells_of_staying(target) : target.last_sent_stayed);
     input.self.is_idle = target.is_idle();
     const wire::uuids& peer = *target.uuids;
     input.peer.uuids = {peer.current, peer.bitmap, {peer.history1, peer.history2}};
     input.peer.bits = peer.bits_set;
     input.peer.discard_my_data =
-        (peer.flags & wire::uuid_flag::discard_my_data) != 0 || peer_discards_;
+        (peer.flags & wire::uuid_flag::discard_my_data) != 0 || peer_.handshake.peer_discards();
     input.peer.crashed_primary = (peer.flags & wire::uuid_flag::crashed_primary) != 0;
     input.peer.disk = state::real_peer_disk(facts.reported.disk, facts.peer_inconsistent);
     input.peer.role = facts.reported.role;
     input.peer.peer_is_out = facts.reported.peer_disk == disk::outdated;
-    input.peer.has_stayed =
-        (peer_rules_ & has_stayed) != 0 || (peer.flags & wire::uuid_flag::stayed) != 0;
+    input.peer.has_stayed = (peer_.handshake.peer_rules() & has_stayed) != 0 ||
+                            (peer.flags & wire::uuid_flag::stayed) != 0;
     input.peer.is_idle = (peer.flags & wire::uuid_flag::idle) != 0;
     input.peer.sync_is_unbroken = (peer.flags & wire::uuid_flag::unbroken_sync) != 0;
     input.self.has_differences = own.super.has(format::md_flag::has_differences);
@@ -71,12 +71,12 @@ state::handshake_input handshake::input_of(const peer_volume& target,
     input.protocol_version = peer_.link.rules.version;
     input.features = peer_.link.rules.features;
     input.resolve_conflicts = peer_.link.resolve_conflicts;
-    input.peer_is_lockstep = peer_is_lockstep_;
-    input.survivor_counts = (peer_rules_ & rule_survivor_counts) != 0;
-    if ((peer_rules_ & rule_never_synced) != 0) {
+    input.peer_is_lockstep = peer_.handshake.peer_is_lockstep();
+    input.survivor_counts = (peer_.handshake.peer_rules() & rule_survivor_counts) != 0;
+    if ((peer_.handshake.peer_rules() & rule_never_synced) != 0) {
         input.device_bits = own.bits.bits();
     }
-    input.unchanged_side_yields = (peer_rules_ & rule_unchanged_side) != 0;
+    input.unchanged_side_yields = (peer_.handshake.peer_rules() & rule_unchanged_side) != 0;
     input.freezes_alone = target.own.options.fencing == options::fencing::resource_and_stonith;
     input.is_asynchronous = peer_.net.protocol != options::protocol::c;
     input.after_sb_0pri = peer_.net.after_sb_0pri;
@@ -84,16 +84,16 @@ state::handshake_input handshake::input_of(const peer_volume& target,
     input.after_sb_2pri = peer_.net.after_sb_2pri;
     input.always_asbp = peer_.net.always_asbp;
     input.rr_conflict = peer_.net.rr_conflict;
-    input.dry_run = is_dry_run();
+    input.dry_run = peer_.handshake.is_dry_run();
     return input;
 }
 
-state::numbered_decision handshake::decision_on(const peer_volume& target,
-                                                const state::handshake_input& input) const {
+state::numbered_decision volume_handshake::decision_on(const peer_volume& target,
+                                                       const state::handshake_input& input) const {
     if (!peer_.is_numbered()) {
         return {state::decide(input), {}};
     }
-    state::numbered_input numbered{peer_.reports.own_record(target), target.numbered.record,
+    state::numbered_input numbered{all_.pair->reports.own_record(target), target.numbered.record,
                                    !target.connected()};
     if (!attaches_disk(target)) {
         numbered.self.claims = target.numbered.claimed;
@@ -102,12 +102,12 @@ state::numbered_decision handshake::decision_on(const peer_volume& target,
 }
 
 // A Primary without a disk connects, and the generation that it has named is not that of the disk.
-bool handshake::presents_other_data(const peer_volume& target,
-                                    const state::volume_state& reported) const {
+bool volume_handshake::presents_other_data(const peer_volume& target,
+                                           const state::volume_state& reported) const {
     const auto differ = [](std::uint64_t presented, std::uint64_t on_disk) {
         return presented != 0 && state::identity(presented) != state::identity(on_disk);
     };
-    if (!peer_.connecting.is_open()) {
+    if (!all_.pair->connecting.is_open()) {
         return false;
     }
     if (target.own.has_disk()) {
@@ -118,7 +118,7 @@ bool handshake::presents_other_data(const peer_volume& target,
            target.uuids && differ(target.numbered.presented, target.uuids->current);
 }
 
-vote handshake::vote_on(const peer_volume& target, const wire::state_word& word) const {
+vote volume_handshake::vote_on(const peer_volume& target, const wire::state_word& word) const {
     const state::peer_state_facts facts = facts_of(target, word);
     const state::peer_state_view view = state::look_at_peer_state(facts);
     if (view.meaning == state::peer_state_meaning::closing ||

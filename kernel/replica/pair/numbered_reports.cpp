@@ -5,7 +5,7 @@
 
 #include <fmt/format.h>
 
-#include "kernel/replica/machinery.hpp"
+#include "kernel/replica/pair/control.hpp"
 #include "kernel/replica/pair/promotion.hpp"
 
 namespace lockstep::replica {
@@ -52,7 +52,7 @@ state::numbered_record numbered_reports::own_record(const peer_volume& target) c
     self.role = own.state.role;
     self.bits = own.disk->bits.weight();
     self.crashed_primary = own.crashed_primary;
-    self.has_stayed = all_.continuity.has_all(own);
+    self.has_stayed = all_.pair->continuity.has_all(own);
     self.disk = own.state.disk == disk::negotiating ? own.negotiated_disk : own.state.disk;
     state::numbered_record made;
     // A disk that the peer attaches is compared once only.
@@ -136,7 +136,7 @@ void numbered_reports::after_change(peer_volume& target, const state::volume_sta
         after.connection == connection::wf_bitmap_s && before.connection != after.connection;
     if (sends_bitmap ||
         (is_resync_running(before.connection) && !is_resync_running(after.connection))) {
-        all_.states.send_uuids(target);
+        all_.pair->states.send_uuids(target);
     }
     // What ends Inconsistent, and a promotion by force, say so themselves: behind their UUIDS110.
     const bool disk_has_changed = was_connected && before.disk != after.disk &&
@@ -144,7 +144,7 @@ void numbered_reports::after_change(peer_volume& target, const state::volume_sta
                                   after.disk >= disk::inconsistent && before.role == after.role;
     if (disk_has_changed ||
         (!is_resync_running(before.connection) && is_resync_running(after.connection))) {
-        all_.states.send_state(target);
+        all_.pair->states.send_state(target);
     }
 }
 
@@ -173,30 +173,30 @@ void numbered_reports::announce_disk(volume_number number, std::uint64_t link_se
         });
         return;
     }
-    if (!peer_.commits.is_free()) {
-        peer_.commits.when_free(again);
+    if (!all_.pair->commits.is_free()) {
+        all_.pair->commits.when_free(again);
         return;
     }
-    peer_.commits.prepare(number, state::state_change{}.with(disk::negotiating),
-                          [this, still_untold, again](vote given, const wire::twopc_reply&) {
-                              peer_volume* const found = still_untold();
-                              if (found != nullptr && given == vote::yes) {
-                                  peer_.commits.commit();
-                                  found->numbered.disk_is_untold = false;
-                                  all_.states.ask_for_comparison(*found);
-                                  return;
-                              }
-                              peer_.commits.abort();
-                              given == vote::no ? peer_.sent.connect_again(
-                                                      "the peer does not compare our new disk")
-                                                : again();
-                          });
+    all_.pair->commits.prepare(number, state::state_change{}.with(disk::negotiating),
+                               [this, still_untold, again](vote given, const wire::twopc_reply&) {
+                                   peer_volume* const found = still_untold();
+                                   if (found != nullptr && given == vote::yes) {
+                                       all_.pair->commits.commit();
+                                       found->numbered.disk_is_untold = false;
+                                       all_.pair->states.ask_for_comparison(*found);
+                                       return;
+                                   }
+                                   all_.pair->commits.abort();
+                                   given == vote::no ? peer_.sent.connect_again(
+                                                           "the peer does not compare our new disk")
+                                                     : again();
+                               });
 }
 
 void numbered_reports::store(peer_volume& target, const state::generation& next) {
     if (next != target.own.disk->generation()) {
         target.own.disk->set_generation(next);
-        all_.generations.store(target.own, [](bool) {});
+        all_.pair->generations.store(target.own, [](bool) {});
     }
 }
 
@@ -210,11 +210,11 @@ void numbered_reports::amend(peer_volume& target, state::amendment what) {
         store(target, state::finish_sync_source(own));
         // A Primary that is alone has counted on that base.
         if (all_.common.role == role::primary && target.own.state.disk == disk::up_to_date) {
-            all_.generations.make_new(target.own);
+            all_.pair->generations.make_new(target.own);
         }
         break;
     case state::amendment::new_generation:
-        all_.generations.make_new(target.own);
+        all_.pair->generations.make_new(target.own);
         break;
     case state::amendment::take_its_base:
         store(target, state::with_role(
@@ -248,8 +248,9 @@ void numbered_reports::uuids_received(peer_volume& target, const wire::uuids110&
         state::missed_finish(target.own.disk->generation(), {said.current, base})) {
         amend(target, state::amendment::retire_base);
     }
-    peer_.handshake.uuids_received(target, {said.current, base, said.history[0], said.history[1],
-                                            said.bits_set, said.flags & uuid_flag::of_8_4});
+    all_.pair->handshake.uuids_received(target,
+                                        {said.current, base, said.history[0], said.history[1],
+                                         said.bits_set, said.flags & uuid_flag::of_8_4});
     if ((said.flags & uuid_flag::new_generation) != 0) {
         take_generation(target, said.current, said.nodes);
     }
@@ -257,7 +258,7 @@ void numbered_reports::uuids_received(peer_volume& target, const wire::uuids110&
 
 void numbered_reports::current_uuid_received(peer_volume& target, const wire::current_uuid& said) {
     target.numbered.presented_there = said.value;
-    peer_.handshake.peer_was_heard(target);
+    all_.pair->handshake.peer_was_heard(target);
     if (target.state.peer_role != role::primary || !target.connected()) {
         return;
     }
@@ -288,9 +289,9 @@ void numbered_reports::take_generation(peer_volume& target, std::uint64_t uuid,
         were_left_out(target);
         return;
     }
-    all_.generations.begin(target.own,
-                           only_here ? state::for_peer_without_disk(own, uuid, all_.common.role)
-                                     : state::follow_peer(own, uuid, all_.common.role));
+    all_.pair->generations.begin(
+        target.own, only_here ? state::for_peer_without_disk(own, uuid, all_.common.role)
+                              : state::follow_peer(own, uuid, all_.common.role));
     peer_.handshake.read_on_when_stored(target);
 }
 
@@ -302,31 +303,31 @@ void numbered_reports::were_left_out(peer_volume& target) {
     peer_.drop_link(connection::network_failure,
                     "the peer has written without this node: reconnecting to resync");
     if (all_.common.role != role::primary) {
-        all_.states.change(target, state::state_change{}.with(disk::outdated),
-                           state::change_kind::hard);
+        all_.pair->states.change(target, state::state_change{}.with(disk::outdated),
+                                 state::change_kind::hard);
     }
 }
 
 void numbered_reports::state_received(peer_volume& target, std::uint32_t bits) {
     target.numbered.record.has_quorum = (bits & state::quorum_bit) != 0;
     const wire::state_word word{state::pack(state::unpack_numbered(bits))};
-    peer_.handshake.peer_has(target);
-    if (peer_.connecting.is_open()) {
-        peer_.connecting.state_received(target.number, word);
+    all_.pair->handshake.peer_has(target);
+    if (all_.pair->connecting.is_open()) {
+        all_.pair->connecting.state_received(target.number, word);
     } else if (target.own.has_disk() && target.state.peer_disk == disk::diskless &&
                state::unpack(word.bits).disk > disk::negotiating) {
         peer_.drop_link(
             connection::network_failure,
             "the peer attached its disk before it knew of ours: reconnecting to compare the disks");
     } else {
-        peer_.handshake.state_received(target, word);
+        all_.pair->handshake.state_received(target, word);
     }
 }
 
 void numbered_reports::role_received(std::uint32_t bits) {
-    if (state::unpack(bits).role == role::secondary && !peer_.connecting.is_open()) {
-        all_.states.change_all(state::state_change{}.with_peer(role::secondary),
-                               state::change_kind::hard);
+    if (state::unpack(bits).role == role::secondary && !all_.pair->connecting.is_open()) {
+        all_.pair->states.change_all(state::state_change{}.with_peer(role::secondary),
+                                     state::change_kind::hard);
     }
 }
 
@@ -336,7 +337,7 @@ void numbered_reports::follow_resync(peer_volume& target, connection there) {
         return;
     }
     if (is_sync_source(there) && !is_sync_target(here)) {
-        peer_.resync.sync_uuid_received(target, target.uuids->bitmap);
+        all_.pair->resyncs.sync_uuid_received(target, target.uuids->bitmap);
     } else if (is_sync_target(there) && is_sync_source(here)) {
         store(target,
               state::as_numbered_source(target.own.disk->generation(), target.uuids->current));

@@ -2,14 +2,14 @@
 
 #include <utility>
 
-#include "kernel/replica/machinery.hpp"
+#include "kernel/replica/pair/control.hpp"
 
 namespace lockstep::replica {
 
-peer_acks::peer_acks(peer& to) : peer_(to), all_(to.all) {}
+peer_acks::peer_acks(peer& to) : peer_(to) {}
 
 void peer_acks::count(app_request& write) {
-    if (!peer_.is_numbered() || all_.mesh) {
+    if (!peer_.is_numbered()) {
         return;
     }
     const std::uint64_t before = std::exchange(position_, position_ + write.sectors());
@@ -41,24 +41,6 @@ void peer_acks::send_noted() {
     if (std::exchange(acknowledged_, noted_.position) != noted_.position) {
         peer_.link.send(channel::meta, wire::whole_resource, wire::command::peer_ack, noted_);
     }
-}
-
-void peer_acks::confirmed(const wire::confirm_stable& writes) {
-    const app_request* const youngest = all_.writes.find(writes.youngest_block_id);
-    if (youngest == nullptr || youngest->at[peer_.id].of == nullptr ||
-        writes.count > youngest->at[peer_.id].of->writes - youngest->at[peer_.id].of->confirmed) {
-        peer_.drop_link(state::connection::protocol_error,
-                        "CONFIRM_STABLE for writes that are not under way");
-        return;
-    }
-    youngest->at[peer_.id].of->confirmed += writes.count;
-    if (all_.mesh) {
-        peer_.mesh.stable_through = youngest->position;
-        all_.hurry_peers();
-        return;
-    }
-    note_stable(*youngest);
-    send_noted();
 }
 
 } // namespace lockstep::replica

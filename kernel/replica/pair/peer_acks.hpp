@@ -13,7 +13,6 @@
 
 namespace lockstep::replica {
 
-class machinery;
 class peer;
 
 class peer_acks {
@@ -27,12 +26,9 @@ public:
     // The peer's disk has it for good.
     void note_stable(const app_request& write);
     void send_noted();
-    // Its log is full, and it can't wait for the end of the epoch.
-    void confirmed(const wire::confirm_stable& writes);
 
 private:
     peer& peer_;
-    machinery& all_;
     std::uint64_t position_ = 0; // behind the last write that was sent
     // Of that write, as long as the peer has counted along. It does not for a disk that it has
     // lost.

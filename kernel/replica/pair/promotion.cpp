@@ -7,7 +7,7 @@
 
 #include <fmt/format.h>
 
-#include "kernel/replica/machinery.hpp"
+#include "kernel/replica/pair/control.hpp"
 
 namespace lockstep::replica {
 
@@ -52,7 +52,7 @@ private:
     // the disk, or wait for it: what our users do comes behind that.
     void attempt() {
         if (all_.peer.common.connection == connection::tear_down) {
-            all_.states.peer_left(); // a write that it has sent would come after ours
+            all_.pair->states.peer_left(); // a write that it has sent would come after ours
         }
         auto self = shared_from_this();
         auto left = std::make_shared<std::size_t>(all_.volumes.size());
@@ -60,7 +60,7 @@ private:
             ask_for_role();
         }
         for (auto& [number, each] : all_.volumes) {
-            all_.peer.writes.when_written(*each, [self, left] {
+            peer_writes::when_written(*each, [self, left] {
                 if (--*left == 0) {
                     self->ask_for_role();
                 }
@@ -71,7 +71,7 @@ private:
     // A former Primary that does not know yet may still complete reads: whatever has decided that
     // it is out, nothing is written here before that has ended.
     bool wait_for_lease() {
-        const instant left = all_.peer.lease.left_to_peer();
+        const instant left = all_.pair->reads.left_to_peer();
         if (left == 0 || !is_granted()) {
             return false;
         }
@@ -81,10 +81,11 @@ private:
     }
 
     bool wait_for_confirmation() {
-        if (force_ || !all_.fencing.has_unconfirmed_disk() || std::exchange(confirmed_, true)) {
+        if (force_ || !all_.pair->fencing.has_unconfirmed_disk() ||
+            std::exchange(confirmed_, true)) {
             return false;
         }
-        all_.fencing.confirm_disks([self = shared_from_this()](bool is_current) {
+        all_.pair->fencing.confirm_disks([self = shared_from_this()](bool is_current) {
             if (is_current) {
                 self->attempt();
                 return;
@@ -100,9 +101,10 @@ private:
 
     bool is_granted() const {
         const volume* const forced = forced_volume();
-        const verdict now = forced != nullptr
-                                ? all_.states.try_change(*forced, wanted_.with(disk::up_to_date))
-                                : all_.states.try_change_all(wanted_);
+        const verdict now =
+            forced != nullptr
+                ? all_.pair->states.try_change(*forced, wanted_.with(disk::up_to_date))
+                : all_.pair->states.try_change_all(wanted_);
         return now >= verdict::success;
     }
 
@@ -127,9 +129,9 @@ private:
         const auto heard = [self](outcome result) { self->judged(std::move(result)); };
         if (volume* target = forced_volume()) {
             forced_.insert(target->number);
-            all_.commands.change_volume(*target, wanted_.with(disk::up_to_date), heard);
+            all_.pair->commands.change_volume(*target, wanted_.with(disk::up_to_date), heard);
         } else {
-            all_.commands.change_resource(wanted_, heard);
+            all_.pair->commands.change_resource(wanted_, heard);
         }
     }
 
@@ -223,7 +225,7 @@ private:
     void ask(outcome refusal, bool for_own_disk) {
         asked_ = true;
         auto self = shared_from_this();
-        all_.fencing.ask([self, refusal, for_own_disk](fencing::consent said) {
+        all_.pair->fencing.ask([self, refusal, for_own_disk](fencing::consent said) {
             const bool peer_is_out = said == fencing::consent::given;
             const bool peer_is_back = !peer_is_out && self->all_.peer.is_connected();
             // One that has come back can be asked itself; but not whether this node counts.
@@ -271,7 +273,7 @@ private:
             }
             if (each->disk == nullptr || each->state.disk < disk::inconsistent) {
                 // A word of the lost disk may have been on its way, from before.
-                all_.states.send_state(each->at_peer);
+                all_.pair->states.send_state(each->at_peer);
                 continue;
             }
             local_disk& own = *each->disk;
@@ -284,7 +286,7 @@ private:
             // two go apart is open until somebody has answered.
             const bool is_open = !forcing_ && !each->at_peer.connected() && each->state.suspended();
             if (new_one && !is_open) {
-                all_.generations.make_new(*each);
+                all_.pair->generations.make_new(*each);
                 // The disk that the peer has yet to attach may be the newer one.
                 each->generation_is_idle = !forcing_ && each->state.suspended_fencing &&
                                            !all_.peer.net.allow_two_primaries;
@@ -294,9 +296,9 @@ private:
                 each->effective_generation = own.super.uuids.current;
             }
             if (forcing_ && each->at_peer.connected()) {
-                all_.states.send_uuids(each->at_peer);
+                all_.pair->states.send_uuids(each->at_peer);
             }
-            all_.states.send_state(each->at_peer);
+            all_.pair->states.send_state(each->at_peer);
             if (was_primary_ && all_.peer.is_numbered()) {
                 all_.peer.sent.connect_again("DRBD 9 syncs from a disk that was forced to UpToDate "
                                              "only at a promotion, or when it connects");
@@ -308,7 +310,7 @@ private:
 public:
     // Reports success when every volume's superblock is durable.
     static void store_all(machinery& all, const on_outcome& done) {
-        all.generations.store_all([done](bool stored) { done(outcome_of_storing(stored)); });
+        all.pair->generations.store_all([done](bool stored) { done(outcome_of_storing(stored)); });
     }
 
 private:
@@ -329,9 +331,9 @@ private:
 } // namespace
 
 void promote(machinery& all, bool force, on_outcome done) {
-    ++all.promotions;
+    ++all.pair->promotions;
     const auto ended = [&all, done = std::move(done)](outcome result) {
-        --all.promotions;
+        --all.pair->promotions;
         done(std::move(result));
     };
     std::make_shared<promotion>(all, force, ended)->begin();
@@ -348,8 +350,8 @@ static bool peer_may_lack_writes(const machinery& all, const volume& target) {
 // The peer was lost while I/O was suspended, and with it what it had not got of the writes that
 // were completed. I/O is not going to be resumed, and the peer may be promoted.
 static bool keeps_more_than_peer(const machinery& all, const volume& target) {
-    return target.new_generation_due && !all.fencing.superseded() && !target.at_peer.connected() &&
-           peer_may_lack_writes(all, target);
+    return target.new_generation_due && !all.pair->fencing.superseded() &&
+           !target.at_peer.connected() && peer_may_lack_writes(all, target);
 }
 
 // Frozen under protocol C it has completed nothing without the peer, and a generation would look
@@ -371,7 +373,7 @@ static bool peer_lacks_nothing(const machinery& all, const volume& target) {
 // promoted; but our consent would overtake our STATE, which goes by the other channel.
 static void store_demotion(machinery& all, const on_outcome& done) {
     ++all.unstored_demotions;
-    all.generations.store_all([&all, done](bool stored) {
+    all.pair->generations.store_all([&all, done](bool stored) {
         --all.unstored_demotions;
         if (!stored && all.peer.net.protocol != options::protocol::c) {
             all.peer.sent.connect_again("our disk could not store that this node is Secondary");
@@ -381,7 +383,7 @@ static void store_demotion(machinery& all, const on_outcome& done) {
 }
 
 static void become_secondary(machinery& all, const on_outcome& done) {
-    all.commands.change_resource(
+    all.pair->commands.change_resource(
         state::state_change{}.with(role::secondary), [&all, done](outcome result) {
             --all.demotions;
             if (!result.ok) {
@@ -393,13 +395,13 @@ static void become_secondary(machinery& all, const on_outcome& done) {
                     each->new_generation_due &=
                         !marks_say_enough(all, *each) && !peer_lacks_nothing(all, *each);
                     if (keeps_more_than_peer(all, *each)) {
-                        all.generations.make_new(*each);
+                        all.pair->generations.make_new(*each);
                     }
                     each->disk->set_generation(
                         state::with_role(each->disk->generation(), role::secondary));
                 }
                 // The peer was not asked, so it has to be told.
-                all.states.send_state(each->at_peer);
+                all.pair->states.send_state(each->at_peer);
             }
             store_demotion(all, done);
         });
@@ -410,7 +412,8 @@ void demote(machinery& all, bool force, on_outcome done) {
         done(outcome_of(verdict::nothing_to_do));
         return;
     }
-    const auto refused = all.states.try_change_all(state::state_change{}.with(role::secondary));
+    const auto refused =
+        all.pair->states.try_change_all(state::state_change{}.with(role::secondary));
     if (refused < verdict::success) {
         done(outcome_of(refused));
         return;
@@ -419,7 +422,7 @@ void demote(machinery& all, bool force, on_outcome done) {
     // way any more when the metadata stops saying Primary, and with it, that the log counts.
     ++all.demotions;
     all.demotion_is_forced = force;
-    all.fencing.fail_frozen_requests();
+    all.pair->fencing.fail_frozen_requests();
     all.wait_idle([&all, done](bool idle) {
         if (!idle) {
             --all.demotions;
@@ -452,17 +455,18 @@ static void leave_outdated(machinery& all, const on_outcome& done) {
     note_behind(all);
     promotion::store_all(all, [&all, done](const outcome&) {
         const auto leave = state::state_change{}.with(connection::disconnecting);
-        all.commands.change_resource(leave.with(disk::outdated), [&all, done](outcome result) {
-            const auto code = static_cast<verdict>(result.code);
-            const bool has_none =
-                code == verdict::is_diskless || code == verdict::lower_than_outdated;
-            --all.leaving_outdated;
-            if (!result.ok && !has_none) {
-                note_behind(all);
-                promotion::store_all(all, [](const outcome&) {});
-            }
-            done(has_none ? outcome{} : result);
-        });
+        all.pair->commands.change_resource(
+            leave.with(disk::outdated), [&all, done](outcome result) {
+                const auto code = static_cast<verdict>(result.code);
+                const bool has_none =
+                    code == verdict::is_diskless || code == verdict::lower_than_outdated;
+                --all.leaving_outdated;
+                if (!result.ok && !has_none) {
+                    note_behind(all);
+                    promotion::store_all(all, [](const outcome&) {});
+                }
+                done(has_none ? outcome{} : result);
+            });
     });
 }
 
@@ -474,18 +478,18 @@ void disconnect_politely(machinery& all, on_outcome done) {
     const auto leave = state::state_change{}.with(connection::disconnecting);
     const auto close = [&all, done](const outcome& result) {
         if (result.ok) {
-            all.states.disconnect_at_once({}, parting::by_command);
+            all.pair->states.disconnect_at_once({}, parting::by_command);
         }
         done(result.ok ? outcome{} : result);
     };
-    all.commands.change_resource(leave, [&all, leave, close](outcome result) {
+    all.pair->commands.change_resource(leave, [&all, leave, close](outcome result) {
         switch (static_cast<verdict>(result.code)) {
         case verdict::primary_needs_peer:
             // A Primary with fencing leaves only a peer that knows that it is Outdated.
-            all.commands.change_resource(
+            all.pair->commands.change_resource(
                 leave.with_peer(disk::outdated), [&all, leave, close](outcome second) {
                     if (static_cast<verdict>(second.code) == verdict::outdate_without_connection) {
-                        all.commands.change_resource(leave, close);
+                        all.pair->commands.change_resource(leave, close);
                     } else {
                         close(second);
                     }
@@ -504,8 +508,8 @@ void disconnect_politely(machinery& all, on_outcome done) {
 outcome begin_connecting(machinery& all, const options::net_options& net) {
     all.peer.net = net;
     all.peer.has_net = true;
-    const auto verdict = all.states.change_all(state::state_change{}.with(connection::unconnected),
-                                               state::change_kind::soft);
+    const auto verdict = all.pair->states.change_all(
+        state::state_change{}.with(connection::unconnected), state::change_kind::soft);
     if (verdict < verdict::success) {
         all.peer.has_net = false;
         return outcome_of(verdict);
@@ -513,7 +517,7 @@ outcome begin_connecting(machinery& all, const options::net_options& net) {
     if (all.volumes.empty()) {
         all.peer.common.connection = connection::unconnected;
     }
-    all.states.start_connecting();
+    all.pair->states.start_connecting();
     return {};
 }
 

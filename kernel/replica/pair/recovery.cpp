@@ -4,8 +4,7 @@
 
 #include <fmt/format.h>
 
-#include "kernel/replica/machinery.hpp"
-#include "kernel/replica/mesh/engine_restart.hpp"
+#include "kernel/replica/pair/control.hpp"
 
 namespace lockstep::replica {
 
@@ -14,8 +13,6 @@ using state::disk;
 using state::role;
 
 namespace {
-
-constexpr int code_not_recoverable = 162;
 
 // That the peer is out holds only where somebody has said so since the two have parted.
 disk peer_disk_after(const state::volume_state& before) {
@@ -29,7 +26,7 @@ void restore_volume(machinery& all, volume& target, const state::volume_state& b
                             .with_peer(peer_disk_after(before))
                             .with_paused_user(before.sync_paused_user)
                             .with_suspended_user(before.suspended_user);
-    all.states.change(target, wanted, state::change_kind::hard);
+    all.pair->states.change(target, wanted, state::change_kind::hard);
 }
 
 // As at the loss of a link: while I/O is frozen it is open whether the two go apart.
@@ -39,20 +36,14 @@ void restore_generation(machinery& all, volume& target) {
     target.effective_generation = own.super.uuids.current;
     target.new_generation_due = own.generation().bitmap == 0;
     if (target.new_generation_due && !all.common.suspended()) {
-        all.generations.make_new(target);
+        all.pair->generations.make_new(target);
     }
 }
 
 } // namespace
 
 std::string_view recovery_obstacle(const machinery& all) {
-    if (all.common.role != role::primary || all.volumes.empty()) {
-        return "this node is not Primary";
-    }
-    if (all.mesh) {
-        return mesh::restart_obstacle(all);
-    }
-    if (all.fencing.superseded()) {
+    if (all.pair->fencing.superseded()) {
         return "the peer has newer data";
     }
     if (all.peer.net.allow_two_primaries) {
@@ -65,34 +56,20 @@ std::string_view recovery_obstacle(const machinery& all) {
     return has_all && !all.common.suspended_no_data ? "" : "a local disk is not UpToDate";
 }
 
-outcome recover_primary(machinery& all, const per_peer<recovery_facts>& peers) {
+void recover_primary(machinery& all, const per_peer<recovery_facts>& peers) {
     const recovery_facts& before = peers[only_peer];
-    LOCKSTEP_CHECK(all.common.role == role::secondary && !all.peer.has_net);
-    for (const auto& [number, each] : all.volumes) {
-        if (!before.states.contains(number) || !each->has_disk(disk::consistent)) {
-            return refused(code_not_recoverable,
-                           fmt::format("the disk of volume {} is {} by its metadata", number,
-                                       state::name(each->state.disk)),
-                           {});
-        }
-    }
-    all.log(log_level::notice, "continuing as Primary after the previous engine");
-    if (all.mesh) {
-        mesh::continue_as_primary(all, peers);
-        return {};
-    }
     all.peer.link.serial = before.link;
     all.peer.parted = before.parted;
     for (auto& [number, each] : all.volumes) {
         restore_volume(all, *each, before.states.at(number));
     }
-    all.states.change_all(state::state_change{}.with(role::primary), state::change_kind::hard);
+    all.pair->states.change_all(state::state_change{}.with(role::primary),
+                                state::change_kind::hard);
     for (auto& [number, each] : all.volumes) {
         restore_generation(all, *each);
     }
-    all.generations.store_all([](bool) {});
-    all.fencing.engine_replaced();
-    return {};
+    all.pair->generations.store_all([](bool) {});
+    all.pair->fencing.engine_replaced();
 }
 
 } // namespace lockstep::replica

@@ -18,6 +18,6 @@ class machinery;
 
 // See resource.
 std::string_view recovery_obstacle(const machinery& all);
-outcome recover_primary(machinery& all, const per_peer<recovery_facts>& peers);
+void recover_primary(machinery& all, const per_peer<recovery_facts>& peers);
 
 } // namespace lockstep::replica

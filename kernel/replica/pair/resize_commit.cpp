@@ -3,7 +3,8 @@
 #include <bit>
 #include <utility>
 
-#include "kernel/replica/machinery.hpp"
+#include "kernel/replica/disk/volume_size.hpp"
+#include "kernel/replica/pair/control.hpp"
 
 namespace lockstep::replica {
 
@@ -33,25 +34,25 @@ void resize_commit::ask(volume_number about, std::uint64_t sectors, std::uint16_
         then(false);
         return;
     }
-    if (!peer_.commits.is_free()) {
-        peer_.commits.when_free(again);
+    if (!all_.pair->commits.is_free()) {
+        all_.pair->commits.when_free(again);
         return;
     }
     asking_ = then;
-    peer_.commits.prepare_resize(about, sectors, flags,
-                                 [this, about, again](vote given, const wire::twopc_reply& reply) {
-                                     const auto asker = std::exchange(asking_, nullptr);
-                                     peer_volume* const found = peer_.find(about);
-                                     if (given != vote::yes || found == nullptr || !found->sizes) {
-                                         peer_.commits.abort();
-                                         given == vote::retry ? again() : asker(false);
-                                         return;
-                                     }
-                                     found->sizes->disk = reply.third < no_limit ? reply.third : 0;
-                                     agreed_ = about;
-                                     primaries_ = reply.primaries;
-                                     asker(true);
-                                 });
+    all_.pair->commits.prepare_resize(
+        about, sectors, flags, [this, about, again](vote given, const wire::twopc_reply& reply) {
+            const auto asker = std::exchange(asking_, nullptr);
+            peer_volume* const found = peer_.find(about);
+            if (given != vote::yes || found == nullptr || !found->sizes) {
+                all_.pair->commits.abort();
+                given == vote::retry ? again() : asker(false);
+                return;
+            }
+            found->sizes->disk = reply.third < no_limit ? reply.third : 0;
+            agreed_ = about;
+            primaries_ = reply.primaries;
+            asker(true);
+        });
 }
 
 bool resize_commit::commit(peer_volume& target) {
@@ -63,14 +64,14 @@ bool resize_commit::commit(peer_volume& target) {
         primaries_ |= wire::mask_of(peer_.node_ids->own);
     }
     target.numbered.is_source_of_new_part = is_source(primaries_, true);
-    peer_.commits.commit_resize(primaries_, target.own.size_sectors);
+    all_.pair->commits.commit_resize(primaries_, target.own.size_sectors);
     return true;
 }
 
 void resize_commit::end(volume_number about) {
     if (agreed_ == about) {
         agreed_.reset();
-        peer_.commits.abort();
+        all_.pair->commits.abort();
     }
 }
 
@@ -79,12 +80,12 @@ void resize_commit::proposed(volume_number about, const wire::twopc_request& req
     if (target == nullptr || target->state.connection != state::connection::connected ||
         target->run.helper_running || target->own.move != nullptr ||
         request.first >= wire::sectors_max) {
-        peer_.commits.answer_resize(vote::no, 0, false);
+        all_.pair->commits.answer_resize(vote::no, 0, false);
         return;
     }
     const bool has_disk = target->own.has_disk(state::disk::negotiating);
-    const std::uint64_t most = has_disk ? all_.sizes.capacity_now(target->own) : no_limit;
-    peer_.commits.when_ended([this, about, request, most](const wire::twopc_request* commit) {
+    const std::uint64_t most = has_disk ? capacity_now(target->own) : no_limit;
+    all_.pair->commits.when_ended([this, about, request, most](const wire::twopc_request* commit) {
         peer_volume* const found = peer_.find(about);
         if (commit == nullptr || found == nullptr) {
             return;
@@ -100,10 +101,10 @@ void resize_commit::proposed(volume_number about, const wire::twopc_request& req
         agreed.flags =
             static_cast<std::uint16_t>(request.second >> 48U) & wire::size_flag::no_resync;
         found->numbered.is_source_of_new_part = is_source(commit->first, false);
-        all_.sizes.received(*found, agreed);
+        all_.pair->sizes.received(*found, agreed);
     });
-    peer_.commits.answer_resize(vote::yes, most,
-                                has_disk && all_.common.role == state::role::primary);
+    all_.pair->commits.answer_resize(vote::yes, most,
+                                     has_disk && all_.common.role == state::role::primary);
 }
 
 } // namespace lockstep::replica

@@ -6,8 +6,9 @@
 
 #include <fmt/format.h>
 
+#include "kernel/replica/disk/volume_size.hpp"
 #include "kernel/replica/logical_block.hpp"
-#include "kernel/replica/machinery.hpp"
+#include "kernel/replica/pair/control.hpp"
 
 namespace lockstep::replica {
 
@@ -18,7 +19,7 @@ using state::role;
 namespace {
 
 // One that fails, or is still being attached, has no say in the size and stores none.
-bool has_disk(const volume& own) {
+bool has_sized_disk(const volume& own) {
     return own.disk != nullptr && own.state.disk >= disk::negotiating;
 }
 
@@ -32,7 +33,7 @@ bool is_held(const peer_volume& target) {
 
 state::size_facts facts_of(const peer_volume& target) {
     state::size_facts facts;
-    if (has_disk(target.own)) {
+    if (has_sized_disk(target.own)) {
         const local_disk& own = *target.own.disk;
         facts.own_disk = is_held(target) ? target.own.size_sectors : own.layout.data_sectors_max;
         facts.last_agreed = own.super.la_size_sectors;
@@ -71,7 +72,7 @@ state::sizes_decision decision_on(const peer_volume& target, const wire::sizes& 
 bool is_source_of_new_part(const peer_volume& target) {
     if (target.peer.is_numbered()) {
         return target.numbered.is_source_of_new_part.value_or(state::is_source_after_grow(
-            target.whole_state(), target.peer.connecting.is_initiator()));
+            target.whole_state(), target.peer.all.pair->connecting.is_initiator()));
     }
     return (target.sizes && (target.sizes->flags & wire::size_flag::awaits_resync) != 0) ||
            state::is_source_after_grow(target.whole_state(), target.peer.link.resolve_conflicts);
@@ -109,22 +110,11 @@ void size_changes::send(peer_volume& target, std::uint64_t current_sectors, std:
 }
 
 void size_changes::thawed(peer_volume& target) {
-    if (target.connected() && target.state.peer_disk < disk::negotiating && has_disk(target.own) &&
-        target.own.move == nullptr && capacity_now(target.own) > target.capacity_sent) {
+    if (target.connected() && target.state.peer_disk < disk::negotiating &&
+        has_sized_disk(target.own) && target.own.move == nullptr &&
+        capacity_now(target.own) > target.capacity_sent) {
         send(target, target.own.size_sectors, 0);
     }
-}
-
-// What our disk can carry: more than it does, if its device has grown. The metadata moves when the
-// peer can carry more, too.
-std::uint64_t size_changes::capacity_now(const volume& target) const {
-    const std::uint64_t before = target.disk->layout.data_sectors_max;
-    const auto measured = all_.world.measure_disk(target.number);
-    if (!measured) {
-        return before;
-    }
-    const auto layout = layout_on(target, *measured, target.disk->layout.striping);
-    return layout ? std::max(before, layout->data_sectors_max) : before;
 }
 
 bool size_changes::may_grow(const peer_volume& target) const {
@@ -143,11 +133,11 @@ void size_changes::received(peer_volume& target, const wire::sizes& sizes) {
     if ((sizes.flags & wire::size_flag::awaits_resync) != 0 &&
         target.state.connection == connection::wf_sync_uuid) {
         // Two resizes have crossed, and a node was demoted between the two decisions.
-        all_.states.drop_link(connection::network_failure, "both nodes became sync target");
+        all_.pair->states.drop_link(connection::network_failure, "both nodes became sync target");
         return;
     }
-    const auto measured = has_disk(target.own) ? all_.world.measure_disk(target.number)
-                                               : std::optional<disk_properties>();
+    const auto measured = has_sized_disk(target.own) ? all_.world.measure_disk(target.number)
+                                                     : std::optional<disk_properties>();
     if (!measured) {
         agree_with_peer(target, sizes, false);
         return;
@@ -171,7 +161,7 @@ void size_changes::received(peer_volume& target, const wire::sizes& sizes) {
         return;
     }
     if (told && layout->data_sectors_max > target.capacity_sent) {
-        all_.states.drop_link(connection::network_failure, "our disk has grown meanwhile");
+        all_.pair->states.drop_link(connection::network_failure, "our disk has grown meanwhile");
         return;
     }
     const bool grown = measured->data_sectors != target.own.disk->properties.data_sectors;
@@ -192,9 +182,9 @@ void size_changes::received(peer_volume& target, const wire::sizes& sizes) {
                          }
                          if (!moved) {
                              all_.moves.end(found.own);
-                             all_.states.drop_link(connection::network_failure,
-                                                   "the size could not be agreed upon: " +
-                                                       moved.error().what);
+                             all_.pair->states.drop_link(connection::network_failure,
+                                                         "the size could not be agreed upon: " +
+                                                             moved.error().what);
                              return;
                          }
                          agree_with_peer(found, sizes, grown);
@@ -215,14 +205,14 @@ void size_changes::agree_with_peer(peer_volume& target, const wire::sizes& sizes
     };
     if (decision.refusal != state::sizes_refusal::none) {
         end_move(target.own);
-        all_.states.disconnect_at_once(
+        all_.pair->states.disconnect_at_once(
             fmt::format("{} {}", state::text(decision.refusal), state::remedy(decision.refusal)));
         return;
     }
     if (target.own.disk == nullptr) {
         agree_on_block(target, role::primary, target.state.connection);
     }
-    target.own.before_peer = {has_disk(target.own) ? 0 : target.own.size_sectors,
+    target.own.before_peer = {has_sized_disk(target.own) ? 0 : target.own.size_sectors,
                               target.own.options.size_sectors};
     target.own.options.size_sectors = decision.user;
     if (decision.device == target.own.size_sectors) {
@@ -232,48 +222,48 @@ void size_changes::agree_with_peer(peer_volume& target, const wire::sizes& sizes
     }
     if (exchanges_bitmaps(target.state.connection)) {
         end_move(target.own);
-        all_.states.drop_link(connection::network_failure,
-                              "the size changes while bitmaps of the old one are exchanged");
+        all_.pair->states.drop_link(connection::network_failure,
+                                    "the size changes while bitmaps of the old one are exchanged");
         return;
     }
     // The target may have ended this resync already, and would wait for one of the new part.
     if (is_sync_source(target.state.connection) && target.run.was_asked &&
         target.state.peer_role != role::primary) {
         end_move(target.own);
-        all_.states.drop_link(connection::network_failure,
-                              "the size changes during a resync: reconnecting to restart it");
+        all_.pair->states.drop_link(connection::network_failure,
+                                    "the size changes during a resync: reconnecting to restart it");
         return;
     }
     if (state::is_verify(target.state.connection)) {
         end_move(target.own);
-        all_.states.drop_link(connection::network_failure,
-                              "the size changes during a verify, where no resync can begin");
+        all_.pair->states.drop_link(connection::network_failure,
+                                    "the size changes during a verify, where no resync can begin");
         return;
     }
     const std::uint64_t serial = target.peer.link.serial;
-    change(target.own, decision.device, no_resync,
-           [this, &peer = target.peer, number = target.number, decision, no_resync, serial,
-            end_move](bool stored) {
-               peer_volume& found = *peer.find(number);
-               if (peer.link.up && peer.link.serial == serial) {
-                   if (!stored) {
-                       all_.states.drop_link(connection::network_failure,
-                                             "the new size could not be stored");
-                   } else {
-                       answer_peer(found, decision, no_resync);
-                   }
-               }
-               end_move(found.own);
-           });
+    set_size(target.own, decision.device, no_resync,
+             [this, &peer = target.peer, number = target.number, decision, no_resync, serial,
+              end_move](bool stored) {
+                 peer_volume& found = *peer.find(number);
+                 if (peer.link.up && peer.link.serial == serial) {
+                     if (!stored) {
+                         all_.pair->states.drop_link(connection::network_failure,
+                                                     "the new size could not be stored");
+                     } else {
+                         answer_peer(found, decision, no_resync);
+                     }
+                 }
+                 end_move(found.own);
+             });
 }
 
 void size_changes::peer_is_refused(volume& target) {
-    if (has_disk(target) || target.before_peer.device == 0) {
+    if (has_sized_disk(target) || target.before_peer.device == 0) {
         return;
     }
     target.options.size_sectors = target.before_peer.asked;
     if (target.size_sectors != target.before_peer.device) {
-        announce(target, target.before_peer.device);
+        announce_size(target, target.before_peer.device);
     }
 }
 
@@ -295,64 +285,8 @@ void size_changes::answer_peer(peer_volume& target, const state::sizes_decision&
     }
     target.grow_after_negotiation |= decision.resync_later;
     if (target.handshake_due) {
-        target.peer.handshake.send_generation(target);
+        target.peer.all.pair->handshake.send_generation(target);
     }
-}
-
-void size_changes::announce(volume& target, std::uint64_t sectors) {
-    all_.log(log_level::info, target,
-             fmt::format("size = {} KB ({} KB)", sectors / 2, sectors / 2));
-    target.size_sectors = sectors;
-    all_.world.size_changed(target.number, sectors);
-    all_.world.changed();
-}
-
-void size_changes::change(volume& target, std::uint64_t sectors, bool clean,
-                          std::function<void(bool)> done) {
-    if (!has_disk(target)) {
-        announce(target, sectors);
-        done(true);
-        return;
-    }
-    local_disk& own = *target.disk;
-    if (own.bits.writing_pages() != 0) {
-        // A command has set bits meanwhile, and they are on their way to the disk: that ends first.
-        own.store_bitmap([this, number = target.number, sectors, clean,
-                          done = std::move(done)](bool stored) mutable {
-            volume* found = all_.find(number);
-            if (!stored || found == nullptr || found->disk == nullptr) {
-                done(false);
-                return;
-            }
-            change(*found, sectors, clean, std::move(done));
-        });
-        return;
-    }
-    if (!own.resize_bitmaps(sectors, clean ? bitmap::fill::clear : bitmap::fill::set)) {
-        all_.log(log_level::error, target, "there is no memory for a bitmap of that size");
-        done(false);
-        return;
-    }
-    own.bits.mark_all_dirty();
-    // Until both are stored the old size holds after a crash; the new part is then found grown and
-    // is marked as a whole.
-    const volume_number number = target.number;
-    own.store_bitmap([this, number, sectors, done = std::move(done)](bool stored) {
-        volume* found = all_.find(number);
-        if (!stored || found == nullptr || found->disk == nullptr) {
-            done(false);
-            return;
-        }
-        found->disk->super.la_size_sectors = sectors;
-        found->disk->mark_superblock();
-        found->disk->store_superblock([this, number, sectors, done](bool kept) {
-            volume* again = all_.find(number);
-            if (kept && again != nullptr) {
-                announce(*again, sectors);
-            }
-            done(kept);
-        });
-    });
 }
 
 // That disk lacks more than the new part, and only the other one's bitmap says what.
@@ -360,15 +294,15 @@ void size_changes::resync_what_is_behind(peer_volume& target) {
     const bool has_errors =
         std::min(target.own.state.disk, target.state.peer_disk) == disk::inconsistent;
     if (!has_errors || !target.peer.handshake.peer_is_lockstep()) {
-        all_.states.drop_link(
+        all_.pair->states.drop_link(
             connection::network_failure,
             "the device has grown while a disk is out of sync: reconnecting to compare the disks");
     } else if (target.own.state.disk == disk::up_to_date) {
-        all_.states.change(target, state::state_change{}.with(connection::wf_bitmap_s),
-                           state::change_kind::hard);
+        all_.pair->states.change(target, state::state_change{}.with(connection::wf_bitmap_s),
+                                 state::change_kind::hard);
         // By these the peer finds that it is the target.
-        all_.states.send_uuids(target);
-        all_.states.send_state(target);
+        all_.pair->states.send_uuids(target);
+        all_.pair->states.send_state(target);
     }
 }
 
@@ -389,10 +323,10 @@ void size_changes::resync_new_part(peer_volume& target) {
         return;
     }
     if (is_source_of_new_part(target)) {
-        target.peer.resync.start_source(target);
+        target.peer.all.pair->resyncs.start_source(target);
     } else {
-        all_.states.change(target, state::state_change{}.with(connection::wf_sync_uuid),
-                           state::change_kind::hard);
+        all_.pair->states.change(target, state::state_change{}.with(connection::wf_sync_uuid),
+                                 state::change_kind::hard);
     }
 }
 
@@ -405,7 +339,7 @@ void size_changes::resize(volume& target, const disk_properties& properties,
         done(refused(busy, "another resize is under way", "wait until it has ended"));
         return;
     }
-    if (all_.commands.asks_for_role()) {
+    if (all_.pair->commands.asks_for_role()) {
         done(refused(busy, "a change of roles is under way", "wait until it has ended"));
         return;
     }
@@ -414,7 +348,7 @@ void size_changes::resize(volume& target, const disk_properties& properties,
         if (volume* found = all_.find(number)) {
             found->resizing = false;
         }
-        all_.peer.resizes.end(number);
+        all_.pair->resizes.end(number);
         done(std::move(result));
     };
     if (!target.at_peer.connected()) {
@@ -436,17 +370,17 @@ void size_changes::resize(volume& target, const disk_properties& properties,
         all_.peer.keepalive.ping([go_on](bool) { go_on(); });
         return;
     }
-    all_.peer.resizes.ask(target.number, arguments.size_sectors, flags_of(arguments),
-                          [this, go_on, ended](bool agreed) {
-                              if (agreed) {
-                                  go_on();
-                                  return;
-                              }
-                              all_.defer([ended] {
-                                  ended(refused(busy, "the peer has not agreed to a resize",
-                                                "wait until both are connected and in sync"));
-                              });
-                          });
+    all_.pair->resizes.ask(target.number, arguments.size_sectors, flags_of(arguments),
+                           [this, go_on, ended](bool agreed) {
+                               if (agreed) {
+                                   go_on();
+                                   return;
+                               }
+                               all_.defer([ended] {
+                                   ended(refused(busy, "the peer has not agreed to a resize",
+                                                 "wait until both are connected and in sync"));
+                               });
+                           });
 }
 
 void size_changes::resize_now(volume& target, const disk_properties& properties,
@@ -479,7 +413,7 @@ void size_changes::resize_now(volume& target, const disk_properties& properties,
     if (problem == state::size_error::none && truncates) {
         problem = state::size_error::disk_too_small;
     }
-    if (problem == state::size_error::none && all_.commands.asks_for_sync(target)) {
+    if (problem == state::size_error::none && all_.pair->commands.asks_for_sync(target)) {
         problem = state::size_error::resize_during_resync;
     }
     if (problem != state::size_error::none) {
@@ -529,17 +463,17 @@ void size_changes::resize_held(volume& target, const resize_arguments& arguments
         return;
     }
     const bool grew = wanted > target.size_sectors;
-    change(target, wanted, arguments.assume_clean,
-           [this, number = target.number, arguments, grew, done = std::move(done)](bool stored) {
-               volume& found = *all_.find(number);
-               if (stored) {
-                   tell_peer(found.at_peer, arguments, grew);
-               }
-               all_.moves.end(found);
-               done(stored ? outcome{}
-                           : refused(format::attach_error::md_io,
-                                     "the new size could not be stored", "look at the log"));
-           });
+    set_size(target, wanted, arguments.assume_clean,
+             [this, number = target.number, arguments, grew, done = std::move(done)](bool stored) {
+                 volume& found = *all_.find(number);
+                 if (stored) {
+                     tell_peer(found.at_peer, arguments, grew);
+                 }
+                 all_.moves.end(found);
+                 done(stored ? outcome{}
+                             : refused(format::attach_error::md_io,
+                                       "the new size could not be stored", "look at the log"));
+             });
 }
 
 void size_changes::tell_peer(peer_volume& target, const resize_arguments& arguments, bool grew) {
@@ -552,7 +486,7 @@ void size_changes::tell_peer(peer_volume& target, const resize_arguments& argume
         return;
     }
     if (target.peer.is_numbered()) {
-        if (!target.peer.resizes.commit(target)) {
+        if (!target.peer.all.pair->resizes.commit(target)) {
             target.peer.sent.connect_again("the size changed during the handshake");
         } else if (grew && !arguments.assume_clean &&
                    target.state.peer_disk >= disk::inconsistent) {

@@ -37,7 +37,6 @@ public:
     void peer_is_refused(volume& target);
     // The device may become larger than it is when the peer has said what its disk can carry.
     bool may_grow(const peer_volume& target) const;
-    std::uint64_t capacity_now(const volume& target) const;
     // The part that was added is synced from the Primary (or the node that resolves conflicts).
     void resync_new_part(peer_volume& target);
     // The same if the device has grown while a disk was Negotiating, and that is over.
@@ -45,14 +44,9 @@ public:
     void resize(volume& target, const disk_properties& properties,
                 const resize_arguments& arguments, on_outcome done);
 
-    // Takes a size that is not smaller than usable data; new bits are set unless `clean`. `done`
-    // when it is stored. With a disk only while its requests are held.
-    void change(volume& target, std::uint64_t sectors, bool clean, std::function<void(bool)> done);
-
 private:
     void resync_what_is_behind(peer_volume& target);
 
-    void announce(volume& target, std::uint64_t sectors);
     void agree_with_peer(peer_volume& target, const wire::sizes& sizes, bool grown_backing);
     void answer_peer(peer_volume& target, const state::sizes_decision& decision, bool no_resync);
     void resize_now(volume& target, const disk_properties& properties,

@@ -7,9 +7,10 @@
 #include <fmt/compile.h>
 #include <fmt/format.h>
 
-#include "kernel/replica/machinery.hpp"
-#include "kernel/replica/mesh/mesh.hpp"
 #include "kernel/replica/pair/change_notes.hpp"
+#include "kernel/replica/pair/control.hpp"
+#include "kernel/replica/pair/plane.hpp"
+#include "kernel/replica/state_log.hpp"
 #include "kernel/state/attach_state.hpp"
 
 namespace lockstep::replica {
@@ -18,43 +19,6 @@ using state::connection;
 using state::disk;
 using state::role;
 using state::verdict;
-
-bool sends_data(const state::peer_part& now) {
-    return now.peer_disk == disk::up_to_date ||
-           (now.peer_disk >= disk::inconsistent && now.connection >= connection::wf_bitmap_t &&
-            now.connection < connection::ahead);
-}
-
-bool sends_out_of_sync(const state::peer_part& now) {
-    return now.connection == connection::ahead || now.connection == connection::wf_bitmap_s;
-}
-
-bool takes_requests(const volume& target, std::uint32_t protocol_version) {
-    if (target.owner->mesh) {
-        return target.mesh.office.service == mesh::service::runs;
-    }
-    switch (target.at_peer.state.connection) {
-    case connection::wf_report_params:
-        if (!target.at_peer.lacks_it()) {
-            return false;
-        }
-        break;
-    case connection::starting_sync_s:
-    case connection::starting_sync_t:
-    case connection::wf_bitmap_t:
-    case connection::wf_sync_uuid:
-        return false;
-    case connection::wf_bitmap_s:
-        if (protocol_version < 96) {
-            return false;
-        }
-        break;
-    default:
-        break;
-    }
-    const disk own = target.state.disk;
-    return own != disk::attaching && own != disk::negotiating && own != disk::unknown;
-}
 
 // What a Negotiating disk becomes if the peer is lost, so without what the peer vouches for. Empty:
 // a Primary can't use it.
@@ -90,7 +54,7 @@ state::transition_context state_changes::context(const volume* about) const {
                                  : wire::version_max;
     facts.suspend_without_data =
         all_.resource_options.on_no_data_accessible == options::on_no_data::suspend_io;
-    facts.handshake_state_sent = all_.peer.handshake.state_sent();
+    facts.handshake_state_sent = all_.pair->handshake.state_sent();
     if (about != nullptr) {
         facts.fencing = about->disk != nullptr && about->state.disk > disk::diskless
                             ? about->options.fencing
@@ -153,11 +117,15 @@ verdict state_changes::try_change_all(const state::state_change& wanted,
     return result;
 }
 
+// A handler or a store that the pair began may end after it has become a mesh.
+static bool is_retired(const machinery& all) {
+    return all.plane != &pair::plane();
+}
+
 verdict state_changes::change(volume& target, const state::state_change& wanted,
                               state::change_kind kind) {
-    if (all_.mesh) {
-        mesh::set_disk(target, state::apply(target.at_peer.whole_state(), wanted).disk);
-        return verdict::success;
+    if (is_retired(all_)) {
+        return all_.plane->states.change(target, wanted, kind);
     }
     const auto changed =
         state::change(target.at_peer.whole_state(), wanted, kind, context(&target));
@@ -169,17 +137,15 @@ verdict state_changes::change(volume& target, const state::state_change& wanted,
 
 verdict state_changes::change(peer_volume& target, const state::state_change& wanted,
                               state::change_kind kind) {
-    if (all_.mesh) {
-        mesh::set_state(target, state::apply(target.whole_state(), wanted).towards_peer());
-        return verdict::success;
+    if (is_retired(all_)) {
+        return all_.plane->states.change(target, wanted, kind);
     }
     return change(target.own, wanted, kind);
 }
 
 verdict state_changes::change_all(const state::state_change& wanted, state::change_kind kind) {
-    if (all_.mesh) {
-        mesh::set_common(all_, state::apply(all_.common_state(), wanted));
-        return verdict::success;
+    if (is_retired(all_)) {
+        return all_.plane->states.change_all(all_, wanted, kind);
     }
     if (kind != state::change_kind::hard) {
         const verdict refused = try_change_all(wanted, kind);
@@ -274,7 +240,7 @@ void state_changes::apply(std::vector<moved>& together) {
     if (role_before != all_.common.role) {
         all_.world.role_changed(all_.common.role);
     }
-    all_.continuity.look();
+    all_.pair->continuity.look();
     for (const moved& each : together) {
         if (each.before == each.after) {
             continue;
@@ -291,55 +257,26 @@ void state_changes::apply(std::vector<moved>& together) {
     all_.world.changed();
 }
 
-void state_changes::log_change(const peer_volume& target, const state::volume_state& before,
-                               const state::volume_state& after) const {
-    fmt::memory_buffer text;
-    const auto add = [&](const char* what, auto from, auto to) {
-        if (from != to) {
-            fmt::format_to(fmt::appender(text), FMT_COMPILE("{}( {} -> {} ) "), what,
-                           state::name(from), state::name(to));
-        }
-    };
-    add("peer", before.peer_role, after.peer_role);
-    add("role", before.role, after.role);
-    add("conn", before.connection, after.connection);
-    add("disk", before.disk, after.disk);
-    add("pdsk", before.peer_disk, after.peer_disk);
-    const auto flag = [&](const char* what, bool from, bool to) {
-        if (from != to) {
-            fmt::format_to(fmt::appender(text), FMT_COMPILE("{}( {} -> {} ) "), what, from ? 1 : 0,
-                           to ? 1 : 0);
-        }
-    };
-    flag("susp", before.suspended(), after.suspended());
-    flag("aftr_isp", before.sync_paused_after, after.sync_paused_after);
-    flag("peer_isp", before.sync_paused_peer, after.sync_paused_peer);
-    flag("user_isp", before.sync_paused_user, after.sync_paused_user);
-    if (text.size() != 0) {
-        all_.log(log_level::info, target, {text.data(), text.size()});
-    }
-}
-
 void state_changes::at_change(volume& target, const state::volume_state& before,
                               const state::volume_state& after) {
     if (sends_data(before) != sends_data(after) ||
         sends_out_of_sync(before) != sends_out_of_sync(after)) {
         all_.peer.transfers.close_current();
-        all_.peer.acks.lose_count();
+        all_.pair->acks.lose_count();
     }
     note_change(target, before, after);
-    all_.generations.at_change(target, before, after);
+    all_.pair->generations.at_change(target, before, after);
     target.at_peer.probe.at_change(before, after);
-    all_.peer.resync.at_change(target.at_peer, before, after);
+    all_.pair->resyncs.at_change(target.at_peer, before, after);
     all_.peer.verify.at_change(target.at_peer, before, after);
     if (all_.peer.is_numbered()) {
-        all_.peer.reports.at_change(target.at_peer, before, after);
+        all_.pair->reports.at_change(target.at_peer, before, after);
     }
 }
 
 void state_changes::ask_for_comparison(peer_volume& target) {
     target.owes_comparison = true;
-    all_.sizes.send(target, 0, 0);
+    all_.pair->sizes.send(target, 0, 0);
     send_uuids(target);
     send_state(target);
 }
@@ -386,7 +323,7 @@ void state_changes::send_uuids(peer_volume& target, std::uint64_t extra_flags) {
     if (target.is_idle() && target.peer.handshake.peer_is_lockstep()) {
         out.flags |= wire::uuid_flag::idle;
     }
-    target.last_sent_unbroken = target.peer.handshake.tells_of_unbroken_sync(target);
+    target.last_sent_unbroken = target.peer.all.pair->handshake.tells_of_unbroken_sync(target);
     if (target.last_sent_unbroken) {
         out.flags |= wire::uuid_flag::unbroken_sync;
     }
@@ -394,7 +331,7 @@ void state_changes::send_uuids(peer_volume& target, std::uint64_t extra_flags) {
         target.own.disk->super.has(format::md_flag::has_differences)) {
         out.flags |= wire::uuid_flag::has_differences;
     }
-    target.last_sent_stayed = target.peer.handshake.tells_of_staying(target);
+    target.last_sent_stayed = target.peer.all.pair->handshake.tells_of_staying(target);
     if (target.last_sent_stayed) {
         out.flags |= wire::uuid_flag::stayed;
     }
@@ -404,7 +341,7 @@ void state_changes::send_uuids(peer_volume& target, std::uint64_t extra_flags) {
         out.flags |= wire::uuid_flag::inconsistent;
     }
     if (target.peer.is_numbered()) {
-        target.peer.reports.send_uuids(target, out);
+        target.peer.all.pair->reports.send_uuids(target, out);
     } else {
         target.peer.link.send(channel::data, target.number, wire::command::uuids, out);
     }

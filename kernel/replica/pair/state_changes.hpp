@@ -55,9 +55,6 @@ public:
     // What only a peer that has the volume can say or do.
     void forget_peer_of(peer_volume& target);
 
-    void log_change(const peer_volume& target, const state::volume_state& before,
-                    const state::volume_state& after) const;
-
     // Sends what the peer must know.
     void send_state(peer_volume& target);
     // All that the peer needs for a disk of ours that is Negotiating.
@@ -96,11 +93,5 @@ private:
     machinery& all_;
     bool cleaning_up_ = false;
 };
-
-// Does a write go to the peer as data in this state; or as OUT_OF_SYNC?
-bool sends_data(const state::peer_part& now);
-bool sends_out_of_sync(const state::peer_part& now);
-// New requests of the application may begin.
-bool takes_requests(const volume& target, std::uint32_t protocol_version);
 
 } // namespace lockstep::replica

@@ -5,7 +5,7 @@
 
 #include <fmt/format.h>
 
-#include "kernel/replica/machinery.hpp"
+#include "kernel/replica/pair/control.hpp"
 #include "kernel/replica/pair/state_changes.hpp"
 #include "kernel/state/generation.hpp"
 
@@ -33,7 +33,7 @@ void state_changes::after_change(volume& target, const state::volume_state& befo
         all_.helpers.call_for_volume("pri-on-incon-degr", target, {});
     }
     after_thaw(before, after);
-    all_.fencing.state_moved(target, before, after);
+    all_.pair->fencing.state_moved(target, before, after);
     after_connection(target, before, after);
     // It has heard that we take its disk: it takes writes now. (The in-kernel DRBD waits for
     // resume-io here.)
@@ -67,12 +67,12 @@ void state_changes::after_thaw(const state::volume_state& before,
             if (all_.peer.all_volumes_met()) {
                 thaw_with_data(after);
             }
-        } else if (own_back || (parts && !all_.awaits_data())) {
+        } else if (own_back || (parts && !all_.pair->awaits_data())) {
             change_all(state::state_change{}.with_suspended_no_data(false),
                        state::change_kind::hard);
             // The own disk is enough to go on, with a generation of its own.
             if (!all_.common.suspended()) {
-                all_.generations.make_due();
+                all_.pair->generations.make_due();
             }
             // Suspended by hand as well, no more is kept for the peer: see clean_up_link().
             if (!all_.common.suspended_fencing && !all_.common.suspended_no_data) {
@@ -101,7 +101,7 @@ void state_changes::after_thaw(const state::volume_state& before,
 }
 
 void state_changes::thaw_alone() {
-    all_.generations.make_due();
+    all_.pair->generations.make_due();
     all_.peer.transfers.give_up_peer();
     change_all(state::state_change{}.with_suspended_fencing(false), state::change_kind::hard);
     all_.writes.thawed();
@@ -112,8 +112,8 @@ void state_changes::thaw_alone() {
 // the change from which this follows; a consequence of another one may have lifted it since, but
 // nothing has been sent again.
 void state_changes::thaw_with_data(const state::volume_state& frozen) {
-    if (frozen.suspended_no_data && !all_.awaits_data()) {
-        all_.generations.make_due();
+    if (frozen.suspended_no_data && !all_.pair->awaits_data()) {
+        all_.pair->generations.make_due();
         change_all(state::state_change{}.with_suspended_no_data(false), state::change_kind::hard);
         all_.peer.transfers.send_again();
         all_.writes.thawed();
@@ -124,10 +124,11 @@ void state_changes::thaw_with_data(const state::volume_state& frozen) {
 // has missed, and nothing that one of the two lacks is completed before the answer.
 void state_changes::thaw_with_peer(const state::volume_state& frozen, bool on_one_disk) {
     thaw_with_data(frozen);
-    if (frozen.suspended_fencing && (on_one_disk || all_.fencing.holds_for_disk())) {
+    if (frozen.suspended_fencing && (on_one_disk || all_.pair->fencing.holds_for_disk())) {
         all_.peer.transfers.send_again();
-    } else if (frozen.suspended_fencing && !all_.awaits_data() && !all_.fencing.holds()) {
-        all_.generations.make_due();
+    } else if (frozen.suspended_fencing && !all_.pair->awaits_data() &&
+               !all_.pair->fencing.holds()) {
+        all_.pair->generations.make_due();
         all_.peer.transfers.send_again();
         change_all(state::state_change{}.with_suspended_fencing(false), state::change_kind::hard);
         all_.writes.thawed();
@@ -146,19 +147,19 @@ void state_changes::peer_lacks_volumes() {
         frozen.suspended_no_data = true;
         frozen.suspended_fencing = true;
         thaw_with_peer(frozen, false);
-        all_.fencing.peer_is_back();
+        all_.pair->fencing.peer_is_back();
     }
 }
 
 void state_changes::after_connection(volume& target, const state::volume_state& before,
                                      const state::volume_state& after) {
     if (all_.peer.is_numbered()) {
-        all_.peer.reports.after_change(target.at_peer, before, after);
+        all_.pair->reports.after_change(target.at_peer, before, after);
     }
     // The sync UUID goes out before any STATE of the sync.
     if (!is_sync_source(before.connection) && is_sync_source(after.connection) &&
         all_.peer.link.rules.version >= 96 && !all_.peer.link.rules.has_node_ids()) {
-        all_.peer.resync.send_sync_uuid(target.at_peer);
+        all_.pair->resyncs.send_sync_uuid(target.at_peer);
     }
     // The peer has attached a disk: it compares its generation with ours, which it has not heard
     // since. While it is only Attaching it can't.
@@ -200,11 +201,11 @@ void state_changes::after_connection(volume& target, const state::volume_state& 
     }
     if (before.connection != connection::starting_sync_t &&
         after.connection == connection::starting_sync_t) {
-        all_.peer.resync.prepare_full_sync(target.at_peer, false);
+        all_.pair->resyncs.prepare_full_sync(target.at_peer, false);
     }
     if (before.connection != connection::starting_sync_s &&
         after.connection == connection::starting_sync_s) {
-        all_.peer.resync.prepare_full_sync(target.at_peer, true);
+        all_.pair->resyncs.prepare_full_sync(target.at_peer, true);
     }
 }
 
@@ -230,9 +231,9 @@ void state_changes::after_disk(volume& target, const state::volume_state& before
         after.connection >= connection::connected) {
         send_state(target.at_peer);
     }
-    all_.sizes.resync_after_negotiation(target.at_peer, after);
+    all_.pair->sizes.resync_after_negotiation(target.at_peer, after);
     if (before.suspended() && !after.suspended()) {
-        all_.sizes.thawed(target.at_peer);
+        all_.pair->sizes.thawed(target.at_peer);
     }
     all_.disks.maybe_release(target);
 }
@@ -280,14 +281,14 @@ void state_changes::clean_up_link() {
     all_.peer.keepalive.stop();
     all_.peer.receiver.stop();
     all_.peer.handshake.stop();
-    all_.peer.commits.link_lost();
-    all_.peer.connecting.link_lost();
-    all_.peer.resizes.link_lost();
-    all_.peer.acks.link_lost();
-    all_.commands.link_lost();
+    all_.pair->commits.link_lost();
+    all_.pair->connecting.link_lost();
+    all_.pair->resizes.link_lost();
+    all_.pair->acks.link_lost();
+    all_.pair->commands.link_lost();
     all_.peer.transfers.link_lost();
     all_.peer.writes.link_lost();
-    all_.reads.link_lost();
+    all_.peer.each_volume([this](peer_volume& each) { all_.reads.peer_lost(each); });
     all_.peer.lease.link_lost();
     for (auto& [number, each] : all_.volumes) {
         forget_peer_of(each->at_peer);
@@ -319,10 +320,10 @@ void state_changes::drop_link(connection why, std::string_view reason) {
         set_connection(why);
     }
     clean_up_link();
-    const bool asks = was_primary && all_.fencing.needs_answer();
+    const bool asks = was_primary && all_.pair->fencing.needs_answer();
     set_connection(connection::unconnected);
     if (asks) {
-        all_.fencing.peer_lost();
+        all_.pair->fencing.peer_lost();
     }
     cleaning_up_ = false;
     start_connecting();
@@ -346,8 +347,8 @@ void state_changes::disconnect_at_once(std::string_view reason, parting how) {
         set_connection(connection::disconnecting);
     }
     clean_up_link();
-    if (was_primary && all_.fencing.needs_answer()) {
-        all_.fencing.peer_lost();
+    if (was_primary && all_.pair->fencing.needs_answer()) {
+        all_.pair->fencing.peer_lost();
     }
     set_connection(connection::standalone);
     all_.peer.has_net = false;

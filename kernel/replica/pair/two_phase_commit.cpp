@@ -5,7 +5,7 @@
 
 #include <fmt/format.h>
 
-#include "kernel/replica/machinery.hpp"
+#include "kernel/replica/pair/control.hpp"
 #include "kernel/replica/pair/peer_proposals.hpp"
 
 namespace lockstep::replica {
@@ -21,11 +21,6 @@ connection connection_in(const state::state_change& wanted) {
 }
 
 } // namespace
-
-state::state_change change_in(const wire::twopc_request& prepare) {
-    const auto mask = static_cast<std::uint32_t>(prepare.second >> 32U);
-    return state::from_drbd_9({mask, static_cast<std::uint32_t>(prepare.second) & mask});
-}
 
 two_phase_commit::two_phase_commit(peer& with)
     : peer_(with), all_(with.all), pause_(all_.clock, [this] { wake(); }),

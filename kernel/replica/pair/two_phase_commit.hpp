@@ -15,6 +15,7 @@
 
 #include "kernel/replica/ports.hpp"
 #include "kernel/replica/timers.hpp"
+#include "kernel/replica/vote.hpp"
 #include "kernel/state/transition.hpp"
 #include "kernel/wire/payloads.hpp"
 
@@ -22,8 +23,6 @@ namespace lockstep::replica {
 
 class machinery;
 class peer;
-
-enum class vote : std::uint8_t { yes, retry, no }; // of several the greatest counts
 
 class two_phase_commit {
 public:
@@ -92,8 +91,5 @@ private:
     std::function<void()> at_close_;
     timer close_deadline_;
 };
-
-// What a PREPARE asks for, as its sender sees it.
-state::state_change change_in(const wire::twopc_request& prepare);
 
 } // namespace lockstep::replica

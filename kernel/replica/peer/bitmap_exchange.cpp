@@ -181,13 +181,13 @@ void bitmap_exchange::received_all(peer_volume& target) {
         target.bitmap_in.reset();
         return;
     }
-    peer_.resync.start_source(target);
+    all_.plane->syncs.start_source(target);
 }
 
 void bitmap_exchange::sent_all(peer_volume& target) {
     if (target.state.connection == connection::wf_bitmap_t) {
-        all_.states.change(target, state::state_change{}.with(connection::wf_sync_uuid),
-                           state::change_kind::hard);
+        all_.plane->states.change(target, state::state_change{}.with(connection::wf_sync_uuid),
+                                  state::change_kind::hard);
     }
 }
 

@@ -11,6 +11,7 @@
 #include <string>
 
 #include "kernel/options/options.hpp"
+#include "kernel/replica/timers.hpp"
 
 namespace lockstep::replica {
 
@@ -19,12 +20,13 @@ class peer;
 struct peer_volume;
 struct app_request;
 
+// How long a node stays Ahead at least, and how often it looks whether the peer has caught up.
+constexpr instant ahead_time = nanoseconds_per_second;
+
 class congestion {
 public:
     explicit congestion(peer& with);
 
-    // Before a write is sent; the state may be another one afterwards.
-    void check(peer_volume& target);
     // The write is on its way to the peer.
     void entered(app_request& write);
     // The peer has it, or will never get it.
@@ -34,7 +36,6 @@ public:
 
 private:
     peer& peer_;
-    machinery& all_;
 };
 
 // Which limit is reached, in words; empty if there is room.

@@ -8,10 +8,6 @@
 
 #include "kernel/replica/digests.hpp"
 #include "kernel/replica/machinery.hpp"
-#include "kernel/replica/mesh/drbd9/meeting.hpp"
-#include "kernel/replica/mesh/drbd9/mixed.hpp"
-#include "kernel/replica/mesh/links.hpp"
-#include "kernel/replica/mesh/mesh.hpp"
 #include "kernel/replica/peer/peer_settings.hpp"
 
 namespace lockstep::replica {
@@ -36,42 +32,15 @@ wire::digest response_to(const wire::auth_challenge& challenge, const peer& with
 } // namespace
 
 handshake::handshake(peer& with)
-    : peer_(with), all_(with.all),
-      deadline_(all_.clock,
-                [this] {
-                    peer_.drop_link(state::connection::network_failure,
-                                    "the peer did not answer during the handshake" +
-                                        std::string(asked_for_secret_ ? where_it_ended() : ""));
-                }),
-      waiting_deadline_(all_.clock, [this] { let_waiting_go(); }) {}
+    : peer_(with), all_(with.all), deadline_(all_.clock, [this] {
+          peer_.drop_link(state::connection::network_failure,
+                          "the peer did not answer during the handshake" +
+                              std::string(asked_for_secret_ ? where_it_ended() : ""));
+      }) {}
 
 // DRBD: four times ping-timeout for each packet of the handshake.
 instant handshake::patience() const {
     return 4 * deciseconds(peer_.net.ping_timeout_ds);
-}
-
-void handshake::when_over(std::function<void()> action) {
-    if (!state_sent()) {
-        action();
-        return;
-    }
-    waiting_.push_back(std::move(action));
-    if (!waiting_deadline_.armed()) {
-        waiting_deadline_.arm(all_.now() + patience());
-    }
-}
-
-void handshake::settle() {
-    if (!waiting_.empty() && !state_sent()) {
-        let_waiting_go();
-    }
-}
-
-void handshake::let_waiting_go() {
-    waiting_deadline_.cancel();
-    for (const auto& action : std::exchange(waiting_, {})) {
-        action();
-    }
 }
 
 void handshake::stop() {
@@ -98,13 +67,10 @@ void handshake::link_established(bool resolve_conflicts) {
     peer_.security.link_established();
     phase_ = phase::features;
     deadline_.arm(all_.now() + patience());
-    told_stayed_ = all_.continuity.unbroken();
-    peer_.offer.send({all_.incarnation, peer_.lease.offered_ms(),
-                      rule_survivor_counts | rule_unbroken_sync | rule_stayed_disk |
-                          rule_never_synced | rule_unchanged_side | rule_checks_integrity |
-                          rule_knows_mesh | rule_knows_mixed | rule_compares_security |
-                          (all_.is_mixed() ? rule_is_mixed : 0) | (all_.mesh ? rule_is_mesh : 0) |
-                          (told_stayed_ ? has_stayed : 0)});
+    own_rules_ = rule_survivor_counts | rule_unbroken_sync | rule_stayed_disk | rule_never_synced |
+                 rule_unchanged_side | rule_checks_integrity | rule_knows_mesh | rule_knows_mixed |
+                 rule_compares_security | all_.plane->links.offered_rules(peer_);
+    peer_.offer.send({all_.incarnation, peer_.lease.offered_ms(), own_rules_});
 }
 
 bool handshake::peer_compares_security() const {
@@ -188,7 +154,7 @@ void handshake::features_received(const wire::connection_features& features,
     peer_.log(log_level::info,
               fmt::format("Feature flags enabled on protocol level: {:#x}", agreed.features));
     if (peer_.net.cram_hmac_alg.empty()) {
-        authenticated();
+        all_.plane->links.authenticated(peer_);
         return;
     }
     phase_ = phase::challenge;
@@ -234,133 +200,24 @@ void handshake::response_received(const wire::auth_response& response) {
         return;
     }
     peer_.log(log_level::info, fmt::format("Peer authenticated using {} bytes HMAC", right.size));
-    authenticated();
+    all_.plane->links.authenticated(peer_);
 }
 
-// Who is one of a pair until now becomes a node of the mesh, and the two meet again.
-void handshake::meet_in_mesh() {
-    phase_ = phase::idle;
-    peer_.lease.peer_met(peer_is_lockstep_, peer_lease_ms_);
-    if (!all_.mesh) {
-        all_.defer([this] {
-            if (const outcome begun = mesh::begin(all_); !begun.ok) {
-                peer_.disconnect_at_once(
-                    fmt::format("the peer has more than one peer, or a quorum, and here {}: {}; "
-                                "then: drbdadm connect.",
-                                begun.text, begun.remedy));
-            }
-        });
-    } else if (peer_.is_numbered()) {
-        meet_in_mixed_mesh();
-    } else if (peer_.link.rules.is_mesh) {
-        phase_ = phase::parameters;
-        mesh::set_connection(peer_, state::connection::wf_report_params);
-        peer_.keepalive.start();
-        send_protocol(command::protocol);
-    }
-}
-
-// Likewise who has not spoken that language until now.
-void handshake::meet_in_mixed_mesh() {
-    if (!all_.is_mixed()) {
-        all_.defer([this] {
-            if (const outcome begun = mixed::begin(all_); !begun.ok) {
-                peer_.disconnect_at_once(
-                    fmt::format("the peer, or one of its peers, is the in-kernel DRBD 9, and {}: "
-                                "{}; then: drbdadm connect.",
-                                begun.text, begun.remedy));
-            }
-        });
-    } else if (!peer_is_lockstep_ || (peer_rules_ & rule_is_mixed) != 0) {
-        phase_ = phase::parameters;
-        mixed::greet(peer_);
-        peer_.keepalive.start();
-        send_protocol(command::protocol);
-    }
-}
-
-void handshake::authenticated() {
-    if (all_.mesh || (peer_rules_ & rule_is_mesh) != 0) {
-        meet_in_mesh();
-        return;
-    }
-    if (!peer_.is_numbered()) {
-        enter_parameters();
-        return;
-    }
-    phase_ = phase::proposal;
-    deadline_.cancel();
-    peer_.connecting.begin();
-}
-
-void handshake::enter_parameters(const std::function<void()>& before_volumes) {
-    phase_ = phase::parameters;
-    peer_.lease.peer_met(peer_is_lockstep_, peer_lease_ms_);
-    peer_.link.resume_receiving();
-    const auto verdict = all_.states.change_all(
-        state::state_change{}.with(state::connection::wf_report_params), state::change_kind::hard);
-    if (verdict < state::verdict::success) {
-        peer_.drop_link(state::connection::network_failure, state::text(verdict));
-        return;
-    }
-    if (all_.volumes.empty()) {
-        peer_.common.connection = state::connection::wf_report_params;
-        all_.world.changed();
+void handshake::enter(handshake_phase next) {
+    phase_ = next;
+    if (next == phase::proposal) {
         deadline_.cancel();
+    } else {
+        peer_.lease.peer_met(peer_is_lockstep_, peer_lease_ms_);
     }
+}
+
+void handshake::exchange_settings() {
     peer_.keepalive.start();
     send_protocol(command::protocol);
     if (early_settings_) {
         protocol_received(*std::exchange(early_settings_, std::nullopt));
     }
-    if (!peer_.link.up) {
-        return;
-    }
-    if (before_volumes) {
-        before_volumes();
-    }
-    peer_.transfers.mark_what_peer_lacks();
-    peer_.each_volume([this](peer_volume& each) {
-        each.lost_writes |= each.left_unflushed && peer_was_restarted(each);
-        if (needs_generation_for_marks(each)) {
-            all_.generations.make_new(each.own);
-        }
-        send_volume(each);
-    });
-}
-
-// Suspended by hand we have put the generation off, and send nothing again. Between two of the same
-// generation the in-kernel DRBD begins no resync, whatever is marked.
-bool handshake::needs_generation_for_marks(const peer_volume& target) const {
-    const volume& own = target.own;
-    const bool keeps_writes = all_.common.suspended_fencing || all_.common.suspended_no_data;
-    return !peer_is_lockstep_ && own.new_generation_due && !keeps_writes &&
-           own.has_disk(state::disk::up_to_date) &&
-           (own.disk->bits.weight() > 0 || all_.sizes.may_grow(target));
-}
-
-void handshake::send_volume(peer_volume& target) {
-    target.sequence = 0;
-    target.peer_sequence = 0;
-    send_sync_settings(target);
-    all_.sizes.send(target, target.own.size_sectors, 0);
-    // Blocks that are marked because the device grows now are to be in our UUIDS.
-    target.handshake_due = all_.sizes.may_grow(target) && !target.sizes;
-    target.hears_first = peer_.is_numbered()
-                             ? peer_.connecting.is_open() && !peer_.connecting.is_initiator()
-                             : peer_.link.rules.peer_is_drbd_9;
-    if (target.may_catch_up()) {
-        store_before_generation(target);
-    }
-    if (!target.handshake_due) {
-        send_generation(target);
-    }
-}
-
-// Our UUIDS follow the peer's SIZES, which are read when the superblock is stored.
-void handshake::store_before_generation(peer_volume& target) {
-    target.handshake_due = true;
-    read_on_when_stored(target);
 }
 
 void handshake::read_on_when_stored(peer_volume& target) {
@@ -373,103 +230,6 @@ void handshake::read_on_when_stored(peer_volume& target) {
         });
 }
 
-void handshake::send_added(peer_volume& target) {
-    target.presence = peer_presence::silent;
-    send_volume(target);
-}
-
-// Its STATE follows from ours, which is sent when the two are connected.
-void handshake::peer_has(peer_volume& target) {
-    const bool was_missing =
-        target.presence == peer_presence::missing || target.presence == peer_presence::silent;
-    target.presence = peer_presence::there;
-    if (was_missing && target.handshake_sent &&
-        target.state.connection == state::connection::wf_report_params) {
-        target.sequence = 0;
-        target.peer_sequence = 0;
-        send_sync_settings(target);
-        all_.sizes.send(target, target.own.size_sectors, 0);
-        all_.states.send_uuids(target);
-    }
-}
-
-// What was sent for it and is unanswered is as if the peer were lost; the connection goes on. When
-// the peer adds it again it hears of ours as of one that it did not have yet.
-void handshake::peer_removes(peer_volume& target) {
-    all_.log(log_level::info, target, "the peer has removed its volume");
-    target.presence = peer_presence::missing;
-    target.handshake_due = target.hears_first = false;
-    target.handshake_sent = true;
-    all_.states.change(target, state::state_change{}.with(state::connection::wf_report_params),
-                       state::change_kind::hard);
-    all_.defer([this] { all_.states.peer_lacks_volumes(); });
-    all_.states.forget_peer_of(target);
-    all_.reads.peer_lost(target);
-    peer_.transfers.give_up_peer_of(target.own);
-    if (target.own.disk != nullptr && target.own.state.disk >= state::disk::inconsistent) {
-        target.own.disk->store_bitmap([](bool) {});
-    }
-}
-
-// A peer that has taken a STATE of ours has sent all that it has before: of what it has not
-// mentioned till now it will speak when it is added there.
-void handshake::note_missing(const state::volume_state& reported) {
-    if (reported.connection < state::connection::connected) {
-        return;
-    }
-    bool some_missing = false;
-    peer_.each_volume([&some_missing](peer_volume& each) {
-        if (each.presence == peer_presence::unknown) {
-            each.presence = peer_presence::missing;
-            some_missing = true;
-        }
-    });
-    if (some_missing) {
-        all_.defer([this] { all_.states.peer_lacks_volumes(); });
-    }
-}
-
-void handshake::send_generation(peer_volume& target) {
-    target.handshake_due = false;
-    if (target.hears_first) {
-        return;
-    }
-    if (peer_.is_numbered() && !target.own.has_disk()) {
-        peer_.reports.send_presented(target);
-    }
-    all_.states.send_uuids(target);
-    target.handshake_sent = true;
-    all_.states.send_state(target);
-    // The peer's UUIDS may be here already. If we refused them and closed before ours had left, the
-    // peer would never learn of the split brain.
-    if (!peer_.is_numbered() &&
-        !peer_.any_volume([](const peer_volume& each) { return each.connected(); })) {
-        peer_.link.send_before_reading();
-    }
-}
-
-bool handshake::tells_of_unbroken_sync(const peer_volume& target) const {
-    return (peer_rules_ & rule_unbroken_sync) != 0 && target.own.disk->sync_is_unbroken();
-}
-
-bool handshake::tells_of_staying(const peer_volume& target) const {
-    return (peer_rules_ & rule_stayed_disk) != 0 && all_.continuity.has_all(target.own);
-}
-
-bool handshake::state_sent() const {
-    return peer_.any_volume([](const peer_volume& each) {
-        return each.handshake_sent && each.may_be_answered() &&
-               each.state.connection == state::connection::wf_report_params;
-    });
-}
-
-bool handshake::comparing() const {
-    return state_sent() || peer_.any_volume([](const peer_volume& each) {
-        return (each.handshake_due || each.hears_first) && each.may_be_answered() &&
-               each.state.connection == state::connection::wf_report_params;
-    });
-}
-
 // --- settings ---
 
 void handshake::send_protocol(command code) {
@@ -478,7 +238,9 @@ void handshake::send_protocol(command code) {
     out.after_sb_0pri = static_cast<std::uint32_t>(peer_.net.after_sb_0pri);
     out.after_sb_1pri = static_cast<std::uint32_t>(peer_.net.after_sb_1pri);
     out.after_sb_2pri = static_cast<std::uint32_t>(peer_.net.after_sb_2pri);
-    out.flags = (discard_my_data_ && !all_.is_mixed() ? wire::protocol_flag::discard_my_data : 0) |
+    out.flags = (discard_my_data_ && (own_rules_ & rule_is_mixed) == 0
+                     ? wire::protocol_flag::discard_my_data
+                     : 0) |
                 (tentative_ ? wire::protocol_flag::dry_run : 0);
     out.two_primaries = peer_.net.allow_two_primaries ? 1 : 0;
     out.integrity = wire::make_algorithm_name(peer_.net.data_integrity_alg);
@@ -500,7 +262,7 @@ void handshake::send_sync_settings(peer_volume& target) {
 
 bool handshake::settings_fit(const wire::connection_settings& settings) {
     std::string why = first_difference(peer_.net, settings, peer_.link.rules);
-    if (why.empty() && !all_.mesh && discard_my_data_ &&
+    if (why.empty() && (own_rules_ & rule_is_mesh) == 0 && discard_my_data_ &&
         (settings.flags & wire::protocol_flag::discard_my_data) != 0) {
         why = "incompatible discard-my-data settings: given on both nodes, so that neither would "
               "keep its data. Connect again, and give it only where changes are to be lost: "

@@ -65,7 +65,9 @@ std::optional<offer::agreement> offer::received(wire::connection_features theirs
         made.lockstep = {word(incarnation_offset), word(lease_offset), word(rules_offset)};
     }
     const std::uint64_t rules = made.lockstep ? made.lockstep->rules : 0;
-    if (made.lockstep && !all_.is_mixed() && (rules & rule_is_mixed) == 0) {
+    const std::uint64_t own_rules = all_.plane->links.offered_rules(peer_);
+    const bool needs_drbd_9 = (own_rules & rule_is_mixed) != 0;
+    if (made.lockstep && !needs_drbd_9 && (rules & rule_is_mixed) == 0) {
         theirs.version_max = std::min(theirs.version_max, wire::version_max);
         theirs.features &= wire::feature::all;
     }
@@ -92,10 +94,11 @@ std::optional<offer::agreement> offer::received(wire::connection_features theirs
         peer_.disconnect_at_once(agreed.error().text());
         return std::nullopt;
     }
-    const std::uint64_t needed_rule = all_.is_mixed() ? rule_knows_mixed : rule_knows_mesh;
+    const std::uint64_t needed_rule = needs_drbd_9 ? rule_knows_mixed : rule_knows_mesh;
     const bool lacks_language =
-        (all_.is_mixed() || !made.lockstep) && !(agreed->has_node_ids() && agreed->has_twopc_v2());
-    if (all_.mesh && (lacks_language || (made.lockstep && (rules & needed_rule) == 0))) {
+        (needs_drbd_9 || !made.lockstep) && !(agreed->has_node_ids() && agreed->has_twopc_v2());
+    if ((own_rules & rule_is_mesh) != 0 &&
+        (lacks_language || (made.lockstep && (rules & needed_rule) == 0))) {
         peer_.disconnect_at_once(
             made.lockstep
                 ? "the peer's Lockstep is too old for this mesh, or has no node-id. Upgrade or "

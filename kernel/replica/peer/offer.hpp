@@ -30,6 +30,12 @@ struct lockstep_words {
 };
 
 // Among `rules`.
+inline constexpr std::uint64_t rule_never_synced = 256;    // handshake_input::device_bits
+inline constexpr std::uint64_t rule_unchanged_side = 1024; // and unchanged_side_yields
+inline constexpr std::uint64_t rule_stayed_disk = 8;       // wire::uuid_flag::stayed
+inline constexpr std::uint64_t rule_unbroken_sync = 4;     // replica_record::sync_is_unbroken
+inline constexpr std::uint64_t rule_survivor_counts = 1;   // handshake_input::survivor_counts
+inline constexpr std::uint64_t has_stayed = 2;             // replica_record::has_stayed
 inline constexpr std::uint64_t rule_knows_mesh = 16;
 inline constexpr std::uint64_t rule_is_mesh = 32;
 inline constexpr std::uint64_t rule_knows_mixed = 64;

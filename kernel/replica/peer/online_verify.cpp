@@ -6,7 +6,6 @@
 
 #include "kernel/replica/digests.hpp"
 #include "kernel/replica/machinery.hpp"
-#include "kernel/replica/mesh/verifies.hpp"
 
 namespace lockstep::replica {
 
@@ -27,17 +26,12 @@ std::uint64_t blocks_of(const peer_volume& target) {
 online_verify::online_verify(peer& with) : peer_(with), all_(with.all) {}
 
 void online_verify::start(peer_volume& target, std::uint64_t start_sector,
-                          std::uint64_t stop_sector, on_outcome done) {
+                          std::uint64_t stop_sector, const on_outcome& done) {
     if (start_sector != verify_from_where_it_stopped) {
         target.verify_start_sector = start_sector / block_sectors * block_sectors;
     }
     target.verify_stop_sector = stop_sector;
-    if (all_.mesh) {
-        mesh::start_verify(target, done);
-        return;
-    }
-    all_.commands.change_volume(target.own, state::state_change{}.with(connection::verify_s),
-                                std::move(done));
+    all_.plane->syncs.start_verify(target, done);
 }
 
 void online_verify::at_change(peer_volume& target, const state::volume_state& before,
@@ -205,7 +199,7 @@ void online_verify::read_done(peer_request& request, int error) {
     if (!current) {
         return;
     }
-    if (error != 0 && all_.mesh) {
+    if (error != 0 && all_.plane->retries_failed_blocks) {
         // As for a block that the peer cannot read: on-io-error handles the disk.
         ++target.run.skipped_bits;
         peer_.link.send(channel::meta, target.number, command::ov_result,
@@ -241,7 +235,7 @@ peer_request* online_verify::find_asked(peer_volume& target, std::uint64_t secto
 void online_verify::reply_received(peer_volume& target, const wire::digest_request& reply) {
     peer_request* asked = find_asked(target, reply.block.sector);
     if (asked == nullptr) {
-        if (!all_.mesh) {
+        if (!all_.plane->ends_runs_online) {
             peer_.drop_link(connection::protocol_error,
                             "OV_REPLY for a block that was not asked for");
         }
@@ -262,8 +256,7 @@ bool online_verify::refused(peer_volume& target, const wire::block_ack& ack, boo
     if (target.state.connection != connection::verify_s) {
         return true;
     }
-    // In a mesh a disk that fails is detached, which says nothing of its blocks.
-    if (cancelled ? peer_.link.rules.peer_is_drbd_9 : all_.mesh != nullptr) {
+    if (cancelled ? peer_.link.rules.peer_is_drbd_9 : all_.plane->retries_failed_blocks) {
         ++target.run.skipped_bits; // and it waits for no result
         compared(target, ack.sector, size, true);
         tick(target);
@@ -281,10 +274,10 @@ void online_verify::compared(peer_volume& target, std::uint64_t sector, std::uin
                              bool same) {
     if (!same) {
         ++target.run.out_of_sync_bits;
-        target.mesh.has_differences = true;
+        target.has_differences = true;
         if (target.own.disk != nullptr) {
             target.bits().set(sector, size / 512);
-            target.own.disk->note_differences();
+            all_.plane->syncs.difference_found(target);
         }
         all_.log(log_level::error, target,
                  fmt::format("Out of sync: start={}, size={} (sectors)", sector, size / 512));
@@ -353,13 +346,13 @@ void online_verify::end(peer_volume& target) {
     // The difference may have been repaired from a third disk.
     const bool are_equal = found == 0 && target.run.skipped_bits == 0 &&
                            target.run.left_bits == 0 && target.run.total_bits == blocks_of(target);
-    target.mesh.has_differences &= !are_equal;
+    target.has_differences &= !are_equal;
     if (found > 0 && target.own.has_disk()) {
         target.own.disk->store_bitmap([](bool) {});
     }
     target.run = {};
-    all_.states.change(target, state::state_change{}.with(connection::connected),
-                       state::change_kind::hard);
+    all_.plane->states.change(target, state::state_change{}.with(connection::connected),
+                              state::change_kind::hard);
     if (found > 0) {
         all_.helpers.call_for_peer("out-of-sync", target, {});
     }

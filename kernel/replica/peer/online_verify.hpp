@@ -21,7 +21,7 @@ public:
     explicit online_verify(peer& with);
 
     void start(peer_volume& target, std::uint64_t start_sector, std::uint64_t stop_sector,
-               on_outcome done);
+               const on_outcome& done);
     void at_change(peer_volume& target, const state::volume_state& before,
                    const state::volume_state& after);
     void tick(peer_volume& target);

@@ -1,9 +1,6 @@
 #include "kernel/replica/peer/peer.hpp"
 
 #include "kernel/replica/machinery.hpp"
-#include "kernel/replica/mesh/drbd9/resyncs.hpp"
-#include "kernel/replica/mesh/links.hpp"
-#include "kernel/replica/mesh/open_writes.hpp"
 #include <fmt/format.h>
 
 namespace lockstep::replica {
@@ -13,8 +10,7 @@ peer::peer(machinery& resource, peer_id which, std::uint32_t read_lease_ms)
       receiver(*this), keepalive(*this), lease(*this, read_lease_ms), transfers(*this), sent(*this),
       requests(*this), epochs(*this), writes(*this), reads(*this), conflicts(*this),
       handshake(*this), exchange(*this), resync(*this), verify(*this), congestion(*this),
-      offer(*this), commits(*this), connecting(*this), resizes(*this), reports(*this), acks(*this) {
-}
+      offer(*this) {}
 
 peer_volume* peer::find(volume_number number) const {
     volume* const found = all.find(number);
@@ -26,11 +22,11 @@ bool peer::all_volumes_met() const {
 }
 
 void peer::drop_link(state::connection why, std::string_view reason) {
-    all.mesh ? mesh::drop_link(*this, why, reason) : all.states.drop_link(why, reason);
+    all.plane->links.drop_link(*this, why, reason);
 }
 
 void peer::disconnect_at_once(std::string_view reason, parting how) {
-    all.mesh ? mesh::stand_alone(*this, reason, how) : all.states.disconnect_at_once(reason, how);
+    all.plane->links.stand_alone(*this, reason, how);
 }
 
 std::string peer::label() const {
@@ -38,15 +34,13 @@ std::string peer::label() const {
 }
 
 void peer::log(log_level level, std::string_view text) const {
-    all.mesh ? all.log(level, fmt::format("{}: {}", label(), text)) : all.log(level, text);
+    all.plane->identifies_peers ? all.log(level, fmt::format("{}: {}", label(), text))
+                                : all.log(level, text);
 }
 
 void peer_volume::clear_marks(std::uint64_t sector, std::uint64_t sectors) {
-    if (bits().clear(sector, sectors) != 0 && peer.all.mesh) {
-        mesh::restore_marks(*this);
-        if (peer.all.is_mixed()) {
-            mixed::marks_cleared(*this, sector);
-        }
+    if (bits().clear(sector, sectors) != 0) {
+        peer.all.plane->syncs.marks_cleared(*this, sector);
     }
 }
 

@@ -10,11 +10,6 @@
 
 #include "kernel/base/check.hpp"
 #include "kernel/options/options.hpp"
-#include "kernel/replica/pair/connect_commit.hpp"
-#include "kernel/replica/pair/numbered_reports.hpp"
-#include "kernel/replica/pair/peer_acks.hpp"
-#include "kernel/replica/pair/resize_commit.hpp"
-#include "kernel/replica/pair/two_phase_commit.hpp"
 #include "kernel/replica/peer/bitmap_exchange.hpp"
 #include "kernel/replica/peer/congestion.hpp"
 #include "kernel/replica/peer/handshake.hpp"
@@ -82,18 +77,11 @@ public:
     replica::congestion congestion;
     replica::offer offer;
     link_security security{*this};
-    // These have work only in the language of DRBD 9.
-    two_phase_commit commits;
-    connect_commit connecting;
-    resize_commit resizes;
-    numbered_reports reports;
-    peer_acks acks;
     bool is_numbered() const { return link.up && link.rules.has_node_ids(); }
 
     mesh::peer_facts mesh;
     mixed::retry_facts retries;
 
-    // See state_changes, whose work this is in a pair.
     void drop_link(state::connection why, std::string_view reason);
     void disconnect_at_once(std::string_view reason, parting how = parting::refused);
     // For messages of a mesh: the host name, or else the node ID.
@@ -101,9 +89,7 @@ public:
     void log(log_level level, std::string_view text) const;
 
     // The volume as this peer has it.
-    peer_volume& of(volume& own) const {
-        return id == only_peer ? own.at_peer : *own.at[static_cast<std::size_t>(id)];
-    }
+    peer_volume& of(volume& own) const { return *own.at[static_cast<std::size_t>(id)]; }
     // The volume of this number as this peer has it; null if we have none.
     peer_volume* find(volume_number number) const;
     template <class Use>

@@ -55,7 +55,7 @@ void peer_reads::begin(peer_request& read) {
     }
     const bool is_probe = read.block_id == generation_probe::block_id;
     if (is_probe && target.own.generation_stores == 0 && target.own.disk->superblock_dirty()) {
-        peer_.all.generations.store(target.own, [](bool) {});
+        all_.plane->disks.store_generation(target.own);
     }
     if ((is_probe && target.own.generation_stores > 0) || write_on_its_way(read)) {
         target.own.peer_waiting_overlap.push_back(read);
@@ -99,10 +99,10 @@ void peer_reads::done(peer_request& read, int error) {
     peer_.requests.release(read);
 }
 
-void peer_reads::serve_waiting() {
-    for (auto& [number, target] : all_.volumes) {
+void peer_reads::serve_waiting(const machinery& all) {
+    for (const auto& [number, target] : all.volumes) {
         while (peer_request* read = target->reads_waiting.front()) {
-            if (!peer_.requests.find_buffer(*read)) {
+            if (!read->target->peer.requests.find_buffer(*read)) {
                 return;
             }
             target->reads_waiting.remove(*read);

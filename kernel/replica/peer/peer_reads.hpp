@@ -23,7 +23,7 @@ public:
     // A read that arrived now comes behind a write that overlaps: at the disk, or waiting.
     bool write_on_its_way(const peer_request& read) const;
     // Buffers may be free again.
-    void serve_waiting();
+    static void serve_waiting(const machinery& all);
 
 private:
     void done(peer_request& read, int error);

@@ -105,10 +105,9 @@ void peer_requests::release(peer_request& request) {
 }
 
 bool peer_requests::current(const peer_request& request) const {
-    // In a mesh a resync or a verify may end at any moment while the connection stays.
-    const bool is_of_ended_run = all_.mesh && request.sync != request.target->syncs_ended &&
-                                 request.what != peer_request::kind::write &&
-                                 request.what != peer_request::kind::read;
+    const bool is_of_ended_run =
+        all_.plane->ends_runs_online && request.sync != request.target->syncs_ended &&
+        request.what != peer_request::kind::write && request.what != peer_request::kind::read;
     return peer_.link.up && request.link_serial == peer_.link.serial && !is_of_ended_run;
 }
 

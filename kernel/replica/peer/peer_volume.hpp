@@ -115,6 +115,7 @@ struct peer_volume {
     std::optional<wire::sizes> sizes;
     numbered_facts numbered;
     checkpoint_facts checkpoints;
+    bool has_differences = false; // found by a verify or a scrub: only a repair clears the marks
     replica::peer_changes peer_changes; // outlasts the connection
     mesh::peer_volume_facts mesh;
     // What its disk is to become when Negotiating ends without a resync (or the link breaks).

@@ -6,7 +6,6 @@
 #include <fmt/format.h>
 
 #include "kernel/replica/machinery.hpp"
-#include "kernel/replica/mesh/open_writes.hpp"
 
 namespace lockstep::replica {
 
@@ -66,7 +65,7 @@ static void note_refusal(peer_volume& target) {
 
 void peer_writes::refuse(volume_number number, std::uint64_t sector, std::uint32_t size,
                          std::uint64_t block_id) {
-    peer_.mesh.received_through += size / 512;
+    all_.plane->writes.write_skipped(peer_, size / 512);
     if (!peer_.epochs.add_refused() || block_id == 0) {
         return; // an empty one only ends an epoch: see transfer_log::send_empty_writes()
     }
@@ -114,7 +113,7 @@ void peer_writes::received(peer_request& write) {
         peer_.requests.send_ack(write, command::recv_ack);
         --target.counters.unacked;
     }
-    if (all_.mesh && !mesh::write_arrives(write)) {
+    if (!all_.plane->writes.accept(write)) {
         done(write, EIO);
     } else if (!peer_.epochs.hold_back(write)) {
         admit(write);
@@ -141,9 +140,7 @@ void peer_writes::out_of_sync_received(peer_volume& target, const wire::block_ra
     if (target.own.disk != nullptr) {
         target.bits().set(range.sector, range.size_bytes / 512);
     }
-    if (peer_.is_numbered()) {
-        peer_.reports.were_left_out(target);
-    }
+    all_.plane->writes.peer_wrote_alone(target);
 }
 
 // --- to the disk ---
@@ -209,7 +206,7 @@ void peer_writes::retry_overlaps(volume& target) {
 }
 
 bool peer_writes::for_diskless_primary(const peer_volume& target) {
-    return !target.peer.all.mesh && target.own.disk != nullptr &&
+    return !target.peer.all.plane->secondary_logs_writes && target.own.disk != nullptr &&
            target.state.peer_role == role::primary && target.state.peer_disk < disk::inconsistent;
 }
 
@@ -232,7 +229,7 @@ void peer_writes::submit_behind_mark(peer_request& write) {
     if (std::exchange(write.mark, own_mark::storing) == own_mark::storing) {
         return;
     }
-    target.disk->store_bitmap([this, &target, arrival = write.arrival](bool stored) {
+    target.disk->store_bitmap([&target, arrival = write.arrival](bool stored) {
         for (peer_request* each = target.peer_waiting_log.front(); each != nullptr && stored;
              each = target.peer_waiting_log.after(*each)) {
             each->mark = each->arrival == arrival ? own_mark::stored : each->mark;
@@ -255,7 +252,7 @@ void peer_writes::wait_for_metadata(peer_request& write) {
 
 void peer_writes::enter_log(peer_request& write) {
     peer_volume& target = *write.target;
-    if (all_.mesh) {
+    if (all_.plane->secondary_logs_writes) {
         take_extents(write);
         return;
     }
@@ -314,12 +311,13 @@ void peer_writes::log_committed(volume& target) {
     intrusive_list<peer_request, in_waiting> waiting;
     waiting.append(target.peer_waiting_log);
     while (peer_request* write = waiting.pop_front()) {
+        peer_writes& sender = write->target->peer.writes;
         if (write->extent_held && write->ticket <= committed) {
-            submit(*write);
+            sender.submit(*write);
         } else if (write->size == 0) {
-            admit(*write);
+            sender.admit(*write);
         } else if (!write->extent_held) {
-            enter_log(*write);
+            sender.enter_log(*write);
         } else {
             target.peer_waiting_log.push_back(*write);
         }
@@ -432,9 +430,9 @@ void peer_writes::wait_until(volume& target, std::uint64_t arrival, std::functio
     waiting.insert(place, {arrival, std::move(then)});
 }
 
-void peer_writes::when_written(volume& target, std::function<void()> then) const {
-    if (writes_until(target, all_.arrivals)) {
-        wait_until(target, all_.arrivals, std::move(then));
+void peer_writes::when_written(volume& target, std::function<void()> then) {
+    if (writes_until(target, target.owner->arrivals)) {
+        wait_until(target, target.owner->arrivals, std::move(then));
     } else {
         then();
     }
@@ -449,8 +447,8 @@ void peer_writes::retry_log(volume& target) {
     if (target.peer_waiting_log.empty()) {
         return;
     }
-    all_.defer([this, number = target.number] {
-        volume* const found = all_.find(number);
+    target.owner->defer([&all = *target.owner, number = target.number] {
+        volume* const found = all.find(number);
         if (found != nullptr && found->disk != nullptr && found->disk->log != nullptr) {
             log_committed(*found);
         }

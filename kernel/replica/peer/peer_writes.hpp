@@ -34,21 +34,21 @@ public:
     void left_epoch(peer_request& write);
 
     // Or the superblock has been stored.
-    void log_committed(volume& target);
-    void retry_overlaps(volume& target);
+    static void log_committed(volume& target);
+    static void retry_overlaps(volume& target);
     // Ends what waits, except the writes that were promised: they go on to the disk.
     void link_lost();
     // The disk fails: who waits for its activity log goes without.
-    void disk_given_up(volume& target);
+    static void disk_given_up(volume& target);
 
     // Calls `then`, perhaps at once, when no write is under way any more that the peer has sent
     // till now: the disk has it, or has failed it.
-    void when_written(volume& target, std::function<void()> then) const;
+    static void when_written(volume& target, std::function<void()> then);
     static void end_waits(volume& target);
     // A generation of ours stands for all that has come till now: that does not wait for its store.
     void generation_made(volume& target);
     // Those that wait for the metadata try again at the end of the event.
-    void retry_log(volume& target);
+    static void retry_log(volume& target);
 
 private:
     void received(peer_request& write);
@@ -68,7 +68,7 @@ private:
     static bool writes_until(const volume& target, std::uint64_t arrival);
     bool was_promised(const peer_request& request) const;
     void drop_waiting(intrusive_list<peer_request, in_waiting>& waiting);
-    void give_up_disk(volume& target);
+    static void give_up_disk(volume& target);
 
     peer& peer_;
     machinery& all_;

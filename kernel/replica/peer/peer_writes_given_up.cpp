@@ -38,16 +38,15 @@ void peer_writes::give_up_disk(volume& target) {
     while (peer_request* each = with_device()) {
         each->disk.finished(each->disk, EIO);
     }
-    for (peer* each : all_.peers) {
+    for (peer* each : target.owner->peers) {
         each->epochs.disk_given_up(*target.disk);
     }
 }
 
 // The peer may have told its application that this write is done, and its own disk may be gone.
-// In a mesh our position counts it already.
 bool peer_writes::was_promised(const peer_request& request) const {
     return request.what == peer_request::kind::write && !peer_.net.allow_two_primaries &&
-           ((request.flags & data_flag::send_write_ack) == 0 || all_.mesh);
+           ((request.flags & data_flag::send_write_ack) == 0 || all_.plane->secondary_logs_writes);
 }
 
 void peer_writes::drop_waiting(intrusive_list<peer_request, in_waiting>& waiting) {

@@ -13,34 +13,16 @@ read_lease::read_lease(peer& from, std::uint32_t length_ms)
     LOCKSTEP_CHECK(length_ms <= read_lease_ms_max);
 }
 
-// Frozen for the sake of fencing, nobody has decided yet which of the two goes on.
-bool read_lease::is_needed() const {
-    return can_be_needed() && (all_.common.suspended_fencing ||
-                               (peer_.is_connected() &&
-                                all_.fencing.policy() == options::fencing::resource_and_stonith));
-}
-
-std::uint32_t read_lease::in_force_ms() const {
-    const bool fences = all_.fencing.policy() == options::fencing::resource_and_stonith;
-    return can_be_needed() && fences ? length_ms_ : 0;
-}
-
 bool read_lease::is_held() const {
     return all_.world.lease_time() < until_;
 }
 
-// Not before the two have compared their data: the peer may turn out to be newer, and its answer
-// would say nothing.
-void read_lease::ask() {
-    if (asked_.ping != 0 || !is_needed() || !peer_.link.up || !peer_.is_connected() ||
-        !peer_.all_volumes_met() || all_.fencing.superseded()) {
-        return;
-    }
-    renew_now();
+bool read_lease::is_half_over() const {
+    return all_.now() >= ask_from_;
 }
 
 void read_lease::renew() {
-    if (all_.now() >= ask_from_) {
+    if (is_half_over()) {
         renew_now();
     }
 }
@@ -63,45 +45,6 @@ void read_lease::answered(std::uint64_t ping) {
     ask_from_ = asked_.event + usable_ / 2;
 }
 
-void read_lease::read_begins() {
-    if (all_.now() >= ask_from_) {
-        ask();
-    }
-}
-
-void read_lease::read_ended(app_request& read) {
-    if (is_held() || !is_needed()) {
-        all_.reads.finish(read, is_held() || !all_.fencing.undecided() ? 0 : EIO);
-        return;
-    }
-    held_.push_back(read);
-    ask();
-}
-
-void read_lease::settle() {
-    if (held_.empty()) {
-        return;
-    }
-    // Our disk may have gone meanwhile: then nothing is frozen any more, and nobody has answered.
-    const bool fails = all_.fails_all() || (!is_held() && all_.fencing.undecided());
-    if (!fails && !is_held() && is_needed()) {
-        ask();
-        return;
-    }
-    while (app_request* read = held_.pop_front()) {
-        all_.reads.finish(*read, fails ? EIO : 0);
-    }
-}
-
-bool read_lease::holds(const volume& target) const {
-    for (app_request* each = held_.front(); each != nullptr; each = held_.after(*each)) {
-        if (each->target == &target) {
-            return true;
-        }
-    }
-    return false;
-}
-
 void read_lease::peer_met(bool is_lockstep, std::uint64_t length_ms) {
     peer_is_lockstep_ = is_lockstep;
     peer_length_ms_ =
@@ -114,15 +57,6 @@ void read_lease::peer_asked() {
 
 instant read_lease::granted_until() const {
     return peer_asked_ + milliseconds(peer_length_ms_.value_or(length_ms_));
-}
-
-instant read_lease::left_to_peer() const {
-    if (peer_.is_connected() || all_.fencing.policy() != options::fencing::resource_and_stonith) {
-        return 0;
-    }
-    const instant end = granted_until();
-    const instant now = all_.world.lease_time();
-    return end > now ? end - now : 0;
 }
 
 } // namespace lockstep::replica

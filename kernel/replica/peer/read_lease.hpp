@@ -38,7 +38,6 @@ namespace lockstep::replica {
 
 class machinery;
 class peer;
-struct volume;
 
 class read_lease {
 public:
@@ -46,18 +45,13 @@ public:
     read_lease(peer& from, std::uint32_t length_ms);
 
     // --- our own reads ---
-    void read_begins();
-    // The disk has answered: completes the read now, or when that is allowed.
-    void read_ended(app_request& read);
     // The PINGs up to this one were answered.
     void answered(std::uint64_t ping);
     void link_lost() { asked_.ping = 0; }
-    // Ends the held reads that can end.
-    void settle();
-    bool holds(const volume& target) const;
 
-    // --- for a mesh, which combines the leases of several peers (mesh/quorum_lease.hpp) ---
-
+    bool can_be_needed() const { return peer_is_lockstep_ && length_ms_ != 0; }
+    bool is_held() const;
+    bool is_half_over() const;
     // Sends a PING unless one is under way, and only in the second half of the lease.
     void renew();
     void renew_now();
@@ -70,11 +64,7 @@ public:
     void peer_met(bool is_lockstep, std::uint64_t length_ms);
     // Its PING is about to be answered.
     void peer_asked();
-    // For so long it may still complete reads. 0 while connected: then it has a say in everything.
-    instant left_to_peer() const;
 
-    // In force with the last peer, in ms; 0: our reads are not bounded.
-    std::uint32_t in_force_ms() const;
     // What we tell a peer.
     std::uint32_t offered_ms() const { return length_ms_; }
     // Of the last peer; none before there was one.
@@ -82,11 +72,6 @@ public:
     bool peer_was_lockstep() const { return peer_is_lockstep_; }
 
 private:
-    bool is_needed() const;
-    bool can_be_needed() const { return peer_is_lockstep_ && length_ms_ != 0; }
-    bool is_held() const;
-    void ask();
-
     peer& peer_;
     machinery& all_;
     const std::uint32_t length_ms_;
@@ -103,7 +88,6 @@ private:
     instant ask_from_ = 0;
     // At the beginning: by an engine before this one, whose end the peer may not have noticed yet.
     instant peer_asked_;
-    intrusive_list<app_request, in_waiting> held_;
 };
 
 } // namespace lockstep::replica

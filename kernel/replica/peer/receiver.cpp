@@ -2,12 +2,7 @@
 
 #include "kernel/replica/digests.hpp"
 #include "kernel/replica/machinery.hpp"
-#include "kernel/replica/mesh/drbd9/busy_source.hpp"
-#include "kernel/replica/mesh/drbd9/hearing.hpp"
-#include "kernel/replica/mesh/follower.hpp"
-#include "kernel/replica/mesh/open_writes.hpp"
-#include "kernel/replica/mesh/reports.hpp"
-#include "kernel/replica/mesh/resize.hpp"
+#include "kernel/replica/peer/arrival.hpp"
 #include "kernel/replica/scrub/scrub.hpp"
 
 namespace lockstep::replica {
@@ -124,7 +119,7 @@ void receiver::dispatch_data(wire::packet_stream& stream) {
         scrub::data_received(*target, *fixed, std::move(data));
         break;
     case command::data_reply:
-        if (all_.is_mixed() && fixed->block_id == mixed::block_id_of_read) {
+        if (all_.plane->syncs.is_substitute_read(*target, fixed->block_id)) {
             peer_.resync.reply_received(*target, *fixed, size, std::move(data));
         } else if (fixed->block_id == generation_probe::block_id) {
             target->probe.answered(*target);
@@ -140,14 +135,7 @@ void receiver::dispatch_data(wire::packet_stream& stream) {
 
 template <class X, class Use>
 void receiver::with(const wire::header& head, const_byte_span payload, Use use) {
-    const auto value = wire::decode<X>(head.code, payload, peer_.link.rules);
-    if (!value) {
-        malformed(wire::belongs_on(head.code, wire::socket_kind::meta) ? channel::meta
-                                                                       : channel::data,
-                  value.error());
-        return;
-    }
-    use(*value);
+    arrival{peer_, head, payload}.as<X>(use);
 }
 
 void receiver::packet(channel which, const wire::header& head, const_byte_span payload) {
@@ -182,79 +170,15 @@ void receiver::count_writes(const wire::header& head, const_byte_span payload) {
 }
 
 void receiver::dispatch(channel which, const wire::header& head, const_byte_span payload) {
-    if (all_.mesh && !peer_.handshake.before_parameters() && mesh_packet(head, payload)) {
+    if (all_.plane->links.packet_received(peer_, which, head, payload)) {
         return;
     }
     if (which == channel::meta) {
         meta_channel(head, payload);
     } else if (peer_.handshake.before_parameters()) {
         during_handshake(head, payload);
-    } else if (!transaction_packet(head, payload)) {
+    } else {
         data_channel(head, payload);
-    }
-}
-
-bool receiver::mesh_packet(const wire::header& head, const_byte_span payload) {
-    if (all_.is_mixed() && mixed::packet_received(peer_, head, payload)) {
-        return true;
-    }
-
-    // The peer tells again of a volume when it hears that we have it.
-    const auto for_volume = [&](auto use) {
-        return [&, use](const auto& said) {
-            if (peer_volume* const target = peer_.find(head.volume)) {
-                use(*target, said);
-            }
-        };
-    };
-    switch (head.code) {
-    case command::node_report:
-        with<wire::node_report>(head, payload,
-                                [&](const auto& said) { mesh::node_report_received(peer_, said); });
-        return true;
-    case command::replica_report:
-        with<wire::replica_report>(head, payload, for_volume(mesh::report_received));
-        return true;
-    case command::roster:
-        with<wire::roster>(head, payload, for_volume(mesh::roster_received));
-        return true;
-    case command::in_step_notice:
-        with<wire::in_step_notice>(head, payload, for_volume(mesh::in_step_received));
-        return true;
-    case command::resize_request:
-        with<wire::resize_request>(head, payload, for_volume(mesh::resize_requested));
-        return true;
-    case command::resize_reply:
-        with<wire::resize_reply>(head, payload, for_volume(mesh::resize_answered));
-        return true;
-    case command::dagtag:
-        with<wire::dagtag>(head, payload,
-                           [&](const auto& said) { peer_.mesh.received_through = said.position; });
-        return true;
-    case command::peer_ack:
-        with<wire::peer_ack>(head, payload,
-                             [&](const auto& said) { mesh::peer_ack_received(peer_, said); });
-        return true;
-    default:
-        return false;
-    }
-}
-
-bool receiver::transaction_packet(const wire::header& head, const_byte_span payload) {
-    switch (head.code) {
-    case command::twopc_prepare:
-    case command::twopc_prepare_resize:
-    case command::twopc_commit:
-    case command::twopc_abort:
-        with<wire::twopc_request>(head, payload, [&](const auto& request) {
-            peer_.commits.request_received(head, request);
-        });
-        return true;
-    case command::disconnect:
-        peer_.connecting.disconnect_received();
-        return true;
-    default:
-        return false;
     }
 }
 
@@ -281,9 +205,7 @@ void receiver::during_handshake(const wire::header& head, const_byte_span payloa
     if (!peer_.handshake.awaits_proposal()) {
         peer_.handshake.unexpected(head.code);
     } else if (head.code == command::protocol) {
-        data_channel(head, payload);
-    } else {
-        transaction_packet(head, payload); // all else is said again within it
+        data_channel(head, payload); // the peer repeats all other packets after its proposal
     }
 }
 
@@ -307,11 +229,6 @@ void receiver::data_channel(const wire::header& head, const_byte_span payload) {
         with<wire::barrier>(head, payload,
                             [&](const auto& barrier) { peer_.epochs.barrier_received(barrier); });
         return;
-    case command::conn_st_chg_req:
-        with<wire::state_request>(head, payload, [&](const auto& request) {
-            all_.commands.connection_request_received(request);
-        });
-        return;
     case command::unplug_remote:
         peer_.epochs.hurry();
         return;
@@ -320,13 +237,6 @@ void receiver::data_channel(const wire::header& head, const_byte_span payload) {
     case command::dagtag: // these two are for those who have a third node to think of
     case command::peer_dagtag:
         return;
-    case command::state:
-        if (peer_.is_numbered() && head.volume == wire::whole_resource) {
-            with<wire::state_word>(
-                head, payload, [&](const auto& word) { peer_.reports.role_received(word.bits); });
-            return;
-        }
-        break;
     case command::connection_features:
     case command::auth_challenge:
     case command::auth_response:
@@ -359,16 +269,6 @@ void receiver::packet_for_missing(const wire::header& head, const_byte_span payl
         with<wire::block_request>(
             head, payload, [&](const auto& request) { peer_.reads.refuse(head.volume, request); });
         return;
-    case command::state_chg_req:
-        with<wire::state_request>(head, payload, [&](const auto& request) {
-            all_.commands.request_for_missing(head.volume, request);
-        });
-        return;
-    case command::state:
-        if (peer_.connecting.is_open()) {
-            peer_.connecting.volume_is_missing(head.volume);
-        }
-        return;
     default:
         return;
     }
@@ -395,32 +295,6 @@ bool receiver::volume_packet(const wire::header& head, peer_volume& target,
             peer_.handshake.sync_settings_received(target, settings);
         });
         return true;
-    case command::sizes:
-        with<wire::sizes>(head, payload, [&](const auto& sizes) {
-            peer_.handshake.peer_has(target);
-            all_.sizes.received(target, sizes);
-        });
-        return true;
-    case command::uuids:
-        with<wire::uuids>(head, payload, [&](const auto& uuids) {
-            peer_.handshake.uuids_received(target, uuids);
-        });
-        return true;
-    case command::state:
-        with<wire::state_word>(head, payload, [&](const auto& word) {
-            peer_.is_numbered() ? peer_.reports.state_received(target, word.bits)
-                                : peer_.handshake.state_received(target, word);
-        });
-        return true;
-    case command::uuids110:
-        with<wire::uuids110>(
-            head, payload, [&](const auto& uuids) { peer_.reports.uuids_received(target, uuids); });
-        return true;
-    case command::current_uuid:
-        with<wire::current_uuid>(head, payload, [&](const auto& uuid) {
-            peer_.reports.current_uuid_received(target, uuid);
-        });
-        return true;
     case command::checkpoint:
         with<wire::checkpoint>(head, payload,
                                [&](const auto& said) { all_.checkpoints.received(target, said); });
@@ -432,16 +306,6 @@ bool receiver::volume_packet(const wire::header& head, peer_volume& target,
     case command::scrub_reply:
         with<wire::scrub_reply>(head, payload,
                                 [&](const auto& said) { scrub::reply_received(target, said); });
-        return true;
-    case command::sync_uuid:
-        with<wire::sync_uuid>(head, payload, [&](const auto& uuid) {
-            peer_.resync.sync_uuid_received(target, uuid.value);
-        });
-        return true;
-    case command::state_chg_req:
-        with<wire::state_request>(head, payload, [&](const auto& request) {
-            all_.commands.request_received(target.own, request);
-        });
         return true;
     case command::trim:
     case command::zeroes:
@@ -504,26 +368,19 @@ void receiver::meta_channel(const wire::header& head, const_byte_span payload) {
     case command::delay_probe:
     case command::peer_ack: // these two tell of a third node
     case command::peers_in_sync:
-        return;
-    case command::twopc_yes:
+    case command::twopc_yes: // answers that the control plane does not wait for
     case command::twopc_no:
     case command::twopc_retry:
-        with<wire::twopc_reply>(head, payload, [&](const auto& reply) {
-            peer_.commits.reply_received(head.code, reply);
-        });
+    case command::state_chg_reply:
+    case command::conn_st_chg_reply:
         return;
     case command::confirm_stable:
-        with<wire::confirm_stable>(head, payload,
-                                   [&](const auto& writes) { peer_.acks.confirmed(writes); });
+        with<wire::confirm_stable>(
+            head, payload, [&](const auto& writes) { peer_.sent.confirmed_stable(writes); });
         return;
     case command::barrier_ack:
         with<wire::barrier_ack>(
             head, payload, [&](const auto& ack) { peer_.transfers.barrier_acknowledged(ack); });
-        return;
-    case command::state_chg_reply:
-    case command::conn_st_chg_reply:
-        with<wire::state_reply>(
-            head, payload, [&](const auto& reply) { all_.commands.reply_received(reply.code); });
         return;
     default:
         break;

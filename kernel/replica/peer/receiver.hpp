@@ -30,20 +30,16 @@ public:
     void malformed(channel which, const error& what);
     // The connection is gone: what was placed is given back.
     void stop();
-
-private:
     // The volume that a packet is for; null, and logged, if there is none.
     peer_volume* addressed(const wire::header& head, log_level severity);
+
+private:
     // Hands the payload to `use`, or drops the connection if it is malformed.
     template <class X, class Use>
     void with(const wire::header& head, const_byte_span payload, Use use);
     void dispatch_data(wire::packet_stream& stream);
     void count_writes(const wire::header& head, const_byte_span payload);
     void data_channel(const wire::header& head, const_byte_span payload);
-    // False: it is none of those by which a transaction is led.
-    bool transaction_packet(const wire::header& head, const_byte_span payload);
-    // Likewise: none of those that only a mesh has.
-    bool mesh_packet(const wire::header& head, const_byte_span payload);
     void meta_channel(const wire::header& head, const_byte_span payload);
     void during_handshake(const wire::header& head, const_byte_span payload);
     void packet_for_missing(const wire::header& head, const_byte_span payload);

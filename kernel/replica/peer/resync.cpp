@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include "kernel/replica/machinery.hpp"
-#include "kernel/replica/mesh/mesh.hpp"
 #include "kernel/state/generation.hpp"
 
 namespace lockstep::replica {
@@ -13,17 +12,8 @@ using state::disk;
 
 namespace {
 
-constexpr std::uint32_t flags_of_good_disk =
-    format::md_flag::consistent | format::md_flag::was_up_to_date;
-
 bool disks_take_part(const state::volume_state& at) {
     return at.disk >= disk::inconsistent && at.peer_disk >= disk::inconsistent;
-}
-
-// The peer has ended this resync before us, and made a generation since.
-bool goes_on_from(const wire::uuids& peer, const state::generation& ended) {
-    return state::identity(peer.bitmap) == state::identity(ended.current) &&
-           state::identity(peer.history1) == state::identity(ended.history[0]);
 }
 
 } // namespace
@@ -65,230 +55,7 @@ peer_volume* resync_runner::still(const run_id& run) const {
 
 // --- beginning ---
 
-// A target of DRBD 9 does not wait for its source: it could have ended before we have begun.
-void resync_runner::hold_requests(peer_volume& target, bool holds) {
-    holds &= peer_.is_numbered();
-    if (std::exchange(target.numbered.holds_data, holds) != holds) {
-        holds ? peer_.link.hold_data() : peer_.link.release_data();
-    }
-}
-
-void resync_runner::prepare_full_sync(peer_volume& target, bool as_source) {
-    if (target.own.disk == nullptr) {
-        return;
-    }
-    local_disk& own = *target.own.disk;
-    target.marked_by_command = as_source && target.own.state.role != state::role::primary &&
-                               own.generation().bitmap == 0 && own.bits.weight() == 0;
-    own.set_flags(own.super.flags | format::md_flag::full_sync);
-    own.bits.set_all();
-    own.bits.mark_all_dirty();
-    const run_id run = this_run(target);
-    own.store_superblock([this, run, as_source](bool) {
-        peer_volume* found = peer_.find(run.number);
-        if (found == nullptr || found->own.disk == nullptr) {
-            return;
-        }
-        found->own.disk->store_bitmap([this, run, as_source](bool stored) {
-            peer_volume* again = peer_.find(run.number);
-            if (!stored || again == nullptr || again->own.disk == nullptr) {
-                return;
-            }
-            again->own.disk->set_flags(again->own.disk->super.flags & ~format::md_flag::full_sync);
-            if (still(run) == nullptr) {
-                return;
-            }
-            if (as_source && again->state.connection == connection::starting_sync_s) {
-                start_source(*again);
-            } else if (!as_source && again->state.connection == connection::starting_sync_t) {
-                all_.states.change(*again, state::state_change{}.with(connection::wf_sync_uuid),
-                                   state::change_kind::hard);
-            }
-        });
-    });
-}
-
-void resync_runner::start_source(peer_volume& target) {
-    if (all_.mesh) {
-        mesh::set_replication(target, connection::sync_source);
-        started(target);
-        return;
-    }
-    if (target.run.helper_running || is_resync_running(target.state.connection)) {
-        return;
-    }
-    target.run = {};
-    target.run.helper_running = true;
-    const run_id run = this_run(target);
-    hold_requests(target, target.state.connection != connection::ahead);
-    all_.helpers.call_for_volume("before-resync-source", target.own, [this, run](int code) {
-        all_.commands.when_answered([this, run, code] { begin_source(run, code); });
-    });
-}
-
-void resync_runner::begin_source(const run_id& run, int code) {
-    peer_volume* found = still(run);
-    if (found == nullptr || !found->run.helper_running) {
-        return;
-    }
-    found->run.helper_running = false;
-    if (!handler_allows_resync(code, true)) {
-        peer_.disconnect_at_once(fmt::format("before-resync-source handler returned {}", code));
-        return;
-    }
-    if (found->own.state.disk == disk::inconsistent) {
-        // As source it would be UpToDate, and overwrite what only the peer has.
-        peer_.drop_link(
-            connection::network_failure,
-            "the local disk had an I/O error before its resync: reconnecting to compare the disks");
-        return;
-    }
-    const bool unannounced = found->state.connection == connection::connected;
-    if (unannounced && found->state.peer_disk != disk::up_to_date &&
-        peer_.handshake.peer_is_lockstep()) {
-        peer_.drop_link(
-            connection::network_failure,
-            "the peer has missed writes since the device grew: reconnecting to compare the disks");
-        return;
-    }
-    const auto verdict = all_.states.change(
-        *found, state::state_change{}.with(connection::sync_source).with_peer(disk::inconsistent),
-        state::change_kind::soft);
-    if (verdict < state::verdict::success) {
-        peer_.drop_link(connection::protocol_error, state::text(verdict));
-        return;
-    }
-    started(*found);
-    found->run.unannounced = unannounced;
-    hold_requests(*found, false);
-    if (local_disk& own = *found->own.disk; peer_.is_numbered() && own.generation().bitmap == 0) {
-        own.set_generation(state::ahead_of_peer(own.generation(), all_.world.random_number()));
-        all_.generations.store(found->own, [](bool) {});
-    }
-    if (peer_.link.rules.version < 96) {
-        send_sync_uuid(*found);
-    }
-}
-
-void resync_runner::send_sync_uuid(peer_volume& target) {
-    if (target.own.disk == nullptr) {
-        return;
-    }
-    const state::generation before = target.own.disk->generation();
-    auto start = state::start_sync_source(before, all_.world.random_number());
-    if (target.uuids) {
-        start.own =
-            state::remembering_target(before, start.own, target.uuids->current,
-                                      (target.uuids->flags & wire::uuid_flag::inconsistent) != 0);
-    }
-    target.own.disk->set_generation(start.own);
-    target.own.disk->set_sync_unbroken(is_sync_source(target.state.connection));
-    all_.log(log_level::info, target,
-             fmt::format("updated sync UUID {}", state::text(start.own).view()));
-    const run_id run = this_run(target);
-    all_.generations.store(target.own, [this, run, uuid = start.sync_uuid](bool stored) {
-        if (stored && still(run) != nullptr) {
-            peer_.link.send(channel::data, run.number, wire::command::sync_uuid,
-                            wire::sync_uuid{uuid});
-        }
-    });
-}
-
-void resync_runner::sync_uuid_received(peer_volume& target, std::uint64_t sync_uuid) {
-    // It may come in one piece with the STATE that has ended the negotiation.
-    all_.sizes.resync_after_negotiation(target, target.whole_state());
-    const bool source_too = target.state.connection == connection::wf_bitmap_s ||
-                            is_sync_source(target.state.connection);
-    if (source_too) {
-        // Both attached their disks at once, and each compared with what the other had said before.
-        peer_.drop_link(connection::network_failure, "both nodes became sync source");
-        return;
-    }
-    if (target.state.connection == connection::starting_sync_t) {
-        target.early_sync_uuid = sync_uuid; // at_change() takes it up
-        return;
-    }
-    if (all_.commands.asks_for_sync(target.own)) {
-        // The peer has agreed already: its answer comes by the other channel.
-        all_.commands.when_answered([this, run = this_run(target), sync_uuid] {
-            if (peer_volume* found = still(run)) {
-                sync_uuid_received(*found, sync_uuid);
-            }
-        });
-        return;
-    }
-    const bool waited_for = target.state.connection == connection::wf_sync_uuid ||
-                            target.state.connection == connection::behind;
-    if (target.state.connection == connection::connected &&
-        target.own.state.disk == disk::inconsistent) {
-        peer_.drop_link(connection::network_failure,
-                        "the peer started a resync before it knew of the local I/O error: "
-                        "reconnecting to compare the disks");
-        return;
-    }
-    if (!waited_for || target.own.disk == nullptr) {
-        all_.log(log_level::info, target, "unexpected SYNC_UUID ignored");
-        return;
-    }
-    if (target.run.helper_running) {
-        return;
-    }
-    target.run = {};
-    target.run.helper_running = true;
-    const run_id run = this_run(target);
-    all_.helpers.call_for_volume(
-        "before-resync-target", target.own, [this, run, sync_uuid](int code) {
-            peer_volume* found = still(run);
-            if (found == nullptr || !found->run.helper_running) {
-                return;
-            }
-            found->run.helper_running = false;
-            if (!handler_allows_resync(code, false)) {
-                peer_.disconnect_at_once(fmt::format(
-                    "before-resync-target handler returned {}, dropping connection.", code));
-                return;
-            }
-            start_target(*found, sync_uuid);
-        });
-}
-
-void resync_runner::start_target(peer_volume& target, std::uint64_t sync_uuid) {
-    if (target.own.disk == nullptr) {
-        return;
-    }
-    const auto as_target = peer_.is_numbered() ? state::as_numbered_target : state::adopt_sync_uuid;
-    target.own.disk->set_generation(
-        as_target(target.own.disk->generation(), sync_uuid, target.own.state.role));
-    // Only Inconsistent may be found after a crash from here on, so that is stored first.
-    const auto verdict = all_.states.change(
-        target, state::state_change{}.with(connection::sync_target).with(disk::inconsistent),
-        state::change_kind::soft);
-    if (verdict < state::verdict::success) {
-        peer_.drop_link(connection::protocol_error, state::text(verdict));
-        return;
-    }
-    started(target);
-    const run_id run = this_run(target);
-    target.run.helper_running = true;
-    // The source forgets a bit when it is told that the block is written, which is not yet durable:
-    // until it is, our own bitmap has to know, so what the exchange has marked is stored first.
-    target.run.stored_sets = target.bits().sets();
-    target.own.disk->store_bitmap([this, run](bool) {
-        if (peer_volume* found = still(run)) {
-            found->own.disk->store_superblock([this, run](bool) {
-                if (peer_volume* again = still(run)) {
-                    again->run.helper_running = false;
-                    tick(*again);
-                }
-            });
-        }
-    });
-}
-
 void resync_runner::started(peer_volume& target) {
-    if (!all_.mesh) {
-        all_.checkpoints.note_full_resync(target);
-    }
     target.run = {};
     target.run.total_bits = target.bits().weight();
     target.run.device_bits = target.bits().bits();
@@ -317,22 +84,8 @@ void resync_runner::at_change(peer_volume& target, const state::volume_state& be
     const bool ends = is_syncing(before.connection) && !is_syncing(after.connection);
     // After a resize a handler runs before the connection state moves.
     const bool cut_off = target.run.helper_running && !disks_take_part(after);
-    if (ends && target.run.ended_there && after.disk < disk::inconsistent) {
-        believe_target(target);
-    }
     if (ends || cut_off) {
         abandon(target);
-    }
-    if (after.connection == connection::starting_sync_s) {
-        hold_requests(target, true);
-    }
-    if (after.connection == connection::wf_sync_uuid && target.early_sync_uuid) {
-        all_.defer([this, number = target.number] {
-            peer_volume* found = peer_.find(number);
-            if (found != nullptr && found->early_sync_uuid) {
-                sync_uuid_received(*found, *std::exchange(found->early_sync_uuid, std::nullopt));
-            }
-        });
     }
     const bool was_paused = before.connection == connection::paused_sync_s ||
                             before.connection == connection::paused_sync_t;
@@ -353,25 +106,6 @@ void resync_runner::at_change(peer_volume& target, const state::volume_state& be
 
 // --- the end ---
 
-// It has said that it has all, and says it no second time; our disk is lost before our own end.
-void resync_runner::believe_target(peer_volume& target) {
-    if (target.uuids && target.own.disk != nullptr &&
-        target.own.state.role != state::role::primary &&
-        goes_on_from(*target.uuids, state::finish_sync_source(target.own.disk->generation()))) {
-        target.own.effective_generation = target.uuids->current;
-    }
-    all_.defer([this, number = target.number, serial = peer_.link.serial] {
-        peer_volume* found = peer_.find(number);
-        if (found != nullptr && peer_.link.serial == serial &&
-            found->state.connection == connection::connected &&
-            found->state.peer_disk == disk::inconsistent) {
-            found->is_behind = false;
-            all_.states.change(*found, state::state_change{}.with_peer(disk::up_to_date),
-                               state::change_kind::hard);
-        }
-    });
-}
-
 void resync_runner::check_finished(peer_volume& target) {
     if (target.state.connection != connection::sync_target || target.own.disk == nullptr ||
         target.run.in_flight > 0 || target.run.helper_running ||
@@ -390,65 +124,7 @@ void resync_runner::finish(peer_volume& target) {
     }
     target.run.finishing = true;
     target.resync_timer.cancel();
-    if (all_.mesh) {
-        all_.mesh->is_due = true;
-        return;
-    }
-    const run_id run = this_run(target);
-    peer_.keepalive.ping([this, run](bool answered) {
-        peer_volume* found = still(run);
-        if (found == nullptr || !found->run.finishing) {
-            return;
-        }
-        found->run.finishing = false;
-        if (answered && is_resync_running(found->state.connection)) {
-            finished(*found);
-        }
-    });
-}
-
-// A block that nothing here is about to settle the target does not know of: it had refused a write
-// before it had its disk, and we heard of that when the bitmaps were exchanged. The next handshake
-// finds it.
-void resync_runner::finish_if_settled(peer_volume& target) {
-    if (!target.run.ended_there || target.own.disk == nullptr) {
-        return;
-    }
-    if (target.bits().weight() <= target.run.failed_bits) {
-        finish(target);
-        return;
-    }
-    if (!peer_.sent.is_settling(target.own)) {
-        // The marks of a part that was added since are no changes of ours.
-        if (target.bits().any_in(0, target.run.device_bits * bitmap::sectors_per_bit)) {
-            all_.generations.note_broken_sync(target.own);
-        }
-        connect_anew(target);
-    }
-}
-
-// If we know of no block that has failed, it has taken a late refusal of an earlier run for an
-// answer.
-void resync_runner::target_gave_up(peer_volume& target) {
-    if (target.run.failed_bits > 0) {
-        finish(target); // it has all the blocks that could be copied
-    } else if (target.run.was_asked) {
-        connect_anew(target);
-    }
-}
-
-void resync_runner::connect_anew(peer_volume& target) {
-    all_.defer([this, run = this_run(target)] {
-        if (still(run) != nullptr) {
-            peer_.drop_link(connection::network_failure,
-                            "the peer has ended the resync, and still lacks some blocks");
-        }
-    });
-}
-
-void resync_runner::overtaken(peer_volume& target) {
-    target.run.failed_bits = 0;
-    finished(target);
+    all_.plane->syncs.all_copied(target);
 }
 
 void resync_runner::log_end(const peer_volume& target) const {
@@ -457,112 +133,6 @@ void resync_runner::log_end(const peer_volume& target) const {
              fmt::format("Resync done (total {} sec; paused {} sec; {} K/sec)",
                          progress.seconds_running + progress.seconds_paused,
                          progress.seconds_paused, progress.average_kib));
-}
-
-void resync_runner::finished(peer_volume& target) {
-    const bool was_target = is_sync_target(target.state.connection);
-    if (target.own.disk == nullptr) {
-        return;
-    }
-    if (target.run.ended_there && target.bits().weight() == 0) {
-        // Both have all: a refusal that came late was of the disk that the peer had before.
-        target.run.failed_bits = 0;
-    }
-    local_disk& own = *target.own.disk;
-    if (target.run.ended_there && own.bits.bits() > target.run.device_bits &&
-        own.bits.weight() > target.run.failed_bits) {
-        finish_if_settled(target); // the device has grown since, and the peer waits for that part
-        return;
-    }
-    if (was_target && own.bits.weight() > target.run.failed_bits) {
-        tick(target); // a write has failed here meanwhile: its blocks are fetched, too
-        return;
-    }
-    const auto go_on = [this, ours = own.generation(), theirs = target.uuids,
-                        so_far = target.run](peer_volume& again) {
-        again.own.disk->set_generation(ours);
-        again.own.disk->set_flags(
-            (again.own.disk->super.flags & ~flags_of_good_disk) |
-            (again.own.crashed_primary ? format::md_flag::crashed_primary : 0));
-        again.uuids = theirs;
-        again.run = so_far;
-        tick(again);
-    };
-    log_end(target);
-    state::state_change wanted = state::state_change{}.with(connection::connected);
-    if (target.run.failed_bits > 0) {
-        all_.log(log_level::error, target,
-                 fmt::format("            {} failed blocks", target.run.failed_bits));
-        wanted = was_target ? wanted.with(disk::inconsistent).with_peer(disk::up_to_date)
-                            : wanted.with(disk::up_to_date).with_peer(disk::inconsistent);
-    } else {
-        wanted = wanted.with(disk::up_to_date).with_peer(disk::up_to_date);
-        if (was_target && target.uuids) {
-            const wire::uuids& peer = *target.uuids;
-            own.set_generation(state::finish_sync_target(
-                own.generation(), {peer.current, peer.bitmap, {peer.history1, peer.history2}},
-                target.own.state.role));
-        } else if (!was_target) {
-            own.set_generation(state::finish_sync_source(own.generation()));
-        }
-        if (target.uuids && !goes_on_from(*target.uuids, own.generation())) {
-            const auto now_equal = own.generation();
-            target.uuids->current = now_equal.current;
-            target.uuids->bitmap = now_equal.bitmap;
-            target.uuids->history1 = now_equal.history[0];
-            target.uuids->history2 = now_equal.history[1];
-        }
-        all_.log(log_level::info, target,
-                 fmt::format("updated UUIDs {}", state::text(own.generation()).view()));
-    }
-    const bool complete = target.run.failed_bits == 0;
-    // As a source it has stayed UpToDate; now another disk has all.
-    const bool is_spoiled = complete && target.run.own_error && own.bits.weight() > 0;
-    target.run = {};
-    target.run.finishing = was_target; // until it is stored
-    const run_id run = this_run(target);
-    const auto take = [this, run, wanted, was_target, complete, is_spoiled, go_on] {
-        peer_volume* found = still(run);
-        if (found == nullptr || !is_resync_running(found->state.connection)) {
-            return;
-        }
-        if (was_target && complete && found->bits().weight() > 0) {
-            go_on(*found); // likewise
-            return;
-        }
-        found->run = {};
-        all_.states.change(*found, wanted, state::change_kind::hard);
-        if (was_target) {
-            all_.helpers.call_for_volume("after-resync-target", found->own, {});
-        } else if (is_spoiled) {
-            all_.states.change(*found, state::state_change{}.with(disk::inconsistent),
-                               state::change_kind::hard);
-        } else if (complete) {
-            all_.fencing.resync_finished();
-        }
-    };
-    if (!was_target) {
-        take();
-        return;
-    }
-    // What was copied is durable before the metadata says that this disk is good, and that before
-    // the peer hears it: it may give up its own copy at once.
-    own.store_bitmap([this, run, take, complete](bool stored) {
-        peer_volume* found = still(run);
-        if (!stored || found == nullptr) {
-            return;
-        }
-        if (complete && found->bits().weight() == 0) {
-            // A good disk that still tells of an old crash could be the source after the next.
-            found->own.disk->set_flags((found->own.disk->super.flags | flags_of_good_disk) &
-                                       ~format::md_flag::crashed_primary);
-        }
-        found->own.disk->store_superblock([take](bool done) {
-            if (done) {
-                take();
-            }
-        });
-    });
 }
 
 void resync_runner::cancel(peer_volume& target) {
@@ -588,8 +158,7 @@ void resync_runner::cancel(peer_volume& target) {
 // bitmaps that were on their way are of no use to the next one.
 void resync_runner::abandon(peer_volume& target) {
     ++target.syncs_ended;
-    hold_requests(target, false);
-    target.early_sync_uuid.reset();
+    all_.plane->syncs.run_abandoned(target);
     cancel(target);
     peer_.exchange.stop(target);
     target.run = {};

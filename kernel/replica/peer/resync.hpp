@@ -1,14 +1,6 @@
 // Making the replicas equal again where bits are set. Led by the target, which asks for blocks;
 // the source answers.
 //
-//     target: WFSyncUUID -> SYNC_UUID -> (before-resync-target) -> SyncTarget: RS_DATA_REQUEST ...
-//             reply -> our disk -> bit cleared, RS_WRITE_ACK -> ... no bits left: PING, PING_ACK,
-//             generations taken over, Connected
-//     source: WFBitMapS -> (before-resync-source) -> SyncSource: SYNC_UUID; request -> our disk ->
-//             RS_DATA_REPLY; RS_WRITE_ACK: bit cleared; STATE Connected of the target: PING, end
-//
-// Among nodes with numbers the source's STATE stands for SYNC_UUID.
-//
 // What keeps an old block from overwriting a new write: the source reads a block only when no write
 // in it is under way on its disk, and lets none begin until the reply is in the queue (behind which
 // that write's DATA follows); the target does overlapping writes in the order of arrival.
@@ -39,20 +31,8 @@ public:
     explicit resync_runner(peer& with);
 
     // --- beginning and end ---
-    // StartingSyncS/T: every bit is set and stored first.
-    void prepare_full_sync(peer_volume& target, bool as_source);
-    void start_source(peer_volume& target);
-    void send_sync_uuid(peer_volume& target);
-    void sync_uuid_received(peer_volume& target, std::uint64_t sync_uuid);
-    // Everything that could be copied is: end it (after a PING, so that nothing is still on its
-    // way to us).
+    // Everything that could be copied is there.
     void finish(peer_volume& target);
-    // The target has ended it: so does its source, when nothing is marked any more.
-    void finish_if_settled(peer_volume& target);
-    // The target says that it is Connected, and Inconsistent.
-    void target_gave_up(peer_volume& target);
-    // The target has ended it, and is Ahead already: there is no time for a PING.
-    void overtaken(peer_volume& target);
     // It has ended, or can't go on: a disk fails, the connection is gone.
     void abandon(peer_volume& target);
     void at_change(peer_volume& target, const state::volume_state& before,
@@ -81,7 +61,6 @@ public:
     void retry(peer_request& request);
     void submit_read(peer_request& request, void (*when_done)(disk_request&, int));
 
-private:
     // Of whatever ends later than it began: a resync may have been cut off meanwhile, and another
     // one have begun in the same connection.
     struct run_id {
@@ -93,12 +72,9 @@ private:
     // Empty: that run is over.
     peer_volume* still(const run_id& run) const;
 
-    void begin_source(const run_id& run, int code);
-    void hold_requests(peer_volume& target, bool holds);
+private:
     void cancel(peer_volume& target);
-    void start_target(peer_volume& target, std::uint64_t sync_uuid);
     std::uint64_t thin_blocks(const peer_volume& target) const;
-    void connect_anew(peer_volume& target);
     bool has_stored_marks(peer_volume& target);
     std::uint64_t adjacent_blocks(const peer_volume& target, std::uint64_t first) const;
     bool request_next(peer_volume& target, std::uint32_t blocks_max, std::uint32_t& blocks);
@@ -111,8 +87,6 @@ private:
     bool give_back_asked(peer_volume& target, std::uint64_t sector, std::uint32_t size);
     void left_flight(peer_volume& target, std::uint32_t size);
     void check_finished(peer_volume& target);
-    void believe_target(peer_volume& target);
-    void finished(peer_volume& target);
     void serve_request(peer_volume& target, const wire::digest_request& request, bool thin);
     void serve(peer_request& request);
     bool cancel_if_locked_out(peer_request& request);

@@ -25,7 +25,7 @@ void resync_runner::checksum_received(peer_volume& target, const wire::digest_re
 
 void resync_runner::serve_request(peer_volume& target, const wire::digest_request& request,
                                   bool thin) {
-    if (all_.mesh && !is_sync_source(target.state.connection)) {
+    if (all_.plane->ends_runs_online && !is_sync_source(target.state.connection)) {
         return; // our report ends that run
     }
     const std::uint64_t end = request.block.sector + request.block.size_bytes / 512;

@@ -4,8 +4,6 @@
 
 #include "kernel/replica/digests.hpp"
 #include "kernel/replica/machinery.hpp"
-#include "kernel/replica/mesh/drbd9/busy_source.hpp"
-#include "kernel/replica/mesh/open_writes.hpp"
 #include "kernel/replica/peer/resync.hpp"
 
 namespace lockstep::replica {
@@ -26,7 +24,8 @@ void resync_runner::tick(peer_volume& target) {
         return;
     }
     if (target.state.connection != connection::sync_target || target.run.helper_running ||
-        target.own.disk == nullptr || !peer_.link.up || (all_.mesh && target.run.finishing)) {
+        target.own.disk == nullptr || !peer_.link.up ||
+        (all_.plane->ends_runs_online && target.run.finishing)) {
         return;
     }
     const instant now = all_.now();
@@ -120,10 +119,8 @@ bool resync_runner::request_next(peer_volume& target, std::uint32_t blocks_max,
     // little more than what is left of this step.
     const std::uint64_t allowed = std::max<std::uint64_t>(blocks_max, thin_blocks(target));
     std::uint64_t count = std::min(adjacent, std::bit_floor(allowed));
-    // The source may not have yet what a third node has written here.
-    while (count > 0 && all_.mesh && mesh::is_written_by_third(target) &&
-           mesh::has_open_write(target.own, first * bitmap::sectors_per_bit,
-                                count * bitmap::sectors_per_bit)) {
+    while (count > 0 && !all_.plane->syncs.may_request(target, first * bitmap::sectors_per_bit,
+                                                       count * bitmap::sectors_per_bit)) {
         count /= 2;
     }
     if (count == 0) {
@@ -175,7 +172,7 @@ bool resync_runner::give_back_asked(peer_volume& target, std::uint64_t sector, s
     if (asked == nullptr || asked->size != size) {
         return false;
     }
-    const bool is_spoiled = all_.mesh && asked->failed;
+    const bool is_spoiled = all_.plane->retries_failed_blocks && asked->failed;
     peer_.requests.release(*asked);
     if (is_spoiled) {
         left_flight(target, size);
@@ -210,7 +207,9 @@ void resync_runner::reply_received(peer_volume& target, const wire::data_header&
     write->op = disk_request::operation::write;
     write->sector = head.sector;
     write->size = size;
-    write->block_id = all_.is_mixed() ? head.block_id : wire::block_id_resync;
+    write->block_id = all_.plane->syncs.is_substitute_read(target, head.block_id)
+                          ? head.block_id
+                          : wire::block_id_resync;
     write->buffer = std::move(data);
     ++target.counters.unacked;
     admit_write(*write);
@@ -245,7 +244,8 @@ void resync_runner::deallocated_received(peer_volume& target, const wire::block_
 
 void resync_runner::admit_write(peer_request& write) {
     peer_volume& target = *write.target;
-    if (!target.own.has_disk() || (all_.mesh && !peer_.requests.current(write))) {
+    if (!target.own.has_disk() ||
+        (all_.plane->ends_runs_online && !peer_.requests.current(write))) {
         write_done(write, EIO);
         return;
     }
@@ -282,14 +282,14 @@ void resync_runner::write_done(peer_request& write, int error) {
         if (target.own.disk != nullptr && current) {
             target.clear_marks(write.sector, write.sectors());
         }
-        write.block_id == mixed::block_id_of_read
-            ? mixed::tell_in_sync(write)
+        write.block_id != wire::block_id_resync
+            ? all_.plane->syncs.substitute_read_written(write)
             : peer_.requests.send_ack(write, wire::command::rs_write_ack);
     } else {
         if (current) {
             count_failed(target, write.sector, write.size);
         }
-        if (write.block_id != mixed::block_id_of_read) {
+        if (write.block_id == wire::block_id_resync) {
             peer_.requests.send_ack(write, wire::command::neg_ack);
         }
         if (write.disk.finished != nullptr) {
@@ -329,7 +329,7 @@ void resync_runner::in_sync_received(peer_volume& target, const wire::block_ack&
 void resync_runner::refused(peer_volume& target, const wire::block_ack& ack, bool cancelled) {
     if (peer_.verify.refused(target, ack, cancelled) ||
         target.state.connection == connection::verify_s ||
-        (cancelled && all_.is_mixed() && mixed::read_instead(target, ack)) ||
+        (cancelled && all_.plane->syncs.read_instead(target, ack)) ||
         !give_back_asked(target, ack.sector, ack.size_bytes)) {
         return;
     }
@@ -341,8 +341,7 @@ void resync_runner::refused(peer_volume& target, const wire::block_ack& ack, boo
 }
 
 void resync_runner::count_failed(peer_volume& target, std::uint64_t sector, std::uint32_t size) {
-    // In a mesh an error ends the resync, or the block is requested again.
-    if (target.own.disk != nullptr && !all_.mesh) {
+    if (target.own.disk != nullptr && !all_.plane->retries_failed_blocks) {
         target.run.failed_bits += target.bits().count_in(sector, size / 512);
     }
 }

@@ -4,7 +4,6 @@
 
 #include "kernel/replica/digests.hpp"
 #include "kernel/replica/machinery.hpp"
-#include "kernel/replica/mesh/stream.hpp"
 
 namespace lockstep::replica {
 
@@ -114,12 +113,9 @@ void sent_writes::send(app_request& write) {
     volume& target = *write.target;
     peer_.transfers.add(write);
     peer_.transfers.send_due_barriers(*write.at[peer_.id].of);
-    peer_.acks.count(write);
+    all_.plane->writes.before_send(write, peer_);
     if (!peer_.link.up) {
         return; // the barrier could not be queued, and the connection was dropped
-    }
-    if (!all_.mesh) {
-        all_.writes.assign_block_id(write); // there all peers get the same
     }
     peer_.congestion.entered(write);
     half.net = net_part::queued;
@@ -128,7 +124,7 @@ void sent_writes::send(app_request& write) {
                            there.state.connection <= state::connection::paused_sync_t;
     half.may_set_in_sync = resyncing;
     // Without a good disk here it is the peer's that counts, whatever the protocol.
-    const bool leaning = !(all_.mesh ? mesh::own_disk_is_in_step(target) : target.counts_here());
+    const bool leaning = !all_.plane->writes.own_disk_counts(target);
     half.ack = wanted_ack_of(resyncing || (leaning && peer_.link.rules.has_ack_flags()));
     ++there.counters.net_pending;
     there.counters.sent_sectors += write.sectors();
@@ -199,6 +195,18 @@ void sent_writes::handed_over(app_request& write) {
         --peer_.of(*write.target).counters.net_pending;
         all_.writes.check_complete(write);
     }
+}
+
+bool sends_data(const state::peer_part& now) {
+    return now.peer_disk == state::disk::up_to_date ||
+           (now.peer_disk >= state::disk::inconsistent &&
+            now.connection >= state::connection::wf_bitmap_t &&
+            now.connection < state::connection::ahead);
+}
+
+bool sends_out_of_sync(const state::peer_part& now) {
+    return now.connection == state::connection::ahead ||
+           now.connection == state::connection::wf_bitmap_s;
 }
 
 } // namespace lockstep::replica

@@ -3,12 +3,17 @@
 #pragma once
 
 #include "kernel/replica/request.hpp"
+#include "kernel/state/transition.hpp"
 #include "kernel/wire/payloads.hpp"
 
 namespace lockstep::replica {
 
 class machinery;
 class peer;
+
+// Does a write go to the peer as data in this state; or as OUT_OF_SYNC?
+bool sends_data(const state::peer_part& now);
+bool sends_out_of_sync(const state::peer_part& now);
 
 class sent_writes {
 public:
@@ -48,13 +53,14 @@ public:
     // Before the peer hears of our bitmap: both disks are to become the same there.
     void mark_if_peer_lacks(app_request& write);
     void flush_reached_peer(app_request& flush, bool reached);
+    // The peer's activity log is full, so it cannot wait for the end of the epoch.
+    void confirmed_stable(const wire::confirm_stable& writes);
 
 private:
     wanted_ack wanted_ack_of(bool when_written) const;
     void send_packet(app_request& write);
     void send_discard(app_request& write);
     void send_zeroes_as_data(app_request& write);
-    void tell_what_was_refused(const app_request& write);
 
     peer& peer_;
     machinery& all_;

@@ -2,7 +2,6 @@
 #include <utility>
 
 #include "kernel/replica/machinery.hpp"
-#include "kernel/replica/mesh/leader.hpp"
 #include "kernel/replica/peer/sent_writes.hpp"
 
 namespace lockstep::replica {
@@ -25,15 +24,11 @@ void sent_writes::mark_out_of_sync(app_request& write) {
     volume& target = *write.target;
     half.lacks_it = true;
     half.settles_block = false;
-    peer_.of(target).mesh.mixed.is_even = false; // or the mark would be cleared again
-
     write.disk_was_lost = !target.has_disk();
     if (target.disk != nullptr && target.state.disk > disk::failed) {
         peer_.of(target).bits().set(write.sector, write.sectors());
     }
-    if (!all_.mesh && is_sync_source(target.at_peer.state.connection)) {
-        all_.generations.note_broken_sync(target); // it has refused it, and may have finished
-    }
+    all_.plane->writes.peer_missed_write(peer_.of(target));
 }
 
 void sent_writes::flush_reached_peer(app_request& flush, bool reached) {
@@ -59,7 +54,7 @@ void sent_writes::clear_if_settled(app_request& write) {
     } else if (!write.disk_is_gone) {
         peer_.of(*write.target).clear_marks(write.sector, write.sectors());
     }
-    peer_.resync.finish_if_settled(peer_.of(*write.target));
+    all_.plane->syncs.write_settled(peer_.of(*write.target));
 }
 
 bool sent_writes::is_settling(const volume& target) const {
@@ -68,27 +63,6 @@ bool sent_writes::is_settling(const volume& target) const {
         write = target.application_requests.after(*write);
     }
     return write != nullptr;
-}
-
-// The peer's disk may be back since, and a resync have begun: its bitmap does not have the block.
-void sent_writes::tell_what_was_refused(const app_request& write) {
-    if (all_.mesh) {
-        mesh::drop_member(*write.target, wire::mask_of(peer_.node_ids->peer));
-        return;
-    }
-    const state::connection now = peer_.of(*write.target).state.connection;
-    const bool is_source = now == state::connection::wf_bitmap_s ||
-                           now == state::connection::sync_source ||
-                           now == state::connection::paused_sync_s;
-    if (!is_source || !peer_.handshake.peer_is_lockstep()) {
-        return;
-    }
-    all_.defer([this, serial = peer_.link.serial, number = write.target->number,
-                range = wire::block_range{write.sector, write.size, 0}] {
-        if (peer_.link.up && peer_.link.serial == serial) {
-            peer_.link.send(channel::data, number, command::out_of_sync, range);
-        }
-    });
 }
 
 void sent_writes::acknowledged(volume& target, command code, const wire::block_ack& ack) {
@@ -104,7 +78,7 @@ void sent_writes::acknowledged(volume& target, command code, const wire::block_a
         // Received (RECV_ACK), but it could not be written after all.
         half.net = net_part::failed;
         mark_out_of_sync(*write);
-        tell_what_was_refused(*write);
+        all_.plane->writes.peer_refused(*write, peer_.of(target), false);
         all_.writes.check_complete(*write);
         return;
     }
@@ -119,8 +93,7 @@ void sent_writes::acknowledged(volume& target, command code, const wire::block_a
         write->was_refused = true;
         half.net = net_part::failed;
         mark_out_of_sync(*write);
-        tell_what_was_refused(*write);
-        all_.fencing.write_refused(target);
+        all_.plane->writes.peer_refused(*write, peer_.of(target), true);
         break;
     case command::rs_write_ack:
         half.net = net_part::acknowledged;
@@ -283,6 +256,18 @@ void sent_writes::send_again(app_request& write) {
     half.net = net_part::failed;
     mark_out_of_sync(write);
     all_.writes.check_complete(write);
+}
+
+void sent_writes::confirmed_stable(const wire::confirm_stable& writes) {
+    const app_request* const youngest = all_.writes.find(writes.youngest_block_id);
+    if (youngest == nullptr || youngest->at[peer_.id].of == nullptr ||
+        writes.count > youngest->at[peer_.id].of->writes - youngest->at[peer_.id].of->confirmed) {
+        peer_.drop_link(state::connection::protocol_error,
+                        "CONFIRM_STABLE for writes that are not under way");
+        return;
+    }
+    youngest->at[peer_.id].of->confirmed += writes.count;
+    all_.plane->writes.confirmed_stable(*youngest, peer_);
 }
 
 } // namespace lockstep::replica

@@ -245,13 +245,13 @@ void transfer_log::barrier_acknowledged(const wire::barrier_ack& ack) {
         return;
     }
     retire(*oldest);
-    peer_.acks.send_noted();
+    peer_.all.plane->writes.epoch_acknowledged(peer_);
 }
 
 void transfer_log::retire(epoch& which) {
     while (app_request* write = which.requests.pop_front()) {
         write->at[peer_.id].of = nullptr;
-        peer_.acks.note_stable(*write);
+        peer_.all.plane->writes.covered_by_barrier(*write, peer_);
         peer_.sent.covered_by_barrier(*write);
     }
     while (app_request* flush = which.flushes.pop_front()) {

@@ -34,7 +34,7 @@ struct in_log {};
 // Requests, linked by their halves for one peer.
 class request_list {
 public:
-    explicit request_list(peer_id of = only_peer) : id_(of) {}
+    explicit request_list(peer_id of = {}) : id_(of) {}
     void use_for(peer_id id) { id_ = id; }
 
     bool empty() const { return halves_.empty(); }

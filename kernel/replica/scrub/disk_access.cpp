@@ -24,7 +24,7 @@ bool is_allowed(const peer_request& request) {
 
 bool has_known_difference(const volume& target, std::uint64_t sector, std::uint64_t sectors) {
     return std::ranges::any_of(target.at, [&](const peer_volume* each) {
-        return (each->mesh.has_differences || !target.owner->mesh) &&
+        return target.owner->plane->syncs.may_have_differences(*each) &&
                target.disk->keeps_bitmap(each->peer.id) && each->bits().any_in(sector, sectors);
     });
 }
@@ -74,7 +74,8 @@ void disk_answered(disk_request& done, int error) {
 void record(volume& target, const wire::scrub_request& said) {
     const machinery& all = *target.owner;
     const auto named = std::ranges::find_if(target.at, [&](const peer_volume* each) {
-        return !all.mesh || (each->peer.node_ids && each->peer.node_ids->peer == said.node_id);
+        return !all.plane->identifies_peers ||
+               (each->peer.node_ids && each->peer.node_ids->peer == said.node_id);
     });
     const std::uint64_t end = said.sector + said.bytes / 512;
     if (named == target.at.end() || !is_in_sync(**named) ||
@@ -87,15 +88,13 @@ void record(volume& target, const wire::scrub_request& said) {
          sector += 8, rest >>= 1U) {
         if ((rest & 1U) != 0) {
             there.bits().set(sector, 1);
-            target.disk->note_differences();
+            all.plane->syncs.difference_found(there);
         }
     }
-    there.mesh.has_differences =
-        said.differing != 0 || (there.mesh.has_differences && there.bits().weight() != 0);
+    there.has_differences =
+        said.differing != 0 || (there.has_differences && there.bits().weight() != 0);
     target.disk->store_bitmap([](bool) {});
-    if (all.mesh) {
-        all.mesh->is_due = true;
-    }
+    all.plane->states.reconsider(*target.owner);
     all.world.changed();
 }
 

@@ -2,7 +2,9 @@
 // with a disk while there is no Primary.
 #pragma once
 
-#include "kernel/replica/machinery.hpp"
+#include <cstdint>
+
+#include "kernel/replica/volume.hpp"
 
 namespace lockstep::replica::scrub {
 

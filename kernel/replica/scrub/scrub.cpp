@@ -74,7 +74,7 @@ outcome overwrite_own_marked_blocks(peer_volume& from) {
 void request_received(peer_volume& from, const wire::scrub_request& asked) {
     if (asked.op != wire::scrub_op::overwrite_sender) {
         serve(from, peer_request::kind::scrub, asked);
-    } else if (!from.peer.all.mesh) {
+    } else if (from.peer.all.plane->syncs.repairs_by_scrub()) {
         overwrite_marked_blocks(from.own, task::side::peer);
     }
 }

@@ -1,4 +1,5 @@
 // When a read may end, and when the peer is asked for that.
+#include "kernel/replica/pair/control.hpp"
 #include "lone_mechanism.hpp"
 #include "unit/cmocka.hpp"
 
@@ -30,36 +31,37 @@ struct leased : lone_mechanism {
     leased() {
         neighbours = {};
         lease.peer_met(true, read_lease_ms);
-        lease.read_begins();
+        reads.read_begins();
         pass(milliseconds(100));
         lease.answered(1);
     }
 
     read_lease& lease = all.peer.lease;
+    leased_reads& reads = all.pair->reads;
 };
 
 void a_lease_lasts_seven_eighths_from_the_question(void**) {
     app_request read;
     leased it;
     it.pass(milliseconds(600) - 1);
-    it.lease.read_ended(read);
+    it.reads.read_ended(read);
     assert_int_equal(neighbours.good_reads, 1);
     it.pass(1);
-    it.lease.read_ended(read);
+    it.reads.read_ended(read);
     assert_int_equal(neighbours.good_reads, 1);
     it.lease.answered(2);
-    it.lease.settle();
+    it.reads.settle();
     assert_int_equal(neighbours.good_reads, 2);
 }
 
 void reads_in_its_second_half_ask_once(void**) {
     leased it;
     it.pass(milliseconds(250) - 1);
-    it.lease.read_begins();
+    it.reads.read_begins();
     assert_int_equal(neighbours.pings, 1);
     it.pass(1);
-    it.lease.read_begins();
-    it.lease.read_begins();
+    it.reads.read_begins();
+    it.reads.read_begins();
     assert_int_equal(neighbours.pings, 2);
 }
 

@@ -6,10 +6,14 @@
 #include <optional>
 #include <string_view>
 
-#include "kernel/replica/pair/two_phase_commit.hpp"
 #include "kernel/replica/timers.hpp"
+#include "kernel/replica/vote.hpp"
 #include "kernel/state/handshake.hpp"
 #include "kernel/wire/payloads.hpp"
+
+namespace lockstep::replica {
+class peer;
+}
 
 namespace lockstep::replica::mixed {
 

@@ -15,6 +15,7 @@
 #include "kernel/replica/mesh/open_writes.hpp"
 #include "kernel/replica/mesh/resyncs.hpp"
 #include "kernel/replica/mesh/standing.hpp"
+#include "kernel/replica/peer/arrival.hpp"
 
 namespace lockstep::replica::mixed {
 
@@ -169,26 +170,6 @@ void dagtag_received(peer& from, const wire::peer_dagtag& said) {
     reconcile(from);
     look_again(from.all);
 }
-
-// One packet, decoded for whichever function it is given to.
-struct arrival {
-    peer& from;
-    const wire::header& head;
-    const_byte_span payload;
-
-    template <class Payload, class Use>
-    bool as(Use use) const {
-        const auto value = wire::decode<Payload>(head.code, payload, from.link.rules);
-        value ? use(*value) : from.receiver.malformed(channel::data, value.error());
-        return true;
-    }
-
-    template <class Payload>
-    bool for_volume(void (*use)(peer_volume&, const Payload&)) const {
-        peer_volume* const there = from.find(head.volume);
-        return there == nullptr || as<Payload>([&](const Payload& said) { use(*there, said); });
-    }
-};
 
 bool is_stray_bitmap(const arrival& packet) {
     const peer_volume* const there = packet.from.find(packet.head.volume);

@@ -151,7 +151,7 @@ void establish(peer_volume& there) {
     mesh::set_state(there, next);
     known.is_even = known.plan.sync == sync_role::none && is_good(there.own) && is_good(said) &&
                     !known.has_missed_write;
-    there.mesh.has_differences &= !known.is_even; // DRBD 9 forgets them, too
+    there.has_differences &= !known.is_even; // DRBD 9 forgets them, too
 }
 
 void commit(peer& other) {

@@ -50,7 +50,7 @@ void adopt_generation(peer_volume& there) {
 
 void end_resync(peer_volume& there, bool is_even) {
     there.peer.resync.log_end(there);
-    there.mesh.has_differences = false;
+    there.has_differences = false;
     facts_of(there).run.reset();
     facts_of(there).is_even = is_even;
     mesh::end_run(there);

@@ -1,0 +1,80 @@
+#include "kernel/replica/disk/volume_size.hpp"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "kernel/replica/machinery.hpp"
+
+namespace lockstep::replica {
+
+// What our disk can carry: more than it does, if its device has grown. The metadata moves when the
+// peer can carry more, too.
+std::uint64_t capacity_now(const volume& target) {
+    const machinery& all = *target.owner;
+    const std::uint64_t before = target.disk->layout.data_sectors_max;
+    const auto measured = all.world.measure_disk(target.number);
+    if (!measured) {
+        return before;
+    }
+    const auto layout = layout_on(target, *measured, target.disk->layout.striping);
+    return layout ? std::max(before, layout->data_sectors_max) : before;
+}
+
+void announce_size(volume& target, std::uint64_t sectors) {
+    const machinery& all = *target.owner;
+    all.log(log_level::info, target, fmt::format("size = {} KB ({} KB)", sectors / 2, sectors / 2));
+    target.size_sectors = sectors;
+    all.world.size_changed(target.number, sectors);
+    all.world.changed();
+}
+
+void set_size(volume& target, std::uint64_t sectors, bool clean, std::function<void(bool)> done) {
+    const machinery& all = *target.owner;
+    if (!target.has_disk(state::disk::negotiating)) {
+        announce_size(target, sectors);
+        done(true);
+        return;
+    }
+    local_disk& own = *target.disk;
+    if (own.bits.writing_pages() != 0) {
+        // A command has set bits meanwhile, and they are on their way to the disk: that ends first.
+        own.store_bitmap([&all, number = target.number, sectors, clean,
+                          done = std::move(done)](bool stored) mutable {
+            volume* found = all.find(number);
+            if (!stored || found == nullptr || found->disk == nullptr) {
+                done(false);
+                return;
+            }
+            set_size(*found, sectors, clean, std::move(done));
+        });
+        return;
+    }
+    if (!own.resize_bitmaps(sectors, clean ? bitmap::fill::clear : bitmap::fill::set)) {
+        all.log(log_level::error, target, "there is no memory for a bitmap of that size");
+        done(false);
+        return;
+    }
+    own.bits.mark_all_dirty();
+    // Until both are stored the old size holds after a crash; the new part is then found grown and
+    // is marked as a whole.
+    const volume_number number = target.number;
+    own.store_bitmap([&all, number, sectors, done = std::move(done)](bool stored) {
+        volume* found = all.find(number);
+        if (!stored || found == nullptr || found->disk == nullptr) {
+            done(false);
+            return;
+        }
+        found->disk->super.la_size_sectors = sectors;
+        found->disk->mark_superblock();
+        found->disk->store_superblock([&all, number, sectors, done](bool kept) {
+            volume* again = all.find(number);
+            if (kept && again != nullptr) {
+                announce_size(*again, sectors);
+            }
+            done(kept);
+        });
+    });
+}
+
+} // namespace lockstep::replica

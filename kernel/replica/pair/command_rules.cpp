@@ -1,0 +1,223 @@
+// drbdsetup's commands in a pair.
+#include <algorithm>
+#include <cerrno>
+
+#include "kernel/replica/pair/control.hpp"
+#include "kernel/replica/pair/plane.hpp"
+#include "kernel/replica/pair/promotion.hpp"
+#include "kernel/replica/pair/recovery.hpp"
+#include "kernel/replica/scrub/scrub.hpp"
+
+namespace lockstep::replica::pair {
+
+using state::connection;
+using state::disk;
+using state::role;
+using state::verdict;
+
+namespace {
+
+// It is Outdated unless the peer, with which it is being compared, says that it has everything.
+void outdate_negotiating(volume& target, const on_outcome& done) {
+    target.negotiated_disk = std::min(target.negotiated_disk, disk::outdated);
+    target.disk->set_flags(target.disk->super.flags & ~format::md_flag::was_up_to_date);
+    target.disk->store_superblock([done](bool stored) {
+        done(stored ? outcome{}
+                    : refused(format::attach_error::md_io, "the metadata could not be stored",
+                              "look at the log"));
+    });
+}
+
+void give_up_waiting(machinery& all) {
+    for (auto& [number, each] : all.volumes) {
+        if (!each->has_disk(disk::up_to_date) &&
+            !(all.peer.link.up && sends_data(each->at_peer.state))) {
+            all.writes.end_waiting(*each, EIO);
+            all.writes.end_queued(*each, EIO);
+        }
+    }
+}
+
+struct pair_commands final : command_rules {
+    void after_handshake(machinery& all, std::function<void()> action) const override {
+        all.pair->handshake.when_over(std::move(action));
+    }
+
+    void promote(machinery& all, bool force, on_outcome done) const override {
+        replica::promote(all, force, std::move(done));
+    }
+
+    void demote(machinery& all, bool force, on_outcome done) const override {
+        replica::demote(all, force, std::move(done));
+    }
+
+    // Lifts any suspension, and answers for the peer and the disk that are absent.
+    outcome resume_io(machinery& all) const override {
+        if (all.common.suspended() && all.peer.is_connected() && !all.peer.all_volumes_met()) {
+            // The peer, which lets us wait, goes by the generations that it has been told, and
+            // would not hear of one that is made now.
+            all.pair->states.drop_link(connection::network_failure,
+                                       "resume-io does not wait for the end of the handshake");
+        }
+        all.pair->generations.make_due();
+        if (all.peer.is_connected()) {
+            all.peer.transfers.send_again();
+        } else {
+            all.peer.transfers.give_up_peer();
+        }
+        const bool without_data = all.common.suspended_no_data;
+        all.pair->fencing.overruled();
+        const auto result = all.pair->states.change_all(state::state_change{}
+                                                            .with_suspended_user(false)
+                                                            .with_suspended_no_data(false)
+                                                            .with_suspended_fencing(false),
+                                                        state::change_kind::hard);
+        if (without_data) {
+            give_up_waiting(all);
+        }
+        all.writes.thawed();
+        return outcome_of(result);
+    }
+
+    outcome connect(peer& to, const options::net_options& net) const override {
+        return begin_connecting(to.all, net);
+    }
+
+    void disconnect(peer& from, on_outcome done) const override {
+        disconnect_politely(from.all, std::move(done));
+    }
+
+    void outdate_peer(peer& other) const override { other.all.pair->fencing.peer_is_excluded(); }
+
+    void outdate(volume& target, const on_outcome& done) const override {
+        if (target.state.disk == disk::negotiating) {
+            outdate_negotiating(target, done);
+        } else {
+            target.owner->pair->commands.change_volume(
+                target, state::state_change{}.with(disk::outdated), done);
+        }
+    }
+
+    void invalidate(volume& target, bool reset_bitmap, const on_outcome& done) const override {
+        machinery& all = *target.owner;
+        if (!target.at_peer.connected()) {
+            // Without a peer it is a mark for later: everything is out of sync.
+            const auto result = all.pair->states.change(
+                target, state::state_change{}.with(disk::inconsistent), state::change_kind::soft);
+            if (result >= verdict::success && target.disk != nullptr && reset_bitmap) {
+                target.disk->bits.set_all();
+                target.disk->bits.mark_all_dirty();
+                target.disk->store_bitmap([](bool) {});
+            }
+            done(outcome_of(result));
+            return;
+        }
+        if (!reset_bitmap) {
+            done(scrub::overwrite_own_marked_blocks(target.at_peer));
+            return;
+        }
+        all.pair->commands.change_volume(
+            target, state::state_change{}.with(connection::starting_sync_t), done);
+    }
+
+    void invalidate_remote(peer_volume& there, const on_outcome& done) const override {
+        volume& target = there.own;
+        machinery& all = *target.owner;
+        if (target.disk == nullptr) {
+            done(no_disk());
+            return;
+        }
+        if (there.connected() && there.state.peer_disk < disk::inconsistent) {
+            done(outcome_of(verdict::no_remote_disk));
+            return;
+        }
+        if (!there.connected() && all.common.role == role::primary) {
+            target.disk->bits.set_all();
+            target.disk->bits.mark_all_dirty();
+            target.disk->store_bitmap([](bool) {});
+            if (there.handshake_sent && !there.lacks_it()) {
+                there.peer.sent.connect_again("invalidate-remote: the peer has an earlier bitmap");
+            }
+            done({});
+            return;
+        }
+        all.pair->commands.change_volume(
+            target, state::state_change{}.with(connection::starting_sync_s), done);
+    }
+
+    void new_current_uuid(volume& target, bool clear_bitmap,
+                          const on_outcome& done) const override {
+        machinery& all = *target.owner;
+        local_disk& own = *target.disk;
+        const bool skip = target.at_peer.state.connection == connection::connected &&
+                          all.peer.link.rules.version >= 90 &&
+                          own.super.uuids.current == state::uuid_just_created && clear_bitmap;
+        if (target.at_peer.state.connection != connection::standalone && !skip) {
+            done(refused(151, "Need to be StandAlone", "disconnect first"));
+            return;
+        }
+        own.set_generation(state::new_current_by_admin(own.generation(), all.world.random_number(),
+                                                       target.state.role, skip));
+        target.effective_generation = own.super.uuids.current;
+        if (clear_bitmap) {
+            own.super.checkpoints = {}; // this disk is about to be cloned
+            own.bits.clear_all();
+            own.store_bitmap([](bool) {});
+        }
+        if (skip) {
+            all.pair->states.send_uuids(target.at_peer, wire::uuid_flag::skip_initial_sync);
+            if (target.at_peer.uuids) {
+                // It takes the generation over, and does not say so.
+                target.at_peer.uuids->current = own.super.uuids.current;
+                target.at_peer.uuids->bitmap = 0;
+            }
+            all.pair->states.change(
+                target, state::state_change{}.with(disk::up_to_date).with_peer(disk::up_to_date),
+                state::change_kind::hard);
+        }
+        own.store_superblock([done](bool stored) {
+            done(stored ? outcome{} : refused(118, "IO error on the meta data", "look at the log"));
+        });
+    }
+
+    void resize(volume& target, const disk_properties& properties,
+                const resize_arguments& arguments, const on_outcome& done) const override {
+        target.owner->pair->sizes.resize(target, properties, arguments, done);
+    }
+
+    void volume_added(volume& target) const override {
+        machinery& all = *target.owner;
+        if (all.peer.link.up && !all.peer.handshake.before_parameters() &&
+            !target.at_peer.connected()) {
+            all.pair->handshake.send_added(target.at_peer);
+        }
+    }
+
+    void prepare_removal(volume& target, const std::function<void()>& then) const override {
+        if (!target.at_peer.connected()) {
+            then();
+            return;
+        }
+        target.owner->pair->commands.change_volume(
+            target, state::state_change{}.with(connection::wf_report_params),
+            [then](const outcome&) { then(); });
+    }
+
+    std::string_view restart_obstacle(const machinery& all) const override {
+        return recovery_obstacle(all);
+    }
+
+    void continue_as_primary(machinery& all,
+                             const per_peer<recovery_facts>& before) const override {
+        recover_primary(all, before);
+    }
+};
+
+} // namespace
+
+const command_rules& rules_for_commands() {
+    static const pair_commands rules;
+    return rules;
+}
+
+} // namespace lockstep::replica::pair

@@ -1,0 +1,11 @@
+// When a pair completes a write or a flush, and with which result.
+#pragma once
+
+#include "kernel/replica/request.hpp"
+
+namespace lockstep::replica::pair {
+
+void local_part_ended(app_request& request);
+void check_complete(app_request& request);
+
+} // namespace lockstep::replica::pair

@@ -1,0 +1,32 @@
+#include "kernel/replica/pair/control.hpp"
+#include "kernel/replica/pair/plane.hpp"
+
+namespace lockstep::replica::pair {
+
+namespace {
+
+struct pair_states final : state_rules {
+    state::verdict change(volume& target, const state::state_change& wanted,
+                          state::change_kind kind) const override {
+        return target.owner->pair->states.change(target, wanted, kind);
+    }
+
+    state::verdict change(peer_volume& there, const state::state_change& wanted,
+                          state::change_kind kind) const override {
+        return there.peer.all.pair->states.change(there, wanted, kind);
+    }
+
+    state::verdict change_all(machinery& all, const state::state_change& wanted,
+                              state::change_kind kind) const override {
+        return all.pair->states.change_all(wanted, kind);
+    }
+};
+
+} // namespace
+
+const state_rules& rules_for_states() {
+    static const pair_states rules;
+    return rules;
+}
+
+} // namespace lockstep::replica::pair

@@ -1,0 +1,201 @@
+#include "kernel/replica/pair/volume_handshake.hpp"
+
+#include <utility>
+
+#include "kernel/replica/pair/control.hpp"
+
+namespace lockstep::replica {
+
+volume_handshake::volume_handshake(peer& with)
+    : peer_(with), all_(with.all), waiting_deadline_(all_.clock, [this] { let_waiting_go(); }) {}
+
+void volume_handshake::when_over(std::function<void()> action) {
+    if (!state_sent()) {
+        action();
+        return;
+    }
+    waiting_.push_back(std::move(action));
+    if (!waiting_deadline_.armed()) {
+        waiting_deadline_.arm(all_.now() + peer_.handshake.patience());
+    }
+}
+
+void volume_handshake::settle() {
+    if (!waiting_.empty() && !state_sent()) {
+        let_waiting_go();
+    }
+}
+
+void volume_handshake::let_waiting_go() {
+    waiting_deadline_.cancel();
+    for (const auto& action : std::exchange(waiting_, {})) {
+        action();
+    }
+}
+
+void volume_handshake::enter_parameters(const std::function<void()>& before_volumes) {
+    peer_.handshake.enter(handshake_phase::parameters);
+    peer_.link.resume_receiving();
+    const auto verdict = all_.pair->states.change_all(
+        state::state_change{}.with(state::connection::wf_report_params), state::change_kind::hard);
+    if (verdict < state::verdict::success) {
+        peer_.drop_link(state::connection::network_failure, state::text(verdict));
+        return;
+    }
+    if (all_.volumes.empty()) {
+        peer_.common.connection = state::connection::wf_report_params;
+        all_.world.changed();
+        peer_.handshake.cancel_deadline();
+    }
+    peer_.handshake.exchange_settings();
+    if (!peer_.link.up) {
+        return;
+    }
+    if (before_volumes) {
+        before_volumes();
+    }
+    peer_.transfers.mark_what_peer_lacks();
+    peer_.each_volume([this](peer_volume& each) {
+        each.lost_writes |= each.left_unflushed && peer_was_restarted(each);
+        if (needs_generation_for_marks(each)) {
+            all_.pair->generations.make_new(each.own);
+        }
+        send_volume(each);
+    });
+}
+
+// Suspended by hand we have put the generation off, and send nothing again. Between two of the same
+// generation the in-kernel DRBD begins no resync, whatever is marked.
+bool volume_handshake::needs_generation_for_marks(const peer_volume& target) const {
+    const volume& own = target.own;
+    const bool keeps_writes = all_.common.suspended_fencing || all_.common.suspended_no_data;
+    return !peer_.handshake.peer_is_lockstep() && own.new_generation_due && !keeps_writes &&
+           own.has_disk(state::disk::up_to_date) &&
+           (own.disk->bits.weight() > 0 || all_.pair->sizes.may_grow(target));
+}
+
+void volume_handshake::send_volume(peer_volume& target) {
+    target.sequence = 0;
+    target.peer_sequence = 0;
+    peer_.handshake.send_sync_settings(target);
+    all_.pair->sizes.send(target, target.own.size_sectors, 0);
+    // Blocks that are marked because the device grows now are to be in our UUIDS.
+    target.handshake_due = all_.pair->sizes.may_grow(target) && !target.sizes;
+    target.hears_first = peer_.is_numbered() ? all_.pair->connecting.is_open() &&
+                                                   !all_.pair->connecting.is_initiator()
+                                             : peer_.link.rules.peer_is_drbd_9;
+    if (target.may_catch_up()) {
+        store_before_generation(target);
+    }
+    if (!target.handshake_due) {
+        send_generation(target);
+    }
+}
+
+// Our UUIDS follow the peer's SIZES, which are read when the superblock is stored.
+void volume_handshake::store_before_generation(peer_volume& target) {
+    target.handshake_due = true;
+    peer_.handshake.read_on_when_stored(target);
+}
+
+void volume_handshake::send_added(peer_volume& target) {
+    target.presence = peer_presence::silent;
+    send_volume(target);
+}
+
+// Its STATE follows from ours, which is sent when the two are connected.
+void volume_handshake::peer_has(peer_volume& target) {
+    const bool was_missing =
+        target.presence == peer_presence::missing || target.presence == peer_presence::silent;
+    target.presence = peer_presence::there;
+    if (was_missing && target.handshake_sent &&
+        target.state.connection == state::connection::wf_report_params) {
+        target.sequence = 0;
+        target.peer_sequence = 0;
+        peer_.handshake.send_sync_settings(target);
+        all_.pair->sizes.send(target, target.own.size_sectors, 0);
+        all_.pair->states.send_uuids(target);
+    }
+}
+
+// What was sent for it and is unanswered is as if the peer were lost; the connection goes on. When
+// the peer adds it again it hears of ours as of one that it did not have yet.
+void volume_handshake::peer_removes(peer_volume& target) {
+    all_.log(log_level::info, target, "the peer has removed its volume");
+    target.presence = peer_presence::missing;
+    target.handshake_due = target.hears_first = false;
+    target.handshake_sent = true;
+    all_.pair->states.change(target,
+                             state::state_change{}.with(state::connection::wf_report_params),
+                             state::change_kind::hard);
+    all_.defer([this] { all_.pair->states.peer_lacks_volumes(); });
+    all_.pair->states.forget_peer_of(target);
+    all_.reads.peer_lost(target);
+    peer_.transfers.give_up_peer_of(target.own);
+    if (target.own.disk != nullptr && target.own.state.disk >= state::disk::inconsistent) {
+        target.own.disk->store_bitmap([](bool) {});
+    }
+}
+
+// A peer that has taken a STATE of ours has sent all that it has before: of what it has not
+// mentioned till now it will speak when it is added there.
+void volume_handshake::note_missing(const state::volume_state& reported) {
+    if (reported.connection < state::connection::connected) {
+        return;
+    }
+    bool some_missing = false;
+    peer_.each_volume([&some_missing](peer_volume& each) {
+        if (each.presence == peer_presence::unknown) {
+            each.presence = peer_presence::missing;
+            some_missing = true;
+        }
+    });
+    if (some_missing) {
+        all_.defer([this] { all_.pair->states.peer_lacks_volumes(); });
+    }
+}
+
+void volume_handshake::send_generation(peer_volume& target) {
+    target.handshake_due = false;
+    if (target.hears_first) {
+        return;
+    }
+    if (peer_.is_numbered() && !target.own.has_disk()) {
+        all_.pair->reports.send_presented(target);
+    }
+    all_.pair->states.send_uuids(target);
+    target.handshake_sent = true;
+    all_.pair->states.send_state(target);
+    // The peer's UUIDS may be here already. If we refused them and closed before ours had left, the
+    // peer would never learn of the split brain.
+    if (!peer_.is_numbered() &&
+        !peer_.any_volume([](const peer_volume& each) { return each.connected(); })) {
+        peer_.link.send_before_reading();
+    }
+}
+
+bool volume_handshake::tells_of_unbroken_sync(const peer_volume& target) const {
+    return (peer_.handshake.peer_rules() & rule_unbroken_sync) != 0 &&
+           target.own.disk->sync_is_unbroken();
+}
+
+bool volume_handshake::tells_of_staying(const peer_volume& target) const {
+    return (peer_.handshake.peer_rules() & rule_stayed_disk) != 0 &&
+           all_.pair->continuity.has_all(target.own);
+}
+
+bool volume_handshake::state_sent() const {
+    return peer_.any_volume([](const peer_volume& each) {
+        return each.handshake_sent && each.may_be_answered() &&
+               each.state.connection == state::connection::wf_report_params;
+    });
+}
+
+bool volume_handshake::comparing() const {
+    return state_sent() || peer_.any_volume([](const peer_volume& each) {
+        return (each.handshake_due || each.hears_first) && each.may_be_answered() &&
+               each.state.connection == state::connection::wf_report_params;
+    });
+}
+
+} // namespace lockstep::replica

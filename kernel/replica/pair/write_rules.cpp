@@ -1,0 +1,288 @@
+// Where a pair sends a write or a flush.
+#include <algorithm>
+#include <cerrno>
+
+#include "kernel/replica/pair/completion.hpp"
+#include "kernel/replica/pair/control.hpp"
+#include "kernel/replica/pair/plane.hpp"
+
+namespace lockstep::replica::pair {
+
+using state::connection;
+using state::disk;
+
+namespace {
+
+// The peer's disk may be back since, and a resync have begun: its bitmap does not have the block.
+void tell_what_was_refused(const app_request& write, peer& other) {
+
+    const state::connection now = other.of(*write.target).state.connection;
+    const bool is_source = now == state::connection::wf_bitmap_s ||
+                           now == state::connection::sync_source ||
+                           now == state::connection::paused_sync_s;
+    if (!is_source || !other.handshake.peer_is_lockstep()) {
+        return;
+    }
+    other.all.defer([&other, serial = other.link.serial, number = write.target->number,
+                     range = wire::block_range{write.sector, write.size, 0}] {
+        if (other.link.up && other.link.serial == serial) {
+            other.link.send(channel::data, number, wire::command::out_of_sync, range);
+        }
+    });
+}
+
+void check_congestion(peer_volume& target) {
+    machinery& all = *target.own.owner;
+    // Without good data of our own, on a disk that stays, there is nothing to be ahead with.
+    if (all.peer.net.on_congestion == options::on_congestion::block ||
+        !all.peer.link.rules.has_ahead_behind() ||
+        target.state.connection != connection::connected || !target.own.counts_here()) {
+        return;
+    }
+    const std::string why = threshold_reached(target, all.peer.net);
+    if (why.empty()) {
+        return;
+    }
+    if (all.peer.net.on_congestion == options::on_congestion::disconnect) {
+        all.peer.disconnect_at_once("congestion: " + why);
+        return;
+    }
+    all.log(log_level::info, target, "congestion: " + why);
+    all.pair->states.change(target, state::state_change{}.with(connection::ahead),
+                            state::change_kind::hard);
+    if (target.state.connection == connection::ahead) {
+        // Before the first OUT_OF_SYNC, which the peer expects only when it is Behind.
+        all.pair->states.send_state(target);
+        target.resync_timer.arm(all.now() + ahead_time);
+    }
+}
+
+struct pair_writes final : write_rules {
+    bool fails_all(const volume& target) const override { return target.owner->pair->fails_all(); }
+
+    bool takes_requests(const volume& target) const override {
+        switch (target.at_peer.state.connection) {
+        case connection::wf_report_params:
+            if (!target.at_peer.lacks_it()) {
+                return false;
+            }
+            break;
+        case connection::starting_sync_s:
+        case connection::starting_sync_t:
+        case connection::wf_bitmap_t:
+        case connection::wf_sync_uuid:
+            return false;
+        case connection::wf_bitmap_s:
+            if (target.owner->peer.link.rules.version < 96) {
+                return false;
+            }
+            break;
+        default:
+            break;
+        }
+        const disk own = target.state.disk;
+        return own != disk::attaching && own != disk::negotiating && own != disk::unknown;
+    }
+
+    // The other Primary continues without a disk that is about to be detached. Our reads must not
+    // miss its writes.
+    bool takes_new_requests(const volume& target) const override {
+        return !target.owner->pair->commands.asks_to_detach(target) && takes_requests(target);
+    }
+
+    bool is_halted(const volume& target) const override { return target.state.suspended(); }
+
+    std::uint32_t part_bytes_max(const volume& target, io_request::operation op) const override {
+        const peer& other = target.owner->peer;
+        const bool has_data = op == io_request::operation::read ||
+                              op == io_request::operation::write ||
+                              (op == io_request::operation::write_zeroes && other.link.up &&
+                               !other.sent.peer_takes_zeroes());
+        if (!has_data) {
+            return UINT32_MAX;
+        }
+        if (other.link.up && !other.handshake.before_parameters()) {
+            return std::min(max_io_bytes, other.link.rules.data_bytes());
+        }
+        // The last peer may return before this part is written.
+        return other.has_net ? std::min(max_io_bytes, other.link.last_data_bytes) : max_io_bytes;
+    }
+
+    bool own_disk_counts(const volume& target) const override { return target.counts_here(); }
+
+    void start_flush(app_request& flush) const override {
+        machinery& all = *flush.target->owner;
+        volume& target = *flush.target;
+        if (target.failing_handler || target.at_peer.probe.holds_up(target.at_peer)) {
+            target.waiting_data.push_back(flush); // the peer does not know yet that it alone counts
+            return;
+        }
+        if (!sends_data(target.at_peer.state) && !target.has_disk(disk::up_to_date)) {
+            // What was acknowledged before may be gone with the peer, so nothing is durable.
+            target.waiting_data.push_back(flush);
+            all.writes.fail_waiting(target, EIO);
+            return;
+        }
+        flush.started = true;
+        if (std::exchange(target.writes_lost, false)) {
+            all.writes.complete(flush, EIO);
+            all.writes.retire(flush);
+            return;
+        }
+        // With protocol C a flush covers the peer too: it waits until the peer has acknowledged
+        // (and so, if it is one of ours, flushed) all epochs. Without a good disk of our own that
+        // is all that counts, whatever the protocol.
+        const bool has_disk = target.has_disk();
+        // Alone it promises something once our generation says that we went on alone.
+        flush.at[only_peer].lacks_it = !all.peer.link.up || !sends_data(target.at_peer.state);
+        const bool ask_peer = sends_data(target.at_peer.state) && all.peer.link.up &&
+                              all.peer.sent.needs_peer_flush(target);
+        // Either can end at once; the count keeps the request alive until both were begun.
+        flush.local = has_disk ? local_part::pending : local_part::none;
+        flush.at[only_peer].net = net_part::none;
+        if (ask_peer) {
+            all.peer.transfers.send_empty_writes();
+        }
+        if (ask_peer && all.peer.transfers.wait_for_all(flush)) {
+            flush.at[only_peer].net = net_part::sent;
+            all.hurry_peers();
+        } else {
+            all.peer.transfers.close_current();
+        }
+        if (has_disk) {
+            all.writes.submit_local(flush);
+        } else {
+            check_complete(flush);
+        }
+    }
+
+    void start_write(app_request& write) const override {
+        volume& target = *write.target;
+        machinery& all = *target.owner;
+        if (target.failing_handler ||
+            (write.fua && target.at_peer.probe.holds_up(target.at_peer))) {
+            all.writes.hold(
+                write); // the peer does not know yet that it has to note what our disk lacks
+            return;
+        }
+        const bool local = target.has_disk();
+        if (local && !target.disk->says_primary()) {
+            all.writes.hold(write); // the promotion is being stored
+            return;
+        }
+        if (!local && all.pair->commands.asks_to_part()) {
+            all.writes.hold(write); // a peer that has agreed hears no more that it has to note what
+                                    // our disk lacks
+            return;
+        }
+        if (all.peer.link.up && sends_data(target.at_peer.state)) {
+            check_congestion(target.at_peer);
+        }
+        const bool reaches_peer = all.peer.sent.peer_gets_writes(target);
+        const bool remote = reaches_peer && all.peer.sent.fits_link(write);
+        // What only a disk that is not UpToDate has would be lost in the next resync.
+        const bool kept = (local && target.state.disk == disk::up_to_date) ||
+                          (remote && target.at_peer.state.peer_disk == disk::up_to_date);
+        if (!kept && reaches_peer && !remote) {
+            all.writes.complete(write, EIO);
+            all.writes.retire(write);
+            return;
+        }
+        if (!kept) {
+            all.writes.hold(write);
+            all.writes.fail_waiting(target, EIO);
+            return;
+        }
+        if (all.peer.conflicts.writes_over(write)) {
+            // The other Primary's write came while ours waited: it goes first.
+            target.in_flight.erase(write.interval);
+            target.waiting_overlap.push_front(write);
+            return;
+        }
+        if (remote && !all.peer.transfers.make_room()) {
+            all.writes.hold(write);
+            return;
+        }
+        if (reaches_peer && !remote) {
+            all.peer.sent.connect_again(sent_writes::does_not_fit);
+        }
+        write.started = true;
+        write.on_disk_only = false;
+        target.counters.written_sectors += write.sectors();
+        if (local) {
+            write.local = local_part::pending;
+            write.disk_is_gone = false;
+        }
+        if (remote) {
+            all.peer.sent.send(write);
+        } else {
+            all.peer.sent.mark_out_of_sync(write);
+            all.peer.sent.tell_out_of_sync(write);
+        }
+        if (local) {
+            all.writes.submit_local(write);
+        }
+    }
+
+    void before_send(app_request& write, peer& to) const override {
+        to.all.pair->acks.count(write);
+        if (to.link.up) {
+            to.all.writes.assign_block_id(write);
+        }
+    }
+
+    void local_part_ended(app_request& request) const override { pair::local_part_ended(request); }
+
+    void check_complete(app_request& request) const override { pair::check_complete(request); }
+
+    // If our disk does not count, the write is only in the peer's cache, and is lost if that node
+    // crashes.
+    bool keeps_data(const app_request& write) const override {
+        return write.at[only_peer].of != nullptr && write.is_write() &&
+               write.at[only_peer].net != net_part::failed && !write.target->counts_here() &&
+               !write.target->owner->peer.net.allow_two_primaries;
+    }
+
+    void peer_missed_write(peer_volume& there) const override {
+        if (is_sync_source(there.state.connection)) {
+            there.peer.all.pair->generations.note_broken_sync(
+                there.own); // the target may have finished
+        }
+    }
+
+    void peer_refused(const app_request& write, peer_volume& there,
+                      bool is_first_answer) const override {
+        tell_what_was_refused(write, there.peer);
+        if (is_first_answer) {
+            there.peer.all.pair->fencing.write_refused(there.own);
+        }
+    }
+
+    void covered_by_barrier(const app_request& write, peer& by) const override {
+        by.all.pair->acks.note_stable(write);
+    }
+
+    void epoch_acknowledged(peer& by) const override { by.all.pair->acks.send_noted(); }
+
+    void confirmed_stable(const app_request& youngest, peer& by) const override {
+        by.all.pair->acks.note_stable(youngest);
+        by.all.pair->acks.send_noted();
+    }
+
+    bool accept(peer_request&) const override { return true; }
+
+    void peer_wrote_alone(peer_volume& there) const override {
+        if (there.peer.is_numbered()) {
+            there.peer.all.pair->reports.were_left_out(there);
+        }
+    }
+};
+
+} // namespace
+
+const write_rules& rules_for_writes() {
+    static const pair_writes rules;
+    return rules;
+}
+
+} // namespace lockstep::replica::pair
