@@ -33,7 +33,7 @@ control::snapshot target::look() const {
     for (const auto& each : log_.lines()) {
         seen.log.push_back({each.time_us, std::string(each.text())});
     }
-    seen.fence_peer_failures = fence_peer_failures_;
+    seen.fence_peer_failures = fence_peer_failures_ + helpers_.retries();
     keeper_.probe();
     if (keeper_.is_gone()) {
         seen.keeper_fault = "has died";

@@ -105,6 +105,7 @@ void helper_calls::start(const invocation& what, bool is_unlimited) {
 
 void helper_calls::retry(const invocation& what) {
     log_(log_level::warning, what.shown + " ended without an answer; it is called again");
+    ++retries_;
     interrupted_[what.id] = {what, true};
     loop_.clear_timer(retry_);
     loop_.set_timer(retry_, loop_.now() + second);

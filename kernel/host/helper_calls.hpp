@@ -72,6 +72,7 @@ public:
     void limit(std::uint64_t id);
     // Kills the handlers without a time limit, and calls them again.
     void restart_unlimited();
+    std::uint32_t retries() const { return retries_; }
 
 private:
     struct invocation {
@@ -98,6 +99,7 @@ private:
     std::map<std::uint64_t, std::uint64_t> unlimited_; // calls of the replica; the keeper's number
     std::map<std::uint64_t, std::pair<invocation, bool>>
         interrupted_; // true: I/O still waits for it
+    std::uint32_t retries_ = 0;
     retry_timer retry_{*this};
 };
 
