@@ -339,6 +339,23 @@ void a_difference_ends_when_both_disks_were_resynced_from_a_third(void**) {
     it.all_equal();
 }
 
+void a_stale_disk_is_never_shown_as_up_to_date(void**) {
+    mesh_story it;
+    const auto attached = it.watch_log(0, "disk( Attaching -> UpToDate )");
+    const auto met = it.watch_log(1, "pdsk( DUnknown -> UpToDate )");
+    assert_done(it.detach(0));
+    assert_true(it.write(0) == fate::done);
+    it.adjust_all();
+    it.kill(2);
+    assert_true(it.write(0) == fate::done);
+    it.demote(0);
+    it.between(0, 2).faults.cut = true;
+    it.adjust_all();
+    assert_int_equal(*attached, 0);
+    assert_int_equal(*met, 0);
+    assert_int_equal(it.disk_of(2), state::disk::up_to_date);
+}
+
 } // namespace
 
 int main() {
@@ -365,6 +382,7 @@ int main() {
         cmocka_unit_test(a_target_is_good_only_when_it_has_the_writes_that_its_source_has_had),
         cmocka_unit_test(a_survivor_that_loses_its_source_is_not_overwritten_from_a_crashed_disk),
         cmocka_unit_test(a_difference_ends_when_both_disks_were_resynced_from_a_third),
+        cmocka_unit_test(a_stale_disk_is_never_shown_as_up_to_date),
     };
     return cmocka_run_group_tests_name("simulation_mesh_resync", tests, nullptr, nullptr);
 }

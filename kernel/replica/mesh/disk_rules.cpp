@@ -1,4 +1,5 @@
 #include "kernel/replica/mesh/disk_commands.hpp"
+#include "kernel/replica/mesh/leader.hpp"
 #include "kernel/replica/mesh/mesh.hpp"
 #include "kernel/replica/mesh/open_writes.hpp"
 #include "kernel/replica/mesh/pass_on.hpp"
@@ -34,7 +35,13 @@ struct mesh_disks final : disk_rules {
     result<> metadata_stored(volume&, state::attached&) const override { return {}; }
 
     state::verdict enter_service(volume& target, const state::attached& judged) const override {
-        set_disk(target, judged.disk);
+        const bool is_stale =
+            !target.owner->is_mixed() &&
+            (is_left_out(target) ||
+             any_neighbour(target, [&target](const peer_volume&, const report& said) {
+                 return kinship_of(said, target.mesh) == kinship::newer;
+             }));
+        set_disk(target, is_stale ? std::min(judged.disk, disk::consistent) : judged.disk);
         return state::verdict::success;
     }
 
