@@ -190,7 +190,7 @@ void new_current_uuid(volume& target, bool clear_bitmap, const on_outcome& done)
     }
     declare_good(target);
     each_neighbour(target, [](peer_volume& there, const report& said) {
-        there.mesh.skips_sync = has_disk(said);
+        there.mesh.skips_sync = there.mesh.may_skip_sync = has_disk(said);
         if (has_disk(said) && there.peer.all.is_mixed()) {
             mixed::take_for_equal(there);
         }

@@ -91,6 +91,7 @@ struct peer_volume_facts {
     std::uint64_t resize_asked = 0;                 // the id of our last request in this connection
     std::optional<wire::resize_reply> resize_reply; // to that
     bool skips_sync = false;
+    bool may_skip_sync = false;    // it was asked to, and its answer may still be on its way
     bool is_chosen_source = false; // it has invalidated our disk
     bool invalidates = false;      // invalidate-remote, until the peer reports Inconsistent
     bool is_behind = false;      // by pull-ahead, until it reports that it has left the replica set

@@ -121,7 +121,9 @@ bool has_all_that_was_served(const office& ours, const report& said) {
 void find_data(volume& target, wire::roster& next) {
     office& ours = target.mesh.office;
     const report* best = nullptr;
-    bool is_open = false;
+    // A peer skips the first sync only from a disk that is in no replica set.
+    bool is_open = any_neighbour(
+        target, [](const peer_volume& there, const report&) { return there.mesh.may_skip_sync; });
     each_backer(target, [&](const backer& each) {
         is_open |= !each.has_answered || each.said.roster != 0;
         if (!each.is_client && disk_of(each.said) >= disk::consistent &&

@@ -175,6 +175,7 @@ void report_received(peer_volume& there, const report& said) {
     if (!std::exchange(there.mesh.heard, said)) {
         there.mesh.told.reset(); // it may not have had the volume then
     }
+    there.mesh.may_skip_sync &= has_disk(said) && is_blank(said.lineage) && said.to_you.run == 0;
     there.mesh.is_behind &= said.roster != 0;
     state::peer_part next = there.state;
     next.connection = std::max(next.connection, connection::connected);
