@@ -140,6 +140,21 @@ void new_current_uuid_on_the_primary_reaches_all_disks(void**) {
     assert_int_equal(it.generation(2), it.generation(0));
 }
 
+void an_idle_primary_without_quorum_option_retries_until_it_is_demoted(void**) {
+    mesh_settings given = hosts(3, 0, options::node_count::off);
+    given.each.net.rr_conflict = options::rr_conflict::retry_connect;
+    mesh_story it(given);
+    it.cut_off(0, true);
+    it.calm_down();
+    assert_done(it.promote(1));
+    assert_true(it.write(1) == fate::done);
+    it.cut_off(0, false);
+    it.calm_down();
+    it.demote(0);
+    it.all_equal();
+    assert_int_equal(it.called(0, "split-brain") + it.called(1, "split-brain"), 0);
+}
+
 } // namespace
 
 int main() {
@@ -154,6 +169,7 @@ int main() {
         cmocka_unit_test(two_nodes_cannot_invalidate_each_other),
         cmocka_unit_test(force_resync_starts_only_the_first_sync),
         cmocka_unit_test(new_current_uuid_on_the_primary_reaches_all_disks),
+        cmocka_unit_test(an_idle_primary_without_quorum_option_retries_until_it_is_demoted),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

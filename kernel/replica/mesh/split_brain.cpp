@@ -1,5 +1,6 @@
 #include "kernel/replica/mesh/split_brain.hpp"
 
+#include "kernel/replica/mesh/election.hpp"
 #include "kernel/replica/mesh/links.hpp"
 #include "kernel/replica/mesh/terms.hpp"
 #include "kernel/state/split_brain_policy.hpp"
@@ -57,6 +58,21 @@ victim victim_by_policy(const peer_volume& there, const report& said, bool is_us
         return victim::nobody;
     }
     return kept == state::survivor::self ? victim::peer : victim::self;
+}
+
+bool wait_for_demotion(peer_volume& there) {
+    peer& other = there.peer;
+    const bool has_own = there.bits().weight() != 0;
+    const bool has_theirs = (there.mesh.heard->marked & own_bit(there.own)) != 0;
+    if (other.net.rr_conflict != options::rr_conflict::retry_connect ||
+        other.link.rules.mesh_version < 2 || has_own == has_theirs) {
+        return false;
+    }
+    if (has_theirs && is_primary(other.all)) {
+        supersede(other.all);
+        return true;
+    }
+    return has_own && other.mesh.heard->is_primary;
 }
 
 void refuse_split_brain(peer_volume& there) {

@@ -15,6 +15,9 @@ victim victim_of(const peer_volume& there);
 bool yields_without_changes(const peer_volume& there);
 victim victim_by_policy(const peer_volume& there, const report& said, bool is_used_there);
 
+// Under rr-conflict retry-connect, a Primary that has written nothing yields to the side that has,
+// once it is demoted. False: that is not the case here.
+bool wait_for_demotion(peer_volume& there);
 void refuse_split_brain(peer_volume& there);
 // The victim is about to be overwritten.
 void note_split_brain_solved(peer_volume& there, victim loser);

@@ -53,7 +53,9 @@ void refuse_if_unfit(peer_volume& there, const report& said) {
         part(other, unrelated_data, parting::refused);
     } else if (found == kinship::diverged && target.has_disk(disk::outdated) && is_complete(said) &&
                victim_of(there) == victim::nobody) {
-        refuse_split_brain(there);
+        if (!wait_for_demotion(there)) {
+            refuse_split_brain(there);
+        }
     } else if (!is_blank(said.lineage) && found != kinship::newer &&
                said.size_sectors > target.size_sectors &&
                said.size_sectors > capacity_now(target)) {
