@@ -344,22 +344,31 @@ void parser::complete_mesh(resource& owner) {
 
 // Whether they mean something is known only when the resource has been read.
 void parser::judge_quorum_options(const resource& owner) {
-    std::vector<const option_list*> lists{&owner.resource_options};
+    std::vector<const option_list*> lists{&owner.resource_options, &owner.net_options};
+    for (const connection& each : owner.connections) {
+        lists.push_back(&each.net_options);
+    }
     if (const resource* common =
             owner.template_common ? owner.template_common.get() : state_.doc.common.get()) {
         lists.push_back(&common->resource_options);
+        lists.push_back(&common->net_options);
     }
     for (const auto& host : owner.hosts) {
         lists.push_back(&host->resource_options);
     }
     for (const option_list* list : lists) {
         for (const option& row : *list) {
-            const word_of_9* const known = find_word_of_9(section_9::resource_options, row.name);
+            const word_of_9* const of_net = find_word_of_9(section_9::net, row.name);
+            const word_of_9* const known =
+                of_net != nullptr ? of_net : find_word_of_9(section_9::resource_options, row.name);
             if (known == nullptr || !known->acts_in_mesh) {
                 continue;
             }
             const auto normal =
-                options::normalise(*options::find(options::object::resource, row.name), *row.value);
+                options::normalise(*options::find(of_net != nullptr ? options::object::connection
+                                                                    : options::object::resource,
+                                                  row.name),
+                                   *row.value);
             if (owner.is_mesh() && !normal) {
                 state_.diag.error(row.at, normal.error().text());
             } else if (!owner.is_mesh() && *row.value != known->what_happens) {

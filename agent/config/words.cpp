@@ -179,8 +179,11 @@ constexpr std::array resource_words{
 };
 
 constexpr std::array net_words{
-    word_of_9{
-        "allow-remote-read", "reads of a diskless node always go through the peer", {}, "yes"},
+    word_of_9{"allow-remote-read",
+              "reads of a diskless node always go through the peer",
+              {},
+              "yes",
+              true},
     word_of_9{"load-balance-paths", other_driver},
     word_of_9{"rdma-ctrl-rcvbuf-size", other_driver},
     word_of_9{"rdma-ctrl-sndbuf-size", other_driver},

@@ -311,8 +311,7 @@ constexpr std::array resource_rows_of_9{
 constexpr std::array connection_rows_of_9{
     fixed(only_default(text_row(N, "transport", longest_text, "Transport of the connection."),
                        "tcp", "only TCP is offered")),
-    only_default(boolean_row(N, "allow-remote-read", {}, "The peer may answer reads."), "yes",
-                 "the peer serves the reads that the local disk cannot"),
+    boolean_row(N, "allow-remote-read", "yes", "The Primary of a mesh may read from this peer."),
 };
 
 constexpr std::array net_rows_for_tls{

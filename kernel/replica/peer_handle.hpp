@@ -72,7 +72,8 @@ public:
     outcome change_net_options(const options::net_options& options);
     // Of `rates` those of a resync count. is_client: the peer has no disk, by design.
     outcome change_volume_options(volume_number volume, const options::disk_options& rates,
-                                  bool is_client, bool breaks_ties = true);
+                                  bool is_client, bool breaks_ties = true,
+                                  bool serves_reads = true);
     // It stands alone. What it lacks is counted on, until resource::forget_peer().
     void remove();
 

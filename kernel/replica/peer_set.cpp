@@ -143,7 +143,7 @@ void resource::forget_peer(std::uint32_t node_id, on_outcome done) {
 }
 
 outcome peer_handle::change_volume_options(volume_number number, const options::disk_options& rates,
-                                           bool is_client, bool breaks_ties) {
+                                           bool is_client, bool breaks_ties, bool serves_reads) {
     machinery& all = peer_.all;
     peer_volume* const there = peer_.find(number);
     if (there == nullptr) {
@@ -164,6 +164,7 @@ outcome peer_handle::change_volume_options(volume_number number, const options::
         }
     }
     there->mesh.has_no_vote = is_client && !breaks_ties;
+    there->mesh.serves_reads = serves_reads;
     there->own_sync_options = rates;
     peer_.resync.options_changed(*there);
     if (all.mesh) {

@@ -195,7 +195,8 @@ volume_status view_volume(const machinery& all, const volume& target) {
     out.volume = target.number;
     out.minor = target.minor;
     out.state = target.state;
-    out.lacks_data = all.mesh && (target.mesh.office.lacks_data || all.mesh->is_superseded);
+    out.lacks_data = all.mesh && (target.mesh.office.lacks_data ||
+                                  target.mesh.office.is_unreadable || all.mesh->is_superseded);
     out.is_detaching = target.state.disk == state::disk::failed && !target.io_error_seen;
     out.has_quorum = target.mesh.has_quorum;
 

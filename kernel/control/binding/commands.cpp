@@ -548,12 +548,14 @@ void resource_target::commands::change_peers(const request& what, const on_reply
     default:
         break;
     }
-    const auto rates = options_from<options::disk_options>(what.settings);
-    done(rates
-             ? to_reply(resource_.peer(peer_of(what))
-                            .change_volume_options(static_cast<replica::volume_number>(what.volume),
-                                                   *rates, what.by_intention, what.breaks_ties))
-             : to_reply(rates.error()));
+    auto settings = what.settings;
+    const bool serves_reads = std::erase(settings, option_setting{"allow-remote-read", "no"}) == 0;
+    const auto rates = options_from<options::disk_options>(settings);
+    done(rates ? to_reply(resource_.peer(peer_of(what))
+                              .change_volume_options(
+                                  static_cast<replica::volume_number>(what.volume), *rates,
+                                  what.by_intention, what.breaks_ties, serves_reads))
+               : to_reply(rates.error()));
 }
 
 } // namespace lockstep::control

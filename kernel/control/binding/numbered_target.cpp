@@ -94,6 +94,17 @@ request step(command what, std::optional<std::uint32_t> peer = {}) {
     return made;
 }
 
+request mesh_step(std::uint32_t node_id) {
+    request made = step(command::set_node_id);
+    made.node_id = node_id;
+    made.as_mesh = true;
+    return made;
+}
+
+bool forbids_reads(const setting_list& of_peer) {
+    return std::ranges::count(of_peer, option_setting{"allow-remote-read", "no"}) != 0;
+}
+
 request volume_options_step(numbered_peer peer, std::uint32_t volume) {
     const setting_list& given = peer.volume_settings[volume];
     request change = step(command::peer_device_options, peer.node_id);
@@ -102,6 +113,9 @@ request volume_options_step(numbered_peer peer, std::uint32_t volume) {
     change.breaks_ties = std::ranges::count(given, option_setting{"peer-tiebreaker", "no"}) == 0;
     add_settings(change, options::section::disk, object::connection, peer.settings);
     add_settings(change, options::section::disk, object::peer_device, given);
+    if (forbids_reads(peer.settings)) {
+        change.settings.push_back({"allow-remote-read", "no"});
+    }
     return change;
 }
 
@@ -171,12 +185,10 @@ void numbered_target::execute(const request& what, on_reply done) {
     if (!starts_mesh(what.what)) {
         return plan_and_run(what, std::move(done));
     }
-    request begin = step(command::set_node_id);
-    begin.node_id = node_->node_id;
-    begin.as_mesh = true;
     // A pair that cannot change now stays a pair.
-    inner_.execute(
-        begin, [this, what, done = std::move(done)](const reply&) { plan_and_run(what, done); });
+    inner_.execute(mesh_step(node_->node_id), [this, what, done = std::move(done)](const reply&) {
+        plan_and_run(what, done);
+    });
 }
 
 void numbered_target::plan_and_run(const request& what, on_reply done) {
@@ -439,6 +451,9 @@ result<numbered_target::plan> numbered_target::net_options(const request& what,
     peer.name = called->value;
     peer.settings = *kept;
     plan made = taking(peer);
+    if (forbids_reads(*kept)) {
+        made.steps.push_front(mesh_step(node_->node_id)); // a pair always reads from its peer
+    }
     if (has_net(peer)) {
         made.steps.push_front(step(command::net_options, peer.node_id));
         add_settings(made.steps.front(), options::section::net, object::connection, *kept);

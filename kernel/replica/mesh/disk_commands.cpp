@@ -20,7 +20,13 @@ using state::verdict;
 outcome may_detach(const volume& target) {
     const wire::roster& roster = target.mesh.roster;
     const node_mask others = ~own_bit(target);
-    if (roster.in_step == own_bit(target)) {
+    const bool is_only_source =
+        is_primary(*target.owner) &&
+        std::ranges::none_of(target.at, [&roster](const peer_volume* each) {
+            return each->mesh.serves_reads && (roster.in_step & bit_of(*each)) != 0;
+        });
+    if (roster.in_step == own_bit(target) ||
+        (is_only_source && (roster.in_step & own_bit(target)) != 0)) {
         return outcome_of(verdict::no_up_to_date_disk);
     }
     const state::votes left =
@@ -206,7 +212,8 @@ void resume_io(machinery& all) {
         overrule_fencing(all);
     }
     for (auto& [number, each] : all.volumes) {
-        each->mesh.office.gives_up = each->mesh.office.lacks_data || all.mesh->is_superseded;
+        each->mesh.office.gives_up = each->mesh.office.lacks_data ||
+                                     each->mesh.office.is_unreadable || all.mesh->is_superseded;
     }
     state::own_part next = all.common;
     next.suspended_user = false;

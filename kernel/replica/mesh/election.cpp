@@ -125,6 +125,9 @@ static verdict judge_volume(const volume& target, bool force) {
     if (!reaches_data(target) && !(force && target.has_disk())) {
         return verdict::no_up_to_date_disk;
     }
+    if (reaches_data(target) && !target.has_disk(disk::up_to_date) && !has_readable_peer(target)) {
+        return verdict::no_up_to_date_disk;
+    }
     return target.mesh.has_quorum || force ? verdict::success : verdict::no_quorum;
 }
 

@@ -42,6 +42,7 @@ struct office {
     std::uint64_t flushed_writes = 0; // of these
     instant lease_end = 0;            // reads that began earlier may complete
     bool lacks_data = false;
+    bool is_unreadable = false;    // by allow-remote-read
     bool regains_quorum = false;   // after an engine restart
     bool gives_up = false;         // resume-io, while it does
     bool may_tell_in_step = false; // a member may have marks that it does not need
@@ -97,6 +98,7 @@ struct peer_volume_facts {
     bool is_behind = false;      // by pull-ahead, until it reports that it has left the replica set
     bool is_client = false;      // `bitmap no`
     bool has_no_vote = false;    // a client with `tiebreaker no`
+    bool serves_reads = true;    // allow-remote-read
     bool must_be_fenced = false; // if it is lost
     // We have left a Primary as Outdated during this connection. A report may be older than that,
     // so only a resync, which the peer has to answer, makes this disk good again.

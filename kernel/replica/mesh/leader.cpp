@@ -277,6 +277,16 @@ void drop_silent_members(volume& target) {
     });
 }
 
+// All current disks are on peers with allow-remote-read no.
+bool is_unreadable(const volume& target) {
+    node_mask readable = own_bit(target);
+    for (const peer_volume* each : target.at) {
+        readable |= each->mesh.serves_reads ? bit_of(*each) : 0;
+    }
+    const node_mask in_sync = target.mesh.office.roster.in_step;
+    return in_sync != 0 && (in_sync & readable) == 0;
+}
+
 service service_of(const volume& target) {
     const machinery& all = *target.owner;
     const office& ours = target.mesh.office;
@@ -295,7 +305,7 @@ service service_of(const volume& target) {
             all.is_mixed() && !all.mesh->is_superseded && mixed::expects_peer(*target.owner);
         return by(is_passing ? options::on_no_data::suspend_io : wanted.on_no_quorum);
     }
-    if (ours.lacks_data || all.mesh->is_superseded) {
+    if (ours.lacks_data || ours.is_unreadable || all.mesh->is_superseded) {
         return ours.gives_up ? service::fails : by(wanted.on_no_data_accessible);
     }
     const bool has_copies = wanted.quorum == options::node_count::off ||
@@ -379,6 +389,8 @@ void decide_service(machinery& all) {
     common.suspended_no_data = false;
     for (auto& [number, each] : all.volumes) {
         office& ours = each->mesh.office;
+        ours.is_unreadable = is_unreadable(*each);
+        ours.gives_up &= ours.is_unreadable || ours.lacks_data || all.mesh->is_superseded;
         const service next = service_of(*each);
         if (std::exchange(ours.service, next) != next) {
             all.writes.state_moved(*each);
@@ -389,9 +401,9 @@ void decide_service(machinery& all) {
             clear_marks_in_step(*each);
             note_sole_copy(*each);
         }
-        common.suspended_no_data |=
-            ((ours.lacks_data && ours.served != 0) || all.mesh->is_superseded) &&
-            next == service::waits && each->mesh.has_quorum;
+        common.suspended_no_data |= ((ours.lacks_data && ours.served != 0) || ours.is_unreadable ||
+                                     all.mesh->is_superseded) &&
+                                    next == service::waits && each->mesh.has_quorum;
     }
     common.suspended_fencing = is_frozen_by_fencing(all);
     set_common(all, common);

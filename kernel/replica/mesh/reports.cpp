@@ -200,6 +200,7 @@ void forget_reports(peer_volume& there, connection next) {
     }
     end_run(there);
     peer_volume_facts kept;
+    kept.serves_reads = there.mesh.serves_reads;
     kept.is_client = there.mesh.is_client;
     kept.has_no_vote = there.mesh.has_no_vote;
     kept.must_be_fenced = there.mesh.must_be_fenced;

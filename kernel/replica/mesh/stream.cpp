@@ -174,6 +174,7 @@ peer_volume* peer_to_read_from(const volume& target) {
     peer_volume* best = nullptr;
     for (peer_volume* each : target.at) {
         if ((ours.roster.in_step & ~ours.dropped & bit_of(*each)) != 0 && is_waited_for(*each) &&
+            each->mesh.serves_reads &&
             (best == nullptr || each->counters.pending_reads < best->counters.pending_reads)) {
             best = each;
         }

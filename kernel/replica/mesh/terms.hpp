@@ -109,6 +109,12 @@ bool any_volume(const machinery& all, Holds holds) {
                                [&](const auto& entry) { return holds(*entry.second); });
 }
 
+inline bool has_readable_peer(const volume& target) {
+    return any_neighbour(target, [](const peer_volume& there, const report& said) {
+        return there.mesh.serves_reads && disk_of(said) == disk::up_to_date;
+    });
+}
+
 // This node or a neighbour knows of a later generation.
 inline bool is_overtaken(const volume& target, const report& said) {
     return kinship_of(target.mesh, said) == kinship::newer ||
