@@ -119,6 +119,21 @@ request volume_options_step(numbered_peer peer, std::uint32_t volume) {
     return change;
 }
 
+std::deque<request> connect_steps(request made, std::uint32_t node_id, const numbered_peer& peer) {
+    made.what = command::connect;
+    made.node_id = node_id;
+    made.peer_node_id = peer.node_id;
+    add_settings(made, options::section::net, object::connection, peer.settings);
+    std::deque<request> all;
+    for (const network_path& each : peer.paths) {
+        made.local_address = each.local_address;
+        made.peer_address = each.peer_address;
+        all.push_back(made);
+        made.what = command::new_path;
+    }
+    return all;
+}
+
 std::deque<request> checks_of_connected_peers(const snapshot& now) {
     std::deque<request> all;
     for (const snapshot* view : now.views()) {
@@ -395,7 +410,8 @@ result<numbered_target::plan> numbered_target::change_path(const request& what,
     if (!is_added && !is_known) {
         return invalid("unknown path", "drbdsetup show prints the addresses.");
     }
-    if (!is_added && has_net(peer)) {
+    if (!is_added && has_net(peer) &&
+        (peer.paths.size() == 1 || look().towards(peer.node_id)->wire_version != 0)) {
         return fail("the path is in use", {}, {}, code_still_connected);
     }
     if (is_added) {
@@ -403,8 +419,14 @@ result<numbered_target::plan> numbered_target::change_path(const request& what,
     } else {
         std::erase(peer.paths, meant);
     }
-    return plan{has_net(peer) ? std::deque{what} : std::deque<request>{},
-                [this, peer] { peers_[peer.node_id] = peer; }};
+    plan made{{}, [this, peer] { peers_[peer.node_id] = peer; }};
+    if (has_net(peer) && is_added) {
+        made.steps = {what};
+    } else if (has_net(peer)) {
+        made.steps = connect_steps(step(command::connect), node_->node_id, peer);
+        made.steps.push_front(step(command::disconnect, peer.node_id));
+    }
+    return made;
 }
 
 result<numbered_target::plan> numbered_target::connect(const request& what,
@@ -415,19 +437,7 @@ result<numbered_target::plan> numbered_target::connect(const request& what,
     if (peer.paths.empty()) {
         return invalid("the peer has no path", "drbdsetup new-path gives it the addresses.");
     }
-    request made = what;
-    made.what = command::connect;
-    made.node_id = node_->node_id;
-    made.peer_node_id = peer.node_id;
-    add_settings(made, options::section::net, object::connection, peer.settings);
-    plan all;
-    for (const network_path& each : peer.paths) {
-        made.local_address = each.local_address;
-        made.peer_address = each.peer_address;
-        all.steps.push_back(made);
-        made.what = command::new_path;
-    }
-    return all;
+    return plan{connect_steps(what, node_->node_id, peer), {}};
 }
 
 result<numbered_target::plan> numbered_target::net_options(const request& what,
