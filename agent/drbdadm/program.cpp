@@ -82,6 +82,10 @@ int perform_on(session& run, const subject& on) {
     if (what.action == action::up && on.owner->is_mesh() && on.owner->me->volumes.empty()) {
         return perform_adjust(run, on);
     }
+    if ((what.name == "primary" || what.name == "secondary" || what.name == "role") &&
+        on.owner->is_mesh() && on.owner->me->volumes.empty()) {
+        return call(run, *on.owner, run.backend.setup(what.name, *on.owner), patience::extended);
+    }
     for (config::volume& row : on.owner->me->volumes) {
         const int code = perform(run, what, {on.owner, &row});
         if (code != 0) {

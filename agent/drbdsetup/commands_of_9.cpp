@@ -69,8 +69,10 @@ result<control::snapshot> what_is_meant(const session& now) {
         return asked.row->request == command::outdate ? each.minor != asked.minor
                                                       : asked.volume && each.volume != asked.volume;
     });
-    const bool needs_volume =
-        asked.volume || (asked.row->request && control::needs_minor(*asked.row->request));
+    const bool is_role_change =
+        asked.row->request == command::primary || asked.row->request == command::secondary;
+    const bool needs_volume = asked.volume || (asked.row->request && !is_role_change &&
+                                               control::needs_minor(*asked.row->request));
     if (seen->volumes.empty() && needs_volume) {
         return fail("", "unknown volume", "drbdsetup show prints those that exist.",
                     code_invalid_request);
@@ -141,7 +143,7 @@ int run_command_of_9(const session& now) {
     if (request == command::disconnect && !meant->has_net) {
         return exit_ok;
     }
-    invocation passed = control::needs_minor(*request)
+    invocation passed = control::needs_minor(*request) && !meant->volumes.empty()
                             ? for_minor(now.asked, meant->volumes.front().minor)
                             : now.asked;
     if (!meant->is_mesh) {

@@ -189,6 +189,12 @@ void resource_target::commands::dispatch(const request& what, on_reply done) {
         return answering(done)({});
     case command::resource_options:
         return resource_options(what, done);
+    case command::primary:
+    case command::secondary:
+        if (const auto now = resource_.status(); now.is_mesh && now.volumes.empty()) {
+            return run_on_volume(what, 0, std::move(done));
+        }
+        break;
     default:
         break;
     }

@@ -189,7 +189,8 @@ bool numbered_target::starts_mesh(command what) const {
                 .has_value();
         });
     };
-    return is_drbd_9_mode_ && (what == command::attach || what == command::connect_peer) &&
+    return is_drbd_9_mode_ &&
+           (what == command::attach || what == command::connect_peer || what == command::primary) &&
            !inner_.look().is_mesh && std::ranges::all_of(peers_, fits_mesh);
 }
 
