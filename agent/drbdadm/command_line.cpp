@@ -72,10 +72,12 @@ std::vector<std::pair<std::string, int>> setup_options() {
         }
     }
     // Last: an abbreviation means the first option that it fits.
-    for (const char* each :
-         {"quorum", "quorum-minimum-redundancy", "on-no-quorum", "on-suspended-primary-outdated"}) {
+    for (const char* each : {"quorum", "quorum-minimum-redundancy", "on-no-quorum",
+                             "on-suspended-primary-outdated", "initial-current-uuid"}) {
         out.emplace_back(each, required_argument);
     }
+    out.emplace_back("consistent", no_argument);
+    out.emplace_back("uptodate", no_argument);
     return out;
 }
 

@@ -87,6 +87,11 @@ result<bool> convert_if_wanted(const session& with, metadata& target) {
     if (target.found() == md_found::nowhere) {
         return false;
     }
+    if (with.call.initial_uuid) {
+        return stop(10, fmt::format("{} has {} meta data, whose conversion keeps their UUIDs. "
+                                    "Leave out --initial-current-uuid, or run wipe-md first.\n",
+                                    with.call.device, name_of(other)));
+    }
     if (target.found() == md_found::at_last_known_place) {
         return stop(20, fmt::format("{} has grown, and its {} meta data are where it ended before. "
                                     "Move them first: {} {} {} {} internal check-resize\n",
@@ -156,6 +161,9 @@ result<> write_all(const session& with, metadata& target) {
         .and_then([&] { return zero_bitmap(with, target); })
         .and_then([&] {
             target.block.peer_max_bio_size = with.call.peer_max_bio_size;
+            target.block.uuids.current =
+                with.call.initial_uuid.value_or(target.block.uuids.current);
+            target.block.flags |= with.call.initial_flags;
             with.out.print("Writing meta data...\n");
             return target.write_superblock();
         });

@@ -6,12 +6,14 @@
 #include <array>
 #include <cctype>
 #include <cerrno>
+#include <charconv>
 #include <cstdlib>
 #include <iterator>
 
 #include <fmt/format.h>
 
 #include "agent/drbdmeta/console.hpp"
+#include "kernel/format/superblock.hpp"
 
 namespace lockstep::drbdmeta {
 
@@ -108,6 +110,21 @@ result<> take_node_id(option_values& into, const std::string& text) {
     return {};
 }
 
+result<> take_initial_uuid(invocation& into, const std::string& text) {
+    constexpr std::uint64_t reserved_max = 5; // none and "just created", each with the role bit
+    std::uint64_t value = 0;
+    const char* const end = text.data() + text.size();
+    const auto [last, problem] =
+        std::from_chars(text.data() + (text.starts_with("0x") ? 2 : 0), end, value, 16);
+    if (problem != std::errc() || last != end || value <= reserved_max) {
+        return stop(10, fmt::format("--initial-current-uuid {}: give a number above {} in up to 16 "
+                                    "hexadecimal digits\n",
+                                    text, reserved_max));
+    }
+    into.initial_uuid = value & ~std::uint64_t{1};
+    return {};
+}
+
 result<> take_striping(invocation& into, std::uint64_t& field, const std::string& text,
                        unsigned shift, std::uint64_t divisor) {
     const auto value = number(text, shift);
@@ -138,6 +155,14 @@ result<> take_option(int option, const std::string& value, invocation& into,
         return take_striping(into, values.stripes, value, 0, 1);
     case 'z':
         return take_striping(into, values.stripe_blocks, value, 10, 4);
+    case 'U':
+        return take_initial_uuid(into, value);
+    case 'C':
+        into.initial_flags |= format::md_flag::consistent;
+        return {};
+    case 'T':
+        into.initial_flags |= format::md_flag::consistent | format::md_flag::was_up_to_date;
+        return {};
     case 'b': {
         const auto mode = read_bitmap_mode(value);
         if (!mode) {
@@ -154,7 +179,7 @@ result<> take_option(int option, const std::string& value, invocation& into,
 result<> read_options(int argc, char** argv, invocation& into, option_values& values) {
     int ignore_sanity_checks = 0;
     int dry_run = 0;
-    const std::array<option, 11> known = {{
+    const std::array<option, 14> known = {{
         {"ignore-sanity-checks", no_argument, &ignore_sanity_checks, 1},
         {"dry-run", no_argument, &dry_run, 1},
         {"tentative", no_argument, &dry_run, 1},
@@ -165,6 +190,9 @@ result<> read_options(int argc, char** argv, invocation& into, option_values& va
         {"al-stripes", required_argument, nullptr, 's'},
         {"al-stripe-size-kB", required_argument, nullptr, 'z'},
         {"initialize-bitmap", required_argument, nullptr, 'b'},
+        {"initial-current-uuid", required_argument, nullptr, 'U'},
+        {"consistent", no_argument, nullptr, 'C'},
+        {"uptodate", no_argument, nullptr, 'T'},
         {nullptr, 0, nullptr, 0},
     }};
     for (;;) {
@@ -277,6 +305,13 @@ result<> check_combination(invocation& call, const option_values& values) {
     const std::string command = call.command->name;
     if (call.peer_max_bio_size != 0 && command != "create-md") {
         return stop(10, "The --peer-max-bio-size option is only allowed with create-md\n");
+    }
+    if ((call.initial_uuid || call.initial_flags != 0) && command != "create-md") {
+        return stop(10, "--initial-current-uuid, --consistent and --uptodate are only allowed with "
+                        "create-md\n");
+    }
+    if (call.initial_flags != 0 && !call.initial_uuid) {
+        return stop(10, "--consistent and --uptodate need --initial-current-uuid\n");
     }
     if (call.striping_given && command != "create-md" && command != "restore-md") {
         return stop(10, "The --al-stripe* options are only allowed with create-md and "
