@@ -289,6 +289,11 @@ std::vector<event> event_stream::step(const snapshot& now, std::int64_t time_us)
             each.fields = std::move(old->fields);
         }
     }
+    if (now.is_drbd_9_mode) {
+        std::ranges::stable_partition(out, [](const event& each) {
+            return each.object == event_object::path && each.kind == event_kind::change;
+        });
+    }
     return out;
 }
 

@@ -15,9 +15,9 @@ lockstep_room(kernel/replica
     mesh/engine_restart.cpp mesh/follower.cpp mesh/leader.cpp mesh/link_rules.cpp mesh/links.cpp
     mesh/membership.cpp mesh/mesh.cpp mesh/open_writes.cpp mesh/pass_on.cpp mesh/peer_fencing.cpp
     mesh/plane.cpp mesh/primary_path.cpp mesh/pull_ahead.cpp mesh/quorum_lease.cpp mesh/read_rules.cpp
-    mesh/reconciliation.cpp mesh/records.cpp mesh/reports.cpp mesh/resize.cpp mesh/resyncs.cpp mesh/sizes.cpp
-    mesh/split_brain.cpp mesh/standing.cpp mesh/state_rules.cpp mesh/stream.cpp mesh/sync_rules.cpp
-    mesh/verifies.cpp mesh/voters.cpp mesh/write_rules.cpp
+    mesh/reconciliation.cpp mesh/records.cpp mesh/reported_state.cpp mesh/reports.cpp mesh/resize.cpp
+    mesh/resyncs.cpp mesh/sizes.cpp mesh/split_brain.cpp mesh/standing.cpp mesh/state_rules.cpp
+    mesh/stream.cpp mesh/sync_rules.cpp mesh/verifies.cpp mesh/voters.cpp mesh/write_rules.cpp
     mesh/drbd9/busy_source.cpp mesh/drbd9/comparison.cpp mesh/drbd9/hearing.cpp mesh/drbd9/links.cpp
     mesh/drbd9/meeting.cpp mesh/drbd9/mixed.cpp mesh/drbd9/primary.cpp mesh/drbd9/proposals.cpp
     mesh/drbd9/resyncs.cpp mesh/drbd9/secondary.cpp mesh/drbd9/telling.cpp mesh/drbd9/transactions.cpp

@@ -78,6 +78,7 @@ public:
     replica::checkpoints checkpoints;
 
     std::optional<std::uint32_t> node_id;
+    bool reports_as_drbd_9 = false; // see mesh/reported_state.hpp
     std::vector<std::unique_ptr<replica::peer>> later_peers;
     std::vector<replica::peer*> peers{&peer}; // all, by peer_id
     std::uint64_t arrivals = 0;               // of their requests

@@ -60,6 +60,10 @@ outcome resource::set_node_id(std::uint32_t own) {
     return {};
 }
 
+void resource::report_as_drbd_9() {
+    machinery_->reports_as_drbd_9 = true;
+}
+
 outcome resource::become_mesh() {
     outcome begun = replica::become_mesh(*machinery_);
     machinery_->settle();

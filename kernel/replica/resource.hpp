@@ -74,6 +74,8 @@ public:
     outcome set_node_id(std::uint32_t own);
     // Makes the resource a mesh whatever its number of peers.
     outcome become_mesh();
+    // A mesh shows DRBD 9's sequences of states from now on.
+    void report_as_drbd_9();
     outcome add_peer(std::uint32_t node_id, std::string host_name = {});
     std::optional<peer_id> find_peer(std::uint32_t node_id) const;
     // Of a node that is no peer any more: its bitmaps are free, and it has no vote.

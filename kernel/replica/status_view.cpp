@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "kernel/replica/machinery.hpp"
+#include "kernel/replica/mesh/reported_state.hpp"
 #include "kernel/replica/pair/control.hpp"
 
 namespace lockstep::replica {
@@ -139,10 +140,7 @@ std::uint32_t requests_of(const peer_volume& there) {
 
 peer_volume_status view_peer_volume(const peer_volume& there) {
     peer_volume_status out;
-    out.state = there.state;
-    if (there.mesh.is_behind) {
-        out.state.connection = state::connection::ahead;
-    }
+    out.state = there.peer.all.mesh ? mesh::reported_state(there) : there.state;
     if (there.own.disk != nullptr) {
         out.bitmap_uuid = there.peer.all.mesh && there.own.has_disk() && there.peer.node_ids
                               ? there.own.disk->stored_form()
@@ -194,7 +192,7 @@ volume_status view_volume(const machinery& all, const volume& target) {
     volume_status out;
     out.volume = target.number;
     out.minor = target.minor;
-    out.state = target.state;
+    out.state = all.mesh ? mesh::reported_state(target) : target.state;
     out.lacks_data = all.mesh && (target.mesh.office.lacks_data ||
                                   target.mesh.office.is_unreadable || all.mesh->is_superseded);
     out.is_detaching = target.state.disk == state::disk::failed && !target.io_error_seen;
@@ -243,7 +241,9 @@ resource_status view_status(const machinery& all) {
     out.suspended = all.common.suspended();
     out.suspended_user = all.common.suspended_user;
     out.suspended_no_data = all.common.suspended_no_data;
-    out.suspended_fencing = all.common.suspended_fencing;
+    out.suspended_fencing =
+        all.common.suspended_fencing || (all.mesh && mesh::reports_fencing(all));
+    out.suspended |= out.suspended_fencing;
     out.is_mesh = all.mesh != nullptr;
     out.fails_io = all.mesh && all.mesh->is_superseded &&
                    all.resource_options.on_suspended_primary_outdated ==

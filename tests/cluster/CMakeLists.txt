@@ -177,3 +177,6 @@ foreach(part IN ITEMS hosts pair)
            COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/growth_scenarios.py ${CMAKE_BINARY_DIR}/stage ${part})
   set_tests_properties(growth_${part} PROPERTIES LABELS cluster TIMEOUT 600)
 endforeach()
+
+add_test(NAME drbd_9_mode COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/drbd_9_mode_scenarios.py ${CMAKE_BINARY_DIR}/stage)
+set_tests_properties(drbd_9_mode PROPERTIES LABELS cluster TIMEOUT 600)

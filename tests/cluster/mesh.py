@@ -98,11 +98,17 @@ class Mesh:
     def described(self):
         return "".join(f"\n{each.name}: {each.try_run('drbdsetup', 'status').stdout}" for each in self.running())
 
+    @staticmethod
+    def absent_state(node, peer):
+        """Only DRBD 9 mode shows what is known of an absent disk."""
+        is_outdated = peer_devices(node).get(peer.name, {}).get("peer-disk-state") == "Outdated"
+        return "Outdated" if is_outdated and "KERNEL_VERSION=9" in node.run("drbdadm", "--version") else "DUnknown"
+
     def in_sync(self):
         """Those that run; and they have noticed who does not."""
         def is_whole(node):
             wanted = {each.name: ("Established", "Diskless" if each in self.clients else "UpToDate")
-                      if each.is_up else ("Off", "DUnknown") for each in self.hosts if each is not node}
+                      if each.is_up else ("Off", self.absent_state(node, each)) for each in self.hosts if each is not node}
             return wanted == {name: (each["replication-state"], each["peer-disk-state"])
                               for name, each in peer_devices(node).items()}
         try:

@@ -535,6 +535,9 @@ void resource_target::commands::change_peers(const request& what, const on_reply
         if (const replica::outcome set = resource_.set_node_id(*what.node_id); !set.ok) {
             return done(to_reply(set));
         }
+        if (what.is_drbd_9_mode) {
+            resource_.report_as_drbd_9();
+        }
         return done(what.as_mesh ? to_reply(resource_.become_mesh()) : reply{});
     case command::new_peer: {
         const auto name = std::ranges::find(what.settings, "_name", &option_setting::name);

@@ -95,8 +95,10 @@ struct peer_volume_facts {
     bool may_skip_sync = false;    // it was asked to, and its answer may still be on its way
     bool is_chosen_source = false; // it has invalidated our disk
     bool invalidates = false;      // invalidate-remote, until the peer reports Inconsistent
-    bool is_behind = false;      // by pull-ahead, until it reports that it has left the replica set
-    bool is_client = false;      // `bitmap no`
+    bool is_behind = false; // by pull-ahead, until it reports that it has left the replica set
+    bool is_ahead = false;  // the peer has pulled ahead of this node, and no resync has begun since
+    bool is_fenced = false; // or it has left as Outdated, in this term; for the status only
+    bool is_client = false; // `bitmap no`
     bool has_no_vote = false;    // a client with `tiebreaker no`
     bool serves_reads = true;    // allow-remote-read
     bool must_be_fenced = false; // if it is lost

@@ -56,6 +56,10 @@ void take_roster(volume& target, const wire::roster& offered) {
 void roster_received(peer_volume& from, const wire::roster& offered) {
     from.mesh.roster_seen = offered.id;
     if (from.peer.all.mesh->leader == &from.peer) {
+        const node_mask self = own_bit(from.own);
+        const bool was_dropped = (from.own.mesh.roster.in_step & ~offered.recipients & self) != 0;
+        from.mesh.is_ahead |=
+            was_dropped && from.peer.net.on_congestion == options::on_congestion::pull_ahead;
         take_roster(from.own, offered);
     }
     look_again(from.peer.all);

@@ -60,6 +60,11 @@ struct mesh_links final : link_rules {
 
     // If the two nodes use different protocols, one of them switches and reconnects.
     void authenticated(peer& with) const override {
+        if (with.all.reports_as_drbd_9) {
+            with.each_volume([](peer_volume& each) {
+                each.counters.sent_sectors = each.counters.received_sectors = 0;
+            });
+        }
         handshake& shake = with.handshake;
         shake.enter(handshake_phase::idle);
         const bool peer_is_ready =

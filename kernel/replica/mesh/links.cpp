@@ -204,6 +204,7 @@ static void note_left_outdated(peer_volume& there) {
     const bool stays_outdated =
         there.mesh.heard && has_disk(*there.mesh.heard) &&
         (ours.service == service::runs || (left != 0 && !may_have_caught_up(there.own)));
+    there.mesh.is_fenced = stays_outdated;
     if (stays_outdated && std::exchange(there.mesh.must_be_fenced, false)) {
         ours.spared |= bit_of(there);
     }

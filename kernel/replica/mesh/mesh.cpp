@@ -95,8 +95,12 @@ static void look(machinery& all) {
 bool settle(machinery& all, bool is_first_round) {
     const bool looks = all.mesh->is_due || (all.mesh->polls && is_first_round);
     if (looks) {
+        const bool has_changed = all.mesh->is_due;
         all.mesh->is_due = all.mesh->polls = false;
         all.is_mixed() ? mixed::look(all) : look(all);
+        if (all.reports_as_drbd_9 && has_changed) {
+            all.world.changed(); // reported_state() depends on more than the states
+        }
     }
     acknowledge_stream(all);
     retry_held_reads(all);
@@ -125,6 +129,9 @@ void set_disk(volume& target, disk next) {
     }
     all.log(log_level::info, target,
             fmt::format("disk( {} -> {} )", state::name(before), state::name(next)));
+    for (peer_volume* each : target.at) {
+        each->mesh.is_ahead &= next == disk::consistent || next == disk::outdated;
+    }
     if (next < disk::inconsistent) {
         note_disk_lost(target);
     } else if (before < disk::inconsistent && all.is_mixed()) {

@@ -96,7 +96,11 @@ void call_handler(peer& other, const char* name, const char* reason,
 void fence_peer(peer& other, const char* reason) {
     call_handler(other, "fence-peer", reason, [&other](int exit_code) {
         if (gives_consent(other.all, exit_code)) {
-            other.each_volume([](peer_volume& each) { each.mesh.must_be_fenced = false; });
+            other.each_volume([](peer_volume& each) {
+                each.mesh.must_be_fenced = false;
+                each.mesh.is_fenced = true;
+            });
+            other.all.world.changed();
         } else {
             other.log(log_level::error,
                       fmt::format("not fenced: the fence-peer handler returned {}", exit_code));
@@ -156,8 +160,10 @@ void begin_term(machinery& all) {
     fence_facts& fence = all.mesh->fence;
     fence = {.handler_runs = fence.handler_runs, .term = fence.term + 1};
     for (peer* other : all.peers) {
-        other->each_volume(
-            [](peer_volume& each) { each.mesh.must_be_fenced = !each.mesh.is_client; });
+        other->each_volume([](peer_volume& each) {
+            each.mesh.must_be_fenced = !each.mesh.is_client;
+            each.mesh.is_fenced = false;
+        });
     }
 }
 

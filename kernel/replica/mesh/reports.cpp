@@ -176,6 +176,7 @@ void report_received(peer_volume& there, const report& said) {
         there.mesh.told.reset(); // it may not have had the volume then
     }
     there.mesh.may_skip_sync &= has_disk(said) && is_blank(said.lineage) && said.to_you.run == 0;
+    there.mesh.is_fenced = false;
     there.mesh.is_behind &= said.roster != 0;
     state::peer_part next = there.state;
     next.connection = std::max(next.connection, connection::connected);
@@ -201,6 +202,7 @@ void forget_reports(peer_volume& there, connection next) {
     end_run(there);
     peer_volume_facts kept;
     kept.serves_reads = there.mesh.serves_reads;
+    kept.is_fenced = there.mesh.is_fenced;
     kept.is_client = there.mesh.is_client;
     kept.has_no_vote = there.mesh.has_no_vote;
     kept.must_be_fenced = there.mesh.must_be_fenced;

@@ -1,0 +1,130 @@
+"""The events and commands of DRBD 9 mode.
+
+    drbd_9_mode_scenarios.py STAGE     prints TAP
+"""
+
+import contextlib
+import re
+import sys
+
+from mesh import Mesh, peer_devices, status
+from nodes import Cluster, main, run_scenarios, until
+from pair import ended, expect, same
+
+WRITE = "dd if=/dev/urandom of=/dev/drbd0 bs=1M count=8 oflag=direct"
+READ = ("dd", "if=/dev/drbd0", "of=/dev/null", "bs=4k", "count=100", "iflag=direct")
+
+
+@contextlib.contextmanager
+def events(node, last):
+    """Yields a list that holds the changes afterwards, at least up to the pattern `last`."""
+    def changes():
+        return node.run("cat", "/tmp/events").partition("exists -")[2]
+
+    pid = node.shell(": >/tmp/events; setsid drbdsetup events2 r0 >/tmp/events 2>&1 </dev/null & echo $!").strip()
+    until(changes, "events2 has started")
+    lines = []
+    yield lines
+    until(lambda: re.search(last, changes()), f"the event {last}")
+    node.run("kill", pid)
+    lines += changes().splitlines()
+
+
+def replication(lines, peer):
+    return re.findall(rf"conn-name:{peer} .*replication:(\w+)", "\n".join(lines))
+
+
+def established_comes_only_after_the_resync(mesh):
+    mesh.fresh()
+    mesh.gamma.run("drbdadm", "disconnect", "r0")
+    same(peer_devices(mesh.alpha)["gamma"]["peer-disk-state"], "Outdated")
+    mesh.alpha.shell(WRITE)
+    with events(mesh.alpha, "replication:Established peer-disk:UpToDate") as source, \
+            events(mesh.gamma, "beta .*replication:Established") as target:
+        mesh.gamma.run("drbdadm", "connect", "r0:beta")
+        until(lambda: peer_devices(mesh.gamma)["beta"]["replication-state"] == "PausedSyncT", "the resync waits")
+        mesh.gamma.run("drbdadm", "connect", "r0:alpha")
+        mesh.all_equal()
+    for seen in (replication(source, "gamma"), replication(target, "alpha"), replication(target, "beta")):
+        expect(seen.index("Established") == len(seen) - 1 > 0, str(seen))
+
+
+def a_fenced_peer_is_outdated(mesh):
+    mesh.fresh(hosts=2, options="", net="fencing resource-and-stonith; ", more='handlers { fence-peer "exit 7"; }')
+    with events(mesh.alpha, "suspended:no") as lines:
+        mesh.beta.run("drbdadm", "disconnect", "--force", "r0")
+    wanted = ["established:no", "suspended:fencing", "replication:Off", "peer-disk:Outdated"]
+    same(re.findall("|".join(wanted), "\n".join(lines)), wanted)
+
+
+def a_congested_peer_is_behind(mesh):
+    mesh.fresh(hosts=2, options="", net="protocol A; on-congestion pull-ahead; congestion-fill 10k; ")
+    with events(mesh.beta, "replication:Behind"):
+        mesh.alpha.shell(WRITE)
+    mesh.all_equal()
+
+
+def a_peer_without_remote_reads_serves_none(mesh):
+    mesh.fresh(options="", net="allow-remote-read no; ")
+    alpha = mesh.alpha
+    same(alpha.run("drbdadm", "-d", "adjust", "r0"), "")
+    ended(alpha.try_run("drbdadm", "detach", "r0"), 17, "UpToDate")
+    alpha.run("drbdadm", "detach", "--force", "r0")
+    ended(alpha.try_run(*READ), 1, "Input/output error")
+    alpha.run("drbdadm", "secondary", "r0")
+    ended(alpha.try_run("drbdadm", "primary", "r0"), 17, "UpToDate")
+    alpha.shell("drbdsetup net-options r0 2 --allow-remote-read=yes && drbdadm primary r0")
+    alpha.run(*READ)
+    same({name: each["received"] > 0 for name, each in peer_devices(alpha).items()}, {"beta": False, "gamma": True})
+
+
+def disks_with_the_same_first_uuid_need_no_sync(mesh):
+    mesh.take_down()
+    ended(mesh.alpha.try_run("drbdadm", "create-md", "--force", "--uptodate", "r0"), 10, "need --initial-current-uuid")
+    ended(mesh.alpha.try_run("drbdadm", "create-md", "--force", "--initial-current-uuid=xyz", "r0"), 10, "hexadecimal")
+    mesh.each("sh", "-c", "drbdadm create-md --force --initial-current-uuid=C1E400DA7000DA7A --uptodate r0 && drbdadm up r0")
+    mesh.in_sync()
+    mesh.alpha.run("drbdadm", "primary", "r0")
+    mesh.in_sync()
+    same([status(each)["devices"][0]["written"] for each in mesh.hosts], [0, 0, 0])
+
+
+def a_primary_without_volumes_gets_one_without_a_sync(mesh):
+    mesh.take_down()
+    for node in mesh.hosts:
+        node.run("drbdadm", "create-md", "--force", "r0")
+        node.write("/etc/drbd.conf", re.sub(r"device minor 0; meta-disk internal;|disk /dev/sdb1;", "", mesh.text()))
+        node.run("drbdadm", "up", "r0")
+    mesh.alpha.run("drbdadm", "primary", "r0")
+    same(mesh.alpha.run("drbdadm", "role", "r0"), "Primary\n")
+    mesh.configure()
+    mesh.each("drbdadm", "adjust", "r0")
+    until(lambda: {each["peer-disk-state"] for each in peer_devices(mesh.alpha).values()} == {"Inconsistent"}, "the disks")
+    mesh.alpha.run("drbdadm", "new-current-uuid", "--clear-bitmap", "r0")
+    mesh.in_sync()
+    same([status(each)["devices"][0]["written"] for each in mesh.hosts], [0, 0, 0])
+    mesh.alpha.shell(WRITE)
+
+
+def a_path_is_removed_while_connecting(mesh):
+    mesh.fresh(hosts=2, options="")
+    mesh.beta.run("drbdadm", "down", "r0")
+    path = ("r0", "1", f"{mesh.alpha.address}:7000", f"{mesh.beta.address}:7000")
+    mesh.alpha.run("drbdsetup", "new-path", *path)
+    mesh.alpha.run("drbdsetup", "del-path", *path)
+    until(lambda: ":7000" not in mesh.alpha.run("ss", "-ltn"), "the port is closed")
+    mesh.beta.run("drbdadm", "up", "r0")
+    mesh.in_sync()
+
+
+def program():
+    with Cluster("drbd9mode", sys.argv[1], environment=["LOCKSTEP_DRBD_MODE=9"]) as cluster:
+        return 1 if run_scenarios([
+            established_comes_only_after_the_resync, a_fenced_peer_is_outdated, a_congested_peer_is_behind,
+            a_peer_without_remote_reads_serves_none, disks_with_the_same_first_uuid_need_no_sync,
+            a_primary_without_volumes_gets_one_without_a_sync, a_path_is_removed_while_connecting],
+            Mesh.started(cluster)) else 0
+
+
+if __name__ == "__main__":
+    main(program)
