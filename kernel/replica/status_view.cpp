@@ -237,7 +237,7 @@ volume_status view_volume(const machinery& all, const volume& target) {
 resource_status view_status(const machinery& all) {
     resource_status out;
     out.name = all.name;
-    out.role = all.common.role;
+    out.role = all.mesh ? mesh::reported_role(all) : all.common.role;
     out.suspended = all.common.suspended();
     out.suspended_user = all.common.suspended_user;
     out.suspended_no_data = all.common.suspended_no_data;

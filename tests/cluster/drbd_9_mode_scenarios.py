@@ -53,8 +53,16 @@ def a_fenced_peer_is_outdated(mesh):
     mesh.fresh(hosts=2, options="", net="fencing resource-and-stonith; ", more='handlers { fence-peer "exit 7"; }')
     with events(mesh.alpha, "suspended:no") as lines:
         mesh.beta.run("drbdadm", "disconnect", "--force", "r0")
-    wanted = ["established:no", "suspended:fencing", "replication:Off", "peer-disk:Outdated"]
+    wanted = ["established:no", "suspended:fencing", "NetworkFailure", "replication:Off", "peer-disk:Outdated"]
     same(re.findall("|".join(wanted), "\n".join(lines)), wanted)
+
+
+def a_forced_promotion_is_one_step(mesh):
+    mesh.take_down(hosts=2, options="")
+    mesh.alpha.shell("drbdadm create-md --force r0 && drbdadm up r0")
+    with events(mesh.alpha, "role:Primary") as lines:
+        mesh.alpha.run("drbdadm", "primary", "--force", "r0")
+    same([each for each in lines if "may_promote:yes" in each], [])
 
 
 def a_congested_peer_is_behind(mesh):
@@ -98,7 +106,8 @@ def a_primary_without_volumes_gets_one_without_a_sync(mesh):
     mesh.alpha.run("drbdadm", "primary", "r0")
     same(mesh.alpha.run("drbdadm", "role", "r0"), "Primary\n")
     mesh.configure()
-    mesh.each("drbdadm", "adjust", "r0")
+    with events(mesh.alpha, "create device .*quorum:no"):
+        mesh.each("drbdadm", "adjust", "r0")
     until(lambda: {each["peer-disk-state"] for each in peer_devices(mesh.alpha).values()} == {"Inconsistent"}, "the disks")
     mesh.alpha.run("drbdadm", "new-current-uuid", "--clear-bitmap", "r0")
     mesh.in_sync()
@@ -121,7 +130,8 @@ def program():
     with Cluster("drbd9mode", sys.argv[1], environment=["LOCKSTEP_DRBD_MODE=9"]) as cluster:
         return 1 if run_scenarios([
             established_comes_only_after_the_resync, a_fenced_peer_is_outdated, a_congested_peer_is_behind,
-            a_peer_without_remote_reads_serves_none, disks_with_the_same_first_uuid_need_no_sync,
+            a_forced_promotion_is_one_step, a_peer_without_remote_reads_serves_none,
+            disks_with_the_same_first_uuid_need_no_sync,
             a_primary_without_volumes_gets_one_without_a_sync, a_path_is_removed_while_connecting],
             Mesh.started(cluster)) else 0
 

@@ -58,7 +58,13 @@ struct mesh_commands final : command_rules {
         mesh::resize(target, arguments, done);
     }
 
-    void volume_added(volume& target) const override { look_again(*target.owner); }
+    void volume_added(volume& target) const override {
+        const machinery& all = *target.owner;
+        // Its first event must not claim a quorum that was never counted.
+        target.mesh.has_quorum &=
+            !all.reports_as_drbd_9 || all.resource_options.quorum == options::node_count::off;
+        look_again(*target.owner);
+    }
 
     void prepare_removal(volume&, const std::function<void()>& then) const override { then(); }
 

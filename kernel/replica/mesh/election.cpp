@@ -194,12 +194,14 @@ void end_candidacy(machinery& all, verdict found) {
     resource_facts& own = *all.mesh;
     const candidacy ended = *std::exchange(own.candidacy, std::nullopt);
     if (found == verdict::success) {
+        own.is_being_promoted = true;
         force_disks(all);
         ended.force ? overrule_fencing(all) : note_absent_are_fenced(all);
         for (peer* each : all.peers) {
             each->handshake.set_discard_my_data(false);
         }
         set_role(all, state::role::primary);
+        own.is_being_promoted = false;
     } else if (own.claim != 0) {
         back_nobody(all);
     }

@@ -168,7 +168,8 @@ struct resource_facts {
     instant granted_until = 0;
     std::optional<mesh::candidacy> candidacy;
     bool is_superseded = false;
-    node_mask awaited_peers = 0; // after an engine restart
+    bool is_being_promoted = false; // a forced disk changes its state before the role does
+    node_mask awaited_peers = 0;    // after an engine restart
     instant restarted_at = 0;
     fence_facts fence;
     std::optional<mixed::resource_facts> mixed; // it speaks the language of DRBD 9

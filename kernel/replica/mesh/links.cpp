@@ -146,7 +146,9 @@ void drop_link(peer& to, connection why, std::string_view reason) {
         })) {
         to.retries.expected_until = to.all.now() + seconds(3);
     }
-    close(to, why);
+    close(to, why == connection::broken_pipe && to.all.reports_as_drbd_9
+                  ? connection::network_failure
+                  : why);
 }
 
 void part(peer& from, std::string_view reason, parting how) {

@@ -3,8 +3,19 @@
 #include "kernel/replica/mesh/peer_fencing.hpp"
 #include "kernel/replica/mesh/primary_path.hpp"
 #include "kernel/replica/mesh/resyncs.hpp"
+#include "kernel/replica/mesh/split_brain.hpp"
 
 namespace lockstep::replica::mesh {
+
+static kinship relation_after_repair(const peer_volume& there, const report& said) {
+    const kinship own = kinship_of(there.own.mesh, said);
+    const victim loser =
+        own == kinship::diverged && there.peer.mesh.heard ? victim_of(there) : victim::nobody;
+    if (loser == victim::nobody) {
+        return own;
+    }
+    return loser == victim::self ? kinship::older : kinship::newer;
+}
 
 static connection due_resync(const peer_volume& there, const report& said) {
     const volume& target = there.own;
@@ -13,17 +24,17 @@ static connection due_resync(const peer_volume& there, const report& said) {
         return connection::connected;
     }
     // Members of a replica set store a generation one after the other.
-    const kinship own = kinship_of(target.mesh, said);
+    const kinship own = relation_after_repair(there, said);
     const bool own_is_behind =
         target.state.disk == disk::inconsistent || (!follows(target) && own == kinship::older);
     const bool peer_is_behind = !is_complete(said) || (said.roster == 0 && own == kinship::newer);
-    if (own_is_behind && disk_of(said) == disk::up_to_date) {
+    if (own_is_behind && disk_of(said) >= disk::consistent) {
         const bool has_source = std::ranges::any_of(
             target.at, [](const peer_volume* each) { return is_target(*each); });
         const bool lacks_primary = said.roster != 0 && !backs_same(there.peer);
         return has_source || lacks_primary ? connection::paused_sync_t : connection::wf_bitmap_t;
     }
-    if (peer_is_behind && target.has_disk(disk::up_to_date)) {
+    if (peer_is_behind && target.has_disk(disk::consistent)) {
         const bool lacks_primary = follows(target) && !backs_same(there.peer);
         return (said.source & ~own_bit(target)) != 0 || lacks_primary ? connection::paused_sync_s
                                                                       : connection::wf_bitmap_s;
@@ -62,6 +73,11 @@ state::own_part reported_state(const volume& target) {
         shown.disk = disk::outdated;
     }
     return shown;
+}
+
+state::role reported_role(const machinery& all) {
+    return all.reports_as_drbd_9 && all.mesh->is_being_promoted ? state::role::primary
+                                                                : all.common.role;
 }
 
 bool reports_fencing(const machinery& all) {
