@@ -155,6 +155,23 @@ void an_idle_primary_without_quorum_option_retries_until_it_is_demoted(void**) {
     assert_int_equal(it.called(0, "split-brain") + it.called(1, "split-brain"), 0);
 }
 
+void retry_connect_reconnects_after_a_forced_demotion(void**) {
+    mesh_settings given;
+    given.each.net.rr_conflict = options::rr_conflict::retry_connect;
+    given.each.resource.on_suspended_primary_outdated =
+        options::on_outdated_primary::force_secondary;
+    mesh_story it(given);
+    it.cut_off(0, true);
+    it.calm_down();
+    assert_done(it.promote(1));
+    assert_true(it.write(1) == fate::done);
+    const auto parted = it.watch_log(0, "-> TearDown");
+    it.cut_off(0, false);
+    it.all_equal();
+    assert_int_not_equal(*parted, 0);
+    assert_int_equal(it.nodes[0]->state().role, state::role::secondary);
+}
+
 } // namespace
 
 int main() {
@@ -170,6 +187,7 @@ int main() {
         cmocka_unit_test(force_resync_starts_only_the_first_sync),
         cmocka_unit_test(new_current_uuid_on_the_primary_reaches_all_disks),
         cmocka_unit_test(an_idle_primary_without_quorum_option_retries_until_it_is_demoted),
+        cmocka_unit_test(retry_connect_reconnects_after_a_forced_demotion),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

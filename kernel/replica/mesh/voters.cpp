@@ -115,7 +115,9 @@ static void yield_to_newer_data(volume& target, bool can_outvote) {
         if (!can_outvote && is_newer_than_office(target, said)) {
             supersede(all);
         }
-        if (all.mesh->is_superseded && !stays) {
+        const bool retries =
+            there.peer.net.rr_conflict == options::rr_conflict::retry_connect && !all.is_mixed();
+        if (all.mesh->is_superseded && (!stays || retries)) {
             leave_as_superseded(there);
         }
     });
