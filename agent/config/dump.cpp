@@ -115,9 +115,10 @@ void connection_section(writer& out, const connection& row) {
         if (row.ends.size() > 2 && is_first) {
             out.open("path");
         }
-        out.line(one.address ? fmt::format("host {} address {};", config_word(one.name),
-                                           address_text(*one.address))
-                             : fmt::format("host {};", config_word(one.name)));
+        out.line(
+            fmt::format("host {}{}{};", config_word(one.name),
+                        one.address ? " address " + address_text(*one.address) : "",
+                        one.outside ? " via outside-address " + address_text(*one.outside) : ""));
         if (row.ends.size() > 2 && !is_first) {
             out.close();
         }

@@ -109,9 +109,10 @@ void connection_element(writer& out, const connection& row) {
         }
         const socket_address address = one.address.value_or(socket_address{});
         out.line(
-            fmt::format(R"(<host name="{}"><address family="{}" port="{}">{}</address></host>)",
+            fmt::format(R"(<host name="{}"><address family="{}" port="{}">{}</address>{}</host>)",
                         xml_text(one.name), xml_text(address.family), xml_text(address.port),
-                        xml_text(address.host)));
+                        xml_text(address.host),
+                        one.outside ? address_element("outside-address", *one.outside) : ""));
         if (row.ends.size() > 2 && !is_first) {
             out.line("</path>");
         }

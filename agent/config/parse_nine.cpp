@@ -103,7 +103,10 @@ void parser::parse_connection(resource& owner) {
     if (state_.stopped || state_.from_show) {
         return;
     }
-    owner.has_drbd_9_form |= paths > 1;
+    owner.has_drbd_9_form |=
+        paths > 1 || std::ranges::any_of(connections_.back().ends, [](const connection::end& each) {
+            return each.outside.has_value();
+        });
     if (paths > paths_max) {
         state_.diag.error(
             start,
@@ -237,19 +240,28 @@ bool parser::parse_path_statement(resource& owner, unsigned& hosts) {
     return unknown("host");
 }
 
-// host NAME; host NAME port N; host NAME address ADDRESS;
+// host NAME; host NAME port N; host NAME address ADDRESS; each may end with `via outside-address
+// ADDRESS`
 void parser::parse_connection_host() {
     connection::end found{expect_string(), {}, {}, statement_};
     next();
     if (word() == key::address) {
         found.address = parse_plain_address();
-        expect(';');
+        next();
     } else if (token_.kind == token_kind::word && token_.text == "port") {
         found.port = expect_number();
         bounded(*found.port, "port", 1, 65535);
-        expect(';');
+        next();
+    }
+    if (token_.kind == token_kind::word && token_.text == "via") {
+        if (next().text != "outside-address") {
+            expected("outside-address");
+        } else {
+            found.outside = parse_plain_address();
+            expect(';');
+        }
     } else if (!token_.is(';')) {
-        expected("address | port | ;");
+        expected(found.address || found.port ? ";" : "address | port | ;");
     }
     connections_.back().ends.push_back(std::move(found));
 }

@@ -100,7 +100,8 @@ struct connection {
         std::optional<socket_address> address; // complete when its resource has been read
         std::optional<std::string> port;
         position at;
-        const host_section* host = nullptr; // likewise
+        const host_section* host = nullptr;      // likewise
+        std::optional<socket_address> outside{}; // as the other end reaches it through NAT
     };
     struct volume_options {
         unsigned volume;

@@ -48,7 +48,9 @@ std::vector<path> paths_of(const config::connection& by, const config::resource&
     std::vector<path> all;
     for (std::size_t at = 0; at + 1 < by.ends.size(); at += 2) {
         const std::size_t own = by.ends[at + 1].host == owner.me ? 1 : 0;
-        all.push_back({*by.ends[at + own].address, *by.ends[at + 1 - own].address});
+        const config::connection::end& other = by.ends[at + 1 - own];
+        all.push_back(
+            {*by.ends[at + own].address, other.outside ? *other.outside : *other.address});
     }
     return all;
 }

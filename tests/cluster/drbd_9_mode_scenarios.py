@@ -126,14 +126,31 @@ def a_path_is_removed_while_connecting(mesh):
     mesh.in_sync()
 
 
+def a_host_behind_nat_is_reached_at_its_outside_address(mesh):
+    mesh.take_down(hosts=2, options="")
+    inside, outside = "10.99.0.2", mesh.beta.address
+    mesh.beta.run("ip", "address", "add", f"{inside}/32", "dev", "lo")
+    mesh.beta.run("nft", "table ip nat { "
+                  f"chain in {{ type nat hook prerouting priority -100; tcp dport 7800 dnat to {inside}:7789; }}; "
+                  f"chain out {{ type nat hook postrouting priority 100; ip saddr {inside} snat to {outside}; }}; }}")
+    link = f"connection {{ host alpha; host beta address {inside}:7789 via outside-address {outside}:7800; }}"
+    for node in mesh.hosts:
+        node.write("/tmp/nat.conf", re.sub("connection-mesh.*", link, mesh.text()))
+        node.shell("drbdadm -c /tmp/nat.conf dump >/etc/drbd.conf && drbdadm create-md --force r0 && drbdadm up r0")
+    mesh.each("drbdadm", "wait-connect", "r0")
+    mesh.alpha.run("drbdadm", "primary", "--force", "r0")
+    mesh.all_equal()
+    same([each.run("drbdadm", "-d", "adjust", "r0") for each in mesh.hosts], ["", ""])
+
+
 def program():
     with Cluster("drbd9mode", sys.argv[1], environment=["LOCKSTEP_DRBD_MODE=9"]) as cluster:
         return 1 if run_scenarios([
             established_comes_only_after_the_resync, a_fenced_peer_is_outdated, a_congested_peer_is_behind,
             a_forced_promotion_is_one_step, a_peer_without_remote_reads_serves_none,
             disks_with_the_same_first_uuid_need_no_sync,
-            a_primary_without_volumes_gets_one_without_a_sync, a_path_is_removed_while_connecting],
-            Mesh.started(cluster)) else 0
+            a_primary_without_volumes_gets_one_without_a_sync, a_path_is_removed_while_connecting,
+            a_host_behind_nat_is_reached_at_its_outside_address], Mesh.started(cluster)) else 0
 
 
 if __name__ == "__main__":
