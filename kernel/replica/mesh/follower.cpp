@@ -44,6 +44,9 @@ void take_roster(volume& target, const wire::roster& offered) {
     target.mesh.lineage = offered.lineage;
     target.mesh.voters = offered.voters;
     target.mesh.position = offered.position;
+    for (peer_volume* each : target.at) {
+        each->mesh.is_ahead = false;
+    }
     doubt_recipients(target);
 
     if ((offered.in_step & own_bit(target)) != 0) {

@@ -149,6 +149,7 @@ void node_report_received(peer& from, const wire::node_report& said) {
     from.each_volume([role](peer_volume& each) {
         state::peer_part next = each.state;
         next.peer_role = role;
+        each.mesh.is_ahead &= role == state::role::primary;
         set_state(each, next);
     });
     choose_leader(from.all);
