@@ -290,7 +290,7 @@ std::vector<event> event_stream::step(const snapshot& now, std::int64_t time_us)
         }
     }
     if (now.is_drbd_9_mode) {
-        std::ranges::stable_partition(out, [](const event& each) {
+        std::stable_partition(out.begin(), out.end(), [](const event& each) {
             return each.object == event_object::path && each.kind == event_kind::change;
         });
     }

@@ -132,7 +132,6 @@ void local_part_ended(app_request& request) {
 
 void check_complete(app_request& request) {
     machinery& all = *request.target->owner;
-
     // Under the protocols A and B it may be complete already.
     if (needs_generation(request) && !all.pair->fails_all()) {
         all.pair->generations.make_new(*request.target);

@@ -59,7 +59,6 @@ error never_compared() {
 }
 
 result<> check_generation(const volume& target) {
-
     const std::uint64_t own = target.disk->super.uuids.current;
     const bool alone = target.at_peer.state.peer_disk != disk::up_to_date;
     const bool lacks_writes =

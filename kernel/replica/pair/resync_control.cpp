@@ -71,7 +71,6 @@ void resync_control::prepare_full_sync(peer_volume& target, bool as_source) {
 }
 
 void resync_control::start_source(peer_volume& target) {
-
     if (target.run.helper_running || is_resync_running(target.state.connection)) {
         return;
     }

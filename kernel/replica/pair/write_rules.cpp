@@ -15,7 +15,6 @@ namespace {
 
 // The peer's disk may be back since, and a resync have begun: its bitmap does not have the block.
 void tell_what_was_refused(const app_request& write, peer& other) {
-
     const state::connection now = other.of(*write.target).state.connection;
     const bool is_source = now == state::connection::wf_bitmap_s ||
                            now == state::connection::sync_source ||
