@@ -186,7 +186,8 @@ void a_connection_has_two_hosts_and_one_path(void**) {
     const reading named = with("old_name { " + a + b + "}");
     assert_good(named);
     assert_says(named, "x.conf:2: in resource r: the name of a connection is deprecated");
-    assert_error(with("{ host alpha via x; host beta; }"), "'address | port | ;' expected");
+    assert_error(with("{ host alpha x; host beta; }"), "'address | port | ;' expected");
+    assert_error(with("{ host alpha via x; host beta; }"), "'outside-address' expected");
 }
 
 void numbers_take_units_and_the_scale_of_their_option(void**) {
