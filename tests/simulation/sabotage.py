@@ -254,6 +254,15 @@ RULES = [
     ("mesh features: pull-ahead spares a peer that the quorum needs",
      "kernel/replica/mesh/pull_ahead.cpp", None, "simulation_mesh_policies",
      "!is_dispensable(*each)", "false"),
+    ("the vote of a lost Primary outdates no survivor",
+     "kernel/replica/mesh/drbd9/transactions.cpp", None, "simulation_mesh_mixed",
+     "if (own.owes_round && own.lost_primary", "if (false && own.lost_primary"),
+    ("a resync fetches the blocks that differ from a third disk",
+     "kernel/replica/mesh/resyncs.cpp", None, "simulation_mesh_resync",
+     "source.own.disk->share_marks(third->peer.id);", ""),
+    ("a stale disk is not attached as UpToDate",
+     "kernel/replica/mesh/disk_rules.cpp", None, "simulation_mesh_resync",
+     "is_stale ? std::min", "is_stale && false ? std::min"),
 ]
 
 
