@@ -37,11 +37,16 @@ comparison compare_both_ways(const handshake_input& input) {
 
 // It had no base until it began a resync, and has completed nothing alone since. The other one
 // never took that resync up, and has written: so it is merely older, as it was before.
-bool has_only_begun_sync(const replica_record& older, const replica_record& newer) {
+bool has_only_begun_sync(const replica_record& older, const replica_record& newer,
+                         const comparison& found) {
     const bool had_base =
         identity(older.uuids.bitmap) == identity(older.uuids.history[0] + uuid_sync_offset);
+    // A resync that the newer node began in vain has moved its base into the history.
+    const bool start_is_undone = found.correction == correction::own_start_undone ||
+                                 found.correction == correction::peer_start_undone;
+    const std::uint64_t base = start_is_undone ? newer.uuids.history[0] : newer.uuids.bitmap;
     return older.sync_is_unbroken && !had_base && !newer.is_idle &&
-           identity(older.uuids.current) == identity(newer.uuids.bitmap);
+           identity(older.uuids.current) == identity(base);
 }
 
 // Frozen from the loss of the peer on, it has completed nothing: only the other one was allowed to
@@ -60,7 +65,7 @@ int hidden_split_brain(const handshake_input& input, const comparison& found) {
     const bool went_on = directed && found.rule >= 50 && found.rule <= 80;
     const replica_record& older = found.result < 0 ? input.self : input.peer;
     const replica_record& newer = found.result < 0 ? input.peer : input.self;
-    if (!went_on || !hides_changes(older) || has_only_begun_sync(older, newer) ||
+    if (!went_on || !hides_changes(older) || has_only_begun_sync(older, newer, found) ||
         was_left_out(input, older, newer)) {
         return 0;
     }

@@ -438,6 +438,22 @@ void a_divergence_after_a_missed_end_of_sync_is_a_split_brain(void**) {
     assert_false(decide(input).split_brain_found);
 }
 
+void two_resyncs_that_never_arrived_are_no_split_brain(void**) {
+    handshake_input input;
+    input.self = good({a, b, {c, 0}});
+    input.self.bits = 3;
+    input.self.sync_is_unbroken = true;
+    input.peer = good({d, sync_of(a), {a, c}});
+    input.peer.bits = 5;
+    input.disk_in_state = disk::up_to_date;
+    assert_int_equal(compare(input).rule, 51);
+    assert_int_equal(decide(input).sync, sync_role::target);
+    assert_int_equal(decide(mirrored(input)).sync, sync_role::source);
+    // This node has written alone since it began its resync.
+    input.self.sync_is_unbroken = false;
+    assert_int_equal(decide(input).refusal, refusal::split_brain);
+}
+
 // It crashed before the cleared bits were stored, and only the other one was told that it may go
 // on.
 void bits_of_a_source_that_was_left_out_are_no_changes(void**) {
@@ -551,6 +567,7 @@ int main() {
         cmocka_unit_test(bits_of_equal_generations_are_kept_towards_a_foreign_peer),
         cmocka_unit_test(bits_of_equal_generations_are_synced_between_two_of_ours),
         cmocka_unit_test(a_divergence_after_a_missed_end_of_sync_is_a_split_brain),
+        cmocka_unit_test(two_resyncs_that_never_arrived_are_no_split_brain),
         cmocka_unit_test(bits_of_a_source_that_was_left_out_are_no_changes),
         cmocka_unit_test(a_source_that_knows_it_was_left_out_has_no_changes),
         cmocka_unit_test(such_a_divergence_two_generations_ago_needs_a_full_sync),
