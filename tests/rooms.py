@@ -161,7 +161,7 @@ def questions_open(files):
         rows = [row for row in map(ROW.match, file) if row and row.group(1).startswith("`kernel/replica/")]
     for row in rows:
         room = row.group(1).strip("`")
-        allowed = set(re.split(r",\s*", row.group(2).strip()))
+        allowed = set(re.split(r",\s*", row.group(2).strip())) - {"nothing"}
         for path in files:
             if os.path.dirname(path) != room:
                 continue

@@ -1,7 +1,7 @@
 #include "kernel/replica/checkpoints.hpp"
 
 #include "kernel/replica/divergence.hpp"
-#include "kernel/replica/machinery.hpp"
+#include "kernel/replica/resource_context.hpp"
 
 namespace lockstep::replica {
 
@@ -52,14 +52,14 @@ bool awaits_counters(const peer_volume& there) {
 
 } // namespace
 
-checkpoints::checkpoints(machinery& all)
-    : all_(all), tick_(all.clock,
-                       [this] {
-                           for (auto& [number, each] : all_.volumes) {
-                               advance(*each);
-                           }
-                       }),
-      deadline_(all.clock, [this] { answer(); }) {}
+checkpoints::checkpoints(resource_context& context)
+    : context_(context), tick_(context.clock,
+                               [this] {
+                                   for (auto& [number, each] : context_.volumes) {
+                                       advance(*each);
+                                   }
+                               }),
+      deadline_(context.clock, [this] { answer(); }) {}
 
 disk_history checkpoints::own_history(const peer_volume& there) {
     return exchanges_counters(there)
@@ -77,7 +77,7 @@ void checkpoints::log_histories(const peer_volume& there) const {
     for (const auto& [whose, found] : {std::pair("The local", own_history(there)),
                                        std::pair("The peer's", peer_history(there))}) {
         if (found != disk_history::continuous) {
-            all_.log(
+            context_.log(
                 log_level::warning, there,
                 std::string(whose) +
                     (found == disk_history::rolled_back ? " disk was restored to an earlier state"
@@ -109,13 +109,13 @@ void checkpoints::note_peer_counter(peer_volume& there) {
     }
     if (ours.own == 0 || std::exchange(known.heard->wants_next, false)) {
         known.is_due |= ours.own != 0;
-        tick_.arm(all_.now());
+        tick_.arm(context_.now());
     }
 }
 
 void checkpoints::received(peer_volume& from, const wire::checkpoint& said) {
     from.checkpoints.heard = said;
-    from.peer_changes = {said.changed_blocks, said.changed_since, all_.world.unix_time()};
+    from.peer_changes = {said.changed_blocks, said.changed_since, context_.world.unix_time()};
     note_peer_counter(from);
     send_counters_if_changed(from);
     answer_if_advanced();
@@ -124,12 +124,12 @@ void checkpoints::received(peer_volume& from, const wire::checkpoint& said) {
 void checkpoints::note_full_resync(peer_volume& there) {
     if (own_history(there) != disk_history::continuous) {
         there.checkpoints.is_repaired = true;
-        tick_.arm(all_.now());
+        tick_.arm(context_.now());
     }
 }
 
 void checkpoints::schedule() {
-    tick_.arm_earlier(all_.now() + checkpoint_interval);
+    tick_.arm_earlier(context_.now() + checkpoint_interval);
 }
 
 std::uint64_t checkpoints::next_counter(peer_volume& there) {
@@ -139,7 +139,8 @@ std::uint64_t checkpoints::next_counter(peer_volume& there) {
     const std::uint64_t own = counters_for(there)->own;
     const bool is_due = std::exchange(known.is_due, false) || there.own.disk->was_written;
     if (own == 0 || known.is_repaired) {
-        return (known.heard->seen != 0 ? known.heard->seen : all_.world.random_number() << 32U) +
+        return (known.heard->seen != 0 ? known.heard->seen
+                                       : context_.world.random_number() << 32U) +
                margin;
     }
     return is_due && own_history(there) == disk_history::continuous ? own + 1 : own;
@@ -155,7 +156,7 @@ void checkpoints::advance(volume& target) {
         target.at, [](const peer_volume* each) { return each->checkpoints.is_repaired; });
     if (device.superblock_dirty() || device.storing_checkpoints() || target.move != nullptr ||
         (is_repaired && device.storing_bitmap())) {
-        tick_.arm_earlier(all_.now() + checkpoint_retry);
+        tick_.arm_earlier(context_.now() + checkpoint_retry);
         return;
     }
     format::checkpoint_table next = device.super.checkpoints;
@@ -185,25 +186,25 @@ void checkpoints::stored(volume& target) {
 }
 
 void checkpoints::advance_now(std::function<void()> done) {
-    for (peer* other : all_.peers) {
+    for (peer* other : context_.peers) {
         other->each_volume([this](peer_volume& each) {
             each.checkpoints.awaited_above.reset();
             if (exchanges_counters(each) && each.connected() &&
                 each.state.peer_disk >= state::disk::inconsistent) {
                 each.checkpoints.is_due = true;
                 each.checkpoints.awaited_above = each.checkpoints.heard->own;
-                tick_.arm(all_.now());
+                tick_.arm(context_.now());
                 send_counters(each, true);
             }
         });
     }
     waiting_.push_back(std::move(done));
-    deadline_.arm_earlier(all_.now() + checkpoint_wait_max);
+    deadline_.arm_earlier(context_.now() + checkpoint_wait_max);
     answer_if_advanced();
 }
 
 void checkpoints::answer_if_advanced() {
-    if (!waiting_.empty() && std::ranges::none_of(all_.peers, [](const peer* each) {
+    if (!waiting_.empty() && std::ranges::none_of(context_.peers, [](const peer* each) {
             return each->any_volume(awaits_counters);
         })) {
         answer();
@@ -213,7 +214,7 @@ void checkpoints::answer_if_advanced() {
 void checkpoints::answer() {
     deadline_.cancel();
     for (auto& done : std::exchange(waiting_, {})) {
-        all_.defer(std::move(done));
+        context_.defer(std::move(done));
     }
 }
 

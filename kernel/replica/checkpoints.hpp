@@ -11,13 +11,13 @@
 
 namespace lockstep::replica {
 
-class machinery;
+class resource_context;
 struct peer_volume;
 struct volume;
 
 class checkpoints {
 public:
-    explicit checkpoints(machinery& all);
+    explicit checkpoints(resource_context& context);
 
     // The counters must reach the peer before the UUIDs of our disk do.
     void introduce(peer_volume& there);
@@ -43,7 +43,7 @@ private:
     void answer_if_advanced();
     void answer();
 
-    machinery& all_;
+    resource_context& context_;
     timer tick_;
     timer deadline_;
     std::vector<std::function<void()>> waiting_;

@@ -30,7 +30,7 @@ outcome resource::add_volume(volume_number number, std::uint32_t minor, bool is_
         return refused(162, "the peer's protocol version carries volume 0 only",
                        "disconnect first; such a peer can't have this volume");
     }
-    auto made = std::make_unique<volume>(all, all.peer, all.clock, number, minor);
+    auto made = std::make_unique<volume>(all, number, minor);
     all.introduce_peers(*made);
     made->mesh.is_client = is_client;
     made->state = all.common;

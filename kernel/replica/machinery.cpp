@@ -7,9 +7,6 @@
 #include <algorithm>
 #include <utility>
 
-#include <fmt/compile.h>
-#include <fmt/format.h>
-
 namespace lockstep::replica {
 namespace {
 
@@ -20,15 +17,30 @@ constexpr instant idle_wait_max = 10 * nanoseconds_per_second;
 
 machinery::machinery(std::string given_name, ports& out, memory_pools pools,
                      const options::resource_options& given, std::uint32_t read_lease_ms)
-    : name(std::move(given_name)), world(out), incarnation(out.now() | 1), memory(pools),
-      resource_options(given), application_pool(pools.application_requests_max, pools.filling),
-      peer_pool(pools.peer_requests_max, pools.filling), peer(*this, only_peer, read_lease_ms),
-      helpers(*this), disks(*this), writes(*this), reads(*this), moves(*this), order(*this),
-      removal(*this), suspension(*this), checkpoints(*this), plane(&pair::plane()),
-      pair(std::make_unique<pair_control>(*this)),
-      idle_deadline_(clock, [this] { answer_idle(false); }) {}
+    : resource_context(std::move(given_name), out, pools, given, pair::plane()),
+      peer(*this, only_peer, read_lease_ms), helpers(*this),
+      disks(*this, writes, moves, helpers, checkpoints), writes(*this, reads, disks),
+      reads(*this, writes), moves(*this, writes), order(*this), removal(*this), suspension(*this),
+      checkpoints(*this), pair(std::make_unique<pair_control>(*this)),
+      idle_deadline_(clock, [this] { answer_idle(false); }) {
+    peers.push_back(&peer);
+}
 
-machinery::~machinery() = default;
+machinery::~machinery() {
+    drop_pending_work();
+}
+
+peer::peer(machinery& resource, peer_id which, std::uint32_t read_lease_ms)
+    : all(resource), context(resource), id(which), sockets(resource.world.link_to(which)),
+      link(*this), receiver(*this, all.writes, all.reads, all.checkpoints), keepalive(*this),
+      lease(*this, read_lease_ms), transfers(*this, all.writes), sent(*this, all.writes),
+      requests(*this), epochs(*this, all.disks), writes(*this, all.disks), reads(*this, all.disks),
+      conflicts(*this), handshake(*this), exchange(*this), resync(*this, all.disks),
+      verify(*this, all.helpers), congestion(*this), offer(*this) {}
+
+volume::volume(machinery& all, volume_number which, std::uint32_t device_minor)
+    : owner(&all), context(all), number(which), minor(device_minor),
+      at_peer(*this, all.peer, all.clock, which) {}
 
 bool machinery::idle() const {
     return std::ranges::all_of(
@@ -56,11 +68,6 @@ void machinery::answer_idle(bool reached) {
     }
 }
 
-volume* machinery::find(volume_number number) const {
-    const auto found = volumes.find(number);
-    return found == volumes.end() ? nullptr : found->second.get();
-}
-
 // What was noted in the volume during the event.
 void machinery::settle(volume& target) {
     if (std::exchange(target.check_gate, false)) {
@@ -85,20 +92,6 @@ void machinery::settle(volume& target) {
     }
     if (std::exchange(target.retry_pump, false)) {
         writes.pump(target);
-    }
-}
-
-void machinery::hurry_peers() {
-    for (replica::peer* each : peers) {
-        each->transfers.hurry();
-    }
-}
-
-void machinery::run_deferred() {
-    while (!deferred_.empty()) {
-        auto action = std::move(deferred_.front());
-        deferred_.pop_front();
-        action();
     }
 }
 
@@ -133,60 +126,15 @@ void machinery::settle() {
         for (replica::peer* each : peers) {
             each->link.resume_receiving();
         }
-        again = !deferred_.empty() || mesh_has_moved || (mesh && mesh->is_due) ||
+        again = has_deferred() || mesh_has_moved || (mesh && mesh->is_due) ||
                 std::ranges::any_of(volumes, [](const auto& entry) {
                     const volume& each = *entry.second;
                     return each.check_gate || each.retry_overlaps || each.retry_slots ||
                            each.retry_data || each.retry_pump || each.retry_written;
                 });
     }
-    std::erase_if(buried_, [](const auto& disk) { return disk->outstanding() == 0; });
+    free_idle_buried_disks();
     settling_ = false;
-}
-
-void machinery::submit_disk(local_disk& disk, disk_request& request) {
-    LOCKSTEP_CHECK(request.finished != nullptr && request.disk == &disk);
-    world.submit(request);
-}
-
-void machinery::disk_done(disk_request& request, int error) {
-    LOCKSTEP_CHECK(request.disk != nullptr);
-    request.disk->ended(request);
-    request.finished(request, error);
-}
-
-void machinery::bury(std::unique_ptr<local_disk> disk) {
-    if (disk != nullptr) {
-        disk->abandon();
-        buried_.push_back(std::move(disk));
-    }
-}
-
-bool machinery::is_buried(volume_number number) const {
-    return std::ranges::any_of(buried_, [&](const auto& disk) {
-        return disk->number() == number && disk->outstanding() > 0;
-    });
-}
-
-void machinery::log(log_level level, std::string_view text) const {
-    fmt::memory_buffer line;
-    fmt::format_to(fmt::appender(line), FMT_COMPILE("{}: "), name);
-    line.append(text);
-    world.log(level, {line.data(), line.size()});
-}
-
-void machinery::log(log_level level, const volume& about, std::string_view text) const {
-    fmt::memory_buffer line;
-    fmt::format_to(fmt::appender(line), FMT_COMPILE("{}/{} drbd{}: "), name, about.number,
-                   about.minor);
-    line.append(text);
-    world.log(level, {line.data(), line.size()});
-}
-
-void machinery::log(log_level level, const peer_volume& about, std::string_view text) const {
-    plane->identifies_peers&& about.peer.node_ids
-        ? log(level, about.own, fmt::format("{}: {}", about.peer.label(), text))
-        : log(level, about.own, text);
 }
 
 } // namespace lockstep::replica

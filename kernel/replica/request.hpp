@@ -18,6 +18,7 @@
 namespace lockstep::replica {
 
 struct volume;
+class write_path;
 struct peer_volume;
 struct epoch;
 struct peer_epoch;
@@ -130,6 +131,7 @@ struct app_request : list_hook<in_waiting>, list_hook<in_stream>, list_hook<in_v
     bool is_void = false;     // all disks that it went to are lost: it begins again
     interval_set::node interval;
     disk_request disk;
+    write_path* submitter = nullptr; // of the disk request
     instant begun = 0;
 
     bool is_in_stream() const { return list_hook<in_stream>::linked(); }

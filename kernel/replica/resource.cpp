@@ -18,7 +18,7 @@ peer_handle resource::peer(peer_id id) {
 }
 
 void resource::disk_done(disk_request& request, int error) {
-    machinery_->disk_done(request, error);
+    local_disk::finish(request, error);
     machinery_->settle();
 }
 

@@ -25,6 +25,9 @@
 
 namespace lockstep::replica {
 
+class machinery;
+class resource_context;
+
 struct volume_counters {
     std::uint64_t written_sectors = 0;
     std::uint64_t read_sectors = 0;
@@ -33,11 +36,10 @@ struct volume_counters {
 };
 
 struct volume {
-    volume(machinery& all, replica::peer& with, timers& clock, volume_number which,
-           std::uint32_t device_minor)
-        : owner(&all), number(which), minor(device_minor), at_peer(*this, with, clock, which) {}
+    volume(machinery& all, volume_number which, std::uint32_t device_minor);
 
-    machinery* owner;
+    machinery* owner; // an incomplete type in the data path
+    resource_context& context;
     volume_number number;
     std::uint32_t minor;
     options::disk_options options;

@@ -111,7 +111,7 @@ RULES = [
     ("a read lease runs from the question, not from its answer",
      "kernel/replica/peer/read_lease.cpp", 77, ["--story", "takeover"],
      "    until_ = asked_.sent + usable_;\n",
-     "    until_ = all_.world.lease_time() + usable_;\n"),
+     "    until_ = context_.world.lease_time() + usable_;\n"),
     ("who is promoted without the peer waits until the peer's read lease has ended",
      "kernel/replica/pair/promotion.cpp", 267, ["--story", "takeover"],
      "        if (left == 0 || !is_granted()) {\n", "        if (true) {\n"),

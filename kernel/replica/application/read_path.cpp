@@ -3,7 +3,8 @@
 #include <cerrno>
 #include <cstring>
 
-#include "kernel/replica/machinery.hpp"
+#include "kernel/replica/application/write_path.hpp"
+#include "kernel/replica/resource_context.hpp"
 
 namespace lockstep::replica {
 
@@ -11,11 +12,11 @@ using wire::command;
 
 bool read_path::good_here(const volume& target, const app_request& read) const {
     return target.has_disk() && read.local != local_part::failed &&
-           all_.plane->reads.own_disk_has(read);
+           context_.plane->reads.own_disk_has(read);
 }
 
 peer_volume* read_path::good_peer(const volume& target) const {
-    return all_.plane->reads.peer_to_read_from(target);
+    return context_.plane->reads.peer_to_read_from(target);
 }
 
 void read_path::begin_again(app_request& read) {
@@ -62,13 +63,13 @@ bool read_path::prefer_peer(volume& target, const app_request& read) {
 
 void read_path::start(app_request& read) {
     volume& target = *read.target;
-    all_.plane->reads.read_begins(read);
+    context_.plane->reads.read_begins(read);
     if (good_here(target, read) && !prefer_peer(target, read)) {
         from_disk(read);
     } else if (good_peer(target) != nullptr) {
         from_peer(read);
     } else {
-        all_.plane->reads.no_source(read);
+        context_.plane->reads.no_source(read);
     }
 }
 
@@ -76,15 +77,15 @@ void read_path::from_disk(app_request& read) {
     read.started = true;
     read.local = local_part::pending;
     read.target->counters.read_sectors += read.sectors();
-    all_.plane->reads.local_read_begins(read);
-    all_.writes.submit_local(read);
+    context_.plane->reads.local_read_begins(read);
+    write_path_.submit_local(read);
 }
 
 void read_path::from_peer(app_request& read) {
     peer_volume& there = *good_peer(*read.target);
     read.started = true;
     read.at[there.peer.id].net = net_part::sent;
-    all_.writes.assign_block_id(read);
+    write_path_.assign_block_id(read);
     ++there.counters.net_pending;
     ++there.counters.pending_reads;
     there.peer.link.send(channel::data, there.number, command::data_request,
@@ -93,7 +94,7 @@ void read_path::from_peer(app_request& read) {
 
 void read_path::local_done(app_request& read) {
     if (read.local == local_part::done) {
-        all_.plane->reads.read_locally(read);
+        context_.plane->reads.read_locally(read);
         return;
     }
     // Whatever the policy did with the disk: the peer may have the data.
@@ -101,7 +102,7 @@ void read_path::local_done(app_request& read) {
     if (good_peer(target) != nullptr) {
         from_peer(read);
     } else {
-        all_.plane->reads.last_source_failed(read);
+        context_.plane->reads.last_source_failed(read);
     }
 }
 
@@ -125,7 +126,7 @@ void read_path::disk_attached(volume& target) {
 
 bool read_path::leave_memory_to_disk(app_request& read) {
     io_request& parent = *read.parent;
-    buffer_ref other = all_.memory.peer.allocate(parent.buffer.size());
+    buffer_ref other = context_.memory.peer.allocate(parent.buffer.size());
     if (!other) {
         return false;
     }
@@ -146,7 +147,7 @@ bool read_path::leave_memory_to_disk(app_request& read) {
 
 void read_path::reply_received(peer_volume& there, const wire::data_header& head,
                                std::uint32_t size, const buffer_ref& data) {
-    app_request* read = all_.writes.find(head.block_id);
+    app_request* read = write_path_.find(head.block_id);
     if (read == nullptr || read->target != &there.own ||
         read->at[there.peer.id].net != net_part::sent || read->op != io_request::operation::read ||
         read->sector != head.sector || read->size != size) {
@@ -158,11 +159,11 @@ void read_path::reply_received(peer_volume& there, const wire::data_header& head
     --there.counters.net_pending;
     --there.counters.pending_reads;
     read->at[there.peer.id].net = net_part::acknowledged;
-    all_.plane->reads.read_remotely(*read);
+    context_.plane->reads.read_remotely(*read);
 }
 
 void read_path::refused(peer_volume& there, const wire::block_ack& ack) {
-    app_request* read = all_.writes.find(ack.block_id);
+    app_request* read = write_path_.find(ack.block_id);
     if (read == nullptr || read->target != &there.own ||
         read->at[there.peer.id].net != net_part::sent || read->op != io_request::operation::read) {
         there.peer.drop_link(state::connection::protocol_error,
@@ -172,7 +173,7 @@ void read_path::refused(peer_volume& there, const wire::block_ack& ack) {
     --there.counters.net_pending;
     --there.counters.pending_reads;
     read->at[there.peer.id].net = net_part::failed;
-    all_.plane->reads.peer_failed(*read, there);
+    context_.plane->reads.peer_failed(*read, there);
 }
 
 void read_path::peer_lost(peer_volume& there) {
@@ -192,8 +193,8 @@ void read_path::peer_lost(peer_volume& there) {
 }
 
 void read_path::finish(app_request& read, int error) {
-    all_.writes.complete(read, error);
-    all_.writes.retire(read);
+    write_path_.complete(read, error);
+    write_path_.retire(read);
 }
 
 } // namespace lockstep::replica

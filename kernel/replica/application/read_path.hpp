@@ -6,13 +6,15 @@
 
 namespace lockstep::replica {
 
-class machinery;
+class resource_context;
+class write_path;
 struct volume;
 struct peer_volume;
 
 class read_path {
 public:
-    explicit read_path(machinery& all) : all_(all) {}
+    read_path(resource_context& context, write_path& writes)
+        : context_(context), write_path_(writes) {}
 
     void start(app_request& read);
     // Our disk has answered (or failed).
@@ -39,7 +41,8 @@ private:
     bool leave_memory_to_disk(app_request& read);
     void from_peer(app_request& read);
 
-    machinery& all_;
+    resource_context& context_;
+    write_path& write_path_;
     bool round_robin_ = false;
 };
 

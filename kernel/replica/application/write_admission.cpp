@@ -1,7 +1,7 @@
 // What a write waits for before it goes to the peer and to our disk: earlier writes to the same
 // blocks, then the activity log.
 #include "kernel/replica/application/write_path.hpp"
-#include "kernel/replica/machinery.hpp"
+#include "kernel/replica/resource_context.hpp"
 
 namespace lockstep::replica {
 
@@ -38,7 +38,7 @@ void write_path::start_write(app_request& write) {
     // A discard that our disk can't do is advisory: it is left out on both sides.
     if (write.op == io_request::operation::discard &&
         ((target.has_disk() && !target.disk->frees_space()) ||
-         std::ranges::any_of(all_.peers, lacks_trim))) {
+         std::ranges::any_of(context_.peers, lacks_trim))) {
         write.local = local_part::done;
         complete(write, 0);
         retire(write);
@@ -77,7 +77,7 @@ void write_path::enter_log(app_request& write) {
         return;
     }
     // A slot may come free only after a resync, which this write must not keep from its blocks.
-    if (all_.plane->writes.is_halted(target) && !all_.fails_all(target)) {
+    if (context_.plane->writes.is_halted(target) && !context_.fails_all(target)) {
         hold(write);
         return;
     }
@@ -101,7 +101,7 @@ void write_path::enter_log(app_request& write) {
     case activity_log::grant::full:
         target.waiting_slot.push_back(write);
         // Epochs hold extents until the peer acknowledges them.
-        all_.hurry_peers();
+        context_.hurry_peers();
         return;
     }
 }

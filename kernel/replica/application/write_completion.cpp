@@ -3,8 +3,10 @@
 #include <cerrno>
 #include <utility>
 
+#include "kernel/replica/application/read_path.hpp"
 #include "kernel/replica/application/write_path.hpp"
-#include "kernel/replica/machinery.hpp"
+#include "kernel/replica/disk/disks.hpp"
+#include "kernel/replica/resource_context.hpp"
 
 namespace lockstep::replica {
 
@@ -22,7 +24,7 @@ void write_path::finish_local(app_request& request, int error) {
         return;
     }
     request.local = error == 0 ? local_part::done : local_part::failed;
-    for (peer* each : all_.peers) {
+    for (peer* each : context_.peers) {
         each->sent.clear_if_settled(request);
     }
     if (error != 0) {
@@ -33,16 +35,16 @@ void write_path::finish_local(app_request& request, int error) {
         const auto what = request.op == io_request::operation::read    ? failed_operation::read
                           : request.op == io_request::operation::flush ? failed_operation::flush
                                                                        : failed_operation::write;
-        all_.disks.io_error(target, what, request.sector, error);
+        disks_.io_error(target, what, request.sector, error);
         request.failures += target.has_disk(state::disk::up_to_date) ? 1 : 0;
     }
     if (request.op == io_request::operation::read) {
-        all_.reads.local_done(request);
+        read_path_.local_done(request);
         return;
     }
     // An overlapping write of the peer may have waited for our disk, not for the peer's answer.
     target.retry_overlaps |= !target.peer_waiting_overlap.empty();
-    all_.plane->writes.local_part_ended(request);
+    context_.plane->writes.local_part_ended(request);
 }
 
 bool write_path::may_be_lost(const app_request& write) {
@@ -53,7 +55,7 @@ bool write_path::may_be_lost(const app_request& write) {
 
 // As if it had only now been asked for: it waits for good data, or fails for want of them.
 void write_path::begin_again(app_request& write) {
-    for (peer* each : all_.peers) {
+    for (peer* each : context_.peers) {
         peer_half& half = write.at[each->id];
         if (half.of != nullptr) {
             each->transfers.completed(write);
@@ -80,26 +82,26 @@ void write_path::park(app_request& request) {
         request.target->in_flight.erase(request.interval);
         request.target->retry_overlaps = true;
     }
-    for (peer* each : all_.peers) {
+    for (peer* each : context_.peers) {
         each->transfers.completed(request);
     }
 }
 
 void write_path::check_complete(app_request& request) {
-    all_.plane->writes.check_complete(request);
+    context_.plane->writes.check_complete(request);
 }
 
 void write_path::complete(app_request& request, int error) {
     LOCKSTEP_CHECK(!request.completed);
     request.completed = true;
-    request.kept = error == 0 && all_.plane->writes.keeps_data(request);
+    request.kept = error == 0 && context_.plane->writes.keeps_data(request);
     request.target->writes_kept += request.kept ? 1 : 0;
     if (!request.kept && (!request.on_disk || request.left_to_disk)) {
         request.buffer.reset();
     }
     volume& target = *request.target;
     if (request.on_disk_only) {
-        for (peer* each : all_.peers) {
+        for (peer* each : context_.peers) {
             each->sent.mark_out_of_sync(request);
         }
     }
@@ -107,13 +109,13 @@ void write_path::complete(app_request& request, int error) {
         target.in_flight.erase(request.interval);
     }
     io_request* parent = std::exchange(request.parent, nullptr);
-    for (peer* each : all_.peers) {
+    for (peer* each : context_.peers) {
         if (request.at[each->id].of == nullptr) {
             continue;
         }
         each->transfers.completed(request);
         // Extents and parts come back when the peer has acknowledged the epoch.
-        if (!target.waiting_slot.empty() || all_.application_pool.available() == 0) {
+        if (!target.waiting_slot.empty() || context_.application_pool.available() == 0) {
             each->transfers.hurry();
         }
     }
@@ -137,7 +139,7 @@ void write_path::retire(app_request& request) {
     }
     target.writes_kept -= request.kept ? 1 : 0;
     target.application_requests.remove(request);
-    all_.application_pool.give_back(request);
+    context_.application_pool.give_back(request);
     part_is_back_ |= part_wanted_;
 }
 
@@ -147,10 +149,10 @@ void write_path::io_part_done(io_request& request, int error) {
     }
     LOCKSTEP_CHECK(request.parts_pending > 0);
     if (--request.parts_pending == 0) {
-        if (volume* target = all_.find(request.volume)) {
+        if (volume* target = context_.find(request.volume)) {
             --target->counters.application;
         }
-        all_.world.io_done(request, request.first_error);
+        context_.world.io_done(request, request.first_error);
     }
 }
 

@@ -3,7 +3,8 @@
 #include <algorithm>
 #include <cerrno>
 
-#include "kernel/replica/machinery.hpp"
+#include "kernel/replica/application/read_path.hpp"
+#include "kernel/replica/resource_context.hpp"
 
 namespace lockstep::replica {
 
@@ -49,16 +50,16 @@ void app_request::reset() {
 // --- entry ---
 
 void write_path::reject(io_request& request, int error) {
-    all_.world.io_done(request, error);
+    context_.world.io_done(request, error);
 }
 
 void write_path::submit(io_request& request) {
-    volume* target = all_.find(request.volume);
+    volume* target = context_.find(request.volume);
     if (target == nullptr) {
         reject(request, ENODEV);
         return;
     }
-    if (all_.common.role != role::primary || all_.demoting()) {
+    if (context_.common.role != role::primary || context_.demoting()) {
         reject(request, request.op == io_request::operation::read ? EMEDIUMTYPE : EROFS);
         return;
     }
@@ -90,7 +91,7 @@ void write_path::submit(io_request& request) {
 
 void write_path::pump(volume& target) {
     while (io_request* request = target.io_first) {
-        if (all_.fails_all(target)) {
+        if (context_.fails_all(target)) {
             target.io_first = request->next;
             target.io_last = target.io_first == nullptr ? nullptr : target.io_last;
             target.io_cut_bytes = 0;
@@ -98,13 +99,13 @@ void write_path::pump(volume& target) {
             continue;
         }
         if (target.pauses_for_size() || target.state.suspended() ||
-            !all_.plane->writes.takes_new_requests(target)) {
+            !context_.plane->writes.takes_new_requests(target)) {
             return;
         }
         if (!cut_part(target, *request)) {
             // No part is free: serve_waiting() comes back. Epochs hold completed ones.
             part_wanted_ = true;
-            all_.hurry_peers();
+            context_.hurry_peers();
             return;
         }
         if (target.io_cut_bytes < request->size) {
@@ -120,7 +121,7 @@ void write_path::pump(volume& target) {
 }
 
 bool write_path::cut_part(volume& target, io_request& from) {
-    app_request* part = all_.application_pool.take();
+    app_request* part = context_.application_pool.take();
     if (part == nullptr) {
         return false;
     }
@@ -130,9 +131,9 @@ bool write_path::cut_part(volume& target, io_request& from) {
         constexpr std::uint64_t extent_bytes = std::uint64_t{format::al_extent_sectors} * 512;
         const std::uint64_t left_in_extent = extent_bytes - offset % extent_bytes;
         size = static_cast<std::uint32_t>(std::min<std::uint64_t>(size, left_in_extent));
-        size = std::min(size, all_.plane->writes.part_bytes_max(target, from.op));
+        size = std::min(size, context_.plane->writes.part_bytes_max(target, from.op));
     }
-    part->at.grow_to(all_.peers.size());
+    part->at.grow_to(context_.peers.size());
     part->target = &target;
     part->parent = &from;
     part->op = from.op;
@@ -144,7 +145,7 @@ bool write_path::cut_part(volume& target, io_request& from) {
         part->buffer = from.buffer;
         part->memory = from.buffer.data() + target.io_cut_bytes;
     }
-    part->begun = all_.now();
+    part->begun = context_.now();
     target.io_cut_bytes += size;
     ++from.parts_pending;
     target.application_requests.push_back(*part);
@@ -164,10 +165,10 @@ void write_path::start(app_request& request) {
     }
     switch (request.op) {
     case io_request::operation::read:
-        all_.reads.start(request);
+        read_path_.start(request);
         return;
     case io_request::operation::flush:
-        all_.plane->writes.start_flush(request);
+        context_.plane->writes.start_flush(request);
         return;
     default:
         start_write(request);
@@ -196,7 +197,7 @@ void write_path::hold(app_request& write) {
 
 void write_path::go(app_request& write) {
     volume& target = *write.target;
-    if (all_.fails_all(target)) {
+    if (context_.fails_all(target)) {
         complete(write, EIO);
         retire(write);
         return;
@@ -204,23 +205,23 @@ void write_path::go(app_request& write) {
     // A change of the size waits for one that has lost a conflict, and still holds the log.
     const bool is_awaited = write.on_disk_only && write.extent_held;
     if ((target.pauses_for_size() && !is_awaited) || target.state.suspended() ||
-        !all_.plane->writes.takes_requests(target)) {
+        !context_.plane->writes.takes_requests(target)) {
         // The state changed while the write waited. In the middle of a handshake it would be
         // neither in the bitmap that the peer was told of, nor sent.
         hold(write);
         return;
     }
-    all_.plane->writes.start_write(write);
+    context_.plane->writes.start_write(write);
 }
 
 void write_path::assign_block_id(app_request& request) {
-    const auto index = all_.application_pool.index_of(request);
+    const auto index = context_.application_pool.index_of(request);
     request.block_id = (++next_id_ << id_index_bits) | index;
 }
 
 app_request* write_path::find(std::uint64_t block_id) const {
     app_request* request =
-        all_.application_pool.at(block_id & ((std::uint64_t{1} << id_index_bits) - 1));
+        context_.application_pool.at(block_id & ((std::uint64_t{1} << id_index_bits) - 1));
     return request != nullptr && request->block_id == block_id && block_id != 0 ? request : nullptr;
 }
 
@@ -252,9 +253,10 @@ void write_path::submit_local(app_request& request) {
     out.size = request.size;
     out.memory = request.memory;
     out.owner = &request;
+    request.submitter = this;
     out.finished = [](disk_request& done, int error) {
         auto& finished = *static_cast<app_request*>(done.owner);
-        finished.target->owner->writes.finish_local(finished, error);
+        finished.submitter->finish_local(finished, error);
     };
     for (peer_volume* each : target.at) {
         each->pace.throttle().application_used(request.sectors());

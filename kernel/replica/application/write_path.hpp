@@ -14,12 +14,15 @@
 
 namespace lockstep::replica {
 
-class machinery;
+class disk_management;
+class read_path;
+class resource_context;
 struct volume;
 
 class write_path {
 public:
-    explicit write_path(machinery& all) : all_(all) {}
+    write_path(resource_context& context, read_path& reads, disk_management& disks)
+        : context_(context), read_path_(reads), disks_(disks) {}
 
     void submit(io_request& request);
 
@@ -72,7 +75,9 @@ private:
     void io_part_done(io_request& request, int error);
     void reject(io_request& request, int error);
 
-    machinery& all_;
+    resource_context& context_;
+    read_path& read_path_;
+    disk_management& disks_;
     std::uint64_t next_id_ = 0;
     bool part_wanted_ = false; // a volume waits for one
     bool part_is_back_ = false;

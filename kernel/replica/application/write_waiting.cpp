@@ -4,8 +4,9 @@
 #include <cerrno>
 #include <utility>
 
+#include "kernel/replica/application/read_path.hpp"
 #include "kernel/replica/application/write_path.hpp"
-#include "kernel/replica/machinery.hpp"
+#include "kernel/replica/resource_context.hpp"
 
 namespace lockstep::replica {
 
@@ -29,25 +30,25 @@ void write_path::state_moved(volume& target) {
 }
 
 void write_path::thawed() {
-    for (auto& [number, each] : all_.volumes) {
+    for (auto& [number, each] : context_.volumes) {
         state_moved(*each);
     }
 }
 
 void write_path::gate_moved() {
-    for (auto& [number, each] : all_.volumes) {
+    for (auto& [number, each] : context_.volumes) {
         each->check_gate = true;
     }
 }
 
 // Requests that found no good copy of the data: begin again, now that something has changed.
 void write_path::retry_waiting_data(volume& target) {
-    if (all_.fails_all(target)) {
+    if (context_.fails_all(target)) {
         end_waiting(target, EIO);
         return;
     }
     if (target.pauses_for_size() || target.state.suspended() ||
-        !all_.plane->writes.takes_requests(target)) {
+        !context_.plane->writes.takes_requests(target)) {
         return;
     }
     intrusive_list<app_request, in_waiting> waiting;
@@ -64,20 +65,23 @@ void write_path::retry_waiting_data(volume& target) {
 
 // In turn: a volume with a long queue takes all that there are.
 void write_path::serve_waiting() {
-    while (std::exchange(part_is_back_, false) && !all_.volumes.empty()) {
+    while (std::exchange(part_is_back_, false) && !context_.volumes.empty()) {
         part_wanted_ = false;
-        const auto first = all_.volumes.upper_bound(served_first_);
-        served_first_ = first == all_.volumes.end() ? all_.volumes.begin()->first : first->first;
-        std::for_each(first, all_.volumes.end(), [this](auto& entry) { pump(*entry.second); });
-        std::for_each(all_.volumes.begin(), first, [this](auto& entry) { pump(*entry.second); });
+        const auto first = context_.volumes.upper_bound(served_first_);
+        served_first_ =
+            first == context_.volumes.end() ? context_.volumes.begin()->first : first->first;
+        std::for_each(first, context_.volumes.end(), [this](auto& entry) { pump(*entry.second); });
+        std::for_each(context_.volumes.begin(), first,
+                      [this](auto& entry) { pump(*entry.second); });
     }
 }
 
 void write_path::fail_waiting(volume& target, int error) {
-    if (all_.resource_options.on_no_data_accessible == options::on_no_data::suspend_io) {
+    if (context_.resource_options.on_no_data_accessible == options::on_no_data::suspend_io) {
         // Frozen until a disk or a peer with the data is back (or resume-io by hand).
-        all_.plane->states.change_all(all_, state::state_change{}.with_suspended_no_data(true),
-                                      state::change_kind::hard);
+        context_.plane->states.change_all(*target.owner,
+                                          state::state_change{}.with_suspended_no_data(true),
+                                          state::change_kind::hard);
         return;
     }
     end_waiting(target, error);
@@ -113,9 +117,9 @@ void write_path::disk_given_up(volume& target) {
         if (each->on_disk && each->local == local_part::pending && target.detach_forced) {
             each->local = local_part::failed;
             if (each->op == io_request::operation::read) {
-                all_.reads.disk_given_up(*each);
+                read_path_.disk_given_up(*each);
             } else {
-                all_.plane->writes.local_part_ended(*each);
+                context_.plane->writes.local_part_ended(*each);
             }
         }
         each = following;

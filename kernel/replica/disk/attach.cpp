@@ -9,7 +9,7 @@
 #include "kernel/format/pair_superblock.hpp"
 #include "kernel/replica/disk/attach_job.hpp"
 #include "kernel/replica/logical_block.hpp"
-#include "kernel/replica/machinery.hpp"
+#include "kernel/replica/resource_context.hpp"
 #include "kernel/state/attach_state.hpp"
 #include "kernel/state/size_agreement.hpp"
 
@@ -54,13 +54,13 @@ void disk_management::attach(volume& target, const disk_properties& properties,
         done(refused(127, "Device minor not allocated", "it is being removed: create it again"));
         return;
     }
-    if (all_.is_buried(target.number)) {
+    if (context_.is_buried(target.number)) {
         done(refused(error_already_attached,
                      "requests of the disk that was dropped are still under way",
                      "look at the kernel's log for that disk; attach when it has answered"));
         return;
     }
-    if (const outcome allowed = all_.plane->disks.may_attach(target); !allowed.ok) {
+    if (const outcome allowed = context_.plane->disks.may_attach(target); !allowed.ok) {
         done(allowed);
         return;
     }
@@ -71,7 +71,7 @@ void disk_management::attach(volume& target, const disk_properties& properties,
         return;
     }
     target.options = options;
-    const auto verdict = all_.plane->states.change(
+    const auto verdict = context_.plane->states.change(
         target, state::state_change{}.with(disk::attaching), state::change_kind::soft);
     if (verdict < state::verdict::success) {
         outcome result;
@@ -83,7 +83,8 @@ void disk_management::attach(volume& target, const disk_properties& properties,
         done(result);
         return;
     }
-    target.disk = std::make_unique<local_disk>(all_, target, properties);
+    target.disk = std::make_unique<local_disk>(context_, target, properties, write_path_, *this,
+                                               checkpoints_);
     target.io_error_seen = false;
     target.detach_forced = false;
     target.flushed_last = false;
@@ -98,10 +99,10 @@ void disk_management::attach(volume& target, const disk_properties& properties,
     job.request.offset = *job_place;
     job.request.size = format::block_bytes;
     job.request.memory = job.buffer.get();
-    job.request.owner = &target;
+    job.request.owner = this;
     job.request.finished = [](disk_request& request, int error) {
-        auto& found = *static_cast<volume*>(request.owner);
-        found.owner->disks.superblock_read(found, error);
+        auto& self = *static_cast<disk_management*>(request.owner);
+        self.superblock_read(*self.context_.volumes.at(request.volume), error);
     };
     target.disk->submit(job.request);
 }
@@ -109,7 +110,7 @@ void disk_management::attach(volume& target, const disk_properties& properties,
 // They begin when everything else that follows from the end of the attach is done.
 void disk_management::let_waiting_begin(attach_job& job) {
     for (auto& each : job.waiting) {
-        all_.defer(std::move(each));
+        context_.defer(std::move(each));
     }
     job.waiting.clear();
 }
@@ -120,11 +121,11 @@ void disk_management::fail_attach(volume& target, const error& why) {
         target.unstored.current = job->undone_generation;
     }
     let_waiting_begin(*job);
-    all_.log(log_level::error, target, "attach failed: " + why.text());
-    all_.plane->states.change(target, state::state_change{}.with(disk::diskless),
-                              state::change_kind::hard);
+    context_.log(log_level::error, target, "attach failed: " + why.text());
+    context_.plane->states.change(target, state::state_change{}.with(disk::diskless),
+                                  state::change_kind::hard);
     local_disk& gone = *target.disk;
-    all_.bury(std::move(target.disk));
+    context_.bury(std::move(target.disk));
     if (job->request.under_way()) {
         // The device may still write into the job's buffer.
         job->request.finished = [](disk_request&, int) {};
@@ -155,7 +156,7 @@ bool disk_management::prepare(volume& target) {
     attach_job& job = *target.attaching;
     const auto found = format::pair_superblock::decode(
         {job.buffer.get(), format::block_bytes},
-        {own.properties.node_id, own.properties.peer_node_id, all_.plane->identifies_peers});
+        {own.properties.node_id, own.properties.peer_node_id, context_.plane->identifies_peers});
     if (!found) {
         fail_attach(target, found.error());
         return false;
@@ -169,7 +170,7 @@ bool disk_management::prepare(volume& target) {
         return false;
     }
     own.layout = *layout;
-    if (const auto opened = all_.plane->disks.superblock_loaded(target); !opened) {
+    if (const auto opened = context_.plane->disks.superblock_loaded(target); !opened) {
         fail_attach(target, opened.error());
         return false;
     }
@@ -177,7 +178,7 @@ bool disk_management::prepare(volume& target) {
     state::size_facts facts;
     facts.own_disk = own.layout.data_sectors_max;
     facts.last_agreed = own.super.la_size_sectors;
-    const std::uint64_t size_min = all_.plane->disks.size_limits(target, facts);
+    const std::uint64_t size_min = context_.plane->disks.size_limits(target, facts);
     const auto flags = state::unpack_flags(own.super.flags);
     const auto size_error = state::check_attach_size(facts, size_min, flags.consistent);
     if (size_error != state::size_error::none) {
@@ -205,8 +206,8 @@ bool disk_management::prepare(volume& target) {
     const auto ring = own.super.striping();
     own.log =
         std::make_unique<activity_log>(activity_log::slots_for(target.options.al_extents, ring),
-                                       ring, 0, all_.memory.log_slots_max);
-    job.judged = all_.plane->disks.judge_flags(target, flags);
+                                       ring, 0, context_.memory.log_slots_max);
+    job.judged = context_.plane->disks.judge_flags(target, flags);
     return true;
 }
 
@@ -226,8 +227,8 @@ void disk_management::read_bitmap(volume& target) {
         attach_job::chunk_bytes - attach_job::chunk_bytes % own.stored_page_bytes();
     job.request.size = static_cast<std::uint32_t>(std::min(whole_pages, total - job.bitmap_read));
     job.request.finished = [](disk_request& request, int error) {
-        auto& found = *static_cast<volume*>(request.owner);
-        found.owner->disks.bitmap_chunk_read(found, error);
+        auto& self = *static_cast<disk_management*>(request.owner);
+        self.bitmap_chunk_read(*self.context_.volumes.at(request.volume), error);
     };
     own.submit(job.request);
 }
@@ -256,16 +257,16 @@ void disk_management::bitmap_loaded(volume& target) {
     const bool has_changes =
         own.bits.weight() != 0 || job.judged.set_all_bits || job.judged.crashed_primary;
     if (job.new_size > own.super.la_size_sectors && !has_changes) {
-        all_.plane->disks.grew_without_changes(target);
+        context_.plane->disks.grew_without_changes(target);
     }
     if (!own.resize_bitmaps(job.new_size, bitmap::fill::set)) {
         fail_attach(target, {"there is no memory for the bitmap", {}, "free some memory", 122});
         return;
     }
     if (job.judged.set_all_bits) {
-        all_.log(log_level::notice, target,
-                 "the whole device is marked out of sync: a full sync was under way, or the "
-                 "activity log was off when the node crashed");
+        context_.log(log_level::notice, target,
+                     "the whole device is marked out of sync: a full sync was under way, or the "
+                     "activity log was off when the node crashed");
         own.mark_for_all(0, job.new_size);
         own.bits.mark_all_dirty();
         // A move of the metadata may have been cut off before it wrote the log.
@@ -273,10 +274,10 @@ void disk_management::bitmap_loaded(volume& target) {
     }
     target.crashed_primary = job.judged.crashed_primary;
     target.was_degraded = job.judged.was_degraded;
-    all_.plane->disks.bitmap_loaded(target);
-    all_.log(log_level::info, target,
-             fmt::format("{} KB ({} bits) marked out-of-sync by on disk bit-map.",
-                         own.bits.weight() * 4, own.bits.weight()));
+    context_.plane->disks.bitmap_loaded(target);
+    context_.log(log_level::info, target,
+                 fmt::format("{} KB ({} bits) marked out-of-sync by on disk bit-map.",
+                             own.bits.weight() * 4, own.bits.weight()));
     own.super.la_size_sectors = job.new_size;
     own.super.magic = format::magic_v84_unclean;
     own.super.al_nr_extents = own.log->slots();
@@ -289,7 +290,7 @@ void disk_management::bitmap_loaded(volume& target) {
     // over when something is stored.
     const auto stored_then = [this, number = target.number](auto next) {
         return [this, number, next](bool stored) {
-            volume* found = all_.find(number);
+            volume* found = context_.find(number);
             if (found == nullptr || found->attaching == nullptr) {
                 return;
             }
@@ -327,7 +328,7 @@ void disk_management::metadata_stored(volume& target, bool stored) {
 
 void disk_management::finish_attach(volume& target) {
     local_disk& own = *target.disk;
-    if (const auto fits = all_.plane->disks.metadata_stored(target, target.attaching->judged);
+    if (const auto fits = context_.plane->disks.metadata_stored(target, target.attaching->judged);
         !fits) {
         fail_attach(target, fits.error());
         return;
@@ -336,9 +337,9 @@ void disk_management::finish_attach(volume& target) {
     take_block_of_disk(target);
     if (target.size_sectors != job->new_size) {
         target.size_sectors = job->new_size;
-        all_.world.size_changed(target.number, target.size_sectors);
+        context_.world.size_changed(target.number, target.size_sectors);
     }
-    const auto verdict = all_.plane->disks.enter_service(target, job->judged);
+    const auto verdict = context_.plane->disks.enter_service(target, job->judged);
     if (verdict < state::verdict::success) {
         target.attaching = std::move(job);
         fail_attach(target, {std::string(state::text(verdict)),
@@ -347,13 +348,13 @@ void disk_management::finish_attach(volume& target) {
                              static_cast<int>(verdict)});
         return;
     }
-    all_.log(log_level::info, target,
-             fmt::format("attached to UUIDs {}", state::text(own.generation()).view()));
+    context_.log(log_level::info, target,
+                 fmt::format("attached to UUIDs {}", state::text(own.generation()).view()));
     read_path::disk_attached(target);
-    all_.plane->disks.attached(target);
+    context_.plane->disks.attached(target);
     job->done({});
     let_waiting_begin(*job);
-    all_.plane->disks.attach_reported(target);
+    context_.plane->disks.attach_reported(target);
 }
 
 } // namespace lockstep::replica

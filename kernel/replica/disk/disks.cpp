@@ -6,8 +6,11 @@
 
 #include <fmt/format.h>
 
+#include "kernel/replica/application/write_path.hpp"
 #include "kernel/replica/disk/attach_job.hpp"
-#include "kernel/replica/machinery.hpp"
+#include "kernel/replica/disk/metadata_move.hpp"
+#include "kernel/replica/helpers.hpp"
+#include "kernel/replica/resource_context.hpp"
 
 namespace lockstep::replica {
 
@@ -25,27 +28,28 @@ void disk_management::io_error(volume& target, failed_operation what, std::uint6
         return; // a consequence of the first error
     }
     constexpr std::array names{"READ", "WRITE", "FLUSH"};
-    all_.log(log_level::error, target,
-             fmt::format("local {} IO error at sector {}: {}",
-                         names.at(static_cast<std::size_t>(what)), sector, std::strerror(error)));
+    context_.log(log_level::error, target,
+                 fmt::format("local {} IO error at sector {}: {}",
+                             names.at(static_cast<std::size_t>(what)), sector,
+                             std::strerror(error)));
     const bool passes_on = target.options.on_io_error == options::on_io_error::pass_on;
-    if (passes_on && all_.plane->disks.pass_error_on(target, what, sector)) {
+    if (passes_on && context_.plane->disks.pass_error_on(target, what, sector)) {
         return;
     }
     target.io_error_seen = true;
-    all_.plane->states.change(target, state::state_change{}.with(disk::failed),
-                              state::change_kind::hard);
+    context_.plane->states.change(target, state::state_change{}.with(disk::failed),
+                                  state::change_kind::hard);
 }
 
 void disk_management::metadata_error(volume& target, std::string_view what, int error) {
     if (target.disk == nullptr || target.state.disk <= disk::failed) {
         return;
     }
-    all_.log(log_level::error, target,
-             fmt::format("meta data IO error, {}: {}. Detaching.", what, std::strerror(error)));
+    context_.log(log_level::error, target,
+                 fmt::format("meta data IO error, {}: {}. Detaching.", what, std::strerror(error)));
     target.io_error_seen = true;
-    all_.plane->states.change(target, state::state_change{}.with(disk::failed),
-                              state::change_kind::hard);
+    context_.plane->states.change(target, state::state_change{}.with(disk::failed),
+                                  state::change_kind::hard);
 }
 
 void disk_management::timed_out(volume& target) {
@@ -59,12 +63,12 @@ void disk_management::timed_out(volume& target) {
     if (target.disk == nullptr || target.detach_forced) {
         return;
     }
-    all_.log(log_level::error, target, why + ". Detaching.");
+    context_.log(log_level::error, target, why + ". Detaching.");
     target.io_error_seen = true;
     target.detach_forced = true;
     if (target.state.disk > disk::failed) {
-        all_.plane->states.change(target, state::state_change{}.with(disk::failed),
-                                  state::change_kind::hard);
+        context_.plane->states.change(target, state::state_change{}.with(disk::failed),
+                                      state::change_kind::hard);
     } else if (!target.failing_handler) {
         store_before_detach(target); // it hangs while its last metadata is stored
     }
@@ -101,25 +105,26 @@ void disk_management::detach(volume& target, bool force, on_outcome done) {
     if (force) {
         const bool failed_already = target.state.disk == disk::failed;
         target.detach_forced = true;
-        all_.plane->states.change(target, state::state_change{}.with(disk::failed),
-                                  state::change_kind::hard);
+        context_.plane->states.change(target, state::state_change{}.with(disk::failed),
+                                      state::change_kind::hard);
         if (failed_already) {
             // Those that were left to the disk until now are not waited for any longer.
-            all_.writes.disk_given_up(target);
+            write_path_.disk_given_up(target);
             peer_writes::disk_given_up(target);
         }
         // Behind what the change itself has put off: whoever uses the disk lets go of it first.
-        all_.defer([this, number, wait_released] {
-            if (volume* found = all_.find(number)) {
+        context_.defer([this, number, wait_released] {
+            if (volume* found = context_.find(number)) {
                 wait_released(*found);
             }
         });
         return;
     }
-    all_.plane->disks.detach(target, [this, number, done, wait_released](const outcome& result) {
-        volume* const found = all_.find(number);
-        result.ok&& found != nullptr ? wait_released(*found) : done(result);
-    });
+    context_.plane->disks.detach(
+        target, [this, number, done, wait_released](const outcome& result) {
+            volume* const found = context_.find(number);
+            result.ok&& found != nullptr ? wait_released(*found) : done(result);
+        });
 }
 
 void disk_management::disk_failed(volume& target) {
@@ -132,7 +137,7 @@ void disk_management::disk_failed(volume& target) {
         report_detached(target);
         return;
     }
-    all_.moves.disk_failed(target);
+    moves_.disk_failed(target);
     const bool call_handler = target.io_error_seen && target.options.on_io_error ==
                                                           options::on_io_error::call_local_io_error;
     if (!call_handler) {
@@ -142,18 +147,18 @@ void disk_management::disk_failed(volume& target) {
     // Before the peer is told; whatever the handler says, the disk goes.
     target.failing_handler = true;
     const volume_number number = target.number;
-    all_.helpers.call_for_volume("local-io-error", target, [this, number](int) {
-        if (volume* found = all_.find(number); found != nullptr && found->failing_handler) {
+    helpers_.call_for_volume("local-io-error", target, [this, number](int) {
+        if (volume* found = context_.find(number); found != nullptr && found->failing_handler) {
             found->failing_handler = false;
             store_before_detach(*found);
-            all_.writes.state_moved(*found); // go() held them back
+            write_path_.state_moved(*found); // go() held them back
         }
     });
 }
 
 void disk_management::store_before_detach(volume& target) {
-    all_.plane->disks.before_release(target);
-    all_.writes.disk_given_up(target);
+    context_.plane->disks.before_release(target);
+    write_path_.disk_given_up(target);
     peer_writes::disk_given_up(target);
     if (target.disk == nullptr) {
         return;
@@ -166,7 +171,7 @@ void disk_management::store_before_detach(volume& target) {
     const volume_number number = target.number;
     target.storing_last = true;
     target.disk->store_bitmap([this, number](bool stored) {
-        volume* found = all_.find(number);
+        volume* found = context_.find(number);
         if (found == nullptr || found->disk == nullptr) {
             return;
         }
@@ -175,7 +180,7 @@ void disk_management::store_before_detach(volume& target) {
             found->disk->set_flags(found->disk->super.flags | format::md_flag::full_sync);
         }
         found->disk->store_superblock([this, number](bool) {
-            if (volume* again = all_.find(number)) {
+            if (volume* again = context_.find(number)) {
                 again->storing_last = false;
                 maybe_release(*again);
             }
@@ -197,7 +202,7 @@ void disk_management::maybe_release(volume& target) {
             target.flushed_last = true;
             target.disk->flush_last([this](bool stored) {
                 if (!stored) {
-                    for (peer* each : all_.peers) {
+                    for (peer* each : context_.peers) {
                         each->epochs.disk_lost();
                     }
                 }
@@ -205,17 +210,17 @@ void disk_management::maybe_release(volume& target) {
             return;
         }
     } else {
-        for (peer* each : all_.peers) {
+        for (peer* each : context_.peers) {
             each->epochs.disk_lost();
         }
     }
-    all_.bury(std::move(target.disk));
+    context_.bury(std::move(target.disk));
     target.log_suspended = false;
     target.leaving = false;
-    all_.plane->states.change(target, state::state_change{}.with(disk::diskless),
-                              state::change_kind::hard);
+    context_.plane->states.change(target, state::state_change{}.with(disk::diskless),
+                                  state::change_kind::hard);
     report_detached(target);
-    all_.writes.state_moved(target);
+    write_path_.state_moved(target);
 }
 
 } // namespace lockstep::replica

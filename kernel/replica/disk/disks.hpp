@@ -24,7 +24,11 @@
 namespace lockstep::replica {
 
 struct attach_job;
-class machinery;
+class checkpoints;
+class helpers;
+class metadata_moves;
+class resource_context;
+class write_path;
 struct volume;
 class local_disk;
 
@@ -34,7 +38,10 @@ class disk_management {
 public:
     enum class failed_operation : std::uint8_t { read, write, flush };
 
-    explicit disk_management(machinery& all) : all_(all) {}
+    disk_management(resource_context& context, write_path& writes, metadata_moves& moves,
+                    helpers& handlers, replica::checkpoints& tracker)
+        : context_(context), write_path_(writes), moves_(moves), helpers_(handlers),
+          checkpoints_(tracker) {}
 
     void attach(volume& target, const disk_properties& properties,
                 const options::disk_options& options, on_outcome done);
@@ -63,7 +70,11 @@ private:
     void finish_attach(volume& target);
     void store_before_detach(volume& target);
 
-    machinery& all_;
+    resource_context& context_;
+    write_path& write_path_;
+    metadata_moves& moves_;
+    helpers& helpers_;
+    replica::checkpoints& checkpoints_;
 };
 
 } // namespace lockstep::replica

@@ -9,7 +9,9 @@
 
 #include "kernel/format/bitmap.hpp"
 #include "kernel/format/peer_bitmaps.hpp"
-#include "kernel/replica/machinery.hpp"
+#include "kernel/replica/checkpoints.hpp"
+#include "kernel/replica/disk/disks.hpp"
+#include "kernel/replica/resource_context.hpp"
 
 namespace lockstep::replica {
 
@@ -17,9 +19,10 @@ void local_disk::released::operator()(std::byte* memory) const noexcept {
     std::free(memory);
 }
 
-local_disk::local_disk(machinery& all, volume& owner, const disk_properties& given)
-    : properties(given), all_(all), owner_(owner),
-      deadline_(all.clock, [this] { check_deadline(); }) {
+local_disk::local_disk(resource_context& context, volume& owner, const disk_properties& given,
+                       write_path& writes, disk_management& disks, replica::checkpoints& tracker)
+    : properties(given), context_(context), write_path_(writes), disks_(disks),
+      checkpoints_(tracker), owner_(owner), deadline_(context.clock, [this] { check_deadline(); }) {
     kept_.push_back({&bits, nullptr, 0});
     allocate_buffers();
 }
@@ -83,17 +86,24 @@ void local_disk::submit(disk_request& request) {
     }
     request.volume = owner_.number;
     request.disk = this;
-    request.submitted = all_.now();
+    request.submitted = context_.now();
     outstanding_.push_back(request);
     if (owner_.options.disk_timeout_ds != 0 && !deadline_.armed()) {
         watch_deadline();
     }
     if (abandoned_) {
         // A chain of requests goes on; the device is not ours any more.
-        all_.defer([&all = all_, &request] { all.disk_done(request, EIO); });
+        context_.defer([&request] { finish(request, EIO); });
         return;
     }
-    all_.submit_disk(*this, request);
+    LOCKSTEP_CHECK(request.finished != nullptr);
+    context_.world.submit(request);
+}
+
+void local_disk::finish(disk_request& request, int error) {
+    LOCKSTEP_CHECK(request.disk != nullptr);
+    request.disk->ended(request);
+    request.finished(request, error);
 }
 
 void local_disk::ended(disk_request& request) {
@@ -102,7 +112,7 @@ void local_disk::ended(disk_request& request) {
         request.op != disk_request::operation::read &&
         request.op != disk_request::operation::flush) {
         was_written = true;
-        all_.checkpoints.schedule();
+        checkpoints_.schedule();
     }
 }
 
@@ -123,9 +133,9 @@ void local_disk::watch_deadline() {
 
 void local_disk::check_deadline() {
     watch_deadline();
-    if (deadline_.armed() && deadline_.at() <= all_.now()) {
+    if (deadline_.armed() && deadline_.at() <= context_.now()) {
         deadline_.cancel();
-        all_.disks.timed_out(owner_);
+        disks_.timed_out(owner_);
     }
 }
 
@@ -200,7 +210,7 @@ bool local_disk::quiet() const {
 
 void local_disk::metadata_failed(const char* what, int error) {
     if (!abandoned_) {
-        all_.disks.metadata_error(owner_, what, error);
+        disks_.metadata_error(owner_, what, error);
     }
 }
 
@@ -225,7 +235,7 @@ void local_disk::mark_superblock() {
     super_dirty_ = true;
     if (!super_writing_ && !abandoned_ && !super_held_) {
         // Written at the end of this event, so that several changes share one write.
-        all_.defer([this, disk = &owner_] {
+        context_.defer([this, disk = &owner_] {
             if (disk->disk.get() == this && super_dirty_ && !super_writing_ && !super_held_) {
                 write_superblock();
             }
@@ -321,7 +331,7 @@ void local_disk::write_superblock_now() {
     super_served_.insert(super_served_.end(), std::make_move_iterator(super_waiting_.begin()),
                          std::make_move_iterator(super_waiting_.end()));
     super_waiting_.clear();
-    on_disk_.update_bitmap_times(super, all_.world.unix_time());
+    on_disk_.update_bitmap_times(super, context_.world.unix_time());
     // As it is now: what it says of the data holds for what the flush covers.
     encode_superblock(super);
     flush_before_superblock();
@@ -429,7 +439,7 @@ void local_disk::checkpoints_written(int error) {
     if (std::exchange(super_due_, false)) {
         write_superblock_now();
     }
-    error == 0 ? all_.checkpoints.stored(owner_) : all_.checkpoints.schedule();
+    error == 0 ? checkpoints_.stored(owner_) : checkpoints_.schedule();
 }
 
 // --- bitmap ---

@@ -30,7 +30,10 @@
 
 namespace lockstep::replica {
 
-class machinery;
+class checkpoints;
+class disk_management;
+class resource_context;
+class write_path;
 struct volume;
 struct attach_job;
 
@@ -39,7 +42,8 @@ using on_stored = std::function<void(bool stored)>;
 
 class local_disk {
 public:
-    local_disk(machinery& all, volume& owner, const disk_properties& properties);
+    local_disk(resource_context& context, volume& owner, const disk_properties& properties,
+               write_path& writes, disk_management& disks, replica::checkpoints& tracker);
     ~local_disk();
     local_disk(const local_disk&) = delete;
     local_disk& operator=(const local_disk&) = delete;
@@ -141,7 +145,7 @@ public:
     // Everything that goes to this disk passes here, so that it is known what is outstanding.
     void submit(disk_request& request);
     // The host reports the end of a request of this disk.
-    void ended(disk_request& request);
+    static void finish(disk_request& request, int error);
     std::size_t outstanding() const { return outstanding_.size(); }
     volume_number number() const;
     // disk-timeout was set, or is another one now.
@@ -162,6 +166,8 @@ public:
     std::uint64_t bitmap_writes = 0;
 
 private:
+    void ended(disk_request& request);
+
     static constexpr std::size_t page_slots = 16;
 
     struct page_slot {
@@ -215,7 +221,10 @@ private:
     void check_deadline();
     void flush_data(disk_request& request, void (*finished)(disk_request&, int));
 
-    machinery& all_;
+    resource_context& context_;
+    write_path& write_path_;
+    disk_management& disks_;
+    replica::checkpoints& checkpoints_;
     volume& owner_;
     bool abandoned_ = false;
     std::unique_ptr<attach_job> given_up_;

@@ -1,8 +1,9 @@
 // How transactions of the activity log reach the disk, and what is made durable before each.
 #include <utility>
 
+#include "kernel/replica/application/write_path.hpp"
 #include "kernel/replica/disk/local_disk.hpp"
-#include "kernel/replica/machinery.hpp"
+#include "kernel/replica/resource_context.hpp"
 
 namespace lockstep::replica {
 
@@ -18,8 +19,8 @@ void local_disk::pump_log() {
         return;
     }
     for (const std::uint64_t extent : transaction_.evicted) {
-        all_.plane->disks.log_forgets(owner_, extent * format::al_extent_sectors,
-                                      format::al_extent_sectors);
+        context_.plane->disks.log_forgets(owner_, extent * format::al_extent_sectors,
+                                          format::al_extent_sectors);
     }
     log_phase_ = log_phase::flushing;
     log_flush_clears_ = bits.clears();
@@ -135,7 +136,7 @@ void local_disk::log_block_written(int error) {
     const bool made_room = log->commit_transaction();
     if (!abandoned_) {
         owner_.retry_slots |= made_room;
-        all_.writes.log_committed(owner_);
+        write_path_.log_committed(owner_);
     }
     pump_log();
 }

@@ -5,7 +5,8 @@
 
 #include <fmt/format.h>
 
-#include "kernel/replica/machinery.hpp"
+#include "kernel/replica/application/write_path.hpp"
+#include "kernel/replica/resource_context.hpp"
 
 namespace lockstep::replica {
 namespace {
@@ -56,7 +57,7 @@ result<format::geometry> layout_on(const volume& target, const disk_properties& 
 }
 
 volume* metadata_moves::find(volume_number number, std::uint64_t serial) const {
-    volume* found = all_.find(number);
+    volume* found = context_.find(number);
     const bool still = found != nullptr && found->disk != nullptr && found->move != nullptr &&
                        found->move->serial == serial;
     return still ? found : nullptr;
@@ -85,7 +86,7 @@ void metadata_moves::begin(volume& target, const disk_properties& properties,
     LOCKSTEP_CHECK(target.move == nullptr && target.disk != nullptr);
     const std::uint64_t serial = next_serial_++;
     target.move =
-        std::make_unique<metadata_move_job>(all_.clock, [this, number = target.number, serial] {
+        std::make_unique<metadata_move_job>(context_.clock, [this, number = target.number, serial] {
             volume* found = find(number, serial);
             if (found != nullptr && found->move->now == metadata_move_job::phase::draining) {
                 check_drain(*found);
@@ -96,15 +97,15 @@ void metadata_moves::begin(volume& target, const disk_properties& properties,
     job.properties = properties;
     job.layout = layout;
     job.done = std::move(done);
-    job.deadline.arm(all_.now() + seconds(1));
-    if (!all_.plane->disks.move_needs_links(target)) {
+    job.deadline.arm(context_.now() + seconds(1));
+    if (!context_.plane->disks.move_needs_links(target)) {
         stop_reading(target);
     }
     // The activity log is held until the peer has acknowledged the epochs.
-    for (peer* each : all_.peers) {
+    for (peer* each : context_.peers) {
         each->transfers.close_current();
     }
-    all_.defer([] {}); // proceed() is due even if nothing else happens
+    context_.defer([] {}); // proceed() is due even if nothing else happens
 }
 
 // Once a second. Frozen writes hold the activity log, and the peer or the disk that would thaw them
@@ -124,13 +125,13 @@ void metadata_moves::check_drain(volume& target) {
                       "resize again",
                       error_io});
     } else {
-        target.move->deadline.arm(all_.now() + seconds(1));
+        target.move->deadline.arm(context_.now() + seconds(1));
     }
 }
 
 void metadata_moves::stop_reading(volume& target) {
-    for (std::size_t& held = target.move->held_links; held < all_.peers.size(); ++held) {
-        all_.peers[held]->link.hold_data();
+    for (std::size_t& held = target.move->held_links; held < context_.peers.size(); ++held) {
+        context_.peers[held]->link.hold_data();
     }
 }
 
@@ -144,12 +145,12 @@ void metadata_moves::renew_log(volume& target, const options::disk_options& want
 void metadata_moves::end(volume& target) {
     LOCKSTEP_CHECK(target.move != nullptr);
     for (std::size_t index = 0; index < target.move->held_links; ++index) {
-        all_.peers[index]->link.release_data();
+        context_.peers[index]->link.release_data();
     }
     const auto ended = std::move(target.move);
-    all_.writes.state_moved(target);
+    write_path_.state_moved(target);
     peer_writes::retry_log(target);
-    all_.plane->disks.move_ended(target, *ended);
+    context_.plane->disks.move_ended(target, *ended);
 }
 
 void metadata_moves::proceed(volume& target) {
@@ -157,7 +158,7 @@ void metadata_moves::proceed(volume& target) {
         target.move->now != metadata_move_job::phase::draining) {
         return;
     }
-    if (!all_.plane->disks.move_needs_links(target)) {
+    if (!context_.plane->disks.move_needs_links(target)) {
         stop_reading(target);
     }
     if (!target.disk->quiet()) {
@@ -165,7 +166,7 @@ void metadata_moves::proceed(volume& target) {
         return;
     }
     target.move->deadline.cancel();
-    all_.plane->disks.log_forgets(target, 0, target.size_sectors);
+    context_.plane->disks.log_forgets(target, 0, target.size_sectors);
     target.move->now = metadata_move_job::phase::moving;
     start(target);
 }
@@ -184,7 +185,7 @@ void metadata_moves::fail(volume& target, const error& why) {
     }
     job.now = metadata_move_job::phase::moved;
     job.deadline.cancel();
-    all_.log(log_level::error, target, why.text());
+    context_.log(log_level::error, target, why.text());
     auto done = std::move(job.done);
     done(tl::unexpected(why));
 }
@@ -210,9 +211,9 @@ void metadata_moves::start(volume& target) {
     local_disk& own = *target.disk;
     metadata_move_job& job = *target.move;
     if (job.log_options) {
-        all_.log(log_level::notice, target,
-                 fmt::format("recreating the activity log: al-extents {}, al-updates {}",
-                             job.log_options->al_extents, job.log_options->al_updates));
+        context_.log(log_level::notice, target,
+                     fmt::format("recreating the activity log: al-extents {}, al-updates {}",
+                                 job.log_options->al_extents, job.log_options->al_updates));
         target.options.al_extents = job.log_options->al_extents;
         target.options.al_updates = job.log_options->al_updates;
         own.super.flags = target.options.al_updates
@@ -227,9 +228,9 @@ void metadata_moves::start(volume& target) {
         return;
     }
     if (!job.log_options) {
-        all_.log(log_level::notice, target,
-                 fmt::format("the metadata moves: superblock from byte {} to byte {}",
-                             own.layout.superblock_offset, job.layout.superblock_offset));
+        context_.log(log_level::notice, target,
+                     fmt::format("the metadata moves: superblock from byte {} to byte {}",
+                                 own.layout.superblock_offset, job.layout.superblock_offset));
     }
     job.old_properties = own.properties;
     job.old_layout = own.layout;
@@ -260,7 +261,7 @@ void metadata_moves::write_areas(volume& target) {
     const auto ring = target.move->layout.striping;
     own.log =
         std::make_unique<activity_log>(activity_log::slots_for(target.options.al_extents, ring),
-                                       ring, 0, all_.memory.log_slots_max);
+                                       ring, 0, context_.memory.log_slots_max);
     own.super.al_nr_extents = own.log->slots();
     own.initialise_log(then(target, &metadata_moves::write_bitmap));
 }

@@ -31,7 +31,8 @@
 
 namespace lockstep::replica {
 
-class machinery;
+class resource_context;
+class write_path;
 struct volume;
 
 // A move under way, of one volume.
@@ -64,7 +65,8 @@ result<format::geometry> layout_on(const volume& target, const disk_properties& 
 
 class metadata_moves {
 public:
-    explicit metadata_moves(machinery& all) : all_(all) {}
+    metadata_moves(resource_context& context, write_path& writes)
+        : context_(context), write_path_(writes) {}
 
     // Drains, and moves if the layout is another one. `done` hears of it with everything still
     // held; whoever called begin() calls end() after that. A job is under way until then.
@@ -97,7 +99,8 @@ private:
     void wipe_old(volume& target);
     void finish(volume& target);
 
-    machinery& all_;
+    resource_context& context_;
+    write_path& write_path_;
     std::uint64_t next_serial_ = 1;
 };
 

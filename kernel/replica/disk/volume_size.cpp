@@ -4,16 +4,16 @@
 
 #include <fmt/format.h>
 
-#include "kernel/replica/machinery.hpp"
+#include "kernel/replica/resource_context.hpp"
 
 namespace lockstep::replica {
 
 // What our disk can carry: more than it does, if its device has grown. The metadata moves when the
 // peer can carry more, too.
 std::uint64_t capacity_now(const volume& target) {
-    const machinery& all = *target.owner;
+    const resource_context& context = target.context;
     const std::uint64_t before = target.disk->layout.data_sectors_max;
-    const auto measured = all.world.measure_disk(target.number);
+    const auto measured = context.world.measure_disk(target.number);
     if (!measured) {
         return before;
     }
@@ -22,15 +22,16 @@ std::uint64_t capacity_now(const volume& target) {
 }
 
 void announce_size(volume& target, std::uint64_t sectors) {
-    const machinery& all = *target.owner;
-    all.log(log_level::info, target, fmt::format("size = {} KB ({} KB)", sectors / 2, sectors / 2));
+    const resource_context& context = target.context;
+    context.log(log_level::info, target,
+                fmt::format("size = {} KB ({} KB)", sectors / 2, sectors / 2));
     target.size_sectors = sectors;
-    all.world.size_changed(target.number, sectors);
-    all.world.changed();
+    context.world.size_changed(target.number, sectors);
+    context.world.changed();
 }
 
 void set_size(volume& target, std::uint64_t sectors, bool clean, std::function<void(bool)> done) {
-    const machinery& all = *target.owner;
+    const resource_context& context = target.context;
     if (!target.has_disk(state::disk::negotiating)) {
         announce_size(target, sectors);
         done(true);
@@ -39,9 +40,9 @@ void set_size(volume& target, std::uint64_t sectors, bool clean, std::function<v
     local_disk& own = *target.disk;
     if (own.bits.writing_pages() != 0) {
         // A command has set bits meanwhile, and they are on their way to the disk: that ends first.
-        own.store_bitmap([&all, number = target.number, sectors, clean,
+        own.store_bitmap([&context, number = target.number, sectors, clean,
                           done = std::move(done)](bool stored) mutable {
-            volume* found = all.find(number);
+            volume* found = context.find(number);
             if (!stored || found == nullptr || found->disk == nullptr) {
                 done(false);
                 return;
@@ -51,7 +52,7 @@ void set_size(volume& target, std::uint64_t sectors, bool clean, std::function<v
         return;
     }
     if (!own.resize_bitmaps(sectors, clean ? bitmap::fill::clear : bitmap::fill::set)) {
-        all.log(log_level::error, target, "there is no memory for a bitmap of that size");
+        context.log(log_level::error, target, "there is no memory for a bitmap of that size");
         done(false);
         return;
     }
@@ -59,16 +60,16 @@ void set_size(volume& target, std::uint64_t sectors, bool clean, std::function<v
     // Until both are stored the old size holds after a crash; the new part is then found grown and
     // is marked as a whole.
     const volume_number number = target.number;
-    own.store_bitmap([&all, number, sectors, done = std::move(done)](bool stored) {
-        volume* found = all.find(number);
+    own.store_bitmap([&context, number, sectors, done = std::move(done)](bool stored) {
+        volume* found = context.find(number);
         if (!stored || found == nullptr || found->disk == nullptr) {
             done(false);
             return;
         }
         found->disk->super.la_size_sectors = sectors;
         found->disk->mark_superblock();
-        found->disk->store_superblock([&all, number, sectors, done](bool kept) {
-            volume* again = all.find(number);
+        found->disk->store_superblock([&context, number, sectors, done](bool kept) {
+            volume* again = context.find(number);
             if (kept && again != nullptr) {
                 announce_size(*again, sectors);
             }

@@ -4,7 +4,7 @@
 #include <array>
 #include <utility>
 
-#include "kernel/replica/machinery.hpp"
+#include "kernel/replica/resource_context.hpp"
 #include "kernel/wire/run_length.hpp"
 
 namespace lockstep::replica {
@@ -19,7 +19,7 @@ constexpr std::size_t queued_bytes_max = std::size_t{64} * 4096;
 
 } // namespace
 
-bitmap_exchange::bitmap_exchange(peer& with) : peer_(with), all_(with.all) {}
+bitmap_exchange::bitmap_exchange(peer& with) : peer_(with), context_(with.context) {}
 
 void bitmap_exchange::start_sending(peer_volume& target) {
     if (target.own.disk == nullptr || !peer_.link.up) {
@@ -70,8 +70,8 @@ void bitmap_exchange::send_more(peer_volume& target) {
 }
 
 bool bitmap_exchange::send_one(peer_volume& target) {
-    const bool has_room =
-        all_.memory.peer.available(wire::bitmap_packet_bytes_max) || peer_.link.idle(channel::data);
+    const bool has_room = context_.memory.peer.available(wire::bitmap_packet_bytes_max) ||
+                          peer_.link.idle(channel::data);
     if (!peer_.link.up || !has_room) {
         return false;
     }
@@ -102,7 +102,7 @@ void bitmap_exchange::send_packet(const peer_volume& target, command code,
                                   const_byte_span payload) {
     buffer_ref hold;
     if (!payload.empty()) {
-        hold = all_.memory.peer.allocate(static_cast<std::uint32_t>(payload.size()));
+        hold = context_.memory.peer.allocate(static_cast<std::uint32_t>(payload.size()));
         LOCKSTEP_CHECK(hold || peer_.link.idle(channel::data));
     }
     std::byte* const copy = hold ? hold.data() : reserve_.data();
@@ -124,7 +124,7 @@ void bitmap_exchange::packet_received(peer_volume& target, command code, const_b
     }
     if (!expected || target.own.disk == nullptr) {
         // Late packets of a sync that our disk did not survive.
-        all_.log(log_level::info, target, "unexpected bitmap packet ignored");
+        context_.log(log_level::info, target, "unexpected bitmap packet ignored");
         return;
     }
     if (!target.bitmap_in) {
@@ -181,20 +181,20 @@ void bitmap_exchange::received_all(peer_volume& target) {
         target.bitmap_in.reset();
         return;
     }
-    all_.plane->syncs.start_source(target);
+    context_.plane->syncs.start_source(target);
 }
 
 void bitmap_exchange::sent_all(peer_volume& target) {
     if (target.state.connection == connection::wf_bitmap_t) {
-        all_.plane->states.change(target, state::state_change{}.with(connection::wf_sync_uuid),
-                                  state::change_kind::hard);
+        context_.plane->states.change(target, state::state_change{}.with(connection::wf_sync_uuid),
+                                      state::change_kind::hard);
     }
 }
 
 // The in-kernel DRBD waits for the rest, and there is no word that tells it not to.
 void bitmap_exchange::break_off(peer_volume& target) {
     if (holds_channel(target)) {
-        all_.defer([this, serial = peer_.link.serial] {
+        context_.defer([this, serial = peer_.link.serial] {
             if (peer_.link.up && peer_.link.serial == serial) {
                 peer_.drop_link(connection::network_failure,
                                 "a bitmap transfer was aborted: reconnecting to compare the disks");

@@ -14,7 +14,7 @@
 
 namespace lockstep::replica {
 
-class machinery;
+class resource_context;
 class peer;
 struct peer_volume;
 
@@ -40,7 +40,7 @@ private:
     void sent_all(peer_volume& target);
 
     peer& peer_;
-    machinery& all_;
+    resource_context& context_;
     // For one packet at a time, when the pool is empty: what waits behind a bitmap may hold it all.
     std::array<std::byte, wire::bitmap_packet_bytes_max> reserve_{};
 };

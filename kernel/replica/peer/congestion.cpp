@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "kernel/replica/machinery.hpp"
+#include "kernel/replica/resource_context.hpp"
 
 namespace lockstep::replica {
 
@@ -27,10 +27,10 @@ void congestion::tick(peer_volume& target) {
         return;
     }
     if (target.application_in_flight_sectors == 0 && target.counters.unacked == 0) {
-        peer_.all.plane->syncs.start_source(target);
+        peer_.context.plane->syncs.start_source(target);
         return;
     }
-    target.resync_timer.arm(peer_.all.now() + ahead_time);
+    target.resync_timer.arm(peer_.context.now() + ahead_time);
 }
 
 std::string threshold_reached(const peer_volume& target, const options::net_options& net) {

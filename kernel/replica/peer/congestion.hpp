@@ -15,7 +15,6 @@
 
 namespace lockstep::replica {
 
-class machinery;
 class peer;
 struct peer_volume;
 struct app_request;

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "kernel/replica/machinery.hpp"
+#include "kernel/replica/resource_context.hpp"
 
 namespace lockstep::replica {
 

@@ -1,6 +1,7 @@
 #include "kernel/replica/peer/generation_probe.hpp"
 
-#include "kernel/replica/machinery.hpp"
+#include "kernel/replica/application/write_path.hpp"
+#include "kernel/replica/resource_context.hpp"
 
 namespace lockstep::replica {
 
@@ -23,7 +24,7 @@ bool generation_probe::holds_up(peer_volume& target) {
     }
     if (is_due_) {
         // Behind the STATE that tells of the disk.
-        target.peer.all.defer([&other = target.peer, number = target.number] {
+        target.peer.context.defer([&other = target.peer, number = target.number] {
             if (peer_volume* const found = other.find(number)) {
                 found->probe.send(*found);
             }
@@ -48,11 +49,11 @@ void generation_probe::send(peer_volume& target) {
     }
 }
 
-void generation_probe::answered(peer_volume& target) {
+void generation_probe::answered(peer_volume& target, write_path& writes) {
     if (unanswered_ > 0) {
         --unanswered_;
         follows_resync_ = follows_resync_ && (is_due_ || unanswered_ > 0);
-        target.peer.all.writes.state_moved(target.own);
+        writes.state_moved(target.own);
     }
 }
 

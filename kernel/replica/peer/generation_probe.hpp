@@ -14,6 +14,7 @@
 namespace lockstep::replica {
 
 struct peer_volume;
+class write_path;
 
 class generation_probe {
 public:
@@ -21,7 +22,7 @@ public:
 
     // Whether a flush, or a write with FUA, has to wait. The peer is asked if that is due.
     bool holds_up(peer_volume& target);
-    void answered(peer_volume& target);
+    void answered(peer_volume& target, write_path& writes);
     void at_change(const state::volume_state& before, const state::volume_state& after);
 
 private:

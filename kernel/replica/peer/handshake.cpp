@@ -7,8 +7,8 @@
 #include <fmt/format.h>
 
 #include "kernel/replica/digests.hpp"
-#include "kernel/replica/machinery.hpp"
 #include "kernel/replica/peer/peer_settings.hpp"
+#include "kernel/replica/resource_context.hpp"
 
 namespace lockstep::replica {
 
@@ -32,7 +32,7 @@ wire::digest response_to(const wire::auth_challenge& challenge, const peer& with
 } // namespace
 
 handshake::handshake(peer& with)
-    : peer_(with), all_(with.all), deadline_(all_.clock, [this] {
+    : peer_(with), context_(with.context), deadline_(context_.clock, [this] {
           peer_.drop_link(state::connection::network_failure,
                           "the peer did not answer during the handshake" +
                               std::string(asked_for_secret_ ? where_it_ended() : ""));
@@ -66,11 +66,11 @@ void handshake::link_established(bool resolve_conflicts) {
     peer_.link.start(resolve_conflicts);
     peer_.security.link_established();
     phase_ = phase::features;
-    deadline_.arm(all_.now() + patience());
+    deadline_.arm(context_.now() + patience());
     own_rules_ = rule_survivor_counts | rule_unbroken_sync | rule_stayed_disk | rule_never_synced |
                  rule_unchanged_side | rule_checks_integrity | rule_knows_mesh | rule_knows_mixed |
-                 rule_compares_security | all_.plane->links.offered_rules(peer_);
-    peer_.offer.send({all_.incarnation, peer_.lease.offered_ms(), own_rules_});
+                 rule_compares_security | context_.plane->links.offered_rules(peer_);
+    peer_.offer.send({context_.incarnation, peer_.lease.offered_ms(), own_rules_});
 }
 
 bool handshake::peer_compares_security() const {
@@ -93,7 +93,7 @@ void handshake::unexpected(command code) {
     if (code == command::auth_challenge && peer_.net.cram_hmac_alg.empty()) {
         asked_for_secret_ = true; // it closes the connection when it hears that there is no answer
         if (!deadline_.armed()) {
-            deadline_.arm(all_.now() + patience());
+            deadline_.arm(context_.now() + patience());
         }
         return;
     }
@@ -111,7 +111,7 @@ std::string_view handshake::where_it_ended() const {
                "adjust; there, where it has been given up: drbdadm connect.";
     }
     const bool agreed = peer_.any_volume([](const peer_volume& each) { return each.connected(); });
-    return phase_ == phase::parameters && !agreed && !all_.volumes.empty()
+    return phase_ == phase::parameters && !agreed && !context_.volumes.empty()
                ? " during the handshake: its log may say why"
                : std::string_view{};
 }
@@ -128,7 +128,7 @@ void handshake::features_received(const wire::connection_features& features,
     }
     const wire::protocol& agreed = agreement->rules;
     const bool only_the_first =
-        std::ranges::all_of(all_.volumes, [](const auto& entry) { return entry.first == 0; });
+        std::ranges::all_of(context_.volumes, [](const auto& entry) { return entry.first == 0; });
     if (!agreed.has_volumes() && !only_the_first) {
         peer_.disconnect_at_once(fmt::format(
             "the peer speaks protocol version {} at most, which carries volume 0 only: split the "
@@ -154,13 +154,13 @@ void handshake::features_received(const wire::connection_features& features,
     peer_.log(log_level::info,
               fmt::format("Feature flags enabled on protocol level: {:#x}", agreed.features));
     if (peer_.net.cram_hmac_alg.empty()) {
-        all_.plane->links.authenticated(peer_);
+        context_.plane->links.authenticated(peer_);
         return;
     }
     phase_ = phase::challenge;
     own_challenge_.size = 64;
     for (std::size_t at = 0; at < 64; at += 8) {
-        store_big(own_challenge_.bytes.data() + at, all_.world.random_number());
+        store_big(own_challenge_.bytes.data() + at, context_.world.random_number());
     }
     peer_.link.send(channel::data, 0, command::auth_challenge, own_challenge_);
 }
@@ -200,7 +200,7 @@ void handshake::response_received(const wire::auth_response& response) {
         return;
     }
     peer_.log(log_level::info, fmt::format("Peer authenticated using {} bytes HMAC", right.size));
-    all_.plane->links.authenticated(peer_);
+    context_.plane->links.authenticated(peer_);
 }
 
 void handshake::enter(handshake_phase next) {
@@ -308,7 +308,7 @@ void handshake::protocol_update_received(const wire::connection_settings& settin
     }
     peer_.net = std::move(*net);
     adopt_settings(settings);
-    all_.world.changed();
+    context_.world.changed();
 }
 
 void handshake::sync_settings_received(peer_volume& target, const wire::sync_settings& settings) {

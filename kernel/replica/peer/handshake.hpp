@@ -20,7 +20,7 @@
 
 namespace lockstep::replica {
 
-class machinery;
+class resource_context;
 class peer;
 struct peer_volume;
 
@@ -90,7 +90,7 @@ private:
     void adopt_settings(const wire::connection_settings& settings);
 
     peer& peer_;
-    machinery& all_;
+    resource_context& context_;
     phase phase_ = phase::idle;
     timer deadline_;
     wire::auth_challenge own_challenge_;

@@ -5,19 +5,19 @@
 
 #include <fmt/format.h>
 
-#include "kernel/replica/machinery.hpp"
+#include "kernel/replica/resource_context.hpp"
 
 namespace lockstep::replica {
 
 keepalive::keepalive(peer& of)
-    : peer_(of), all_(of.all), ping_timer_(all_.clock, [this] { check(); }),
-      stall_timer_(all_.clock, [this] { check_stalled(); }) {}
+    : peer_(of), context_(of.context), ping_timer_(context_.clock, [this] { check(); }),
+      stall_timer_(context_.clock, [this] { check_stalled(); }) {}
 
 void keepalive::start() {
     ping_sent_ = never;
     stalled_for_ = 0;
     check_later();
-    stall_timer_.arm(all_.now() + deciseconds(peer_.net.timeout_ds));
+    stall_timer_.arm(context_.now() + deciseconds(peer_.net.timeout_ds));
 }
 
 void keepalive::stop() {
@@ -39,15 +39,15 @@ instant keepalive::last_received() const {
 
 // Soon enough for a write that is sent right now, so that writes need not touch the timer.
 void keepalive::check_later() {
-    ping_timer_.arm(all_.now() +
+    ping_timer_.arm(context_.now() +
                     std::min(seconds(peer_.net.ping_int_s), deciseconds(peer_.net.timeout_ds)));
 }
 
 void keepalive::send_ping() {
     ++sent_;
-    ping_sent_ = all_.now();
+    ping_sent_ = context_.now();
     peer_.link.send_empty(channel::meta, 0, wire::command::ping);
-    ping_timer_.arm(all_.now() + deciseconds(peer_.net.ping_timeout_ds));
+    ping_timer_.arm(context_.now() + deciseconds(peer_.net.ping_timeout_ds));
 }
 
 void keepalive::ping(std::function<void(bool)> done) {
@@ -97,7 +97,7 @@ void keepalive::check() {
     if (!peer_.link.up) {
         return;
     }
-    const instant now = all_.now();
+    const instant now = context_.now();
     if (ping_sent_ != never) {
         if (last_received() > ping_sent_) {
             // Data came instead of the answer: the peer lives, and is asked again.
@@ -122,7 +122,7 @@ void keepalive::check_stalled() {
     if (!peer_.link.up) {
         return;
     }
-    const instant now = all_.now();
+    const instant now = context_.now();
     const instant limit = deciseconds(peer_.net.timeout_ds);
     const auto blocked_for = [&](channel which) {
         const instant since = peer_.link.send_blocked_since[static_cast<std::size_t>(which)];

@@ -15,7 +15,7 @@
 
 namespace lockstep::replica {
 
-class machinery;
+class resource_context;
 class peer;
 
 class keepalive {
@@ -44,7 +44,7 @@ private:
     instant last_received() const;
 
     peer& peer_;
-    machinery& all_;
+    resource_context& context_;
     timer ping_timer_;
     timer stall_timer_;
     instant ping_sent_ = never;

@@ -4,7 +4,7 @@
 #include <cstring>
 #include <utility>
 
-#include "kernel/replica/machinery.hpp"
+#include "kernel/replica/resource_context.hpp"
 
 namespace lockstep::replica {
 
@@ -12,10 +12,11 @@ namespace lockstep::replica {
 // connection is beyond repair and is dropped.
 link::link(peer& to)
     : peer_(to),
-      all_(to.all), output_{packet_queue(all_.memory.application_requests_max +
-                                             all_.memory.peer_requests_max / 2,
-                                         all_.memory.filling),
-                            packet_queue(all_.memory.peer_requests_max, all_.memory.filling)},
+      context_(to.context), output_{packet_queue(context_.memory.application_requests_max +
+                                                     context_.memory.peer_requests_max / 2,
+                                                 context_.memory.filling),
+                                    packet_queue(context_.memory.peer_requests_max,
+                                                 context_.memory.filling)},
       input_{wire::packet_stream(wire::socket_kind::data),
              wire::packet_stream(wire::socket_kind::meta)} {}
 
@@ -31,7 +32,7 @@ void link::start(bool resolves_conflicts) {
         each.set_rules(rules);
         each.set_digest_bytes(0);
     }
-    last_received = {all_.now(), all_.now()};
+    last_received = {context_.now(), context_.now()};
     send_blocked_since = {never, never};
 }
 
@@ -66,7 +67,7 @@ void link::push(channel which, outgoing_packet& packet) {
 void link::note_queued(channel which) {
     instant& since = send_blocked_since[static_cast<std::size_t>(which)];
     if (since == never) {
-        since = all_.now();
+        since = context_.now();
     }
     peer_.sockets.want_send(which);
 }
@@ -95,7 +96,7 @@ void link::send_empty(channel which, volume_number volume, wire::command code) {
 
 buffer_ref link::copy_of(const_byte_span bytes) {
     buffer_ref copy =
-        all_.memory.peer.allocate(static_cast<std::uint32_t>(bytes.empty() ? 1 : bytes.size()));
+        context_.memory.peer.allocate(static_cast<std::uint32_t>(bytes.empty() ? 1 : bytes.size()));
     if (!copy) {
         peer_.drop_link(state::connection::network_failure, "no memory for a packet");
         return {};
@@ -176,7 +177,7 @@ void link::sent(channel which, std::size_t bytes) {
         return;
     }
     output(which).sent(bytes, peer_.sent);
-    send_blocked_since[index] = output(which).empty() ? never : all_.now();
+    send_blocked_since[index] = output(which).empty() ? never : context_.now();
     if (which == channel::data) {
         sends_first_ = false;
         peer_.keepalive.data_sent();
@@ -241,7 +242,7 @@ std::size_t link::receive(channel which, const_byte_span bytes) {
         return 0;
     }
     const std::size_t offered = bytes.size();
-    last_received[index] = all_.now();
+    last_received[index] = context_.now();
     stalled_[index] = false;
     const std::uint64_t connection = serial;
     consume(which, bytes);
@@ -258,7 +259,7 @@ void link::received_in_place(channel which, std::size_t count) {
     if (!up) {
         return;
     }
-    last_received[index] = all_.now();
+    last_received[index] = context_.now();
     input_[index].put_in_place(count);
     const_byte_span nothing;
     consume(which, nothing);
@@ -280,7 +281,7 @@ void link::resume_receiving() {
         const bool possible = which == channel::meta
                                   ? !peer_.handshake.before_parameters()
                                   : !held(which) && peer_.requests.can_take() &&
-                                        (size == 0 || all_.memory.peer.available(size));
+                                        (size == 0 || context_.memory.peer.available(size));
         if (possible) {
             stalled = false;
             peer_.sockets.want_receive(which);

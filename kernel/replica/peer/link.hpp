@@ -13,7 +13,7 @@
 
 namespace lockstep::replica {
 
-class machinery;
+class resource_context;
 class peer;
 
 class link {
@@ -110,7 +110,7 @@ private:
     bool held(channel which) const;
 
     peer& peer_;
-    machinery& all_;
+    resource_context& context_;
     std::array<packet_queue, 2> output_;
     std::array<wire::packet_stream, 2> input_;
     std::array<bool, 2> stalled_{};

@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 
 #include "kernel/replica/digests.hpp"
-#include "kernel/replica/machinery.hpp"
+#include "kernel/replica/resource_context.hpp"
 
 namespace lockstep::replica {
 
@@ -37,7 +37,7 @@ void link_security::options_changed(const options::net_options& before) {
         peer_.drop_link(state::connection::network_failure,
                         "the security settings changed during the handshake");
     } else if (peer_.handshake.peer_compares_security()) {
-        const std::uint64_t salt = peer_.all.world.random_number();
+        const std::uint64_t salt = peer_.context.world.random_number();
         peer_.link.send(channel::data, 0, wire::command::security_notice,
                         wire::security_notice{wanted.uses_tls, salt, wanted.fingerprint(salt)});
     }
@@ -48,7 +48,7 @@ void link_security::received(const wire::security_notice& notice) {
     if (const std::string text = warning(); !text.empty()) {
         peer_.log(log_level::warning, text);
     }
-    peer_.all.world.changed();
+    peer_.context.world.changed();
 }
 
 bool link_security::is_encrypted() const {

@@ -6,7 +6,7 @@
 
 #include <fmt/format.h>
 
-#include "kernel/replica/machinery.hpp"
+#include "kernel/replica/resource_context.hpp"
 
 namespace lockstep::replica {
 
@@ -24,7 +24,7 @@ constexpr std::size_t features_bytes = 72;
 
 } // namespace
 
-offer::offer(peer& to) : peer_(to), all_(to.all) {}
+offer::offer(peer& to) : peer_(to), context_(to.context) {}
 
 wire::connection_features offer::own() const {
     if (!peer_.node_ids || form_ == form::only_8_4) {
@@ -65,7 +65,7 @@ std::optional<offer::agreement> offer::received(wire::connection_features theirs
         made.lockstep = {word(incarnation_offset), word(lease_offset), word(rules_offset)};
     }
     const std::uint64_t rules = made.lockstep ? made.lockstep->rules : 0;
-    const std::uint64_t own_rules = all_.plane->links.offered_rules(peer_);
+    const std::uint64_t own_rules = context_.plane->links.offered_rules(peer_);
     const bool needs_drbd_9 = (own_rules & rule_is_mixed) != 0;
     if (made.lockstep && !needs_drbd_9 && (rules & rule_is_mixed) == 0) {
         theirs.version_max = std::min(theirs.version_max, wire::version_max);

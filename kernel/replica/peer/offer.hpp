@@ -19,7 +19,7 @@
 
 namespace lockstep::replica {
 
-class machinery;
+class resource_context;
 class peer;
 
 // What Lockstep says in the part of the packet that DRBD sends as zeros and does not read.
@@ -63,7 +63,7 @@ private:
     bool node_ids_fit(const wire::connection_features& theirs);
 
     peer& peer_;
-    machinery& all_;
+    resource_context& context_;
     form form_ = form::both_languages;    // that the peer needed last
     std::uint32_t withheld_features_ = 0; // likewise
 };

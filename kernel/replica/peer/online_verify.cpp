@@ -5,7 +5,8 @@
 #include <fmt/format.h>
 
 #include "kernel/replica/digests.hpp"
-#include "kernel/replica/machinery.hpp"
+#include "kernel/replica/helpers.hpp"
+#include "kernel/replica/resource_context.hpp"
 
 namespace lockstep::replica {
 
@@ -23,7 +24,8 @@ std::uint64_t blocks_of(const peer_volume& target) {
 
 } // namespace
 
-online_verify::online_verify(peer& with) : peer_(with), all_(with.all) {}
+online_verify::online_verify(peer& with, helpers& handlers)
+    : peer_(with), context_(with.context), helpers_(handlers) {}
 
 void online_verify::start(peer_volume& target, std::uint64_t start_sector,
                           std::uint64_t stop_sector, const on_outcome& done) {
@@ -31,7 +33,7 @@ void online_verify::start(peer_volume& target, std::uint64_t start_sector,
         target.verify_start_sector = start_sector / block_sectors * block_sectors;
     }
     target.verify_stop_sector = stop_sector;
-    all_.plane->syncs.start_verify(target, done);
+    context_.plane->syncs.start_verify(target, done);
 }
 
 void online_verify::at_change(peer_volume& target, const state::volume_state& before,
@@ -54,7 +56,8 @@ void online_verify::interrupted(peer_volume& target) {
         }
     }
     if (reached > 0) {
-        all_.log(log_level::info, target, fmt::format("Online Verify reached sector {}", reached));
+        context_.log(log_level::info, target,
+                     fmt::format("Online Verify reached sector {}", reached));
     }
     target.verify_start_sector = reached;
 }
@@ -73,13 +76,13 @@ void online_verify::begun(peer_volume& target) {
                                      : target.own.size_sectors;
         target.run.left_bits = blocks - first;
         target.pace.configure(target.sync_options(), peer_.net.max_buffers);
-        target.pace.start(all_.now());
-        target.resync_timer.arm(all_.now());
-        all_.log(log_level::info, target,
-                 fmt::format("Starting Online Verify from sector {}", target.run.start_sector));
+        target.pace.start(context_.now());
+        target.resync_timer.arm(context_.now());
+        context_.log(log_level::info, target,
+                     fmt::format("Starting Online Verify from sector {}", target.run.start_sector));
     }
     target.run.total_bits = target.run.left_bits;
-    target.marks.start(all_.now(), target.run.total_bits);
+    target.marks.start(context_.now(), target.run.total_bits);
 }
 
 void online_verify::tick(peer_volume& target) {
@@ -87,7 +90,7 @@ void online_verify::tick(peer_volume& target) {
         !peer_.link.up) {
         return;
     }
-    const instant now = all_.now();
+    const instant now = context_.now();
     target.marks.advance(now, target.run.left_bits);
     std::uint32_t allowed = target.pace.blocks_now(now, target.run.in_flight_sectors);
     while (allowed > 0 && ask_next(target)) {
@@ -142,9 +145,9 @@ void online_verify::requested(peer_volume& target, const wire::block_request& re
         const std::uint64_t blocks = blocks_of(target);
         target.run.left_bits = blocks - std::min(blocks, request.sector / block_sectors);
         target.run.total_bits = target.run.left_bits;
-        target.marks.start(all_.now(), target.run.total_bits);
-        all_.log(log_level::info, target,
-                 fmt::format("Online Verify start sector: {}", request.sector));
+        target.marks.start(context_.now(), target.run.total_bits);
+        context_.log(log_level::info, target,
+                     fmt::format("Online Verify start sector: {}", request.sector));
     }
     peer_request* read = peer_.requests.take(target, peer_request::kind::verify_reply);
     if (read == nullptr) {
@@ -199,7 +202,7 @@ void online_verify::read_done(peer_request& request, int error) {
     if (!current) {
         return;
     }
-    if (error != 0 && all_.plane->retries_failed_blocks) {
+    if (error != 0 && context_.plane->retries_failed_blocks) {
         // As for a block that the peer cannot read: on-io-error handles the disk.
         ++target.run.skipped_bits;
         peer_.link.send(channel::meta, target.number, command::ov_result,
@@ -235,7 +238,7 @@ peer_request* online_verify::find_asked(peer_volume& target, std::uint64_t secto
 void online_verify::reply_received(peer_volume& target, const wire::digest_request& reply) {
     peer_request* asked = find_asked(target, reply.block.sector);
     if (asked == nullptr) {
-        if (!all_.plane->ends_runs_online) {
+        if (!context_.plane->ends_runs_online) {
             peer_.drop_link(connection::protocol_error,
                             "OV_REPLY for a block that was not asked for");
         }
@@ -256,7 +259,7 @@ bool online_verify::refused(peer_volume& target, const wire::block_ack& ack, boo
     if (target.state.connection != connection::verify_s) {
         return true;
     }
-    if (cancelled ? peer_.link.rules.peer_is_drbd_9 : all_.plane->retries_failed_blocks) {
+    if (cancelled ? peer_.link.rules.peer_is_drbd_9 : context_.plane->retries_failed_blocks) {
         ++target.run.skipped_bits; // and it waits for no result
         compared(target, ack.sector, size, true);
         tick(target);
@@ -277,10 +280,10 @@ void online_verify::compared(peer_volume& target, std::uint64_t sector, std::uin
         target.has_differences = true;
         if (target.own.disk != nullptr) {
             target.bits().set(sector, size / 512);
-            all_.plane->syncs.difference_found(target);
+            context_.plane->syncs.difference_found(target);
         }
-        all_.log(log_level::error, target,
-                 fmt::format("Out of sync: start={}, size={} (sectors)", sector, size / 512));
+        context_.log(log_level::error, target,
+                     fmt::format("Out of sync: start={}, size={} (sectors)", sector, size / 512));
     }
     if (target.run.left_bits > 0) {
         --target.run.left_bits;
@@ -301,7 +304,7 @@ void online_verify::result_received(peer_volume& target, const wire::block_ack& 
     target.run.skipped_bits += is_skipped ? 1 : 0;
     compared(target, ack.sector, ack.size_bytes,
              is_skipped || ack.block_id == wire::block_id_in_sync);
-    target.marks.advance(all_.now(), target.run.left_bits);
+    target.marks.advance(context_.now(), target.run.left_bits);
     if (target.run.left_bits == 0) {
         finish(target);
     }
@@ -335,13 +338,14 @@ void online_verify::end(peer_volume& target) {
         return;
     }
     const std::uint64_t found = target.run.out_of_sync_bits;
-    all_.log(log_level::info, target,
-             fmt::format("Online verify done: {} block(s) of 4 KiB out of sync", found));
+    context_.log(log_level::info, target,
+                 fmt::format("Online verify done: {} block(s) of 4 KiB out of sync", found));
     if (target.run.skipped_bits > 0) {
-        all_.log(log_level::notice, target,
-                 fmt::format("{} block(s) were not compared: they were unreadable, or near a write "
-                             "on DRBD 9. Check the log for I/O errors, and verify again",
-                             target.run.skipped_bits));
+        context_.log(
+            log_level::notice, target,
+            fmt::format("{} block(s) were not compared: they were unreadable, or near a write "
+                        "on DRBD 9. Check the log for I/O errors, and verify again",
+                        target.run.skipped_bits));
     }
     // The difference may have been repaired from a third disk.
     const bool are_equal = found == 0 && target.run.skipped_bits == 0 &&
@@ -351,10 +355,10 @@ void online_verify::end(peer_volume& target) {
         target.own.disk->store_bitmap([](bool) {});
     }
     target.run = {};
-    all_.plane->states.change(target, state::state_change{}.with(connection::connected),
-                              state::change_kind::hard);
+    context_.plane->states.change(target, state::state_change{}.with(connection::connected),
+                                  state::change_kind::hard);
     if (found > 0) {
-        all_.helpers.call_for_peer("out-of-sync", target, {});
+        helpers_.call_for_peer("out-of-sync", target, {});
     }
 }
 

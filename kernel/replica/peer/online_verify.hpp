@@ -12,13 +12,14 @@
 
 namespace lockstep::replica {
 
-class machinery;
+class helpers;
+class resource_context;
 class peer;
 struct peer_volume;
 
 class online_verify {
 public:
-    explicit online_verify(peer& with);
+    online_verify(peer& with, helpers& handlers);
 
     void start(peer_volume& target, std::uint64_t start_sector, std::uint64_t stop_sector,
                const on_outcome& done);
@@ -46,7 +47,8 @@ private:
     void end(peer_volume& target);
 
     peer& peer_;
-    machinery& all_;
+    resource_context& context_;
+    helpers& helpers_;
 };
 
 } // namespace lockstep::replica

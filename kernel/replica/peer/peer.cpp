@@ -1,19 +1,12 @@
 #include "kernel/replica/peer/peer.hpp"
 
-#include "kernel/replica/machinery.hpp"
+#include "kernel/replica/resource_context.hpp"
 #include <fmt/format.h>
 
 namespace lockstep::replica {
 
-peer::peer(machinery& resource, peer_id which, std::uint32_t read_lease_ms)
-    : all(resource), id(which), sockets(resource.world.link_to(which)), link(*this),
-      receiver(*this), keepalive(*this), lease(*this, read_lease_ms), transfers(*this), sent(*this),
-      requests(*this), epochs(*this), writes(*this), reads(*this), conflicts(*this),
-      handshake(*this), exchange(*this), resync(*this), verify(*this), congestion(*this),
-      offer(*this) {}
-
 peer_volume* peer::find(volume_number number) const {
-    volume* const found = all.find(number);
+    volume* const found = context.find(number);
     return found == nullptr ? nullptr : &of(*found);
 }
 
@@ -22,11 +15,11 @@ bool peer::all_volumes_met() const {
 }
 
 void peer::drop_link(state::connection why, std::string_view reason) {
-    all.plane->links.drop_link(*this, why, reason);
+    context.plane->links.drop_link(*this, why, reason);
 }
 
 void peer::disconnect_at_once(std::string_view reason, parting how) {
-    all.plane->links.stand_alone(*this, reason, how);
+    context.plane->links.stand_alone(*this, reason, how);
 }
 
 std::string peer::label() const {
@@ -34,13 +27,13 @@ std::string peer::label() const {
 }
 
 void peer::log(log_level level, std::string_view text) const {
-    all.plane->identifies_peers ? all.log(level, fmt::format("{}: {}", label(), text))
-                                : all.log(level, text);
+    context.plane->identifies_peers ? context.log(level, fmt::format("{}: {}", label(), text))
+                                    : context.log(level, text);
 }
 
 void peer_volume::clear_marks(std::uint64_t sector, std::uint64_t sectors) {
     if (bits().clear(sector, sectors) != 0) {
-        peer.all.plane->syncs.marks_cleared(*this, sector);
+        peer.context.plane->syncs.marks_cleared(*this, sector);
     }
 }
 

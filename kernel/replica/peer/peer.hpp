@@ -35,6 +35,7 @@
 namespace lockstep::replica {
 
 class machinery;
+class resource_context;
 
 class peer {
 public:
@@ -42,7 +43,8 @@ public:
     peer(const peer&) = delete;
     peer& operator=(const peer&) = delete;
 
-    machinery& all;
+    machinery& all; // an incomplete type in the data path
+    resource_context& context;
     const peer_id id;
     link_ports& sockets;
     options::net_options net;

@@ -4,7 +4,8 @@
 
 #include <algorithm>
 
-#include "kernel/replica/machinery.hpp"
+#include "kernel/replica/disk/disks.hpp"
+#include "kernel/replica/resource_context.hpp"
 
 namespace lockstep::replica {
 
@@ -29,9 +30,10 @@ void peer_epoch::reset() {
     failed = false;
 }
 
-peer_epochs::peer_epochs(peer& of)
-    : peer_(of), all_(of.all), pool_(all_.peer_pool.available() + 64, all_.memory.filling),
-      put_off_(all_.clock, [this] { hurry(); }) {}
+peer_epochs::peer_epochs(peer& of, disk_management& disks)
+    : peer_(of), context_(of.context), disks_(disks),
+      pool_(context_.peer_pool.available() + 64, context_.memory.filling),
+      put_off_(context_.clock, [this] { hurry(); }) {}
 
 peer_epoch* peer_epochs::epoch_of(const peer_request& write) {
     return write.of != nullptr && write.of->serial == write.epoch_serial ? write.of : nullptr;
@@ -123,7 +125,7 @@ void peer_epochs::barrier_received(const wire::barrier& barrier) {
         return;
     }
     if (!put_off_.armed()) {
-        put_off_.arm(all_.now() + flush_put_off_max);
+        put_off_.arm(context_.now() + flush_put_off_max);
     }
     advance();
 }
@@ -140,7 +142,7 @@ void peer_epochs::hurry() {
 
 bool peer_epochs::flush_is_due(const peer_epoch& oldest) const {
     const bool flushes = std::ranges::any_of(
-        all_.volumes, [](const auto& entry) { return entry.second->options.disk_flushes; });
+        context_.volumes, [](const auto& entry) { return entry.second->options.disk_flushes; });
     return holding_ > 0 || oldest.failed || oldest.serial <= due_through_ || !flushes;
 }
 
@@ -191,7 +193,7 @@ bool peer_epochs::flush() {
         flushing_through_ = each->serial;
     }
     std::size_t slot = 0;
-    for (auto& [number, target] : all_.volumes) {
+    for (auto& [number, target] : context_.volumes) {
         // A disk that is about to be detached has to keep its promises too.
         const bool in_use = target->disk != nullptr && target->attaching == nullptr;
         if (!in_use || !target->options.disk_flushes) {
@@ -232,7 +234,7 @@ void peer_epochs::flushed(volume_number number, int error) {
     if (error != 0) {
         flush_failed();
         if (peer_volume* target = peer_.find(number)) {
-            all_.disks.io_error(target->own, disk_management::failed_operation::flush, 0, error);
+            disks_.io_error(target->own, disk_management::failed_operation::flush, 0, error);
         }
     }
     advance();
@@ -242,7 +244,7 @@ void peer_epochs::disk_lost() {
     for (peer_epoch* each = epochs_.front(); each != nullptr; each = epochs_.after(*each)) {
         each->failed |= each->writes > 0;
     }
-    all_.defer([this] { advance(); });
+    context_.defer([this] { advance(); });
 }
 
 void peer_epochs::link_lost(intrusive_list<peer_request, in_waiting>& held_back) {

@@ -35,7 +35,8 @@
 namespace lockstep::replica {
 
 class local_disk;
-class machinery;
+class disk_management;
+class resource_context;
 class peer;
 
 struct in_receiver {};
@@ -56,7 +57,7 @@ struct peer_epoch : list_hook<in_receiver> {
 
 class peer_epochs {
 public:
-    explicit peer_epochs(peer& of);
+    peer_epochs(peer& of, disk_management& disks);
 
     // Puts a write that has arrived into the open epoch. False, and the link dropped, if there are
     // too many epochs.
@@ -101,7 +102,8 @@ private:
     void begin_waiting();
 
     peer& peer_;
-    machinery& all_;
+    resource_context& context_;
+    disk_management& disks_;
     object_pool<peer_epoch> pool_;
     intrusive_list<peer_epoch, in_receiver> epochs_;
     std::uint64_t next_serial_ = 1;

@@ -4,14 +4,16 @@
 #include <cerrno>
 
 #include "kernel/replica/digests.hpp"
-#include "kernel/replica/machinery.hpp"
+#include "kernel/replica/disk/disks.hpp"
+#include "kernel/replica/resource_context.hpp"
 
 namespace lockstep::replica {
 
 using state::disk;
 using wire::command;
 
-peer_reads::peer_reads(peer& of) : peer_(of), all_(of.all) {}
+peer_reads::peer_reads(peer& of, disk_management& disks)
+    : peer_(of), context_(of.context), disks_(disks) {}
 
 void peer_reads::requested(peer_volume& target, const wire::block_request& request) {
     if (!peer_.requests.check_range(target, command::data_request, request.sector,
@@ -55,7 +57,7 @@ void peer_reads::begin(peer_request& read) {
     }
     const bool is_probe = read.block_id == generation_probe::block_id;
     if (is_probe && target.own.generation_stores == 0 && target.own.disk->superblock_dirty()) {
-        all_.plane->disks.store_generation(target.own);
+        context_.plane->disks.store_generation(target.own);
     }
     if ((is_probe && target.own.generation_stores > 0) || write_on_its_way(read)) {
         target.own.peer_waiting_overlap.push_back(read);
@@ -78,8 +80,7 @@ void peer_reads::done(peer_request& read, int error) {
         if (target.own.disk != nullptr) {
             target.bits().set(read.sector, read.sectors());
         }
-        all_.disks.io_error(target.own, disk_management::failed_operation::read, read.sector,
-                            error);
+        disks_.io_error(target.own, disk_management::failed_operation::read, read.sector, error);
     }
     if (peer_.requests.current(read)) {
         --target.counters.unacked;
@@ -99,8 +100,8 @@ void peer_reads::done(peer_request& read, int error) {
     peer_.requests.release(read);
 }
 
-void peer_reads::serve_waiting(const machinery& all) {
-    for (const auto& [number, target] : all.volumes) {
+void peer_reads::serve_waiting(const resource_context& context) {
+    for (const auto& [number, target] : context.volumes) {
         while (peer_request* read = target->reads_waiting.front()) {
             if (!read->target->peer.requests.find_buffer(*read)) {
                 return;

@@ -7,14 +7,15 @@
 
 namespace lockstep::replica {
 
-class machinery;
+class disk_management;
+class resource_context;
 class peer;
 struct volume;
 struct peer_volume;
 
 class peer_reads {
 public:
-    explicit peer_reads(peer& of);
+    peer_reads(peer& of, disk_management& disks);
 
     void requested(peer_volume& target, const wire::block_request& request);
     // For a volume that has been removed, before the peer heard of it.
@@ -23,13 +24,14 @@ public:
     // A read that arrived now comes behind a write that overlaps: at the disk, or waiting.
     bool write_on_its_way(const peer_request& read) const;
     // Buffers may be free again.
-    static void serve_waiting(const machinery& all);
+    static void serve_waiting(const resource_context& context);
 
 private:
     void done(peer_request& read, int error);
 
     peer& peer_;
-    machinery& all_;
+    resource_context& context_;
+    disk_management& disks_;
 };
 
 } // namespace lockstep::replica

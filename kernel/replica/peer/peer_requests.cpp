@@ -4,7 +4,7 @@
 
 #include <fmt/format.h>
 
-#include "kernel/replica/machinery.hpp"
+#include "kernel/replica/resource_context.hpp"
 
 namespace lockstep::replica {
 
@@ -43,29 +43,29 @@ void peer_request::reset() {
     begun = 0;
 }
 
-peer_requests::peer_requests(peer& of) : peer_(of), all_(of.all) {}
+peer_requests::peer_requests(peer& of) : peer_(of), context_(of.context) {}
 
 bool peer_requests::can_take() const {
-    return all_.peer_pool.available() > reserved_requests;
+    return context_.peer_pool.available() > reserved_requests;
 }
 
 bool peer_requests::can_ask() const {
-    const std::size_t capacity = all_.peer_pool.available() + all_.peer_pool.in_use();
+    const std::size_t capacity = context_.peer_pool.available() + context_.peer_pool.in_use();
     const std::size_t shared = capacity - std::min(capacity, reserved_requests);
-    return all_.peer_pool.available() > reserved_requests + shared / 2;
+    return context_.peer_pool.available() > reserved_requests + shared / 2;
 }
 
 peer_request* peer_requests::take(peer_volume& target, peer_request::kind what) {
-    peer_request* request = all_.peer_pool.take();
+    peer_request* request = context_.peer_pool.take();
     if (request == nullptr) {
         return nullptr;
     }
     request->target = &target;
     request->what = what;
-    request->arrival = ++all_.arrivals;
+    request->arrival = ++context_.arrivals;
     request->link_serial = peer_.link.serial;
     request->sync = target.syncs_ended;
-    request->begun = all_.now();
+    request->begun = context_.now();
     target.own.peer_requests.push_back(*request);
     target.own.generation_is_idle &=
         what != peer_request::kind::write && what != peer_request::kind::read;
@@ -97,16 +97,16 @@ void peer_requests::release(peer_request& request) {
         // Given up: the device may still use its memory.
         request.disk.finished = [](disk_request& done, int) {
             auto& late = *static_cast<peer_request*>(done.owner);
-            late.target->peer.all.peer_pool.give_back(late);
+            late.target->peer.context.peer_pool.give_back(late);
         };
         return;
     }
-    all_.peer_pool.give_back(request);
+    context_.peer_pool.give_back(request);
 }
 
 bool peer_requests::current(const peer_request& request) const {
     const bool is_of_ended_run =
-        all_.plane->ends_runs_online && request.sync != request.target->syncs_ended &&
+        context_.plane->ends_runs_online && request.sync != request.target->syncs_ended &&
         request.what != peer_request::kind::write && request.what != peer_request::kind::read;
     return peer_.link.up && request.link_serial == peer_.link.serial && !is_of_ended_run;
 }
@@ -139,7 +139,7 @@ bool peer_requests::check_range(peer_volume& target, command code, std::uint64_t
 
 bool peer_requests::find_buffer(peer_request& read) {
     // A third of the buffers stays free for what arrives, which alone makes progress certain.
-    buffer_pool& pool = all_.memory.peer;
+    buffer_pool& pool = context_.memory.peer;
     if (pool.free_bytes() >= read.size + pool.capacity_bytes() / 3) {
         read.buffer = pool.allocate(read.size);
     }

@@ -9,7 +9,7 @@
 
 namespace lockstep::replica {
 
-class machinery;
+class resource_context;
 class peer;
 struct volume;
 struct peer_volume;
@@ -48,7 +48,7 @@ public:
 
 private:
     peer& peer_;
-    machinery& all_;
+    resource_context& context_;
 };
 
 } // namespace lockstep::replica

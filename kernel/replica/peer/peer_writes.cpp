@@ -5,7 +5,8 @@
 
 #include <fmt/format.h>
 
-#include "kernel/replica/machinery.hpp"
+#include "kernel/replica/disk/disks.hpp"
+#include "kernel/replica/resource_context.hpp"
 
 namespace lockstep::replica {
 
@@ -14,7 +15,8 @@ using state::role;
 using wire::command;
 namespace data_flag = wire::data_flag;
 
-peer_writes::peer_writes(peer& of) : peer_(of), all_(of.all) {}
+peer_writes::peer_writes(peer& of, disk_management& disks)
+    : peer_(of), context_(of.context), disks_(disks) {}
 
 void peer_writes::write_received(peer_volume& target, const wire::data_header& head,
                                  std::uint32_t size, buffer_ref data) {
@@ -65,7 +67,7 @@ static void note_refusal(peer_volume& target) {
 
 void peer_writes::refuse(volume_number number, std::uint64_t sector, std::uint32_t size,
                          std::uint64_t block_id) {
-    all_.plane->writes.write_skipped(peer_, size / 512);
+    context_.plane->writes.write_skipped(peer_, size / 512);
     if (!peer_.epochs.add_refused() || block_id == 0) {
         return; // an empty one only ends an epoch: see transfer_log::send_empty_writes()
     }
@@ -113,7 +115,7 @@ void peer_writes::received(peer_request& write) {
         peer_.requests.send_ack(write, command::recv_ack);
         --target.counters.unacked;
     }
-    if (!all_.plane->writes.accept(write)) {
+    if (!context_.plane->writes.accept(write)) {
         done(write, EIO);
     } else if (!peer_.epochs.hold_back(write)) {
         admit(write);
@@ -140,7 +142,7 @@ void peer_writes::out_of_sync_received(peer_volume& target, const wire::block_ra
     if (target.own.disk != nullptr) {
         target.bits().set(range.sector, range.size_bytes / 512);
     }
-    all_.plane->writes.peer_wrote_alone(target);
+    context_.plane->writes.peer_wrote_alone(target);
 }
 
 // --- to the disk ---
@@ -156,7 +158,7 @@ void peer_writes::admit(peer_request& write) {
     }
     if (!target.own.has_disk()) {
         if (target.own.state.disk >= disk::inconsistent) {
-            all_.log(log_level::error, target, "no disk for a write of the peer");
+            context_.log(log_level::error, target, "no disk for a write of the peer");
         }
         done(write, EIO);
         return;
@@ -206,7 +208,7 @@ void peer_writes::retry_overlaps(volume& target) {
 }
 
 bool peer_writes::for_diskless_primary(const peer_volume& target) {
-    return !target.peer.all.plane->secondary_logs_writes && target.own.disk != nullptr &&
+    return !target.peer.context.plane->secondary_logs_writes && target.own.disk != nullptr &&
            target.state.peer_role == role::primary && target.state.peer_disk < disk::inconsistent;
 }
 
@@ -252,7 +254,7 @@ void peer_writes::wait_for_metadata(peer_request& write) {
 
 void peer_writes::enter_log(peer_request& write) {
     peer_volume& target = *write.target;
-    if (all_.plane->secondary_logs_writes) {
+    if (context_.plane->secondary_logs_writes) {
         take_extents(write);
         return;
     }
@@ -368,8 +370,7 @@ void peer_writes::done(peer_request& write, int error) {
             target.own.disk->mark_for_all(write.sector, write.sectors());
         }
         spoil_comparisons(target.own, write, peer_request::kind::resync_request);
-        all_.disks.io_error(target.own, disk_management::failed_operation::write, write.sector,
-                            error);
+        disks_.io_error(target.own, disk_management::failed_operation::write, write.sector, error);
     }
     const bool wants_ack = (write.flags & data_flag::send_write_ack) != 0;
     if (error != 0 && write.size == 0) {
@@ -431,15 +432,15 @@ void peer_writes::wait_until(volume& target, std::uint64_t arrival, std::functio
 }
 
 void peer_writes::when_written(volume& target, std::function<void()> then) {
-    if (writes_until(target, target.owner->arrivals)) {
-        wait_until(target, target.owner->arrivals, std::move(then));
+    if (writes_until(target, target.context.arrivals)) {
+        wait_until(target, target.context.arrivals, std::move(then));
     } else {
         then();
     }
 }
 
 void peer_writes::generation_made(volume& target) {
-    target.generation_covers = all_.arrivals;
+    target.generation_covers = context_.arrivals;
     retry_log(target);
 }
 
@@ -447,8 +448,8 @@ void peer_writes::retry_log(volume& target) {
     if (target.peer_waiting_log.empty()) {
         return;
     }
-    target.owner->defer([&all = *target.owner, number = target.number] {
-        volume* const found = all.find(number);
+    target.context.defer([&context = target.context, number = target.number] {
+        volume* const found = context.find(number);
         if (found != nullptr && found->disk != nullptr && found->disk->log != nullptr) {
             log_committed(*found);
         }

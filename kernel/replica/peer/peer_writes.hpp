@@ -12,14 +12,15 @@
 
 namespace lockstep::replica {
 
-class machinery;
+class disk_management;
+class resource_context;
 class peer;
 struct volume;
 struct peer_volume;
 
 class peer_writes {
 public:
-    explicit peer_writes(peer& of);
+    peer_writes(peer& of, disk_management& disks);
 
     void write_received(peer_volume& target, const wire::data_header& head, std::uint32_t size,
                         buffer_ref data);
@@ -71,7 +72,8 @@ private:
     static void give_up_disk(volume& target);
 
     peer& peer_;
-    machinery& all_;
+    resource_context& context_;
+    disk_management& disks_;
 };
 
 } // namespace lockstep::replica

@@ -1,8 +1,8 @@
 // The peer's requests when the disk or the link is gone.
 #include <cerrno>
 
-#include "kernel/replica/machinery.hpp"
 #include "kernel/replica/peer/peer_writes.hpp"
+#include "kernel/replica/resource_context.hpp"
 
 namespace lockstep::replica {
 
@@ -38,7 +38,7 @@ void peer_writes::give_up_disk(volume& target) {
     while (peer_request* each = with_device()) {
         each->disk.finished(each->disk, EIO);
     }
-    for (peer* each : target.owner->peers) {
+    for (peer* each : target.context.peers) {
         each->epochs.disk_given_up(*target.disk);
     }
 }
@@ -46,7 +46,8 @@ void peer_writes::give_up_disk(volume& target) {
 // The peer may have told its application that this write is done, and its own disk may be gone.
 bool peer_writes::was_promised(const peer_request& request) const {
     return request.what == peer_request::kind::write && !peer_.net.allow_two_primaries &&
-           ((request.flags & data_flag::send_write_ack) == 0 || all_.plane->secondary_logs_writes);
+           ((request.flags & data_flag::send_write_ack) == 0 ||
+            context_.plane->secondary_logs_writes);
 }
 
 void peer_writes::drop_waiting(intrusive_list<peer_request, in_waiting>& waiting) {
@@ -62,7 +63,7 @@ void peer_writes::drop_waiting(intrusive_list<peer_request, in_waiting>& waiting
 }
 
 void peer_writes::link_lost() {
-    for (auto& [number, target] : all_.volumes) {
+    for (auto& [number, target] : context_.volumes) {
         drop_waiting(target->peer_waiting_overlap);
         drop_waiting(target->peer_waiting_log);
         drop_waiting(target->reads_waiting);

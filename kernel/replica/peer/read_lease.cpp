@@ -3,22 +3,22 @@
 #include <algorithm>
 #include <cerrno>
 
-#include "kernel/replica/machinery.hpp"
+#include "kernel/replica/resource_context.hpp"
 
 namespace lockstep::replica {
 
 read_lease::read_lease(peer& from, std::uint32_t length_ms)
-    : peer_(from), all_(from.all), length_ms_(length_ms), usable_(milliseconds(length_ms) / 8 * 7),
-      peer_asked_(all_.world.lease_time()) {
+    : peer_(from), context_(from.context), length_ms_(length_ms),
+      usable_(milliseconds(length_ms) / 8 * 7), peer_asked_(context_.world.lease_time()) {
     LOCKSTEP_CHECK(length_ms <= read_lease_ms_max);
 }
 
 bool read_lease::is_held() const {
-    return all_.world.lease_time() < until_;
+    return context_.world.lease_time() < until_;
 }
 
 bool read_lease::is_half_over() const {
-    return all_.now() >= ask_from_;
+    return context_.now() >= ask_from_;
 }
 
 void read_lease::renew() {
@@ -31,8 +31,8 @@ void read_lease::renew_now() {
     if (asked_.ping != 0 || !peer_.link.up) {
         return;
     }
-    asked_.sent = all_.world.lease_time();
-    asked_.event = all_.now();
+    asked_.sent = context_.world.lease_time();
+    asked_.event = context_.now();
     asked_.ping = peer_.keepalive.ask();
 }
 
@@ -52,7 +52,7 @@ void read_lease::peer_met(bool is_lockstep, std::uint64_t length_ms) {
 }
 
 void read_lease::peer_asked() {
-    peer_asked_ = all_.world.lease_time();
+    peer_asked_ = context_.world.lease_time();
 }
 
 instant read_lease::granted_until() const {

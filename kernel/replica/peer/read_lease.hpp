@@ -36,7 +36,7 @@
 
 namespace lockstep::replica {
 
-class machinery;
+class resource_context;
 class peer;
 
 class read_lease {
@@ -73,7 +73,7 @@ public:
 
 private:
     peer& peer_;
-    machinery& all_;
+    resource_context& context_;
     const std::uint32_t length_ms_;
     const instant usable_; // of it
     bool peer_is_lockstep_ = false;

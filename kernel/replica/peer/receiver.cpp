@@ -1,18 +1,22 @@
 #include "kernel/replica/peer/receiver.hpp"
 
+#include "kernel/replica/application/read_path.hpp"
+#include "kernel/replica/checkpoints.hpp"
 #include "kernel/replica/digests.hpp"
-#include "kernel/replica/machinery.hpp"
 #include "kernel/replica/peer/arrival.hpp"
+#include "kernel/replica/resource_context.hpp"
 #include "kernel/replica/scrub/scrub.hpp"
 
 namespace lockstep::replica {
 
 using wire::command;
 
-receiver::receiver(peer& from) : peer_(from), all_(from.all), early_(from) {}
+receiver::receiver(peer& from, write_path& writes, read_path& reads, replica::checkpoints& tracker)
+    : peer_(from), context_(from.context), write_path_(writes), read_path_(reads),
+      checkpoints_(tracker), early_(from) {}
 
 void receiver::malformed(channel which, const error& what) {
-    all_.log(log_level::error, "protocol error from the peer: " + what.text());
+    context_.log(log_level::error, "protocol error from the peer: " + what.text());
     // DRBD goes to StandAlone for a command that the meta connection has not, else connects again
     // (drbd_receiver.c, drbdd() and drbd_ack_receiver()).
     if (which == channel::meta && peer_.link.input(which).refused_command()) {
@@ -31,9 +35,9 @@ void receiver::stop() {
 peer_volume* receiver::addressed(const wire::header& head, log_level severity) {
     peer_volume* const found = peer_.find(head.volume);
     if (found == nullptr) {
-        all_.log(severity, std::string(wire::name(head.code)) + " for volume " +
-                               std::to_string(head.volume) +
-                               ", which is not configured here; ignored");
+        context_.log(severity, std::string(wire::name(head.code)) + " for volume " +
+                                   std::to_string(head.volume) +
+                                   ", which is not configured here; ignored");
     }
     return found;
 }
@@ -54,7 +58,7 @@ bool receiver::place_data(wire::packet_stream& stream) {
         stream.place_data({});
         return true;
     }
-    data_ = all_.memory.peer.allocate(size);
+    data_ = context_.memory.peer.allocate(size);
     if (!data_) {
         return false;
     }
@@ -100,9 +104,9 @@ void receiver::dispatch_data(wire::packet_stream& stream) {
     }
     const std::uint32_t size = stream.data_bytes();
     if (!data_intact(stream, const_byte_span(data.bytes()).first(size))) {
-        all_.log(log_level::error, *target,
-                 "digest mismatch in " + std::string(wire::name(head.code)) + " at sector " +
-                     std::to_string(fixed->sector));
+        context_.log(log_level::error, *target,
+                     "digest mismatch in " + std::string(wire::name(head.code)) + " at sector " +
+                         std::to_string(fixed->sector));
         peer_.drop_link(state::connection::protocol_error,
                         "data was damaged on its way (data-integrity-alg)");
         return;
@@ -119,12 +123,12 @@ void receiver::dispatch_data(wire::packet_stream& stream) {
         scrub::data_received(*target, *fixed, std::move(data));
         break;
     case command::data_reply:
-        if (all_.plane->syncs.is_substitute_read(*target, fixed->block_id)) {
+        if (context_.plane->syncs.is_substitute_read(*target, fixed->block_id)) {
             peer_.resync.reply_received(*target, *fixed, size, std::move(data));
         } else if (fixed->block_id == generation_probe::block_id) {
-            target->probe.answered(*target);
+            target->probe.answered(*target, write_path_);
         } else {
-            all_.reads.reply_received(*target, *fixed, size, data);
+            read_path_.reply_received(*target, *fixed, size, data);
         }
         break;
     default:
@@ -170,7 +174,7 @@ void receiver::count_writes(const wire::header& head, const_byte_span payload) {
 }
 
 void receiver::dispatch(channel which, const wire::header& head, const_byte_span payload) {
-    if (all_.plane->links.packet_received(peer_, which, head, payload)) {
+    if (context_.plane->links.packet_received(peer_, which, head, payload)) {
         return;
     }
     if (which == channel::meta) {
@@ -297,7 +301,7 @@ bool receiver::volume_packet(const wire::header& head, peer_volume& target,
         return true;
     case command::checkpoint:
         with<wire::checkpoint>(head, payload,
-                               [&](const auto& said) { all_.checkpoints.received(target, said); });
+                               [&](const auto& said) { checkpoints_.received(target, said); });
         return true;
     case command::scrub_request:
         with<wire::scrub_request>(head, payload,
@@ -413,8 +417,8 @@ void receiver::acknowledgement(const wire::header& head, peer_volume& target,
         }
         return;
     case command::neg_dreply:
-        ack.block_id == generation_probe::block_id ? target.probe.answered(target)
-                                                   : all_.reads.refused(target, ack);
+        ack.block_id == generation_probe::block_id ? target.probe.answered(target, write_path_)
+                                                   : read_path_.refused(target, ack);
         return;
     case command::neg_rs_dreply:
     case command::rs_cancel:

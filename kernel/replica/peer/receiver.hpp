@@ -10,13 +10,16 @@
 
 namespace lockstep::replica {
 
-class machinery;
+class checkpoints;
+class read_path;
+class resource_context;
+class write_path;
 class peer;
 struct peer_volume;
 
 class receiver {
 public:
-    explicit receiver(peer& from);
+    receiver(peer& from, write_path& writes, read_path& reads, replica::checkpoints& tracker);
 
     // Finds memory for the data of the packet under way; false: there is none now.
     bool place_data(wire::packet_stream& stream);
@@ -49,7 +52,10 @@ private:
     bool data_intact(const wire::packet_stream& stream, const_byte_span data);
 
     peer& peer_;
-    machinery& all_;
+    resource_context& context_;
+    write_path& write_path_;
+    read_path& read_path_;
+    replica::checkpoints& checkpoints_;
     early_requests early_;
     buffer_ref data_; // of the packet under way
     bool skipping_ = false;

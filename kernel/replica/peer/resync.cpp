@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "kernel/replica/machinery.hpp"
+#include "kernel/replica/resource_context.hpp"
 #include "kernel/state/generation.hpp"
 
 namespace lockstep::replica {
@@ -40,7 +40,8 @@ bool handler_allows_resync(int exit_code, bool as_source) {
     return exit_code == 0 || exit_code == 126 || exit_code == 127 || (as_source && exit_code == 3);
 }
 
-resync_runner::resync_runner(peer& with) : peer_(with), all_(with.all) {}
+resync_runner::resync_runner(peer& with, disk_management& disks)
+    : peer_(with), context_(with.context), disks_(disks) {}
 
 resync_runner::run_id resync_runner::this_run(const peer_volume& target) const {
     return {target.number, peer_.link.serial, target.syncs_ended};
@@ -62,14 +63,14 @@ void resync_runner::started(peer_volume& target) {
     target.run.use_checksums = !peer_.net.csums_alg.empty() &&
                                peer_.link.rules.has_checksum_resync() &&
                                (!peer_.net.csums_after_crash_only || target.own.crashed_primary);
-    target.marks.start(all_.now(), target.run.total_bits);
+    target.marks.start(context_.now(), target.run.total_bits);
     target.pace.configure(target.sync_options(), peer_.net.max_buffers);
-    target.pace.start(all_.now());
-    all_.log(log_level::info, target,
-             fmt::format("Began resync as {} (will sync {} KB [{} bits set]).",
-                         state::name(target.state.connection), target.run.total_bits * 4,
-                         target.run.total_bits));
-    all_.world.changed();
+    target.pace.start(context_.now());
+    context_.log(log_level::info, target,
+                 fmt::format("Began resync as {} (will sync {} KB [{} bits set]).",
+                             state::name(target.state.connection), target.run.total_bits * 4,
+                             target.run.total_bits));
+    context_.world.changed();
 }
 
 void resync_runner::options_changed(peer_volume& target) {
@@ -92,15 +93,15 @@ void resync_runner::at_change(peer_volume& target, const state::volume_state& be
     const bool is_paused = after.connection == connection::paused_sync_s ||
                            after.connection == connection::paused_sync_t;
     if (!was_paused && is_paused) {
-        target.marks.pause(all_.now());
+        target.marks.pause(context_.now());
         target.resync_timer.cancel();
         if (!target.reads_throttled.empty()) { // see tick()
-            target.resync_timer.arm(all_.now());
+            target.resync_timer.arm(context_.now());
         }
     } else if (was_paused && !is_paused && is_resync_running(after.connection)) {
-        target.marks.resume(all_.now());
-        target.pace.start(all_.now());
-        target.resync_timer.arm(all_.now());
+        target.marks.resume(context_.now());
+        target.pace.start(context_.now());
+        target.resync_timer.arm(context_.now());
     }
 }
 
@@ -124,15 +125,15 @@ void resync_runner::finish(peer_volume& target) {
     }
     target.run.finishing = true;
     target.resync_timer.cancel();
-    all_.plane->syncs.all_copied(target);
+    context_.plane->syncs.all_copied(target);
 }
 
 void resync_runner::log_end(const peer_volume& target) const {
-    const auto progress = target.marks.progress(all_.now(), target.bits().weight());
-    all_.log(log_level::info, target,
-             fmt::format("Resync done (total {} sec; paused {} sec; {} K/sec)",
-                         progress.seconds_running + progress.seconds_paused,
-                         progress.seconds_paused, progress.average_kib));
+    const auto progress = target.marks.progress(context_.now(), target.bits().weight());
+    context_.log(log_level::info, target,
+                 fmt::format("Resync done (total {} sec; paused {} sec; {} K/sec)",
+                             progress.seconds_running + progress.seconds_paused,
+                             progress.seconds_paused, progress.average_kib));
 }
 
 void resync_runner::cancel(peer_volume& target) {
@@ -158,7 +159,7 @@ void resync_runner::cancel(peer_volume& target) {
 // bitmaps that were on their way are of no use to the next one.
 void resync_runner::abandon(peer_volume& target) {
     ++target.syncs_ended;
-    all_.plane->syncs.run_abandoned(target);
+    context_.plane->syncs.run_abandoned(target);
     cancel(target);
     peer_.exchange.stop(target);
     target.run = {};

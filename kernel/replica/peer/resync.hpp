@@ -12,7 +12,8 @@
 
 namespace lockstep::replica {
 
-class machinery;
+class disk_management;
+class resource_context;
 class peer;
 struct peer_volume;
 
@@ -28,7 +29,7 @@ bool handler_allows_resync(int exit_code, bool as_source);
 
 class resync_runner {
 public:
-    explicit resync_runner(peer& with);
+    resync_runner(peer& with, disk_management& disks);
 
     // --- beginning and end ---
     // Everything that could be copied is there.
@@ -96,7 +97,8 @@ private:
     void count_failed(peer_volume& target, std::uint64_t sector, std::uint32_t size);
 
     peer& peer_;
-    machinery& all_;
+    resource_context& context_;
+    disk_management& disks_;
 };
 
 } // namespace lockstep::replica

@@ -4,8 +4,9 @@
 #include <cstring>
 
 #include "kernel/replica/digests.hpp"
-#include "kernel/replica/machinery.hpp"
+#include "kernel/replica/disk/disks.hpp"
 #include "kernel/replica/peer/resync.hpp"
+#include "kernel/replica/resource_context.hpp"
 #include "kernel/replica/scrub/disk_access.hpp"
 
 namespace lockstep::replica {
@@ -25,7 +26,7 @@ void resync_runner::checksum_received(peer_volume& target, const wire::digest_re
 
 void resync_runner::serve_request(peer_volume& target, const wire::digest_request& request,
                                   bool thin) {
-    if (all_.plane->ends_runs_online && !is_sync_source(target.state.connection)) {
+    if (context_.plane->ends_runs_online && !is_sync_source(target.state.connection)) {
         return; // our report ends that run
     }
     const std::uint64_t end = request.block.sector + request.block.size_bytes / 512;
@@ -61,9 +62,9 @@ void resync_runner::serve(peer_request& request) {
         return;
     }
     auto& throttle = target.pace.throttle();
-    if (!target.reads_throttled.empty() || !throttle.may_begin(all_.now())) {
+    if (!target.reads_throttled.empty() || !throttle.may_begin(context_.now())) {
         target.reads_throttled.push_back(request);
-        target.resync_timer.arm_earlier(throttle.next_at(all_.now()));
+        target.resync_timer.arm_earlier(throttle.next_at(context_.now()));
         return;
     }
     throttle.spend(request.sectors());
@@ -73,8 +74,8 @@ void resync_runner::serve(peer_request& request) {
 void resync_runner::serve_throttled(peer_volume& target) {
     auto& throttle = target.pace.throttle();
     while (peer_request* read = target.reads_throttled.front()) {
-        if (!throttle.may_begin(all_.now())) {
-            target.resync_timer.arm_earlier(throttle.next_at(all_.now()));
+        if (!throttle.may_begin(context_.now())) {
+            target.resync_timer.arm_earlier(throttle.next_at(context_.now()));
             return;
         }
         target.reads_throttled.remove(*read);
@@ -173,8 +174,7 @@ void resync_runner::read_done(peer_request& request, int error) {
     peer_volume& target = *request.target;
     const bool from_disk = request.disk.finished != nullptr;
     if (error != 0 && from_disk) {
-        all_.disks.io_error(target.own, disk_management::failed_operation::read, request.sector,
-                            error);
+        disks_.io_error(target.own, disk_management::failed_operation::read, request.sector, error);
     }
     if (error == 0 && cancel_if_locked_out(request)) {
         return;
@@ -262,7 +262,7 @@ void resync_runner::write_acknowledged(peer_volume& target, const wire::block_ac
     }
     if (written) {
         target.clear_marks(ack.sector, ack.size_bytes / 512);
-        target.marks.advance(all_.now(), target.bits().weight());
+        target.marks.advance(context_.now(), target.bits().weight());
     } else {
         count_failed(target, ack.sector, ack.size_bytes);
     }

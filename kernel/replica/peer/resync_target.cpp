@@ -3,8 +3,9 @@
 #include <bit>
 
 #include "kernel/replica/digests.hpp"
-#include "kernel/replica/machinery.hpp"
+#include "kernel/replica/disk/disks.hpp"
 #include "kernel/replica/peer/resync.hpp"
+#include "kernel/replica/resource_context.hpp"
 
 namespace lockstep::replica {
 
@@ -25,10 +26,10 @@ void resync_runner::tick(peer_volume& target) {
     }
     if (target.state.connection != connection::sync_target || target.run.helper_running ||
         target.own.disk == nullptr || !peer_.link.up ||
-        (all_.plane->ends_runs_online && target.run.finishing)) {
+        (context_.plane->ends_runs_online && target.run.finishing)) {
         return;
     }
-    const instant now = all_.now();
+    const instant now = context_.now();
     target.marks.advance(now, target.bits().weight());
     std::uint32_t allowed = target.pace.blocks_now(now, target.run.in_flight_sectors);
     // Frozen for another volume: the source gets back first what it may have lost with its cache.
@@ -56,7 +57,7 @@ bool resync_runner::has_stored_marks(peer_volume& target) {
             peer_volume* const found = still(run);
             if (found != nullptr && std::exchange(found->run.stores_marks, false) && stored) {
                 found->run.stored_sets = sets;
-                found->resync_timer.arm(all_.now());
+                found->resync_timer.arm(context_.now());
             }
         });
     }
@@ -119,8 +120,8 @@ bool resync_runner::request_next(peer_volume& target, std::uint32_t blocks_max,
     // little more than what is left of this step.
     const std::uint64_t allowed = std::max<std::uint64_t>(blocks_max, thin_blocks(target));
     std::uint64_t count = std::min(adjacent, std::bit_floor(allowed));
-    while (count > 0 && !all_.plane->syncs.may_request(target, first * bitmap::sectors_per_bit,
-                                                       count * bitmap::sectors_per_bit)) {
+    while (count > 0 && !context_.plane->syncs.may_request(target, first * bitmap::sectors_per_bit,
+                                                           count * bitmap::sectors_per_bit)) {
         count /= 2;
     }
     if (count == 0) {
@@ -172,7 +173,7 @@ bool resync_runner::give_back_asked(peer_volume& target, std::uint64_t sector, s
     if (asked == nullptr || asked->size != size) {
         return false;
     }
-    const bool is_spoiled = all_.plane->retries_failed_blocks && asked->failed;
+    const bool is_spoiled = context_.plane->retries_failed_blocks && asked->failed;
     peer_.requests.release(*asked);
     if (is_spoiled) {
         left_flight(target, size);
@@ -207,7 +208,7 @@ void resync_runner::reply_received(peer_volume& target, const wire::data_header&
     write->op = disk_request::operation::write;
     write->sector = head.sector;
     write->size = size;
-    write->block_id = all_.plane->syncs.is_substitute_read(target, head.block_id)
+    write->block_id = context_.plane->syncs.is_substitute_read(target, head.block_id)
                           ? head.block_id
                           : wire::block_id_resync;
     write->buffer = std::move(data);
@@ -245,7 +246,7 @@ void resync_runner::deallocated_received(peer_volume& target, const wire::block_
 void resync_runner::admit_write(peer_request& write) {
     peer_volume& target = *write.target;
     if (!target.own.has_disk() ||
-        (all_.plane->ends_runs_online && !peer_.requests.current(write))) {
+        (context_.plane->ends_runs_online && !peer_.requests.current(write))) {
         write_done(write, EIO);
         return;
     }
@@ -283,7 +284,7 @@ void resync_runner::write_done(peer_request& write, int error) {
             target.clear_marks(write.sector, write.sectors());
         }
         write.block_id != wire::block_id_resync
-            ? all_.plane->syncs.substitute_read_written(write)
+            ? context_.plane->syncs.substitute_read_written(write)
             : peer_.requests.send_ack(write, wire::command::rs_write_ack);
     } else {
         if (current) {
@@ -293,8 +294,8 @@ void resync_runner::write_done(peer_request& write, int error) {
             peer_.requests.send_ack(write, wire::command::neg_ack);
         }
         if (write.disk.finished != nullptr) {
-            all_.disks.io_error(target.own, disk_management::failed_operation::write, write.sector,
-                                error);
+            disks_.io_error(target.own, disk_management::failed_operation::write, write.sector,
+                            error);
         }
     }
     if (current) {
@@ -329,7 +330,7 @@ void resync_runner::in_sync_received(peer_volume& target, const wire::block_ack&
 void resync_runner::refused(peer_volume& target, const wire::block_ack& ack, bool cancelled) {
     if (peer_.verify.refused(target, ack, cancelled) ||
         target.state.connection == connection::verify_s ||
-        (cancelled && all_.plane->syncs.read_instead(target, ack)) ||
+        (cancelled && context_.plane->syncs.read_instead(target, ack)) ||
         !give_back_asked(target, ack.sector, ack.size_bytes)) {
         return;
     }
@@ -341,7 +342,7 @@ void resync_runner::refused(peer_volume& target, const wire::block_ack& ack, boo
 }
 
 void resync_runner::count_failed(peer_volume& target, std::uint64_t sector, std::uint32_t size) {
-    if (target.own.disk != nullptr && !all_.plane->retries_failed_blocks) {
+    if (target.own.disk != nullptr && !context_.plane->retries_failed_blocks) {
         target.run.failed_bits += target.bits().count_in(sector, size / 512);
     }
 }

@@ -2,8 +2,9 @@
 
 #include <array>
 
+#include "kernel/replica/application/write_path.hpp"
 #include "kernel/replica/digests.hpp"
-#include "kernel/replica/machinery.hpp"
+#include "kernel/replica/resource_context.hpp"
 
 namespace lockstep::replica {
 
@@ -58,7 +59,8 @@ bool writes_over_kept(const app_request& write) {
 
 } // namespace
 
-sent_writes::sent_writes(peer& to) : peer_(to), all_(to.all) {}
+sent_writes::sent_writes(peer& to, write_path& writes)
+    : peer_(to), context_(to.context), write_path_(writes) {}
 
 bool sent_writes::needs_peer_flush(const volume& target) const {
     return peer_.net.protocol == options::protocol::c || !target.counts_here();
@@ -84,7 +86,7 @@ bool sent_writes::fits_link(const app_request& write) const {
 
 // What is marked and was not sent is seen by the next handshake.
 void sent_writes::connect_again(const char* why) {
-    all_.defer([this, why, serial = peer_.link.serial] {
+    context_.defer([this, why, serial = peer_.link.serial] {
         if (peer_.link.up && peer_.link.serial == serial) {
             peer_.drop_link(state::connection::network_failure, why);
         }
@@ -113,18 +115,18 @@ void sent_writes::send(app_request& write) {
     volume& target = *write.target;
     peer_.transfers.add(write);
     peer_.transfers.send_due_barriers(*write.at[peer_.id].of);
-    all_.plane->writes.before_send(write, peer_);
+    context_.plane->writes.before_send(write, peer_);
     if (!peer_.link.up) {
         return; // the barrier could not be queued, and the connection was dropped
     }
     peer_.congestion.entered(write);
     half.net = net_part::queued;
-    half.sent_at = all_.now();
+    half.sent_at = context_.now();
     const bool resyncing = there.state.connection >= state::connection::sync_source &&
                            there.state.connection <= state::connection::paused_sync_t;
     half.may_set_in_sync = resyncing;
     // Without a good disk here it is the peer's that counts, whatever the protocol.
-    const bool leaning = !all_.plane->writes.own_disk_counts(target);
+    const bool leaning = !context_.plane->writes.own_disk_counts(target);
     half.ack = wanted_ack_of(resyncing || (leaning && peer_.link.rules.has_ack_flags()));
     ++there.counters.net_pending;
     there.counters.sent_sectors += write.sectors();
@@ -193,7 +195,7 @@ void sent_writes::handed_over(app_request& write) {
     half.net = net_part::sent;
     if (half.ack == wanted_ack::none) {
         --peer_.of(*write.target).counters.net_pending;
-        all_.writes.check_complete(write);
+        write_path_.check_complete(write);
     }
 }
 

@@ -8,7 +8,8 @@
 
 namespace lockstep::replica {
 
-class machinery;
+class resource_context;
+class write_path;
 class peer;
 
 // Does a write go to the peer as data in this state; or as OUT_OF_SYNC?
@@ -17,7 +18,7 @@ bool sends_out_of_sync(const state::peer_part& now);
 
 class sent_writes {
 public:
-    explicit sent_writes(peer& to);
+    sent_writes(peer& to, write_path& writes);
 
     bool peer_gets_writes(volume& target) const;
     bool needs_peer_flush(const volume& target) const;
@@ -63,7 +64,8 @@ private:
     void send_zeroes_as_data(app_request& write);
 
     peer& peer_;
-    machinery& all_;
+    resource_context& context_;
+    write_path& write_path_;
 };
 
 } // namespace lockstep::replica

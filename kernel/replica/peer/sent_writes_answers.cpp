@@ -1,8 +1,9 @@
 // What becomes of a write that was sent: the peer answers, is lost, or comes back.
 #include <utility>
 
-#include "kernel/replica/machinery.hpp"
+#include "kernel/replica/application/write_path.hpp"
 #include "kernel/replica/peer/sent_writes.hpp"
+#include "kernel/replica/resource_context.hpp"
 
 namespace lockstep::replica {
 
@@ -28,7 +29,7 @@ void sent_writes::mark_out_of_sync(app_request& write) {
     if (target.disk != nullptr && target.state.disk > disk::failed) {
         peer_.of(target).bits().set(write.sector, write.sectors());
     }
-    all_.plane->writes.peer_missed_write(peer_.of(target));
+    context_.plane->writes.peer_missed_write(peer_.of(target));
 }
 
 void sent_writes::flush_reached_peer(app_request& flush, bool reached) {
@@ -38,7 +39,7 @@ void sent_writes::flush_reached_peer(app_request& flush, bool reached) {
         half.lacks_it = true;
         flush.disk_was_lost = !flush.target->has_disk();
     }
-    all_.writes.check_complete(flush);
+    write_path_.check_complete(flush);
 }
 
 // The peer calls the block in sync. It is when our disk has it as well: until then reads go by the
@@ -54,7 +55,7 @@ void sent_writes::clear_if_settled(app_request& write) {
     } else if (!write.disk_is_gone) {
         peer_.of(*write.target).clear_marks(write.sector, write.sectors());
     }
-    all_.plane->syncs.write_settled(peer_.of(*write.target));
+    context_.plane->syncs.write_settled(peer_.of(*write.target));
 }
 
 bool sent_writes::is_settling(const volume& target) const {
@@ -66,7 +67,7 @@ bool sent_writes::is_settling(const volume& target) const {
 }
 
 void sent_writes::acknowledged(volume& target, command code, const wire::block_ack& ack) {
-    app_request* write = all_.writes.find(ack.block_id);
+    app_request* write = write_path_.find(ack.block_id);
     if (write == nullptr || write->target != &target || write->sector != ack.sector ||
         !write->is_write() || write->at[peer_.id].of == nullptr) {
         peer_.drop_link(state::connection::protocol_error,
@@ -78,8 +79,8 @@ void sent_writes::acknowledged(volume& target, command code, const wire::block_a
         // Received (RECV_ACK), but it could not be written after all.
         half.net = net_part::failed;
         mark_out_of_sync(*write);
-        all_.plane->writes.peer_refused(*write, peer_.of(target), false);
-        all_.writes.check_complete(*write);
+        context_.plane->writes.peer_refused(*write, peer_.of(target), false);
+        write_path_.check_complete(*write);
         return;
     }
     if (!half.under_way()) {
@@ -93,7 +94,7 @@ void sent_writes::acknowledged(volume& target, command code, const wire::block_a
         write->was_refused = true;
         half.net = net_part::failed;
         mark_out_of_sync(*write);
-        all_.plane->writes.peer_refused(*write, peer_.of(target), true);
+        context_.plane->writes.peer_refused(*write, peer_.of(target), true);
         break;
     case command::rs_write_ack:
         half.net = net_part::acknowledged;
@@ -122,7 +123,7 @@ void sent_writes::acknowledged(volume& target, command code, const wire::block_a
     if (write->local == local_part::none && half.net == net_part::acknowledged) {
         target.presented_before = 0; // the peer has stored what it made
     }
-    all_.writes.check_complete(*write);
+    write_path_.check_complete(*write);
 }
 
 void sent_writes::covered_by_barrier(app_request& write) {
@@ -136,9 +137,9 @@ void sent_writes::covered_by_barrier(app_request& write) {
         half.net = net_part::acknowledged;
     }
     if (write.completed) {
-        all_.writes.retire(write);
+        write_path_.retire(write);
     } else {
-        all_.writes.check_complete(write);
+        write_path_.check_complete(write);
     }
 }
 
@@ -170,9 +171,9 @@ void sent_writes::peer_lost(app_request& write) {
     write.target->writes_lost |= write_path::may_be_lost(write);
     mark_out_of_sync(write);
     if (write.completed) {
-        all_.writes.retire(write);
+        write_path_.retire(write);
     } else {
-        all_.writes.check_complete(write);
+        write_path_.check_complete(write);
     }
 }
 
@@ -186,7 +187,7 @@ void sent_writes::peer_will_not_answer(app_request& write) {
     }
     half.net = net_part::failed;
     mark_out_of_sync(write);
-    all_.writes.check_complete(write);
+    write_path_.check_complete(write);
 }
 
 void sent_writes::mark_if_peer_lacks(app_request& write) {
@@ -229,7 +230,7 @@ void sent_writes::send_again(app_request& write) {
     // be the source of a resync, which would overwrite it at the peer.
     const bool not_written = write.local == local_part::none || write.local == local_part::failed;
     if (not_written && !write.completed && target.has_disk(disk::negotiating)) {
-        all_.writes.begin_again(write);
+        write_path_.begin_again(write);
         return;
     }
     // What both have failed the peer had marked, and a resync may have settled that by now.
@@ -250,16 +251,16 @@ void sent_writes::send_again(app_request& write) {
     }
     tell_out_of_sync(write);
     if (write.completed) {
-        all_.writes.retire(write);
+        write_path_.retire(write);
         return;
     }
     half.net = net_part::failed;
     mark_out_of_sync(write);
-    all_.writes.check_complete(write);
+    write_path_.check_complete(write);
 }
 
 void sent_writes::confirmed_stable(const wire::confirm_stable& writes) {
-    const app_request* const youngest = all_.writes.find(writes.youngest_block_id);
+    const app_request* const youngest = write_path_.find(writes.youngest_block_id);
     if (youngest == nullptr || youngest->at[peer_.id].of == nullptr ||
         writes.count > youngest->at[peer_.id].of->writes - youngest->at[peer_.id].of->confirmed) {
         peer_.drop_link(state::connection::protocol_error,
@@ -267,7 +268,7 @@ void sent_writes::confirmed_stable(const wire::confirm_stable& writes) {
         return;
     }
     youngest->at[peer_.id].of->confirmed += writes.count;
-    all_.plane->writes.confirmed_stable(*youngest, peer_);
+    context_.plane->writes.confirmed_stable(*youngest, peer_);
 }
 
 } // namespace lockstep::replica

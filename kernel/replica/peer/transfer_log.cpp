@@ -5,8 +5,9 @@
 
 #include <fmt/format.h>
 
+#include "kernel/replica/application/write_path.hpp"
 #include "kernel/replica/digests.hpp"
-#include "kernel/replica/machinery.hpp"
+#include "kernel/replica/resource_context.hpp"
 
 namespace lockstep::replica {
 
@@ -31,9 +32,10 @@ void epoch::reset() {
 }
 
 // Every request can be in an epoch of its own, and one more is open.
-transfer_log::transfer_log(peer& to)
-    : peer_(to), all_(to.all), pool_(all_.memory.application_requests_max + 2, all_.memory.filling),
-      put_off_(all_.clock, [this] { hurry(); }) {}
+transfer_log::transfer_log(peer& to, write_path& writes)
+    : peer_(to), context_(to.context), write_path_(writes),
+      pool_(context_.memory.application_requests_max + 2, context_.memory.filling),
+      put_off_(context_.clock, [this] { hurry(); }) {}
 
 bool transfer_log::may_put_off() const {
     return peer_.net.protocol == options::protocol::c && peer_.handshake.peer_is_lockstep();
@@ -146,7 +148,7 @@ void transfer_log::send_barriers(const epoch* before) {
         // Sending may drop the link, and all epochs with it.
         unsent_ = epochs_.after(due);
         due.barrier_sent = true;
-        due.barrier_sent_at = all_.now();
+        due.barrier_sent_at = context_.now();
         wire::barrier barrier;
         // The number is opaque to the peer; ours is little-endian everywhere.
         store_little(barrier.number.data(), due.number);
@@ -168,7 +170,7 @@ void transfer_log::queue_ran_dry() {
     if (!may_put_off()) {
         send_barriers(nullptr);
     } else if (unsent_ != nullptr && unsent_->closed && !put_off_.armed()) {
-        put_off_.arm(all_.now() + barrier_put_off_max);
+        put_off_.arm(context_.now() + barrier_put_off_max);
     }
 }
 
@@ -195,7 +197,7 @@ void transfer_log::when_acknowledged(std::function<void()> then) {
 
 void transfer_log::end_waits(epoch& which) {
     for (auto& then : which.waiting) {
-        all_.defer(std::move(then));
+        context_.defer(std::move(then));
     }
     which.waiting.clear();
 }
@@ -220,7 +222,7 @@ void transfer_log::note_unflushed(epoch& which) {
         peer_.of(target).left_unflushed |= write->completed && !write->kept && counts(target);
     }
     if (which.covers_earlier) {
-        for (auto& [number, each] : all_.volumes) {
+        for (auto& [number, each] : context_.volumes) {
             peer_.of(*each).left_unflushed |= counts(*each);
         }
     }
@@ -245,13 +247,13 @@ void transfer_log::barrier_acknowledged(const wire::barrier_ack& ack) {
         return;
     }
     retire(*oldest);
-    peer_.all.plane->writes.epoch_acknowledged(peer_);
+    peer_.context.plane->writes.epoch_acknowledged(peer_);
 }
 
 void transfer_log::retire(epoch& which) {
     while (app_request* write = which.requests.pop_front()) {
         write->at[peer_.id].of = nullptr;
-        peer_.all.plane->writes.covered_by_barrier(*write, peer_);
+        peer_.context.plane->writes.covered_by_barrier(*write, peer_);
         peer_.sent.covered_by_barrier(*write);
     }
     while (app_request* flush = which.flushes.pop_front()) {
@@ -261,7 +263,7 @@ void transfer_log::retire(epoch& which) {
     epochs_.remove(which);
     pool_.give_back(which);
     if (std::exchange(room_wanted_, false)) {
-        all_.writes.thawed();
+        write_path_.thawed();
     }
 }
 
@@ -277,7 +279,7 @@ void transfer_log::give_up_peer() {
         }
         pool_.give_back(*oldest);
     }
-    for (auto& [number, each] : all_.volumes) {
+    for (auto& [number, each] : context_.volumes) {
         write_conflicts::give_up_postponed(*each);
     }
 }
@@ -391,7 +393,7 @@ void transfer_log::send_again() {
     while (app_request* write = received.pop_front()) {
         peer_.sent.covered_by_barrier(*write); // nothing would tell when it is flushed
     }
-    all_.writes.gate_moved();
+    write_path_.gate_moved();
     while (app_request* flush = flushes.pop_front()) {
         if (!wait_for_all(*flush)) {
             peer_.sent.flush_reached_peer(*flush, true);
@@ -408,7 +410,7 @@ void transfer_log::send_empty_writes() {
 }
 
 void transfer_log::send_empty_writes(request_list& received) {
-    for (auto& [number, each] : all_.volumes) {
+    for (auto& [number, each] : context_.volumes) {
         if (!std::exchange(peer_.of(*each).may_cache, false) || !peer_.link.up ||
             !sends_data(peer_.of(*each).state) || !peer_.handshake.peer_is_lockstep()) {
             continue;
@@ -422,7 +424,7 @@ void transfer_log::send_empty_writes(request_list& received) {
             if (write->target == each.get()) {
                 received.remove(*write);
                 write->at[peer_.id].of = &open;
-                write->at[peer_.id].sent_at = all_.now();
+                write->at[peer_.id].sent_at = context_.now();
                 open.requests.push_back(*write);
             }
             write = following;

@@ -25,7 +25,8 @@
 
 namespace lockstep::replica {
 
-class machinery;
+class resource_context;
+class write_path;
 class peer;
 struct volume;
 
@@ -79,7 +80,7 @@ struct epoch : list_hook<in_log> {
 
 class transfer_log {
 public:
-    explicit transfer_log(peer& to);
+    transfer_log(peer& to, write_path& writes);
 
     // False: a write has to wait, and is woken when there is some. One that begins again leaves
     // its epoch behind, so there may be more of these than requests.
@@ -142,7 +143,8 @@ private:
     void note_unflushed(epoch& which);
 
     peer& peer_;
-    machinery& all_;
+    resource_context& context_;
+    write_path& write_path_;
     object_pool<epoch> pool_;
     intrusive_list<epoch, in_log> epochs_;
     epoch* unsent_ = nullptr; // the oldest whose barrier has not been sent

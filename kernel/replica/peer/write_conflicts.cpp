@@ -1,6 +1,6 @@
 #include "kernel/replica/peer/write_conflicts.hpp"
 
-#include "kernel/replica/machinery.hpp"
+#include "kernel/replica/resource_context.hpp"
 
 namespace lockstep::replica {
 

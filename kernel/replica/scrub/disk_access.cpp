@@ -6,6 +6,7 @@
 #include <xxhash.h>
 
 #include "kernel/replica/digests.hpp"
+#include "kernel/replica/machinery.hpp"
 #include "kernel/replica/scrub/job.hpp"
 
 namespace lockstep::replica::scrub {

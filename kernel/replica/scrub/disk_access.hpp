@@ -1,7 +1,7 @@
 // Does the work of a scrub on the local disk, for a peer's job or for this node's own.
 #pragma once
 
-#include "kernel/replica/machinery.hpp"
+#include "kernel/replica/resource_context.hpp"
 
 namespace lockstep::replica::scrub {
 

@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "kernel/replica/machinery.hpp"
 #include "kernel/replica/scrub/disk_access.hpp"
 
 namespace lockstep::replica::scrub {

@@ -2,6 +2,7 @@
 
 #include <bit>
 
+#include "kernel/replica/machinery.hpp"
 #include "kernel/replica/scrub/disk_access.hpp"
 
 namespace lockstep::replica::scrub {
