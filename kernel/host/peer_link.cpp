@@ -22,7 +22,6 @@ namespace {
 constexpr int bulk_priority = 4;
 constexpr int interactive_priority = 6;
 
-constexpr instant listen_again_after = second;
 // The delay keeps both sockets on one path while that path works.
 constexpr instant other_paths_after = 200 * millisecond;
 
@@ -36,34 +35,6 @@ ssize_t peek(int socket) {
 }
 
 } // namespace
-
-struct peer_link::listener : operation {
-    explicit listener(peer_link& of_) : operation(of_, ended) {}
-
-    void arm() {
-        from_size = sizeof from;
-        of.loop_.accept(*this, fd.get(), reinterpret_cast<sockaddr*>(&from), &from_size);
-    }
-
-    static void ended(completion& self, int result, unsigned /*flags*/) {
-        auto& own = static_cast<listener&>(self);
-        owned_fd socket(result >= 0 ? result : -1);
-        if (own.closed) {
-            own.fd.reset();
-            return;
-        }
-        own.arm();
-        if (socket.valid()) {
-            own.of.accepted(own.address, std::move(socket), own.from);
-        }
-    }
-
-    owned_fd fd;
-    std::string address;
-    sockaddr_storage from = {};
-    unsigned from_size = 0;
-    bool closed = false;
-};
 
 struct peer_link::own_attempt : operation {
     explicit own_attempt(peer_link& of_) : operation(of_, ended) {}
@@ -141,36 +112,11 @@ peer_link::peer_link(event_loop& loop, link_user& user, on_log log)
     : loop_(loop), user_(user), log_(std::move(log)) {}
 
 peer_link::~peer_link() {
-    LOCKSTEP_CHECK(listeners_.empty() && attempts_.empty() && greetings_.empty() &&
-                   retired_.empty() && !open_);
+    LOCKSTEP_CHECK(attempts_.empty() && greetings_.empty() && retired_.empty() && !open_);
     loop_.remove(sweep_later_);
 }
 
 // --- addresses and listening ---
-
-result<owned_fd> peer_link::listening_socket(const socket_address& at) const {
-    owned_fd socket(::socket(at.raw.ss_family, SOCK_STREAM | SOCK_CLOEXEC, IPPROTO_TCP));
-    if (!socket.valid()) {
-        return fail_errno(errno, "cannot make a TCP socket");
-    }
-    set_option(socket.get(), SOL_SOCKET, SO_REUSEADDR, 1);
-    prepare(socket.get());
-    if (::bind(socket.get(), at.get(), at.size) != 0 || ::listen(socket.get(), 8) != 0) {
-        const int error = errno;
-        const std::string where = at.text();
-        auto failure =
-            error == EADDRINUSE
-                ? fail("the port " + std::to_string(at.port) + " is in use by another program",
-                       where, "find it with \"ss -ltnp\", or choose another port", 102)
-                : fail_errno(error, "cannot listen", where,
-                             "is this an address of this machine, and its interface up?");
-        if (error != EADDRINUSE) {
-            failure.value().code = 103;
-        }
-        return failure;
-    }
-    return socket;
-}
 
 result<> peer_link::set_addresses(const socket_address& local, const socket_address& peer) {
     close();
@@ -185,7 +131,7 @@ result<> peer_link::add_path(const socket_address& local, const socket_address& 
                     "give both nodes ipv4 or both ipv6 addresses", 103);
     }
     paths_.push_back({local, peer});
-    if (awaits_peer_) {
+    if (listener_.is_started()) {
         listen();
         setup_.begin(timing());
     }
@@ -210,91 +156,36 @@ void peer_link::prepare(int socket) const {
 }
 
 void peer_link::share_ports_with(peer_link& other) {
-    group_.push_back(&other);
-    other.group_.push_back(this);
-}
-
-bool peer_link::is_reached_at(const std::string& address) const {
-    return std::ranges::any_of(
-        paths_, [&address](const path& each) { return each.local.text() == address; });
-}
-
-result<> peer_link::listen_at(const socket_address& at) {
-    for (const peer_link* each : group_) {
-        if (std::ranges::any_of(each->listeners_, [&at](const auto& one) {
-                return !one->closed && one->address == at.text();
-            })) {
-            return {};
-        }
-    }
-    return listening_socket(at).map([&](owned_fd socket) {
-        listeners_.push_back(std::make_unique<listener>(*this));
-        listeners_.back()->fd = std::move(socket);
-        listeners_.back()->address = at.text();
-        listeners_.back()->arm();
-    });
+    listener_.share_with(other.listener_);
 }
 
 void peer_link::listen() {
-    awaits_peer_ = true;
-    const std::optional<error> before = std::exchange(obstacle_, std::nullopt);
-    for (const path& each : paths_) {
-        if (const result<> listens = listen_at(each.local); !listens) {
-            obstacle_ = listens.error();
-            loop_.set_timer(listen_timer_, loop_.now() + listen_again_after);
-        }
-    }
-    if (obstacle_ && (!before || before->code != obstacle_->code)) {
-        log_(log_level::error, obstacle_->text());
-    }
+    std::vector<socket_address> addresses(paths_.size());
+    std::ranges::transform(paths_, addresses.begin(), &path::local);
+    listener_.start(std::move(addresses));
 }
 
 std::string peer_link::obstacle() const {
-    return obstacle_ ? obstacle_->where + ": " + obstacle_->what + "; " + obstacle_->remedy
-                     : std::string();
+    const std::optional<error>& why = listener_.obstacle();
+    return why ? why->where + ": " + why->what + "; " + why->remedy : std::string();
 }
 
-void peer_link::stop_listening() {
-    loop_.clear_timer(listen_timer_);
-    obstacle_.reset();
-    awaits_peer_ = false;
-    const auto is_needed = [this](const listener& one) {
-        return std::ranges::any_of(group_, [&one](const peer_link* each) {
-            return each->awaits_peer_ && each->is_reached_at(one.address);
-        });
-    };
-    for (const peer_link* each : group_) {
-        for (const auto& one : each->listeners_) {
-            if (!one->closed && !is_needed(*one)) {
-                one->closed = true;
-                // Ends its listening at once: the next one may bind before this is closed.
-                ::shutdown(one->fd.get(), SHUT_RDWR);
-                loop_.cancel(*one);
-            }
+bool peer_link::claim(const std::string& local, const sockaddr_storage& from, owned_fd& socket) {
+    for (std::size_t at = 0; at < paths_.size(); ++at) {
+        if (paths_[at].local.text() == local && same_host(paths_[at].peer, from)) {
+            setup_.accepted(hold(std::move(socket), false, at));
+            return true;
         }
     }
+    return false;
 }
 
-void peer_link::listen_timer_fired(timer& self) {
-    static_cast<clock&>(self).of.listen();
-}
-
-void peer_link::accepted(const std::string& address, owned_fd socket,
-                         const sockaddr_storage& from) {
-    for (peer_link* each : group_) {
-        for (std::size_t at = 0; at < each->paths_.size(); ++at) {
-            if (each->paths_[at].local.text() == address &&
-                same_host(each->paths_[at].peer, from)) {
-                each->setup_.accepted(each->hold(std::move(socket), false, at));
-                return;
-            }
-        }
-    }
+void peer_link::unclaimed(const sockaddr_storage& from) {
     if (strangers_.pass(loop_.now())) {
-        std::string text =
-            "refused a connection from " + host_text(from) +
-            (paths_.size() == 1 && group_.size() == 1 ? ": the peer is " + paths_.front().peer.host
-                                                      : ", which is not a configured peer");
+        std::string text = "refused a connection from " + host_text(from) +
+                           (paths_.size() == 1 && !listener_.is_shared()
+                                ? ": the peer is " + paths_.front().peer.host
+                                : ", which is not a configured peer");
         if (const std::uint64_t more = strangers_.take_withheld(); more != 0) {
             text += " (and " + std::to_string(more) + " such lines before were not logged)";
         }
@@ -343,7 +234,7 @@ link_timing peer_link::timing() const {
 void peer_link::enable_tls(tls_loader& loader) {
     const auto secured = [this](const std::string& cipher) {
         setup_.end();
-        stop_listening();
+        listener_.stop();
         tls_failure_.clear();
         log(log_level::info, "TLS 1.3 established with " + cipher);
     };
@@ -376,7 +267,7 @@ void peer_link::close() {
     }
     open_ = false;
     setup_.end();
-    stop_listening();
+    listener_.stop();
     if (tls_) {
         tls_->close();
     }
@@ -399,7 +290,7 @@ void peer_link::sweep() {
         tls_->sweep();
     }
     const auto over = [](const auto& one) { return !one->pending; };
-    listeners_.erase(std::remove_if(listeners_.begin(), listeners_.end(), over), listeners_.end());
+    listener_.sweep();
     attempts_.erase(std::remove_if(attempts_.begin(), attempts_.end(), over), attempts_.end());
     greetings_.erase(std::remove_if(greetings_.begin(), greetings_.end(), over), greetings_.end());
     retired_.erase(std::remove_if(retired_.begin(), retired_.end(),
@@ -411,7 +302,7 @@ void peer_link::quiesce() {
     close();
     for (;;) {
         sweep();
-        if (listeners_.empty() && attempts_.empty() && greetings_.empty() && retired_.empty() &&
+        if (listener_.sweep() && attempts_.empty() && greetings_.empty() && retired_.empty() &&
             (!tls_ || tls_->sweep())) {
             return;
         }
@@ -587,7 +478,7 @@ void peer_link::established(socket_id data, socket_id meta, bool resolve_conflic
 }
 
 void peer_link::start_clear_text(tls_link::sockets pair) {
-    stop_listening();
+    listener_.stop();
     for (std::size_t i = 0; i < streams_.size(); ++i) {
         streams_[i] = std::make_unique<link_stream>(loop_, user_, static_cast<channel>(i));
         streams_[i]->check_first_bytes([this](const_byte_span first) {

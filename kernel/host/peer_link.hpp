@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "kernel/host/link_listener.hpp"
 #include "kernel/host/link_setup.hpp"
 #include "kernel/host/link_stream.hpp"
 #include "kernel/host/socket_address.hpp"
@@ -16,7 +17,7 @@
 
 namespace lockstep::host {
 
-class peer_link final : private link_setup::outside {
+class peer_link final : private link_setup::outside, private link_listener::user {
 public:
     using on_log = std::function<void(replica::log_level, std::string_view)>;
 
@@ -27,8 +28,7 @@ public:
     peer_link& operator=(const peer_link&) = delete;
 
     // Links with the same local address have one listening socket, and are told apart by the
-    // address
-    // that a connection comes from. Both are closed before either is destroyed.
+    // address that a connection comes from. Both are closed before either is destroyed.
     void share_ports_with(peer_link& other);
 
     // Needed before an open() with `tls`.
@@ -76,7 +76,6 @@ private:
         later(peer_link& of_, deferred::function called) : deferred(called), of(of_) {}
         peer_link& of;
     };
-    struct listener;
     struct own_attempt;
     struct greeting;
     struct held_socket {
@@ -107,16 +106,16 @@ private:
     }
     void established(socket_id data, socket_id meta, bool resolve_conflicts) override;
 
+    // For link_listener.
+    void prepare(int socket) const override;
+    bool claim(const std::string& local, const sockaddr_storage& from, owned_fd& socket) override;
+    void unclaimed(const sockaddr_storage& from) override;
+    void cannot_listen(const error& why) override { log_(replica::log_level::error, why.text()); }
+
     void listen();
-    void stop_listening();
-    result<owned_fd> listening_socket(const socket_address& at) const;
-    result<> listen_at(const socket_address& at);
     void attempt_on(std::size_t index);
     void attempt_other_paths();
     void attempt_has_failed(int error);
-    bool is_reached_at(const std::string& address) const;
-    void accepted(const std::string& address, owned_fd socket, const sockaddr_storage& from);
-    void prepare(int socket) const;
     socket_id hold(owned_fd socket, bool is_own, std::size_t by_path);
     held_socket* find(socket_id socket);
     owned_fd take(socket_id socket);
@@ -136,13 +135,11 @@ private:
     options::net_options net_;
     link_setup setup_{*this};
     bool open_ = false;
-    bool awaits_peer_ = false;
-    std::vector<peer_link*> group_{this};
+    link_listener listener_{loop_, *this};
 
     socket_id last_id_ = no_socket;
     std::vector<held_socket> held_;
     // Those that wind down stay until the kernel has let go of them.
-    std::vector<std::unique_ptr<listener>> listeners_;
     std::vector<std::unique_ptr<own_attempt>> attempts_;
     std::vector<std::unique_ptr<greeting>> greetings_;
     std::vector<std::unique_ptr<link_stream>> retired_;
@@ -156,12 +153,9 @@ private:
     static void sweep_deferred(deferred& self);
     later sweep_later_{*this, sweep_deferred};
     static void setup_timer_fired(timer& self);
-    static void listen_timer_fired(timer& self);
     clock setup_timer_{*this, setup_timer_fired};
-    clock listen_timer_{*this, listen_timer_fired};
     clock other_paths_timer_{
         *this, [](timer& self) { static_cast<clock&>(self).of.attempt_other_paths(); }};
-    std::optional<error> obstacle_; // when listening was last tried
     rate_limit strangers_;
 };
 
