@@ -123,6 +123,7 @@ struct resource_status {
     bool suspended_quorum = false;
     bool fails_io = false; // a Primary that has met newer data, until it is demoted
     bool is_mesh = false;
+    bool knows_primary = false; // in a mesh, also one that only other nodes reach
     options::resource_options resource;
     per_peer<peer_status> peers;
     std::vector<volume_status> volumes; // by volume number

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "kernel/replica/machinery.hpp"
+#include "kernel/replica/mesh/primary_path.hpp"
 #include "kernel/replica/mesh/reported_state.hpp"
 #include "kernel/replica/pair/control.hpp"
 
@@ -245,6 +246,7 @@ resource_status view_status(const machinery& all) {
         all.common.suspended_fencing || (all.mesh && mesh::reports_fencing(all));
     out.suspended |= out.suspended_fencing;
     out.is_mesh = all.mesh != nullptr;
+    out.knows_primary = all.mesh && mesh::knows_primary(all);
     out.fails_io = all.mesh && all.mesh->is_superseded &&
                    all.resource_options.on_suspended_primary_outdated ==
                        options::on_outdated_primary::force_secondary;

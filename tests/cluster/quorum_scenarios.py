@@ -7,8 +7,8 @@ import sys
 
 from manual_scenarios import blocks
 from mesh import NAMES, Mesh
-from nodes import Cluster, main, run_scenarios
-from pair import Pair, ended, same
+from nodes import Cluster, main, run_scenarios, until
+from pair import Pair, ended, expect, same
 
 
 def writes_throughout(mesh, node, *steps):
@@ -106,6 +106,10 @@ def a_chain_of_four_hosts_has_one_primary(mesh):
     for node, other in (mesh.alpha, "gamma"), (mesh.alpha, "delta"), (mesh.beta, "delta"):
         node.run("drbdadm", "disconnect", f"r0:{other}")
     ended(delta.try_run("drbdadm", "primary", "r0"), 11, "Multiple primaries")
+    for node in mesh.gamma, delta:
+        expect("may_promote:no" in node.run("drbdsetup", "events2", "--now", "r0"), f"{node.name} may be promoted")
+    mesh.alpha.run("drbdadm", "secondary", "r0")
+    until(lambda: "may_promote:yes" in delta.run("drbdsetup", "events2", "--now", "r0"), "delta may be promoted")
 
 
 def run_all():

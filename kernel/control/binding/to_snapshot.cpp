@@ -91,6 +91,7 @@ snapshot to_snapshot(const replica::resource_status& status,
     made.suspended_fencing = status.suspended_fencing;
     made.suspended_quorum = status.suspended_quorum;
     made.fails_io = status.fails_io;
+    made.knows_primary = status.knows_primary;
     made.is_mesh = status.is_mesh;
     made.has_net = peer.has_net;
     made.link = peer.link;

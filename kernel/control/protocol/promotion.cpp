@@ -27,7 +27,7 @@ promotion promotion_of(const snapshot& from) {
     if (fewest_copies == 0) {
         return chance;
     }
-    chance.possible = from.role != state::role::primary &&
+    chance.possible = from.role != state::role::primary && !from.knows_primary &&
                       std::ranges::count(views, state::role::primary, &snapshot::peer_role) == 0;
     chance.score =
         (all_have_disks ? 10000U : 0U) + 100U * std::min(up_to_date, 99U) + fewest_copies;

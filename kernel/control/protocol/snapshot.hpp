@@ -138,8 +138,9 @@ struct snapshot {
     bool suspended_no_data = false;
     bool suspended_fencing = false;
     bool suspended_quorum = false;
-    bool fails_io = false; // until it is demoted
-    bool is_mesh = false;  // it has, or had, more than one peer or a quorum
+    bool fails_io = false;      // until it is demoted
+    bool knows_primary = false; // in a mesh, also one that only other nodes reach
+    bool is_mesh = false;       // it has, or had, more than one peer or a quorum
     bool is_drbd_9_mode = false;
     bool has_net = false;   // connect was given; the addresses and `net` mean something
     std::uint64_t link = 0; // counts the connections that were made

@@ -34,6 +34,10 @@ node_mask path_to_primary(const machinery& all) {
     return path != 0 ? path | self : 0;
 }
 
+bool knows_primary(const machinery& all) {
+    return all.node_id && shortest_reported_path(all) != 0;
+}
+
 // A Primary that is only two connections away already has the vote of our neighbour.
 bool has_distant_primary(const machinery& all) {
     return !is_primary(all) && std::popcount(shortest_reported_path(all)) > 2;

@@ -8,6 +8,8 @@ namespace lockstep::replica::mesh {
 
 // The value of node_report::primary_path.
 node_mask path_to_primary(const machinery& all);
+// Another node is Primary, at any distance.
+bool knows_primary(const machinery& all);
 bool has_distant_primary(const machinery& all);
 
 } // namespace lockstep::replica::mesh

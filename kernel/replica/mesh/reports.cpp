@@ -152,6 +152,9 @@ void node_report_received(peer& from, const wire::node_report& said) {
         each.mesh.is_ahead &= role == state::role::primary;
         set_state(each, next);
     });
+    if (before.primary_path != said.primary_path) {
+        from.all.world.changed(); // may_promote depends on it
+    }
     choose_leader(from.all);
     // Who has lost our Primary may only have noticed its death first.
     peer* const leader = from.all.mesh->leader;
