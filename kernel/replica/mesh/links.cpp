@@ -82,7 +82,9 @@ static void distrust_report(peer_volume& there) {
 
 static void close(peer& to, connection why) {
     machinery& all = to.all;
-    const bool is_outdated = all.mesh->leader == &to && leaves_outdated(all);
+    // The Primary counts on a promise even if this disk has left the replica set since.
+    const bool has_promised = to.mesh.told && to.mesh.told->leaves_outdated;
+    const bool is_outdated = has_promised || (all.mesh->leader == &to && leaves_outdated(all));
     if (all.is_mixed()) {
         mixed::link_ends(to);
     } else if (all.mesh->leader == &to) {
