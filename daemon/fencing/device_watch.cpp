@@ -14,6 +14,8 @@ namespace {
 using health = device_facts::health;
 
 constexpr std::chrono::seconds overdue_margin{4};
+// Until a check has succeeded, the usual time of the device is unknown.
+constexpr std::chrono::seconds first_check_overdue{10};
 
 // All that the plan adds to the options of a device.
 std::vector<device_use> uses_of(const plan& all, const std::string& device) {
@@ -122,9 +124,9 @@ void device_watch::tell_misfits(const std::string& agent) {
 
 void device_watch::ask_device(const device& of) {
     asked_at_ = std::chrono::steady_clock::now();
-    if (const auto usual = usual_times_.find(at_); usual != usual_times_.end()) {
-        overdue_.set(2 * usual->second + overdue_margin);
-    }
+    const auto usual = usual_times_.find(at_);
+    overdue_.set(usual != usual_times_.end() ? 2 * usual->second + overdue_margin
+                                             : first_check_overdue);
     run_ = std::make_unique<agent_run>(loop_, of.agent, input_to_monitor(of), plan_.limit,
                                        [this](const agent_end& end) {
                                            found(at_, end);
@@ -137,7 +139,10 @@ void device_watch::ask_device(const device& of) {
 void device_watch::report_overdue() {
     device_facts& facts = facts_[at_];
     if (std::exchange(facts.is, health::broken) != health::broken) {
-        facts.complaint = "its check takes much longer than usual";
+        facts.complaint =
+            usual_times_.contains(at_)
+                ? "its check takes much longer than usual"
+                : fmt::format("its first check takes more than {} s", first_check_overdue.count());
         calls_.problem(
             fmt::format("fence device {} does not answer: {}", facts.name, facts.complaint));
     }

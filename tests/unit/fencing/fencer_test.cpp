@@ -251,6 +251,21 @@ void a_hung_device_is_reported_before_its_agent_reaches_the_limit(void**) {
     its.until([&] { return found() == health::good; });
 }
 
+void a_device_that_hangs_in_its_first_check_is_reported(void**) {
+    world its;
+    its.settings.monitor_interval = 1s;
+    its.settings.limit = 3600s;
+    its.node_called("beta", {"switch"});
+    const auto script = its.directory / "switch.monitor";
+    its.put("switch.monitor", "while [ -e " + script.string() + " ]; do sleep 0.1; done");
+    its.start();
+    const auto found = [&] { return its.under_test->facts().devices.at(0).is; };
+    its.until([&] { return found() == health::broken; });
+    contains(its.problems, "fence device switch does not answer: its first check takes more");
+    std::filesystem::remove(script);
+    its.until([&] { return found() == health::good; });
+}
+
 } // namespace
 
 int main() {
@@ -270,6 +285,7 @@ int main() {
         cmocka_unit_test(what_pacemaker_has_fenced_counts_until_somebody_joins),
         cmocka_unit_test(a_monitor_that_refuses_its_arguments_is_broken),
         cmocka_unit_test(a_hung_device_is_reported_before_its_agent_reaches_the_limit),
+        cmocka_unit_test(a_device_that_hangs_in_its_first_check_is_reported),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }
