@@ -28,14 +28,14 @@ lockstep_room(kernel/replica
     pair/numbered_reports.cpp pair/peer_acks.cpp pair/peer_proposals.cpp pair/plane.cpp pair/promotion.cpp
     pair/read_rules.cpp pair/recovery.cpp pair/resize_commit.cpp pair/resync_control.cpp pair/size_changes.cpp
     pair/state_changes.cpp pair/state_consequences.cpp pair/state_rules.cpp pair/sync_rules.cpp
-    pair/two_phase_commit.cpp pair/volume_handshake.cpp pair/write_rules.cpp
+    pair/transactions.cpp pair/volume_handshake.cpp pair/write_rules.cpp
     peer/bitmap_exchange.cpp peer/congestion.cpp peer/early_requests.cpp peer/generation_probe.cpp
     peer/handshake.cpp peer/keepalive.cpp peer/link.cpp peer/link_security.cpp peer/offer.cpp
     peer/online_verify.cpp peer/packet_queue.cpp peer/peer.cpp peer/peer_epochs.cpp peer/peer_reads.cpp
     peer/peer_requests.cpp peer/peer_settings.cpp peer/peer_writes.cpp peer/peer_writes_given_up.cpp
     peer/rate_marks.cpp peer/read_lease.cpp peer/receiver.cpp peer/resync.cpp peer/resync_pace.cpp
     peer/resync_source.cpp peer/resync_target.cpp peer/resync_throttle.cpp peer/sent_writes.cpp
-    peer/sent_writes_answers.cpp peer/transfer_log.cpp peer/write_conflicts.cpp
+    peer/sent_writes_answers.cpp peer/transfer_log.cpp peer/two_phase_commit.cpp peer/write_conflicts.cpp
     scrub/disk_access.cpp scrub/job.cpp scrub/participants.cpp scrub/scrub.cpp
   DEPENDS kernel/base kernel/options kernel/format kernel/wire kernel/state
   LIBRARIES fmt::fmt

@@ -207,7 +207,7 @@ verdict command_queue::judge(const job& current) const {
 }
 
 void command_queue::propose(job& current) {
-    two_phase_commit& commits = all_.pair->commits;
+    pair_transactions& commits = all_.pair->commits;
     if (!commits.is_free()) {
         commits.when_free([this] { begin(jobs_.front()); });
         return;

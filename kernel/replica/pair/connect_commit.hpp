@@ -11,7 +11,7 @@
 #include <optional>
 #include <string_view>
 
-#include "kernel/replica/pair/two_phase_commit.hpp"
+#include "kernel/replica/pair/transactions.hpp"
 
 namespace lockstep::replica {
 

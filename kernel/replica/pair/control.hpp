@@ -14,7 +14,7 @@
 #include "kernel/replica/pair/resync_control.hpp"
 #include "kernel/replica/pair/size_changes.hpp"
 #include "kernel/replica/pair/state_changes.hpp"
-#include "kernel/replica/pair/two_phase_commit.hpp"
+#include "kernel/replica/pair/transactions.hpp"
 #include "kernel/replica/pair/volume_handshake.hpp"
 
 namespace lockstep::replica {
@@ -46,7 +46,7 @@ struct pair_control {
     unsigned promotions = 0; // under way
 
     // These have work only in the DRBD 9 protocol.
-    two_phase_commit commits{all.peer};
+    pair_transactions commits{all.peer};
     connect_commit connecting{all.peer};
     resize_commit resizes{all.peer};
     numbered_reports reports{all.peer};

@@ -6,8 +6,8 @@
 #include <optional>
 #include <string_view>
 
+#include "kernel/replica/peer/two_phase_commit.hpp"
 #include "kernel/replica/timers.hpp"
-#include "kernel/replica/vote.hpp"
 #include "kernel/state/handshake.hpp"
 #include "kernel/wire/payloads.hpp"
 
@@ -19,16 +19,7 @@ namespace lockstep::replica::mixed {
 
 using wire::node_mask;
 
-struct transaction {
-    wire::command code = wire::command::twopc_prepare;
-    std::uint16_t about = wire::whole_resource;
-    wire::twopc_request request;
-    peer* parent = nullptr; // has asked us; null: it is ours
-    node_mask asked = 0;
-    node_mask awaited = 0; // of these
-    vote others = vote::yes;
-    wire::twopc_reply sum;
-    bool is_answered = false;
+struct transaction : two_phase_commit {
     instant since = 0;
     // Our own vote, when the others have given theirs. Empty: ask again.
     std::function<std::optional<vote>(const transaction&)> judge;

@@ -48,28 +48,11 @@ wire::twopc_reply own_reply(const machinery& all, const wire::twopc_request& req
     return reply;
 }
 
-void send_reply(peer& to, vote given, const wire::twopc_reply& reply) {
-    const command refusal = given == vote::no ? command::twopc_no : command::twopc_retry;
-    to.link.send(channel::meta, wire::whole_resource,
-                 given == vote::yes ? command::twopc_yes : refusal, reply);
-}
-
-void pass_on(machinery& all, const transaction& open, command code, wire::twopc_request request) {
-    request.to_reach = open.request.to_reach & ~open.asked & ~mask_of(*all.node_id);
-    for (peer* each : all.peers) {
-        if ((open.asked & bit_of(*each)) != 0) {
-            each->link.send(channel::data, open.about, code, request);
-        }
-    }
-}
-
 void open_transaction(machinery& all, transaction made) {
     made.asked |= connected_nodes(all) & made.request.to_reach & ~mask_of(*all.node_id);
-    made.awaited = made.asked;
     made.sum = own_reply(all, made.request);
     made.since = all.now();
-    facts_of(all).transaction = made;
-    pass_on(all, made, made.code, made.request);
+    facts_of(all).transaction.emplace(made).prepare(all);
     for (peer* each : all.peers) {
         if ((made.asked & bit_of(*each)) != 0) {
             each->keepalive.probe();
@@ -94,7 +77,7 @@ void outdate_if_apart(machinery& all, const wire::twopc_request& commit) {
 
 void end_transaction(machinery& all, vote result, wire::twopc_request last) {
     const transaction ended = *std::exchange(facts_of(all).transaction, std::nullopt);
-    pass_on(all, ended, result == vote::yes ? command::twopc_commit : command::twopc_abort, last);
+    ended.finish(all, result, last);
     if (ended.ended) {
         ended.ended(result);
     }
@@ -115,11 +98,6 @@ void decide(machinery& all, const transaction& open, vote result) {
             all.now() + milliseconds(20 + all.world.random_number() % 200);
     }
     end_transaction(all, result, last);
-}
-
-// A NO may come from a state that is just passing.
-vote sum_of(vote one, vote other) {
-    return one == vote::retry || other == vote::retry ? vote::retry : std::max(one, other);
 }
 
 } // namespace
@@ -146,8 +124,7 @@ transaction* request_received(peer& from, const wire::header& head,
                               const wire::twopc_request& request) {
     machinery& all = from.all;
     std::optional<transaction>& open = facts_of(all).transaction;
-    const bool is_known = open && open->request.transaction == request.transaction &&
-                          open->request.initiator == request.initiator;
+    const bool is_known = open && open->is_about(request);
     if (head.code == command::twopc_commit || head.code == command::twopc_abort) {
         if (is_known && open->parent == &from) {
             end_transaction(all,
@@ -159,7 +136,7 @@ transaction* request_received(peer& from, const wire::header& head,
     }
     if (open) {
         // Our vote goes to the node that has asked first.
-        send_reply(from, is_known ? vote::yes : vote::retry, own_reply(all, request));
+        send_vote(from, is_known ? vote::yes : vote::retry, own_reply(all, request));
         return nullptr;
     }
     transaction made;
@@ -174,18 +151,9 @@ transaction* request_received(peer& from, const wire::header& head,
 
 void reply_received(peer& from, command code, const wire::twopc_reply& reply) {
     std::optional<transaction>& open = facts_of(from.all).transaction;
-    if (!open || open->request.transaction != reply.transaction ||
-        (open->awaited & bit_of(from)) == 0) {
-        return;
+    if (open && open->count_vote(from, code, reply)) {
+        look_again(from.all);
     }
-    open->awaited &= ~bit_of(from);
-    if (code != command::twopc_yes) {
-        open->others = sum_of(open->others, code == command::twopc_no ? vote::no : vote::retry);
-    }
-    open->sum.reachable |= reply.reachable;
-    open->sum.primaries |= reply.primaries;
-    open->sum.third |= reply.third;
-    look_again(from.all);
 }
 
 void drive_transaction(machinery& all) {
@@ -212,8 +180,7 @@ void drive_transaction(machinery& all) {
     if (open->parent == nullptr) {
         decide(all, *open, result);
     } else {
-        open->is_answered = true;
-        send_reply(*judged.parent, result, judged.sum);
+        open->answer(result);
     }
 }
 

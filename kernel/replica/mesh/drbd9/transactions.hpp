@@ -1,6 +1,5 @@
-// Two-phase commits through all nodes, one at a time. PREPARE is passed on to the neighbours that
-// the sender does not reach, and answered when these have answered; COMMIT and ABORT go the same
-// way. Who is busy says RETRY.
+// The transactions of a mesh (../../peer/two_phase_commit.hpp), one at a time. A node that is busy
+// votes RETRY.
 #pragma once
 
 #include "kernel/replica/mesh/drbd9/terms.hpp"

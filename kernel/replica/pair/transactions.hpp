@@ -1,11 +1,6 @@
-// How two nodes with numbers agree on a change: one transaction at a time.
-//
-//     initiator    PREPARE ->                       -> COMMIT, or ABORT
-//     participant             YES, NO, or RETRY
-//
-// Who has a transaction of its own answers RETRY; after that answer a node waits for a random time.
-// Nothing is passed on: a transaction that involves a third node is refused. What a PREPARE of the
-// peer means is in peer_proposals.hpp.
+// The transactions of a pair in the DRBD 9 protocol (../peer/two_phase_commit.hpp), one at a time.
+// A node with a transaction of its own votes RETRY, and its peer then waits for a random time. A
+// transaction that involves a third node is refused. peer_proposals.hpp says what a PREPARE means.
 #pragma once
 
 #include <cstdint>
@@ -13,9 +8,9 @@
 #include <optional>
 #include <vector>
 
+#include "kernel/replica/peer/two_phase_commit.hpp"
 #include "kernel/replica/ports.hpp"
 #include "kernel/replica/timers.hpp"
-#include "kernel/replica/vote.hpp"
 #include "kernel/state/transition.hpp"
 #include "kernel/wire/payloads.hpp"
 
@@ -24,9 +19,9 @@ namespace lockstep::replica {
 class machinery;
 class peer;
 
-class two_phase_commit {
+class pair_transactions {
 public:
-    explicit two_phase_commit(peer& with);
+    explicit pair_transactions(peer& with);
 
     // --- as initiator ---
     bool is_free() const { return !ours_ && !theirs_ && !pause_.armed() && !at_close_; }
@@ -59,15 +54,11 @@ public:
     void link_lost();
 
 private:
-    struct own_transaction {
-        volume_number about = 0;
-        wire::twopc_request request;
-        wire::node_mask primaries = 0; // after the change
-        wire::node_mask reachable = 0; // for the peer, likewise
+    struct own_transaction : two_phase_commit {
+        wire::node_mask reachable = 0; // for the peer, after the change
         on_vote heard;
     };
-    struct peer_transaction {
-        wire::twopc_request request;
+    struct peer_transaction : two_phase_commit {
         bool parts = false;
         on_end ended;
     };
@@ -75,9 +66,8 @@ private:
     wire::node_mask own_bit() const;
     wire::node_mask both() const;
     void open(wire::command code, own_transaction made);
-    void close(wire::command code, std::uint64_t first, std::uint64_t second);
+    void close(vote result, std::uint64_t first, std::uint64_t second);
     void take_part(const wire::header& head, const wire::twopc_request& request);
-    void send_reply(vote given, const wire::twopc_reply& reply);
     bool involves_third(wire::node_mask nodes) const;
     void wake();
 
