@@ -19,5 +19,5 @@ forbid("${data_path};pair" "replica/mesh/|[.>]mesh[^_a-z]|mesh::|mixed::|is_mixe
        "only mesh/ may use the mesh's control plane")
 forbid("${data_path}" "[^_a-z](at_peer|only_peer)[^_a-z]|(all_?\\.|owner->)peer[^_a-z]"
        "the data path must not name the first peer")
-forbid("application;disk;peer" "replica/(machinery|command_target)\\.hpp"
+forbid("${data_path}" "replica/(machinery|command_target)\\.hpp"
        "a class of the data path takes the parts that it needs in its constructor")

@@ -2,7 +2,6 @@
 #include "kernel/replica/mesh/mesh.hpp"
 #include "kernel/replica/pair/control.hpp"
 #include "kernel/replica/pair/plane.hpp"
-#include "kernel/replica/scrub/job.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -17,11 +16,11 @@ constexpr instant idle_wait_max = 10 * nanoseconds_per_second;
 
 machinery::machinery(std::string given_name, ports& out, memory_pools pools,
                      const options::resource_options& given, std::uint32_t read_lease_ms)
-    : resource_context(std::move(given_name), out, pools, given, pair::plane()),
+    : resource_context(std::move(given_name), out, pools, given, pair::plane(), scrub_runner),
       peer(*this, only_peer, read_lease_ms), helpers(*this),
       disks(*this, writes, moves, helpers, checkpoints), writes(*this, reads, disks),
       reads(*this, writes), moves(*this, writes), order(*this), removal(*this), suspension(*this),
-      checkpoints(*this), pair(std::make_unique<pair_control>(*this)),
+      checkpoints(*this), scrub_runner(disks, helpers), pair(std::make_unique<pair_control>(*this)),
       idle_deadline_(clock, [this] { answer_idle(false); }) {
     peers.push_back(&peer);
 }
@@ -116,9 +115,7 @@ void machinery::settle() {
             answer_idle(true);
         }
         pair->handshake.settle();
-        if (scrub_job && !scrub_job->proceed()) {
-            scrub_job.reset();
-        }
+        scrub_runner.settle();
         removal.settle();
         suspension.settle();
         writes.serve_waiting();

@@ -24,6 +24,7 @@
 #include "kernel/replica/resource.hpp"
 #include "kernel/replica/resource_context.hpp"
 #include "kernel/replica/resync_order.hpp"
+#include "kernel/replica/scrub/runner.hpp"
 #include "kernel/replica/suspension.hpp"
 #include "kernel/replica/timers.hpp"
 #include "kernel/replica/volume.hpp"
@@ -32,10 +33,6 @@
 namespace lockstep::replica {
 
 struct pair_control;
-
-namespace scrub {
-class job;
-}
 
 class machinery final : public resource_context {
 public:
@@ -59,6 +56,7 @@ public:
     volume_removal removal;
     replica::suspension suspension;
     replica::checkpoints checkpoints;
+    scrub::runner scrub_runner;
 
     std::optional<std::uint32_t> node_id;
     bool reports_as_drbd_9 = false; // see mesh/reported_state.hpp
@@ -67,7 +65,6 @@ public:
     std::unique_ptr<pair_control> pair;
     std::unique_ptr<mesh::resource_facts> mesh; // null in a pair
     bool is_mixed() const { return mesh && mesh->mixed; }
-    std::unique_ptr<scrub::job> scrub_job;
     // Gives the volume a peer volume for each of them that has none.
     void introduce_peers(volume& target);
 

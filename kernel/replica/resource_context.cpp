@@ -9,10 +9,11 @@ namespace lockstep::replica {
 
 resource_context::resource_context(std::string given_name, ports& out, memory_pools pools,
                                    const options::resource_options& given,
-                                   const control_plane& first_plane)
+                                   const control_plane& first_plane, scrub::runner& scrub_runner)
     : name(std::move(given_name)), world(out), incarnation(out.now() | 1), memory(pools),
       resource_options(given), application_pool(pools.application_requests_max, pools.filling),
-      peer_pool(pools.peer_requests_max, pools.filling), plane(&first_plane) {}
+      peer_pool(pools.peer_requests_max, pools.filling), plane(&first_plane), scrubs(scrub_runner) {
+}
 
 resource_context::~resource_context() = default;
 

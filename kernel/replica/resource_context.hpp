@@ -19,6 +19,10 @@
 
 namespace lockstep::replica {
 
+namespace scrub {
+struct runner;
+}
+
 class resource_context {
 public:
     resource_context(const resource_context&) = delete;
@@ -42,6 +46,7 @@ public:
     std::vector<replica::peer*> peers; // all, by peer_id
     std::uint64_t arrivals = 0;        // of their requests
     const control_plane* plane;
+    scrub::runner& scrubs;
 
     // Asks all peers to flush now.
     void hurry_peers();
@@ -70,7 +75,8 @@ public:
 
 protected:
     resource_context(std::string name, ports& out, memory_pools memory,
-                     const options::resource_options& given, const control_plane& first_plane);
+                     const options::resource_options& given, const control_plane& first_plane,
+                     scrub::runner& scrub_runner);
     ~resource_context();
 
     bool has_deferred() const { return !deferred_.empty(); }

@@ -6,8 +6,9 @@
 #include <xxhash.h>
 
 #include "kernel/replica/digests.hpp"
-#include "kernel/replica/machinery.hpp"
+#include "kernel/replica/disk/disks.hpp"
 #include "kernel/replica/scrub/job.hpp"
+#include "kernel/replica/scrub/runner.hpp"
 
 namespace lockstep::replica::scrub {
 
@@ -25,7 +26,7 @@ bool is_allowed(const peer_request& request) {
 
 bool has_known_difference(const volume& target, std::uint64_t sector, std::uint64_t sectors) {
     return std::ranges::any_of(target.at, [&](const peer_volume* each) {
-        return target.owner->plane->syncs.may_have_differences(*each) &&
+        return target.context.plane->syncs.may_have_differences(*each) &&
                target.disk->keeps_bitmap(each->peer.id) && each->bits().any_in(sector, sectors);
     });
 }
@@ -49,8 +50,8 @@ void answer(peer_request& request, int error) {
     const wire::data_header head{.sector = request.sector, .block_id = request.block_id};
     // The reply needs a buffer, so this one goes back first.
     there.peer.requests.release(request);
-    if (is_own && there.peer.all.scrub_job) {
-        there.peer.all.scrub_job->answered(nullptr, reply, std::move(block));
+    if (is_own && there.peer.context.scrubs.running) {
+        there.peer.context.scrubs.running->answered(nullptr, reply, std::move(block));
     } else if (is_awaited && block) {
         send_block(there, head, block);
     } else if (is_awaited) {
@@ -65,7 +66,7 @@ void disk_answered(disk_request& done, int error) {
     --target.counters.local_pending;
     if (error != 0 && target.has_disk()) {
         target.disk->mark_for_all(request.sector, request.sectors());
-        target.owner->disks.io_error(
+        target.context.scrubs.disks.io_error(
             target, done.op == disk_request::operation::read ? failed::read : failed::write,
             request.sector, error);
     }
@@ -73,9 +74,9 @@ void disk_answered(disk_request& done, int error) {
 }
 
 void record(volume& target, const wire::scrub_request& said) {
-    const machinery& all = *target.owner;
+    const resource_context& context = target.context;
     const auto named = std::ranges::find_if(target.at, [&](const peer_volume* each) {
-        return !all.plane->identifies_peers ||
+        return !context.plane->identifies_peers ||
                (each->peer.node_ids && each->peer.node_ids->peer == said.node_id);
     });
     const std::uint64_t end = said.sector + said.bytes / 512;
@@ -89,14 +90,14 @@ void record(volume& target, const wire::scrub_request& said) {
          sector += 8, rest >>= 1U) {
         if ((rest & 1U) != 0) {
             there.bits().set(sector, 1);
-            all.plane->syncs.difference_found(there);
+            context.plane->syncs.difference_found(there);
         }
     }
     there.has_differences =
         said.differing != 0 || (there.has_differences && there.bits().weight() != 0);
     target.disk->store_bitmap([](bool) {});
-    all.plane->states.reconsider(*target.owner);
-    all.world.changed();
+    context.plane->states.reconsider(*target.owner);
+    context.world.changed();
 }
 
 } // namespace

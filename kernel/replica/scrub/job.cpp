@@ -4,8 +4,10 @@
 
 #include <fmt/format.h>
 
-#include "kernel/replica/machinery.hpp"
+#include "kernel/replica/helpers.hpp"
+#include "kernel/replica/resource_context.hpp"
 #include "kernel/replica/scrub/disk_access.hpp"
+#include "kernel/replica/scrub/runner.hpp"
 
 namespace lockstep::replica::scrub {
 
@@ -36,8 +38,9 @@ std::uint64_t differences(const std::vector<wire::scrub_reply>& replies) {
 } // namespace
 
 job::job(volume& target, const task& what, on_scrubbed done)
-    : target_(target), all_(*target.owner), left_(what), participants_(participants_of(target)),
-      deadline_(all_.clock,
+    : target_(target), context_(target.context), left_(what),
+      participants_(participants_of(target)),
+      deadline_(context_.clock,
                 [this] {
                     failure_ =
                         fmt::format("a disk did not answer within {} s", silence_seconds_max);
@@ -59,7 +62,7 @@ job::job(volume& target, const task& what, on_scrubbed done)
         each.replies.resize(copies_.size());
         each.lock.tag = lock_tag;
     }
-    deadline_.arm(all_.now() + seconds(silence_seconds_max));
+    deadline_.arm(context_.now() + seconds(silence_seconds_max));
 }
 
 job::~job() {
@@ -82,7 +85,7 @@ void job::answered(const peer_volume* from, const wire::scrub_reply& reply, buff
         return;
     }
     found->awaited &= ~(std::uint64_t{1} << copy);
-    deadline_.arm(all_.now() + seconds(silence_seconds_max));
+    deadline_.arm(context_.now() + seconds(silence_seconds_max));
     if (!reply.has_succeeded) {
         failure_ = from != nullptr ? "a peer's disk failed or changed its state"
                                    : "the local disk failed or changed its state";
@@ -154,7 +157,8 @@ bool job::begin(chunk& each) {
     }
     const std::uint64_t sectors = std::min<std::uint64_t>(left_.stop_sector - left_.start_sector,
                                                           wire::scrub_bytes_max / 512);
-    each.range = {++all_.arrivals, left_.start_sector, static_cast<std::uint32_t>(sectors * 512)};
+    each.range = {++context_.arrivals, left_.start_sector,
+                  static_cast<std::uint32_t>(sectors * 512)};
     each.block = 0;
     each.now = phase::hashing;
     left_.start_sector += sectors;
@@ -232,12 +236,12 @@ void job::overwrite_others(chunk& each) {
         }
         each.awaited |= std::uint64_t{1} << copy;
         if (peer_volume* const there = copies_[copy]) {
-            all_.log(log_level::warning, *there,
-                     fmt::format("Repairing sector {} on the peer's disk", head.sector));
+            context_.log(log_level::warning, *there,
+                         fmt::format("Repairing sector {} on the peer's disk", head.sector));
             send_block(*there, head, each.good_data);
         } else {
-            all_.log(log_level::warning, target_,
-                     fmt::format("Repairing sector {} on the local disk", head.sector));
+            context_.log(log_level::warning, target_,
+                         fmt::format("Repairing sector {} on the local disk", head.sector));
             repair(*copies_.front(), peer_request::kind::own_scrub, head, each.good_data);
         }
     }
@@ -246,7 +250,7 @@ void job::overwrite_others(chunk& each) {
 void job::record_result(const chunk& each) {
     if (const std::uint64_t differing = differences(each.replies); differing != 0) {
         totals_.differing += static_cast<unsigned>(std::popcount(differing));
-        all_.log(
+        context_.log(
             log_level::error, target_,
             fmt::format(
                 "Scrub: {} block(s) from sector {} on differ, and no majority of the disks agrees",
@@ -275,13 +279,13 @@ void job::unlock(chunk& each) {
 
 void job::end() {
     if (totals_.differing != 0) {
-        all_.helpers.call_for_peer("out-of-sync", *copies_.front(), {});
+        context_.scrubs.helpers.call_for_peer("out-of-sync", *copies_.front(), {});
     }
     const outcome result =
         failure_.empty() ? outcome{}
                          : refused(code_interrupted, "the comparison was interrupted: " + failure_,
                                    "check drbdadm status, and repeat the command");
-    all_.defer([done = std::move(done_), result, found = totals_] { done(result, found); });
+    context_.defer([done = std::move(done_), result, found = totals_] { done(result, found); });
 }
 
 } // namespace lockstep::replica::scrub

@@ -53,7 +53,7 @@ private:
     void end();
 
     volume& target_;
-    machinery& all_;
+    resource_context& context_;
     task left_;
     const participants participants_;
     std::vector<peer_volume*> copies_; // the peers, then null for the local disk

@@ -1,6 +1,6 @@
 #include "kernel/replica/scrub/participants.hpp"
 
-#include "kernel/replica/machinery.hpp"
+#include "kernel/replica/resource_context.hpp"
 
 namespace lockstep::replica::scrub {
 
@@ -16,23 +16,23 @@ bool is_in_sync(const peer_volume& there) {
         there.state.connection > state::connection::connected) {
         return false;
     }
-    return target.owner->plane->syncs.should_be_equal(there);
+    return target.context.plane->syncs.should_be_equal(there);
 }
 
 bool may_lead(const peer_volume& there) {
-    return there.peer.all.plane->syncs.may_lead_scrub(there);
+    return there.peer.context.plane->syncs.may_lead_scrub(there);
 }
 
 participants participants_of(const volume& target) {
-    const machinery& all = *target.owner;
-    const auto own = all.plane->syncs.own_part_in_scrub(target);
-    if (has_other_primary(target) || target.move != nullptr || all.common.suspended() || !own) {
+    const resource_context& context = target.context;
+    const auto own = context.plane->syncs.own_part_in_scrub(target);
+    if (has_other_primary(target) || target.move != nullptr || context.common.suspended() || !own) {
         return {};
     }
     participants found = *own;
     found.size_sectors = target.size_sectors;
     for (const peer_volume* each : target.at) {
-        if (all.plane->syncs.takes_part_in_scrub(*each) &&
+        if (context.plane->syncs.takes_part_in_scrub(*each) &&
             each->state.connection == state::connection::connected &&
             each->peer.link.rules.checks_integrity) {
             found.peers |= std::uint64_t{1} << static_cast<unsigned>(each->peer.id);

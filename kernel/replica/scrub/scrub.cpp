@@ -2,8 +2,9 @@
 
 #include <bit>
 
-#include "kernel/replica/machinery.hpp"
+#include "kernel/replica/resource_context.hpp"
 #include "kernel/replica/scrub/disk_access.hpp"
+#include "kernel/replica/scrub/runner.hpp"
 
 namespace lockstep::replica::scrub {
 
@@ -13,7 +14,7 @@ constexpr int code_not_possible = 162;
 
 outcome may_start(const volume& target) {
     const participants found = participants_of(target);
-    if (target.owner->scrub_job) {
+    if (target.context.scrubs.running) {
         return refused(code_not_possible, "another scrub or repair is running",
                        "wait until it has ended");
     }
@@ -37,10 +38,10 @@ outcome may_start(const volume& target) {
 }
 
 void overwrite_marked_blocks(volume& target, task::side loser) {
-    start(target, {.loser = loser}, [&all = *target.owner](const outcome& end, const totals&) {
+    start(target, {.loser = loser}, [&context = target.context](const outcome& end, const totals&) {
         if (!end.ok) {
-            all.log(log_level::error,
-                    "invalidate --reset-bitmap=no failed: " + end.text + "; " + end.remedy);
+            context.log(log_level::error,
+                        "invalidate --reset-bitmap=no failed: " + end.text + "; " + end.remedy);
         }
     });
 }
@@ -52,7 +53,7 @@ void start(volume& target, const task& what, on_scrubbed done) {
         done(judged, {});
         return;
     }
-    target.owner->scrub_job = std::make_unique<job>(target, what, std::move(done));
+    target.context.scrubs.running = std::make_unique<job>(target, what, std::move(done));
 }
 
 outcome overwrite_own_marked_blocks(peer_volume& from) {
@@ -75,13 +76,13 @@ outcome overwrite_own_marked_blocks(peer_volume& from) {
 void request_received(peer_volume& from, const wire::scrub_request& asked) {
     if (asked.op != wire::scrub_op::overwrite_sender) {
         serve(from, peer_request::kind::scrub, asked);
-    } else if (from.peer.all.plane->syncs.repairs_by_scrub()) {
+    } else if (from.peer.context.plane->syncs.repairs_by_scrub()) {
         overwrite_marked_blocks(from.own, task::side::peer);
     }
 }
 
 void reply_received(peer_volume& from, const wire::scrub_reply& reply) {
-    if (const auto& running = from.peer.all.scrub_job) {
+    if (const auto& running = from.peer.context.scrubs.running) {
         running->answered(&from, reply, {});
     }
 }
@@ -89,7 +90,7 @@ void reply_received(peer_volume& from, const wire::scrub_reply& reply) {
 void data_received(peer_volume& from, const wire::data_header& head, buffer_ref block) {
     if ((head.flags & wire::data_flag::fua) != 0) {
         repair(from, peer_request::kind::scrub, head, std::move(block));
-    } else if (const auto& running = from.peer.all.scrub_job) {
+    } else if (const auto& running = from.peer.context.scrubs.running) {
         running->answered(&from, {head.block_id, true}, std::move(block));
     }
 }
