@@ -4,8 +4,8 @@ function(forbid folders pattern rule)
     file(GLOB_RECURSE paths ${folder}/*.cpp ${folder}/*.hpp)
     foreach(path IN LISTS paths)
       file(STRINGS ${path} lines REGEX "${pattern}")
-      # The peer and its volumes store the mesh's state.
-      list(FILTER lines EXCLUDE REGEX "^ *//|/facts\\.hpp|::[a-z_]+_facts ")
+      # The peer and its volumes store the state of the control planes.
+      list(FILTER lines EXCLUDE REGEX "^ *//|/facts\\.hpp|::[a-z_]+_facts[ >]")
       if(lines)
         message(SEND_ERROR "${path}: ${rule} (doc/architecture.md):\n${lines}")
       endif()

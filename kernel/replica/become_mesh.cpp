@@ -68,7 +68,9 @@ outcome become_mesh(machinery& all) {
         all.run_deferred();
     }
     all.mesh = std::make_unique<mesh::resource_facts>(all);
+    all.create_plane_state();
     all.plane = &mesh::plane();
+    all.pair->first_handler_of_mesh = all.helpers.next_id();
     all.world.keep_note({});
     if (mesh::is_primary(all)) {
         all.mesh->claim = all.mesh->backed = mesh::random_id(all);
@@ -82,6 +84,25 @@ outcome become_mesh(machinery& all) {
         }
     }
     return {};
+}
+
+// The callbacks of these operations may point into the state of the pair.
+static bool may_call_back(const volume& target) {
+    const bool is_storing = target.disk != nullptr &&
+                            (target.disk->superblock_dirty() || target.disk->storing_bitmap());
+    return is_storing || !target.waiting_written.empty() || !target.waiting_detached.empty();
+}
+
+void release_pair(machinery& all) {
+    if (all.helpers.runs_any_before(all.pair->first_handler_of_mesh) ||
+        all.pair->reads.holds_any() || mesh::any_volume(all, may_call_back)) {
+        return;
+    }
+    all.pair.reset();
+    for (auto& [number, each] : all.volumes) {
+        each->pair.reset();
+        each->at_peer.pair.reset();
+    }
 }
 
 } // namespace lockstep::replica

@@ -32,13 +32,14 @@ outcome resource::add_volume(volume_number number, std::uint32_t minor, bool is_
     }
     auto made = std::make_unique<volume>(all, number, minor);
     all.introduce_peers(*made);
-    made->mesh.is_client = is_client;
+    made->is_client = is_client;
     made->state = all.common;
     made->at_peer.state = all.peer.common;
     made->state.disk = disk::diskless;
     made->at_peer.state.peer_disk = disk::unknown;
     volume& added = *made;
     all.volumes.emplace(number, std::move(made));
+    all.create_plane_state();
     all.plane->commands.volume_added(added);
     all.world.changed();
     all.settle();
@@ -85,7 +86,7 @@ void resource::detach(volume_number number, bool force, on_outcome done) {
 void resource::become_client(volume_number number) {
     if (volume* const found = machinery_->find(number);
         found != nullptr && found->disk == nullptr) {
-        found->mesh.is_client = true;
+        found->is_client = true;
     }
     machinery_->plane->states.reconsider(*machinery_);
     machinery_->settle();

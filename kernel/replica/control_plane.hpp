@@ -231,5 +231,7 @@ outcome outcome_of(state::verdict result);
 
 // A pair becomes a mesh until its engine ends, and reconnects for that.
 outcome become_mesh(machinery& all);
+// After that: destroys the state of the pair, unless something that it began is still running.
+void release_pair(machinery& all);
 
 } // namespace lockstep::replica

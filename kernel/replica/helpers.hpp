@@ -28,6 +28,11 @@ public:
     // For a caller who has more than one under way. Its number, which `done` hears again.
     std::uint64_t call_with_id(helper_call out, std::function<void(std::uint64_t, int)> done);
     void finished(std::uint64_t id, int exit_code);
+    // Calls are numbered in the order of their start.
+    std::uint64_t next_id() const { return next_id_; }
+    bool runs_any_before(std::uint64_t id) const {
+        return !running_.empty() && running_.begin()->first < id;
+    }
 
 private:
     struct call {

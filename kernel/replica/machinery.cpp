@@ -41,6 +41,27 @@ volume::volume(machinery& all, volume_number which, std::uint32_t device_minor)
     : owner(&all), context(all), number(which), minor(device_minor),
       at_peer(*this, all.peer, all.clock, which) {}
 
+template <class State>
+static void create_if(bool is_needed, std::unique_ptr<State>& state) {
+    if (is_needed && state == nullptr) {
+        state = std::make_unique<State>();
+    }
+}
+
+void machinery::create_plane_state() {
+    for (replica::peer* each : peers) {
+        create_if(mesh != nullptr, each->mesh);
+    }
+    for (auto& [number, each] : volumes) {
+        create_if(pair != nullptr, each->pair);
+        create_if(pair != nullptr, each->at_peer.pair);
+        create_if(mesh != nullptr, each->mesh);
+        for (peer_volume* there : each->at) {
+            create_if(mesh != nullptr, there->mesh);
+        }
+    }
+}
+
 bool machinery::idle() const {
     return std::ranges::all_of(
                peers, [](const replica::peer* each) { return each->transfers.drained(); }) &&
@@ -51,7 +72,7 @@ bool machinery::idle() const {
 void machinery::wait_idle(std::function<void(bool)> done) {
     hurry_peers();
     waiting_idle_.push_back(std::move(done));
-    if (!idle() && common.suspended() && !pair->fencing.superseded() && !mesh) {
+    if (!idle() && common.suspended() && !mesh && !pair->fencing.superseded()) {
         answer_idle(false);
     } else if (!idle_deadline_.armed()) {
         idle_deadline_.arm(now() + idle_wait_max);
@@ -105,7 +126,9 @@ void machinery::settle() {
         run_deferred();
         const bool mesh_has_moved =
             mesh && mesh::settle(*this, std::exchange(is_first_round, false));
-        pair->reads.settle();
+        if (pair) {
+            pair->reads.settle();
+        }
         for (auto& [number, each] : volumes) {
             settle(*each);
             disks.maybe_release(*each);
@@ -114,7 +137,9 @@ void machinery::settle() {
         if (!waiting_idle_.empty() && idle()) {
             answer_idle(true);
         }
-        pair->handshake.settle();
+        if (pair) {
+            pair->handshake.settle();
+        }
         scrub_runner.settle();
         removal.settle();
         suspension.settle();
@@ -131,6 +156,9 @@ void machinery::settle() {
                 });
     }
     free_idle_buried_disks();
+    if (mesh && pair) {
+        release_pair(*this);
+    }
     settling_ = false;
 }
 

@@ -61,12 +61,14 @@ public:
     std::optional<std::uint32_t> node_id;
     bool reports_as_drbd_9 = false; // see mesh/reported_state.hpp
     std::vector<std::unique_ptr<replica::peer>> later_peers;
-    // It outlives the change to a mesh, because its handlers and stores may still be running.
+    // Null in a mesh, once the handlers and stores that the pair began have ended.
     std::unique_ptr<pair_control> pair;
     std::unique_ptr<mesh::resource_facts> mesh; // null in a pair
     bool is_mixed() const { return mesh && mesh->mixed; }
     // Gives the volume a peer volume for each of them that has none.
     void introduce_peers(volume& target);
+    // Each volume, peer and peer volume gets the state of the control plane, if it has none.
+    void create_plane_state();
 
     // Runs what was put off, until nothing is left. Every event ends with it.
     void settle();

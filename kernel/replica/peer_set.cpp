@@ -38,6 +38,7 @@ static peer& unused_peer(machinery& all) {
     for (auto& [number, each] : all.volumes) {
         all.introduce_peers(*each);
     }
+    all.create_plane_state();
     return *all.peers.back();
 }
 
@@ -106,7 +107,11 @@ void peer_handle::remove() {
         peer_.node_ids.reset();
     }
     peer_.each_volume([](peer_volume& each) {
-        each.mesh = {};
+        if (each.mesh) {
+            *each.mesh = {};
+        }
+        each.is_client = each.has_no_vote = false;
+        each.serves_reads = true;
         each.has_differences = false;
         each.own_sync_options.reset();
     });
@@ -153,22 +158,22 @@ outcome peer_handle::change_volume_options(volume_number number, const options::
     if (there == nullptr) {
         return no_such_volume();
     }
-    const bool changes_kind = all.mesh && is_client != there->mesh.is_client;
+    const bool changes_kind = all.mesh && is_client != there->is_client;
     if (changes_kind && is_client && there->connected() &&
         there->state.peer_disk != state::disk::diskless) {
         return refused(mesh::code_invalid, "the peer has a disk", "detach that first");
     }
-    there->mesh.is_client = is_client;
+    there->is_client = is_client;
     if (changes_kind && there->own.has_disk()) {
         if (is_client) {
             mesh::release_bitmap(there->own, peer_.node_ids->peer);
         } else if (const auto assigned = mesh::assign_bitmap(*there); !assigned) {
-            there->mesh.is_client = true;
+            there->is_client = true;
             return refused(assigned.error().code, assigned.error().what, assigned.error().remedy);
         }
     }
-    there->mesh.has_no_vote = is_client && !breaks_ties;
-    there->mesh.serves_reads = serves_reads;
+    there->has_no_vote = is_client && !breaks_ties;
+    there->serves_reads = serves_reads;
     there->own_sync_options = rates;
     peer_.resync.options_changed(*there);
     if (all.mesh) {

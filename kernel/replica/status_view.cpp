@@ -23,12 +23,12 @@ bool has_progress(state::connection value) {
 }
 
 bool lacks_quorum(const volume& target) {
-    return target.state.role == state::role::primary && !target.mesh.has_quorum;
+    return target.state.role == state::role::primary && target.mesh && !target.mesh->has_quorum;
 }
 
 std::string waiting_for(const machinery& all, const volume& target) {
-    if ((target.state.suspended_fencing && all.pair->fencing.superseded()) ||
-        (all.mesh && all.mesh->is_superseded)) {
+    if (all.mesh ? all.mesh->is_superseded
+                 : target.state.suspended_fencing && all.pair->fencing.superseded()) {
         return "frozen: another node has newer data; stop the users of the device and demote this "
                "node";
     }
@@ -48,14 +48,15 @@ std::string waiting_for(const machinery& all, const volume& target) {
     if (target.state.suspended_user) {
         return "frozen by suspend-io; use resume-io";
     }
-    if (target.mesh.office.roster.in_step != 0 &&
-        target.mesh.office.service == mesh::service::waits) {
+    if (all.mesh && target.mesh->office.roster.in_step != 0 &&
+        target.mesh->office.service == mesh::service::waits) {
         return "waiting for the other nodes to store the new replica set";
     }
     if (all.mesh ? !all.mesh->held_reads.empty() : all.pair->reads.holds(target)) {
         return "reads wait for the peer to answer (read lease)";
     }
-    if (all.now() < target.mesh.resync_not_before && !target.has_disk(state::disk::up_to_date)) {
+    if (all.mesh && all.now() < target.mesh->resync_not_before &&
+        !target.has_disk(state::disk::up_to_date)) {
         return "the disk keeps failing, so its resync is delayed; replace it, or detach and attach "
                "it";
     }
@@ -93,7 +94,7 @@ std::string waiting_for(const machinery& all, const volume& target) {
     if (target.leaving) {
         return "a detach waits for the peer's disk to complete all writes";
     }
-    if (all.pair->commands.waiting()) {
+    if (!all.mesh && all.pair->commands.waiting()) {
         return "waiting for the peer to answer a state change";
     }
     if (target.at_peer.bitmap_out || target.at_peer.bitmap_in) {
@@ -179,7 +180,7 @@ peer_status view_peer(const peer& other) {
     out.net = other.net;
     out.is_encrypted = other.security.is_encrypted();
     out.security_warning = other.security.warning();
-    out.read_lease_ms = other.all.pair->reads.in_force_ms();
+    out.read_lease_ms = other.all.mesh ? 0 : other.all.pair->reads.in_force_ms();
     out.peer_read_lease_ms = other.lease.peer_length_ms();
     if (other.link.up && other.link.rules.version >= wire::version_min) {
         out.protocol_version = other.link.rules.version;
@@ -194,10 +195,10 @@ volume_status view_volume(const machinery& all, const volume& target) {
     out.volume = target.number;
     out.minor = target.minor;
     out.state = all.mesh ? mesh::reported_state(target) : target.state;
-    out.lacks_data = all.mesh && (target.mesh.office.lacks_data ||
-                                  target.mesh.office.is_unreadable || all.mesh->is_superseded);
+    out.lacks_data = all.mesh && (target.mesh->office.lacks_data ||
+                                  target.mesh->office.is_unreadable || all.mesh->is_superseded);
     out.is_detaching = target.state.disk == state::disk::failed && !target.io_error_seen;
-    out.has_quorum = target.mesh.has_quorum;
+    out.has_quorum = !all.mesh || target.mesh->has_quorum;
 
     out.at.values.resize(target.at.size());
     for (const peer_volume* each : target.at) {

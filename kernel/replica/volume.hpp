@@ -46,30 +46,21 @@ struct volume {
     // The role and the suspension flags are the same in all volumes.
     state::own_part state;
     std::uint64_t size_sectors = 0;
-    // Of a volume without a disk, before it took the size of the peer that it has met last.
-    struct {
-        std::uint64_t device = 0;
-        std::uint64_t asked = 0; // by the configuration
-    } before_peer;
+    bool is_client = false; // has no disk by design
     std::uint32_t logical_block_bytes = 512;
 
     std::unique_ptr<local_disk> disk; // from Attaching on until Diskless
     std::unique_ptr<attach_job> attaching;
-    // What the disk is to become when Negotiating ends without a resync (or the link breaks).
-    state::disk negotiated_disk = state::disk::inconsistent;
     bool crashed_primary = false;
     bool was_degraded = false;  // a Primary without a peer when it went down; until the next peer
     bool log_suspended = false; // every bit is set: nothing to protect
     bool io_error_seen = false; // Failed because of an I/O error, not by command
-    bool errors_noted = false;  // Inconsistent by pass_on alone: what has no bit is good
     bool detach_forced = false;
     bool leaving = false;         // a Primary's disk is to be detached: it counts no more
     bool failing_handler = false; // local-io-error runs
     bool storing_last = false;    // metadata is stored once more before the disk goes
     bool flushed_last = false;    // and what was written is made durable
     std::vector<std::function<void(bool)>> waiting_detached;
-    // The generation that this node has presented to its users; 0 before it had any data.
-    std::uint64_t effective_generation = 0;
     // A generation that this node has made and not known to be stored: nothing was completed under
     // it. If its disk is lost first it is undone, here at once, and on the disk when that is back.
     struct {
@@ -79,10 +70,6 @@ struct volume {
     // The one that a Primary without a disk presented before its peer made another one upon that.
     // If the peer dies before it has stored it, nothing was completed under it.
     std::uint64_t presented_before = 0;
-    // That of a disk that was in sync when it was given up, whatever the disk had stored by then.
-    std::optional<state::generation> given_up_in_sync;
-    // A new current generation is due when I/O is resumed.
-    bool new_generation_due = false;
     // Frozen since the current one, or its base, was made; or it was made for a Primary over
     // there. And the peer has neither read nor written here since.
     bool generation_is_idle = false;
@@ -104,10 +91,6 @@ struct volume {
     bool resizing = false;   // by a command that has not ended
     bool shown_busy = false; // to the other resources of this node; see resync_order
 
-    // A peer without a disk has connected, whose own may be newer; compared with none, nor used,
-    // since.
-    bool is_unconfirmed = false;
-    bool was_only_consistent = false; // before that
     // Only the peer has some of what was completed, or our disk was lost as its target; not in sync
     // since.
     bool peer_is_ahead = false;
@@ -143,7 +126,9 @@ struct volume {
     bool retry_pump = false;      // new requests may begin
     bool retry_written = false;   // a request of the peer has ended
 
-    mesh::volume_facts mesh;
+    // The state of the control plane; the other one is null.
+    std::unique_ptr<pair::volume_facts> pair;
+    std::unique_ptr<mesh::volume_facts> mesh;
 
     // At the first peer: a pair has no other.
     peer_volume at_peer;
@@ -162,10 +147,6 @@ struct volume {
     // Is what a Primary's own disk has safe? Not if the peer's is to take its place.
     bool counts_here() const { return has_disk(state::disk::up_to_date) && !leaving; }
 };
-
-inline bool peer_volume::is_idle() const {
-    return own.generation_is_idle || marked_by_command;
-}
 
 inline bool peer_volume::may_catch_up() const {
     return state.connection == state::connection::wf_report_params && !lacks_it() &&

@@ -61,7 +61,7 @@ struct mesh_commands final : command_rules {
     void volume_added(volume& target) const override {
         const machinery& all = *target.owner;
         // Its first event must not claim a quorum that was never counted.
-        target.mesh.has_quorum &=
+        target.mesh->has_quorum &=
             !all.reports_as_drbd_9 || all.resource_options.quorum == options::node_count::off;
         look_again(*target.owner);
     }

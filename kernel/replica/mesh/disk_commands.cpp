@@ -18,12 +18,12 @@ namespace lockstep::replica::mesh {
 using state::verdict;
 
 outcome may_detach(const volume& target) {
-    const wire::roster& roster = target.mesh.roster;
+    const wire::roster& roster = target.mesh->roster;
     const node_mask others = ~own_bit(target);
     const bool is_only_source =
         is_primary(*target.owner) &&
         std::ranges::none_of(target.at, [&roster](const peer_volume* each) {
-            return each->mesh.serves_reads && (roster.in_step & bit_of(*each)) != 0;
+            return each->serves_reads && (roster.in_step & bit_of(*each)) != 0;
         });
     if (roster.in_step == own_bit(target) ||
         (is_only_source && (roster.in_step & own_bit(target)) != 0)) {
@@ -32,7 +32,7 @@ outcome may_detach(const volume& target) {
     const state::votes left =
         count_votes(target, roster.members() & others, roster.in_step & others);
     const bool loses_quorum = is_primary(*target.owner) && follows(target) &&
-                              target.mesh.has_quorum &&
+                              target.mesh->has_quorum &&
                               !state::has_quorum(left, target.owner->resource_options.quorum, true);
     return loses_quorum ? outcome_of(verdict::no_quorum) : outcome{};
 }
@@ -40,7 +40,7 @@ outcome may_detach(const volume& target) {
 void outdate(volume& target, const on_outcome& done) {
     const bool is_vouched_for =
         follows(target) || any_neighbour(target, [](const peer_volume& there, const report& said) {
-            return (is_equal(there) || there.mesh.mixed.is_even) &&
+            return (is_equal(there) || there.mesh->mixed.is_even) &&
                    disk_of(said) >= disk::consistent;
         });
     if (!target.has_disk(disk::outdated)) {
@@ -63,7 +63,7 @@ void invalidate(volume& target, bool reset_bitmap, const on_outcome& done) {
         });
     if (!target.has_disk()) {
         done(no_disk());
-    } else if (is_needed || target.mesh.roster.in_step == own_bit(target)) {
+    } else if (is_needed || target.mesh->roster.in_step == own_bit(target)) {
         done(outcome_of(verdict::no_up_to_date_disk));
     } else if (target.owner->is_mixed() && is_primary(*target.owner)) {
         done(mixed::not_with_drbd_9("invalidate at the Primary", "demote it first"));
@@ -90,13 +90,13 @@ static outcome may_invalidate_remote(const peer_volume& there) {
         return refused(code_invalid, "this peer does not support invalidate-remote in a mesh",
                        "on the node that is to be overwritten: drbdadm invalidate");
     }
-    if (!has_disk(*there.mesh.heard)) {
+    if (!has_disk(*there.mesh->heard)) {
         return outcome_of(verdict::no_remote_disk);
     }
     if (!there.own.has_disk(disk::up_to_date)) {
         return outcome_of(verdict::no_up_to_date_disk);
     }
-    return there.state.connection == connection::connected && is_complete(*there.mesh.heard)
+    return there.state.connection == connection::connected && is_complete(*there.mesh->heard)
                ? outcome{}
                : outcome_of(verdict::resync_running);
 }
@@ -107,7 +107,7 @@ void invalidate_remote(peer_volume& there, const on_outcome& done) {
         done(judged);
         return;
     }
-    there.mesh.invalidates = true;
+    there.mesh->invalidates = true;
     const instant end = all.now() + deciseconds(there.peer.net.timeout_ds);
     all.mesh->commands.emplace_back([&all, &other = there.peer, number = there.number,
                                      link = there.peer.link.serial, end, done] {
@@ -115,10 +115,10 @@ void invalidate_remote(peer_volume& there, const on_outcome& done) {
         outcome result;
         if (found == nullptr || !found->connected() || other.link.serial != link) {
             result = outcome_of(verdict::need_connection);
-        } else if (found->mesh.invalidates && all.now() < end) {
+        } else if (found->mesh->invalidates && all.now() < end) {
             all.mesh->alarm.arm_earlier(end);
             return false;
-        } else if (std::exchange(found->mesh.invalidates, false)) {
+        } else if (std::exchange(found->mesh->invalidates, false)) {
             result = refused(code_invalid, other.label() + " has not invalidated its disk",
                              "see its log");
         }
@@ -135,17 +135,17 @@ void invalidate_requested(peer_volume& from) {
     };
     // Nodes that invalidate each other would leave no source.
     if (any_neighbour(from.own, [](const peer_volume& each, const report&) {
-            return each.mesh.invalidates;
+            return each.mesh->invalidates;
         })) {
         report_end(outcome_of(verdict::in_transient_state));
         return;
     }
     invalidate(from.own, true, report_end);
-    from.mesh.is_chosen_source = from.own.state.disk == disk::inconsistent;
+    from.mesh->is_chosen_source = from.own.state.disk == disk::inconsistent;
 }
 
 static bool all_are_blank(const volume& target) {
-    return is_blank(target.mesh.lineage) &&
+    return is_blank(target.mesh->lineage) &&
            !any_neighbour(target, [](const peer_volume&, const report& said) {
                return has_disk(said) && !is_blank(said.lineage);
            });
@@ -168,14 +168,15 @@ void force_resync(volume& target, const on_outcome& done) {
 
 // Only a Primary makes generations that the quorum stands behind.
 static void start_generation(volume& target, const on_outcome& done) {
-    office& ours = target.mesh.office;
+    office& ours = target.mesh->office;
     ours.generations_owed = 1;
     ours.service = service::waits;
     finish_when_stored(*target.owner, done);
 }
 
 void new_current_uuid(volume& target, bool clear_bitmap, const on_outcome& done) {
-    if (!clear_bitmap && target.mesh.office.service == service::runs && !target.owner->is_mixed()) {
+    if (!clear_bitmap && target.mesh->office.service == service::runs &&
+        !target.owner->is_mixed()) {
         start_generation(target, done);
         return;
     }
@@ -196,7 +197,7 @@ void new_current_uuid(volume& target, bool clear_bitmap, const on_outcome& done)
     }
     declare_good(target);
     each_neighbour(target, [](peer_volume& there, const report& said) {
-        there.mesh.skips_sync = there.mesh.may_skip_sync = has_disk(said);
+        there.mesh->skips_sync = there.mesh->may_skip_sync = has_disk(said);
         if (has_disk(said) && there.peer.all.is_mixed()) {
             mixed::take_for_equal(there);
         }
@@ -212,8 +213,8 @@ void resume_io(machinery& all) {
         overrule_fencing(all);
     }
     for (auto& [number, each] : all.volumes) {
-        each->mesh.office.gives_up = each->mesh.office.lacks_data ||
-                                     each->mesh.office.is_unreadable || all.mesh->is_superseded;
+        each->mesh->office.gives_up = each->mesh->office.lacks_data ||
+                                      each->mesh->office.is_unreadable || all.mesh->is_superseded;
     }
     state::own_part next = all.common;
     next.suspended_user = false;

@@ -39,7 +39,7 @@ struct mesh_disks final : disk_rules {
             !target.owner->is_mixed() &&
             (is_left_out(target) ||
              any_neighbour(target, [&target](const peer_volume&, const report& said) {
-                 return kinship_of(said, target.mesh) == kinship::newer;
+                 return kinship_of(said, *target.mesh) == kinship::newer;
              }));
         set_disk(target, is_stale ? std::min(judged.disk, disk::consistent) : judged.disk);
         return state::verdict::success;

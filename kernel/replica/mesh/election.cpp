@@ -25,19 +25,19 @@ static void back_nobody(machinery& all) {
 void choose_leader(machinery& all) {
     resource_facts& own = *all.mesh;
     if (own.leader != nullptr &&
-        (!own.leader->mesh.heard || own.leader->mesh.heard->claim != own.backed)) {
-        if (!own.leader->mesh.heard) {
+        (!own.leader->mesh->heard || own.leader->mesh->heard->claim != own.backed)) {
+        if (!own.leader->mesh->heard) {
             keep_granted_lease(*own.leader);
         }
         back_nobody(all);
     }
     for (peer* each : all.peers) {
         // A fencing handler that still runs here could undo what that of the next Primary does.
-        const auto& said = each->mesh.heard;
+        const auto& said = each->mesh->heard;
         if (own.backed == 0 && !is_primary(all) && said && said->claim != 0 &&
             (said->is_primary || !own.fence.handler_runs) && may_vote_for(all, said->claim)) {
             own.leader = each;
-            own.backed = each->mesh.heard->claim;
+            own.backed = each->mesh->heard->claim;
             look_again(all);
         }
     }
@@ -46,7 +46,7 @@ void choose_leader(machinery& all) {
 void finish_when_stored(machinery& all, on_outcome done) {
     all.mesh->commands.emplace_back([&all, done = std::move(done)] {
         if (all.mesh->is_due ||
-            any_volume(all, [](const volume& each) { return !each.mesh.told_is_current; })) {
+            any_volume(all, [](const volume& each) { return !each.mesh->told_is_current; })) {
             return false;
         }
         all.defer([done] { done({}); });
@@ -67,7 +67,7 @@ static void force_disks(machinery& all) {
         if (each->has_disk() && !reaches_data(*each)) {
             all.log(log_level::warning, *each, "Forced to consider local data as UpToDate!");
             declare_good(*each);
-            each->mesh.office.served = 0;
+            each->mesh->office.served = 0;
         }
     }
 }
@@ -105,7 +105,7 @@ static verdict judge_backing(const machinery& all) {
     verdict found = all.mesh->claim != 0 ? verdict::success : verdict::two_primaries;
     for (const peer* each : all.peers) {
         if (each->is_connected() && !backs_same(*each)) {
-            if (each->mesh.heard && each->mesh.heard->backed != 0) {
+            if (each->mesh->heard && each->mesh->heard->backed != 0) {
                 return verdict::two_primaries;
             }
             found = verdict::in_transient_state;
@@ -116,7 +116,7 @@ static verdict judge_backing(const machinery& all) {
 
 static verdict judge_volume(const volume& target, bool force) {
     const bool is_unsettled =
-        !target.mesh.told_is_current || target.attaching != nullptr || target.removing ||
+        !target.mesh->told_is_current || target.attaching != nullptr || target.removing ||
         any_neighbour(target,
                       [](const peer_volume&, const report& said) { return said.roster != 0; });
     if (is_unsettled) {
@@ -128,7 +128,7 @@ static verdict judge_volume(const volume& target, bool force) {
     if (reaches_data(target) && !target.has_disk(disk::up_to_date) && !has_readable_peer(target)) {
         return verdict::no_up_to_date_disk;
     }
-    return target.mesh.has_quorum || force ? verdict::success : verdict::no_quorum;
+    return target.mesh->has_quorum || force ? verdict::success : verdict::no_quorum;
 }
 
 // A dead node is found out within two pings, first here and then by the others. A disk takes
@@ -145,7 +145,7 @@ instant patience_for(const machinery& all, verdict obstacle) {
 
 static bool has_rival_before_it(const machinery& all) {
     return std::ranges::any_of(all.peers, [&all](const peer* each) {
-        return each->mesh.heard && each->mesh.heard->claim != 0 &&
+        return each->mesh->heard && each->mesh->heard->claim != 0 &&
                each->node_ids->peer < all.node_id;
     });
 }
@@ -156,7 +156,7 @@ static void set_role(machinery& all, state::role role) {
     next.suspended_no_data = next.suspended_fencing = false;
     all.mesh->is_superseded = false;
     for (auto& [number, each] : all.volumes) {
-        each->mesh.office = {};
+        each->mesh->office = {};
     }
     set_common(all, next);
 }
@@ -269,7 +269,7 @@ void supersede(machinery& all) {
             "another node has newer data: this Primary serves no I/O until it is demoted");
     back_nobody(all);
     for (auto& [number, each] : all.volumes) {
-        each->mesh.office = {};
+        each->mesh->office = {};
     }
     if (all.is_mixed()) {
         mixed::leave_peers(all);

@@ -12,7 +12,7 @@ namespace lockstep::replica::mesh {
 // The previous engine may have sent a generation to its peers that its own disk had not stored.
 static void resume_replica_set(volume& target, std::uint64_t last_generation) {
     machinery& all = *target.owner;
-    volume_facts& own = target.mesh;
+    volume_facts& own = *target.mesh;
     if (!state::is_in(own.lineage, state::identity(last_generation))) {
         own.lineage = state::continued(own.lineage, last_generation);
     }
@@ -58,7 +58,7 @@ void continue_as_primary(machinery& all, const per_peer<recovery_facts>& before)
     all.mesh->restarted_at = all.now();
     for (auto& [number, each] : all.volumes) {
         resume_replica_set(*each, first.volumes.at(number).generation);
-        each->mesh.office.regains_quorum = first.volumes.at(number).had_quorum;
+        each->mesh->office.regains_quorum = first.volumes.at(number).had_quorum;
     }
     state::own_part next = all.common;
     next.role = state::role::primary;
@@ -84,7 +84,7 @@ bool awaits_reconnects(machinery& all) {
 
 // With quorum-minimum-redundancy, the quorum returns only after the resync.
 bool keeps_quorum_over_restart(volume& target, bool has_votes) {
-    office& ours = target.mesh.office;
+    office& ours = target.mesh->office;
     if (ours.regains_quorum) {
         node_mask disks = own_bit(target);
         each_neighbour(target, [&disks](const peer_volume& there, const report& said) {

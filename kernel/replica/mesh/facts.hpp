@@ -62,7 +62,6 @@ struct volume_facts {
     bool told_is_current = false;
     std::uint64_t capacity_sectors = 0; // when the disk was last measured
     node_mask left_outdated = 0;
-    bool is_client = false; // has no disk by design
     bool is_witness = false;
     bool has_quorum = true;
     bool was_in_step = false; // with a Primary, since the disk was attached
@@ -98,9 +97,6 @@ struct peer_volume_facts {
     bool is_behind = false; // by pull-ahead, until it reports that it has left the replica set
     bool is_ahead = false;  // the peer has pulled ahead of this node, and no resync has begun since
     bool is_fenced = false; // or it has left as Outdated, in this term; for the status only
-    bool is_client = false; // `bitmap no`
-    bool has_no_vote = false;    // a client with `tiebreaker no`
-    bool serves_reads = true;    // allow-remote-read
     bool must_be_fenced = false; // if it is lost
     // We have left a Primary as Outdated during this connection. A report may be older than that,
     // so only a resync, which the peer has to answer, makes this disk good again.
@@ -123,6 +119,7 @@ struct peer_facts {
     std::optional<parting> stands_alone; // afterwards
     std::vector<on_outcome> waiting_parted;
     mixed::peer_facts mixed;
+    mixed::retry_facts retries; // outlast the connection
 };
 
 // A write of the Primary that has had no PEER_ACK.

@@ -14,11 +14,11 @@ bool is_newer(const state::lineage& line, const wire::roster& than) {
 
 static bool fits(const volume& target, const wire::roster& offered) {
     const node_mask self = own_bit(target);
-    if ((offered.members() & self) == 0 || is_newer(target.mesh.lineage, offered)) {
+    if ((offered.members() & self) == 0 || is_newer(target.mesh->lineage, offered)) {
         return false;
     }
     if ((offered.witnesses & self) != 0) {
-        return target.mesh.is_witness;
+        return target.mesh->is_witness;
     }
     if (follows(target)) {
         return true;
@@ -27,7 +27,7 @@ static bool fits(const volume& target, const wire::roster& offered) {
         return false;
     }
     if ((offered.in_step & self) != 0) {
-        return target.has_disk(disk::outdated) && have_same_content(target.mesh, offered);
+        return target.has_disk(disk::outdated) && have_same_content(*target.mesh, offered);
     }
     return std::ranges::any_of(target.at, [](const peer_volume* each) {
         return is_target(*each) && each->state.connection != connection::starting_sync_t;
@@ -40,28 +40,28 @@ void take_roster(volume& target, const wire::roster& offered) {
         leave_roster(target);
         return;
     }
-    target.mesh.roster = offered;
-    target.mesh.lineage = offered.lineage;
-    target.mesh.voters = offered.voters;
-    target.mesh.position = offered.position;
+    target.mesh->roster = offered;
+    target.mesh->lineage = offered.lineage;
+    target.mesh->voters = offered.voters;
+    target.mesh->position = offered.position;
     for (peer_volume* each : target.at) {
-        each->mesh.is_ahead = false;
+        each->mesh->is_ahead = false;
     }
     doubt_recipients(target);
 
     if ((offered.in_step & own_bit(target)) != 0) {
-        target.mesh.was_in_step = true;
+        target.mesh->was_in_step = true;
         set_disk(target, disk::up_to_date);
     }
     end_runs_beside_roster(target);
 }
 
 void roster_received(peer_volume& from, const wire::roster& offered) {
-    from.mesh.roster_seen = offered.id;
+    from.mesh->roster_seen = offered.id;
     if (from.peer.all.mesh->leader == &from.peer) {
         const node_mask self = own_bit(from.own);
-        const bool was_dropped = (from.own.mesh.roster.in_step & ~offered.recipients & self) != 0;
-        from.mesh.is_ahead |=
+        const bool was_dropped = (from.own.mesh->roster.in_step & ~offered.recipients & self) != 0;
+        from.mesh->is_ahead |=
             was_dropped && from.peer.net.on_congestion == options::on_congestion::pull_ahead;
         take_roster(from.own, offered);
     }
@@ -85,8 +85,8 @@ void leave_roster(volume& target) {
     }
     give_up_open_writes(target);
     mark_own_open_writes(target);
-    target.mesh.roster = {};
-    target.mesh.told_is_current = false;
+    target.mesh->roster = {};
+    target.mesh->told_is_current = false;
     end_runs(target);
     look_again(*target.owner);
 }
@@ -94,13 +94,13 @@ void leave_roster(volume& target) {
 void note_stream_broken(machinery& all) {
     for (auto& [number, each] : all.volumes) {
         if (trails(*each)) {
-            each->mesh.position = state::as_trailing(each->mesh.position);
+            each->mesh->position = state::as_trailing(each->mesh->position);
         }
     }
 }
 
 void clear_marks_in_step(volume& target) {
-    const node_mask in_step = target.mesh.roster.in_step;
+    const node_mask in_step = target.mesh->roster.in_step;
     for (peer_volume* each : target.at) {
         if ((in_step & own_bit(target)) != 0 && (in_step & bit_of(*each)) != 0) {
             clear_marks(*each);
@@ -109,7 +109,7 @@ void clear_marks_in_step(volume& target) {
 }
 
 void in_step_received(peer_volume& from, const wire::in_step_notice& said) {
-    if (said.roster == from.own.mesh.roster.id) {
+    if (said.roster == from.own.mesh->roster.id) {
         clear_marks_in_step(from.own);
     }
 }

@@ -37,7 +37,7 @@ bool mesh_packet_received(const arrival& packet) {
         return packet.for_volume(resize_answered);
     case command::dagtag:
         return packet.as<wire::dagtag>(
-            [&](const auto& said) { from.mesh.received_through = said.position; });
+            [&](const auto& said) { from.mesh->received_through = said.position; });
     case command::peer_ack:
         return packet.as<wire::peer_ack>([&](const auto& said) { peer_ack_received(from, said); });
     default:

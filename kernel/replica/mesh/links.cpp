@@ -25,8 +25,8 @@ void set_connection(peer& to, connection next) {
 static void start_connecting(peer& to) {
     set_connection(to, connection::unconnected);
     set_connection(to, connection::wf_connection);
-    to.retries.is_put_off = to.all.now() < to.retries.not_before;
-    if (!to.retries.is_put_off) {
+    to.mesh->retries.is_put_off = to.all.now() < to.mesh->retries.not_before;
+    if (!to.mesh->retries.is_put_off) {
         to.sockets.open_link(to.net);
     }
 }
@@ -47,7 +47,7 @@ outcome connect(peer& to, const options::net_options& net) {
     }
     to.net = net;
     to.has_net = true;
-    to.retries = {};
+    to.mesh->retries = {};
     start_connecting(to);
     return {};
 }
@@ -67,15 +67,15 @@ bool parting_outdates(const peer& other) {
 
 bool leaves_outdated(const machinery& all) {
     const peer* const leader = all.mesh->leader;
-    return leader != nullptr && leader->mesh.parts_at != never &&
+    return leader != nullptr && leader->mesh->parts_at != never &&
            leader->common.peer_role == state::role::primary && parting_outdates(*leader) &&
            any_volume(all, follows);
 }
 
 static void distrust_report(peer_volume& there) {
-    there.mesh.cannot_vouch = there.mesh.may_be_dead = there.peer.is_connected();
+    there.mesh->cannot_vouch = there.mesh->may_be_dead = there.peer.is_connected();
     there.peer.keepalive.ping([&other = there.peer](bool) {
-        other.each_volume([](peer_volume& each) { each.mesh.may_be_dead = false; });
+        other.each_volume([](peer_volume& each) { each.mesh->may_be_dead = false; });
         look_again(other.all);
     });
 }
@@ -83,14 +83,15 @@ static void distrust_report(peer_volume& there) {
 static void close(peer& to, connection why) {
     machinery& all = to.all;
     // The Primary counts on a promise even if this disk has left the replica set since.
-    const bool has_promised = to.mesh.told && to.mesh.told->leaves_outdated;
+    const bool has_promised = to.mesh->told && to.mesh->told->leaves_outdated;
     const bool is_outdated = has_promised || (all.mesh->leader == &to && leaves_outdated(all));
     if (all.is_mixed()) {
         mixed::link_ends(to);
     } else if (all.mesh->leader == &to) {
         note_stream_broken(all);
     }
-    const peer_facts was = std::exchange(to.mesh, {});
+    const peer_facts was = std::exchange(*to.mesh, {});
+    to.mesh->retries = was.retries;
     to.link.stop();
     to.sockets.close_link();
     set_connection(to, why);
@@ -120,7 +121,7 @@ static void close(peer& to, connection why) {
     if (was.stands_alone) {
         to.parted = *was.stands_alone;
         to.has_net = false;
-        to.retries = {};
+        to.mesh->retries = {};
         set_connection(to, connection::standalone);
     } else {
         start_connecting(to);
@@ -134,11 +135,11 @@ void drop_link(peer& to, connection why, std::string_view reason) {
     if (to.common.connection < connection::wf_connection) {
         return;
     }
-    if (to.mesh.parts_at != never) {
-        close(to, to.mesh.stands_alone ? connection::disconnecting : connection::tear_down);
+    if (to.mesh->parts_at != never) {
+        close(to, to.mesh->stands_alone ? connection::disconnecting : connection::tear_down);
         return;
     }
-    if (!reason.empty() && to.mesh.mixed.stage != mixed::stage::closes) {
+    if (!reason.empty() && to.mesh->mixed.stage != mixed::stage::closes) {
         to.log(log_level::notice, fmt::format("connection lost: {}", reason));
     }
     // Beside DRBD 9 a peer closes the connection to restart a resync. I/O waits for its return.
@@ -146,7 +147,7 @@ void drop_link(peer& to, connection why, std::string_view reason) {
         to.any_volume([](const peer_volume& each) {
             return each.state.connection > connection::connected;
         })) {
-        to.retries.expected_until = to.all.now() + seconds(3);
+        to.mesh->retries.expected_until = to.all.now() + seconds(3);
     }
     close(to, why == connection::broken_pipe && to.all.reports_as_drbd_9
                   ? connection::network_failure
@@ -154,12 +155,12 @@ void drop_link(peer& to, connection why, std::string_view reason) {
 }
 
 void part(peer& from, std::string_view reason, parting how) {
-    if (!reason.empty() && !from.mesh.stands_alone) {
+    if (!reason.empty() && !from.mesh->stands_alone) {
         from.log(log_level::error, fmt::format("giving up the connection: {}", reason));
     }
-    from.mesh.stands_alone = from.mesh.stands_alone.value_or(how);
-    if (from.mesh.parts_at == never) {
-        from.mesh.parts_at =
+    from.mesh->stands_alone = from.mesh->stands_alone.value_or(how);
+    if (from.mesh->parts_at == never) {
+        from.mesh->parts_at =
             from.all.now() + (from.is_connected() ? deciseconds(from.net.timeout_ds) : 0);
         look_again(from.all);
     }
@@ -168,21 +169,21 @@ void part(peer& from, std::string_view reason, parting how) {
 void stand_alone(peer& to, std::string_view reason, parting how) {
     if (to.common.connection >= connection::wf_connection) {
         // The Primary is not told, so this is a lost link and outdates no disk.
-        const instant parts_at = to.mesh.parts_at;
+        const instant parts_at = to.mesh->parts_at;
         part(to, reason, how);
-        to.mesh.parts_at = parts_at;
+        to.mesh->parts_at = parts_at;
         close(to, connection::disconnecting);
     }
 }
 
 void disconnect(peer& from, on_outcome done) {
     const bool carries_only_copy = from.any_volume([&from](const peer_volume& each) {
-        const node_mask in_step = each.own.mesh.office.roster.in_step;
+        const node_mask in_step = each.own.mesh->office.roster.in_step;
         node_mask leaving = bit_of(each);
         for (const peer_volume* other : each.own.at) {
-            leaving |= other->peer.mesh.parts_at != never ? bit_of(*other) : 0;
+            leaving |= other->peer.mesh->parts_at != never ? bit_of(*other) : 0;
         }
-        return from.all.mesh->leader == &from ? each.own.mesh.roster.in_step == own_bit(each.own)
+        return from.all.mesh->leader == &from ? each.own.mesh->roster.in_step == own_bit(each.own)
                                               : in_step != 0 && (in_step & ~leaving) == 0;
     });
     if (!from.has_net) {
@@ -190,56 +191,56 @@ void disconnect(peer& from, on_outcome done) {
     } else if (carries_only_copy) {
         done(outcome_of(state::verdict::no_up_to_date_disk));
     } else {
-        from.mesh.waiting_parted.push_back(std::move(done));
+        from.mesh->waiting_parted.push_back(std::move(done));
         part(from, {}, parting::by_command);
     }
 }
 
 void peer_parts(peer& other) {
-    other.mesh.parts_at =
-        std::min(other.mesh.parts_at, other.all.now() + deciseconds(other.net.timeout_ds));
+    other.mesh->parts_at =
+        std::min(other.mesh->parts_at, other.all.now() + deciseconds(other.net.timeout_ds));
 }
 
 static void note_left_outdated(peer_volume& there) {
-    office& ours = there.own.mesh.office;
+    office& ours = there.own.mesh->office;
     const node_mask left = bit_of(there) & ours.roster.recipients & ~ours.dropped;
-    there.own.mesh.left_outdated |= left;
+    there.own.mesh->left_outdated |= left;
     // A disk that is detached has not stored it.
     const bool stays_outdated =
-        there.mesh.heard && has_disk(*there.mesh.heard) &&
+        there.mesh->heard && has_disk(*there.mesh->heard) &&
         (ours.service == service::runs || (left != 0 && !may_have_caught_up(there.own)));
-    there.mesh.is_fenced = stays_outdated;
-    if (stays_outdated && std::exchange(there.mesh.must_be_fenced, false)) {
+    there.mesh->is_fenced = stays_outdated;
+    if (stays_outdated && std::exchange(there.mesh->must_be_fenced, false)) {
         ours.spared |= bit_of(there);
     }
 }
 
 void drive_parting(peer& from) {
     machinery& all = from.all;
-    if (from.retries.not_before == never && !all.mesh->is_superseded &&
-        std::exchange(from.retries, {}).is_put_off) {
+    if (from.mesh->retries.not_before == never && !all.mesh->is_superseded &&
+        std::exchange(from.mesh->retries, {}).is_put_off) {
         from.sockets.open_link(from.net);
     }
-    const bool is_agreed = from.mesh.heard && from.mesh.heard->parts;
-    if (is_agreed && from.mesh.heard->leaves_outdated && backs_same(from)) {
+    const bool is_agreed = from.mesh->heard && from.mesh->heard->parts;
+    if (is_agreed && from.mesh->heard->leaves_outdated && backs_same(from)) {
         from.each_volume(note_left_outdated);
     }
     const bool owes_answer = all.mesh->leader == &from && leaves_outdated(all);
-    if ((is_agreed && !owes_answer) || all.now() >= from.mesh.parts_at) {
+    if ((is_agreed && !owes_answer) || all.now() >= from.mesh->parts_at) {
         drop_link(from, connection::tear_down, {});
     } else {
-        all.mesh->alarm.arm_earlier(from.mesh.parts_at);
+        all.mesh->alarm.arm_earlier(from.mesh->parts_at);
     }
 }
 
 void leave_as_superseded(peer_volume& there) {
     peer& other = there.peer;
     if (other.net.rr_conflict == options::rr_conflict::retry_connect && !other.all.is_mixed()) {
-        other.retries.not_before = never; // until the demotion
+        other.mesh->retries.not_before = never; // until the demotion
         peer_parts(other);
         return;
     }
-    if (other.net.rr_conflict == options::rr_conflict::call_pri_lost && !other.mesh.stands_alone) {
+    if (other.net.rr_conflict == options::rr_conflict::call_pri_lost && !other.mesh->stands_alone) {
         other.all.helpers.call_for_peer("pri-lost", there, {});
     }
     part(other, primary_is_superseded, parting::superseded);

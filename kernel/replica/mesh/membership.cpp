@@ -27,15 +27,16 @@ wire::voter_sets sets_of(node_mask current, node_mask next) {
 } // namespace
 
 configured_nodes configured_for(const volume& target) {
-    node_mask clients = target.mesh.is_client ? own_bit(target) : 0;
+    node_mask clients = target.is_client ? own_bit(target) : 0;
     node_mask disks = own_bit(target) | (target.has_disk() ? nodes_with_bitmaps(target) : 0);
     node_mask voteless = 0;
     for (const peer_volume* each : target.at) {
-        clients |= each->peer.is_configured && each->mesh.is_client ? bit_of(*each) : 0;
+        clients |= each->peer.is_configured && each->is_client ? bit_of(*each) : 0;
         disks |= target.has_disk() ? 0 : bit_of(*each);
-        voteless |= each->mesh.has_no_vote ? bit_of(*each) : 0;
+        voteless |= each->has_no_vote ? bit_of(*each) : 0;
         // As in DRBD 9, only the peers of a node are given that option.
-        voteless |= each->mesh.heard && each->mesh.heard->to_you.has_no_vote ? own_bit(target) : 0;
+        voteless |=
+            each->mesh->heard && each->mesh->heard->to_you.has_no_vote ? own_bit(target) : 0;
     }
     return {disks & ~clients, clients & ~voteless};
 }
@@ -44,10 +45,10 @@ wire::voter_sets voters_in_force(const volume& target) {
     if (!quorum_depends_on_size(*target.owner)) {
         return {};
     }
-    if (target.mesh.office.roster.lineage[0] != 0) {
-        return target.mesh.office.roster.voters;
+    if (target.mesh->office.roster.lineage[0] != 0) {
+        return target.mesh->office.roster.voters;
     }
-    const report* newest = &target.mesh.told;
+    const report* newest = &target.mesh->told;
     each_neighbour(target, [&newest](const peer_volume&, const report& said) {
         const kinship found = kinship_of(said, *newest);
         if (found == kinship::newer || (found == kinship::same && !has_disk(*newest))) {
@@ -58,7 +59,7 @@ wire::voter_sets voters_in_force(const volume& target) {
 }
 
 wire::voter_sets next_voters(const volume& target) {
-    const office& ours = target.mesh.office;
+    const office& ours = target.mesh->office;
     const wire::voter_sets now = ours.roster.voters;
     const node_mask configured = configured_for(target).all();
     if (!can_store_voters(target)) {
@@ -79,17 +80,17 @@ wire::voter_sets next_voters(const volume& target) {
 
 void admit_without_primary(volume& target) {
     if (target.owner->mesh->backed != 0 || !target.has_disk(disk::up_to_date) ||
-        !target.mesh.told_is_current || !can_store_voters(target)) {
+        !target.mesh->told_is_current || !can_store_voters(target)) {
         return;
     }
-    wire::voter_sets& own = target.mesh.voters;
+    wire::voter_sets& own = target.mesh->voters;
     const node_mask configured = configured_for(target).all();
     node_mask ready = own_bit(target);
     bool all_have_next = true;
     each_neighbour(target, [&](const peer_volume& there, const report& said) {
-        const bool is_current = there.mesh.is_client ? said.is_witness : is_equal(there);
-        ready |= is_current && there.peer.mesh.heard->backed == 0 ? bit_of(there) : 0;
-        all_have_next &= there.mesh.is_client || said.voters.next == own.next;
+        const bool is_current = there.is_client ? said.is_witness : is_equal(there);
+        ready |= is_current && there.peer.mesh->heard->backed == 0 ? bit_of(there) : 0;
+        all_have_next &= there.is_client || said.voters.next == own.next;
     });
     if (own.current == 0 || (configured & ~ready) != 0) {
         return;

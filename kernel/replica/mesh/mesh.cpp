@@ -112,17 +112,17 @@ static void note_disk_lost(volume& target) {
     drop_member(target, own_bit(target));
     leave_roster(target);
     end_runs(target);
-    target.mesh.lineage = state::blank_lineage;
-    target.mesh.bases = {};
-    target.mesh.voters = {};
-    target.mesh.left_outdated = 0;
-    target.mesh.was_in_step = false;
-    target.mesh.resync_not_before = target.mesh.resync_delay = 0;
+    target.mesh->lineage = state::blank_lineage;
+    target.mesh->bases = {};
+    target.mesh->voters = {};
+    target.mesh->left_outdated = 0;
+    target.mesh->was_in_step = false;
+    target.mesh->resync_not_before = target.mesh->resync_delay = 0;
 }
 
 void set_disk(volume& target, disk next) {
     machinery& all = *target.owner;
-    target.mesh.reconciles_to.reset();
+    target.mesh->reconciles_to.reset();
     const disk before = std::exchange(target.state.disk, next);
     if (before == next) {
         return;
@@ -130,7 +130,7 @@ void set_disk(volume& target, disk next) {
     all.log(log_level::info, target,
             fmt::format("disk( {} -> {} )", state::name(before), state::name(next)));
     for (peer_volume* each : target.at) {
-        each->mesh.is_ahead &= next == disk::consistent || next == disk::outdated;
+        each->mesh->is_ahead &= next == disk::consistent || next == disk::outdated;
     }
     if (next < disk::inconsistent) {
         note_disk_lost(target);
@@ -169,7 +169,7 @@ void set_state(peer_volume& there, state::peer_part next) {
 void set_replication(peer_volume& there, connection next) {
     state::peer_part wanted = there.state;
     wanted.connection = next;
-    there.mesh.step = step::begun;
+    there.mesh->step = step::begun;
     set_state(there, wanted);
 }
 

@@ -46,8 +46,8 @@ void forget(resource_facts& own, open_write& write) {
 // In a mixed mesh no roster says who has missed something.
 void mark_as_missed(const open_write& write, peer_volume& there) {
     if ((write.recipients & bit_of(there)) == 0) {
-        there.mesh.mixed.has_missed_write = true;
-        there.peer.all.mesh->is_due |= std::exchange(there.mesh.mixed.is_even, false);
+        there.mesh->mixed.has_missed_write = true;
+        there.peer.all.mesh->is_due |= std::exchange(there.mesh->mixed.is_even, false);
     }
     mark(write, there);
 }
@@ -84,20 +84,20 @@ bool write_arrives(peer_request& write) {
     peer& from = write.target->peer;
     volume& target = write.target->own;
     resource_facts& own = *from.all.mesh;
-    from.mesh.received_through += write.sectors();
-    if (own.leader != &from || (target.mesh.roster.recipients & own_bit(target)) == 0 ||
+    from.mesh->received_through += write.sectors();
+    if (own.leader != &from || (target.mesh->roster.recipients & own_bit(target)) == 0 ||
         write.size == 0) {
         return false;
     }
-    target.mesh.position += write.sectors();
+    target.mesh->position += write.sectors();
     open_write* const added = own.open_pool.take();
     LOCKSTEP_CHECK(added != nullptr);
     *added = {{},
               &target,
               write.sector,
               write.sectors(),
-              from.mesh.received_through,
-              target.mesh.roster.recipients};
+              from.mesh->received_through,
+              target.mesh->roster.recipients};
     own.open_writes.push_back(*added);
     if (own.open_pool.available() == 0 && own.mixed) {
         make_room(own);
@@ -118,7 +118,7 @@ bool write_arrives(peer_request& write) {
 
 void peer_ack_received(peer& from, const wire::peer_ack& said) {
     resource_facts& own = *from.all.mesh;
-    from.mesh.mixed.settled_through = said.position;
+    from.mesh->mixed.settled_through = said.position;
     while (own.leader == &from && !own.open_writes.empty() &&
            own.open_writes.front()->position <= said.position) {
         const open_write write = *own.open_writes.front();
@@ -147,7 +147,7 @@ void mark_open_writes(peer_volume& there) {
 
 void doubt_recipients(volume& target) {
     each_open_write(
-        target, [&target](open_write& write) { write.recipients &= target.mesh.roster.in_step; });
+        target, [&target](open_write& write) { write.recipients &= target.mesh->roster.in_step; });
 }
 
 void log_forgets(volume& target, std::uint64_t sector, std::uint64_t sectors) {

@@ -19,19 +19,19 @@ node_mask bit_of_peer(const peer& other) {
 
 bool is_unfenced_and_away(const peer& other) {
     return !other.is_connected() && fencing_of(other) != options::fencing::dont_care &&
-           other.any_volume([](const peer_volume& each) { return each.mesh.must_be_fenced; });
+           other.any_volume([](const peer_volume& each) { return each.mesh->must_be_fenced; });
 }
 
 // Though it gets no writes.
 bool could_be_promoted(const peer_volume* there) {
-    const bool knows_it = there->mesh.heard && disk_of(*there->mesh.heard) <= disk::outdated;
-    return there->mesh.must_be_fenced && !knows_it &&
-           (there->own.mesh.office.roster.recipients & bit_of(*there)) == 0;
+    const bool knows_it = there->mesh->heard && disk_of(*there->mesh->heard) <= disk::outdated;
+    return there->mesh->must_be_fenced && !knows_it &&
+           (there->own.mesh->office.roster.recipients & bit_of(*there)) == 0;
 }
 
 node_mask current_nodes_in(const volume& target) {
     if (is_primary(*target.owner)) {
-        return target.mesh.office.roster.in_step & ~target.mesh.office.dropped;
+        return target.mesh->office.roster.in_step & ~target.mesh->office.dropped;
     }
     node_mask nodes = target.has_disk(disk::up_to_date) ? own_bit(target) : 0;
     each_neighbour(target, [&nodes](const peer_volume& there, const report& said) {
@@ -42,7 +42,7 @@ node_mask current_nodes_in(const volume& target) {
 
 // It was added to a Primary, and waits for its first data.
 bool is_unused(const volume& target) {
-    return target.mesh.office.lacks_data && target.mesh.office.served == 0;
+    return target.mesh->office.lacks_data && target.mesh->office.served == 0;
 }
 
 node_mask current_nodes(const machinery& all) {
@@ -66,7 +66,7 @@ bool gives_consent(const machinery& all, int exit_code) {
         return true;
     case fence_answer::unreachable:
         return !any_volume(all, [](const volume& each) {
-            return !is_unused(each) && !(each.mesh.was_in_step && each.has_disk(disk::up_to_date));
+            return !is_unused(each) && !(each.mesh->was_in_step && each.has_disk(disk::up_to_date));
         });
     }
     return false;
@@ -97,8 +97,8 @@ void fence_peer(peer& other, const char* reason) {
     call_handler(other, "fence-peer", reason, [&other](int exit_code) {
         if (gives_consent(other.all, exit_code)) {
             other.each_volume([](peer_volume& each) {
-                each.mesh.must_be_fenced = false;
-                each.mesh.is_fenced = true;
+                each.mesh->must_be_fenced = false;
+                each.mesh->is_fenced = true;
             });
             other.all.world.changed();
         } else {
@@ -114,11 +114,11 @@ void fence_peer(peer& other, const char* reason) {
 
 // A good disk that follows us no more can bring those up to date that have left.
 void doubt_spared(volume& target) {
-    office& ours = target.mesh.office;
+    office& ours = target.mesh->office;
     ours.spared &= ~ours.roster.recipients;
     if (std::ranges::any_of(target.at, could_be_promoted)) {
         for (peer_volume* each : target.at) {
-            each->mesh.must_be_fenced |= (ours.spared & bit_of(*each)) != 0;
+            each->mesh->must_be_fenced |= (ours.spared & bit_of(*each)) != 0;
         }
         ours.spared = 0;
     }
@@ -138,10 +138,10 @@ void note_members(machinery& all) {
         const bool is_fenceable = fencing_of(*other) != options::fencing::dont_care;
         fence.refused &= other->is_connected() ? ~bit_of_peer(*other) : fence.refused;
         other->each_volume([is_fenceable](peer_volume& each) {
-            const office& ours = each.own.mesh.office;
+            const office& ours = each.own.mesh->office;
             const bool gets_writes = (ours.roster.recipients & ~ours.dropped & bit_of(each)) != 0;
-            each.mesh.must_be_fenced =
-                is_fenceable && !each.mesh.is_client && (each.mesh.must_be_fenced || gets_writes);
+            each.mesh->must_be_fenced =
+                is_fenceable && !each.is_client && (each.mesh->must_be_fenced || gets_writes);
         });
     }
 }
@@ -161,8 +161,8 @@ void begin_term(machinery& all) {
     fence = {.handler_runs = fence.handler_runs, .term = fence.term + 1};
     for (peer* other : all.peers) {
         other->each_volume([](peer_volume& each) {
-            each.mesh.must_be_fenced = !each.mesh.is_client;
-            each.mesh.is_fenced = false;
+            each.mesh->must_be_fenced = !each.is_client;
+            each.mesh->is_fenced = false;
         });
     }
 }
@@ -199,7 +199,7 @@ void drive_fencing(machinery& all) {
     }
     // Who has confirmed the roster was not lost together with the one that is asked about.
     if (any_volume(all, [](const volume& each) {
-            return !is_unused(each) && !(each.mesh.has_quorum && is_confirmed(each));
+            return !is_unused(each) && !(each.mesh->has_quorum && is_confirmed(each));
         })) {
         return;
     }
@@ -228,10 +228,10 @@ void drive_fencing(machinery& all) {
 void note_absent_are_fenced(machinery& all) {
     for (peer* other : all.peers) {
         other->each_volume([](peer_volume& each) {
-            each.mesh.must_be_fenced &=
+            each.mesh->must_be_fenced &=
                 each.peer.is_connected() &&
-                (each.mesh.heard ||
-                 each.own.mesh.bases.at(each.peer.node_ids->peer) != state::uuid_just_created);
+                (each.mesh->heard ||
+                 each.own.mesh->bases.at(each.peer.node_ids->peer) != state::uuid_just_created);
         });
     }
 }
@@ -239,7 +239,7 @@ void note_absent_are_fenced(machinery& all) {
 void overrule_fencing(machinery& all) {
     for (peer* other : all.peers) {
         other->each_volume(
-            [](peer_volume& each) { each.mesh.must_be_fenced &= each.mesh.heard.has_value(); });
+            [](peer_volume& each) { each.mesh->must_be_fenced &= each.mesh->heard.has_value(); });
     }
 }
 
@@ -256,7 +256,7 @@ bool awaits_fencing(const volume& target) {
 
 bool is_frozen_by_fencing(const machinery& all) {
     return !all.mesh->is_superseded && !any_volume(all, [](const volume& each) {
-        return each.mesh.office.service == service::fails;
+        return each.mesh->office.service == service::fails;
     }) && std::ranges::any_of(all.peers, [](const peer* each) {
         return is_unfenced_and_away(*each) &&
                fencing_of(*each) == options::fencing::resource_and_stonith;

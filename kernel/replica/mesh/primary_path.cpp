@@ -8,11 +8,11 @@ namespace lockstep::replica::mesh {
 static node_mask shortest_reported_path(const machinery& all) {
     node_mask near = mask_of(*all.node_id);
     for (const peer* each : all.peers) {
-        near |= each->mesh.heard ? mask_of(each->node_ids->peer) : 0;
+        near |= each->mesh->heard ? mask_of(each->node_ids->peer) : 0;
     }
     node_mask best = 0;
     for (const peer* each : all.peers) {
-        const node_mask path = each->mesh.heard ? each->mesh.heard->primary_path : 0;
+        const node_mask path = each->mesh->heard ? each->mesh->heard->primary_path : 0;
         if (std::has_single_bit(path & near) &&
             (best == 0 || std::popcount(path) < std::popcount(best))) {
             best = path;
@@ -26,7 +26,7 @@ node_mask path_to_primary(const machinery& all) {
     if (is_primary(all)) {
         // A Primary without quorum must not keep the majority from electing another.
         const bool serves = !all.mesh->is_superseded && any_volume(all, [](const volume& each) {
-            return each.mesh.has_quorum;
+            return each.mesh->has_quorum;
         });
         return serves ? self : 0;
     }

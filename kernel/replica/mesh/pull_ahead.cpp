@@ -8,7 +8,7 @@ namespace lockstep::replica::mesh {
 
 static bool is_dispensable(const peer_volume& there) {
     const volume& target = there.own;
-    const office& ours = target.mesh.office;
+    const office& ours = target.mesh->office;
     const node_mask members = ours.roster.members() & ~(ours.dropped | bit_of(there));
     const node_mask in_step = ours.roster.in_step & members;
     return target.owner->resource_options.quorum == options::node_count::off ||
@@ -24,7 +24,7 @@ static void pull_ahead_of(peer_volume& there) {
             there.peer.sent.mark_out_of_sync(*each);
         }
     }
-    there.mesh.is_behind = true;
+    there.mesh->is_behind = true;
     drop_member(there.own, bit_of(there));
 }
 
@@ -33,7 +33,7 @@ void drop_congested_peers(volume& target) {
         const options::on_congestion policy = each->peer.net.on_congestion;
         if (policy == options::on_congestion::block || !own_disk_is_in_step(target) ||
             each->state.connection != connection::connected ||
-            (target.mesh.office.roster.in_step & bit_of(*each)) == 0) {
+            (target.mesh->office.roster.in_step & bit_of(*each)) == 0) {
             continue;
         }
         const std::string why = threshold_reached(*each, each->peer.net);

@@ -22,14 +22,14 @@ bool reads_need_lease(const machinery& all) {
 template <class Use>
 void each_grantor(const volume& target, Use use) {
     for (peer_volume* each : target.at) {
-        if ((target.mesh.office.roster.members() & bit_of(*each)) != 0) {
+        if ((target.mesh->office.roster.members() & bit_of(*each)) != 0) {
             use(bit_of(*each), each->peer.lease);
         }
     }
 }
 
 bool extend_lease(volume& target, instant read_start) {
-    office& ours = target.mesh.office;
+    office& ours = target.mesh->office;
     node_mask grantors = ours.roster.members() & own_bit(target);
     instant end = never;
     each_grantor(target, [&](node_mask node, const read_lease& lease) {
@@ -62,8 +62,8 @@ void read_begins(app_request& read) {
 void read_ended(app_request& read) {
     volume& target = *read.target;
     machinery& all = *target.owner;
-    const bool is_serving = target.mesh.office.service == service::runs;
-    if (read.position < target.mesh.office.lease_end || !reads_need_lease(all) ||
+    const bool is_serving = target.mesh->office.service == service::runs;
+    if (read.position < target.mesh->office.lease_end || !reads_need_lease(all) ||
         (is_serving && extend_lease(target, read.position))) {
         all.reads.finish(read, 0);
     } else if (is_serving) {

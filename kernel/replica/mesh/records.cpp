@@ -24,7 +24,7 @@ error needs_v09() {
 }
 
 result<> assign_bitmap(peer_volume& there) {
-    if (!there.peer.is_configured || there.mesh.is_client ||
+    if (!there.peer.is_configured || there.is_client ||
         there.own.disk->keeps_bitmap(there.peer.id)) {
         return {};
     }
@@ -47,7 +47,7 @@ result<> assign_bitmap(peer_volume& there) {
         record.bitmap_index = index;
         record.flags = peer_flag::node_exists | peer_flag::full_sync;
         // A new host has no data from which an Outdated disk could catch up.
-        volume_facts& own = there.own.mesh;
+        volume_facts& own = *there.own.mesh;
         own.left_outdated |= own.left_outdated != 0 && own.voters.current != 0 ? bit_of(there) : 0;
         there.own.disk->mark_superblock();
     }
@@ -63,10 +63,10 @@ void release_bitmap(volume& target, std::uint32_t node_id) {
     }
     if (records_of(target).peers.at(node_id).bitmap_index >= 0) {
         records_of(target).peers.at(node_id) = {};
-        target.mesh.voters_were_removed = true;
+        target.mesh->voters_were_removed = true;
         target.disk->mark_superblock();
     }
-    target.mesh.bases.at(node_id) = state::uuid_just_created;
+    target.mesh->bases.at(node_id) = state::uuid_just_created;
     look_again(*target.owner);
 }
 
@@ -89,7 +89,7 @@ result<> open_records(volume& target) {
     }
     target.disk->drop_bitmap(only_peer);
     for (peer_volume* each : target.at) {
-        if (each->peer.is_configured && each->mesh.is_client) {
+        if (each->peer.is_configured && each->is_client) {
             release_bitmap(target, each->peer.node_ids->peer);
         }
     }
@@ -105,12 +105,12 @@ void load_records(volume& target) {
     leave_roster(target); // as a witness
 
     const format::superblock_v09& stored = records_of(target);
-    volume_facts& own = target.mesh;
+    volume_facts& own = *target.mesh;
     own.lineage = state::stored_lineage(target.disk->super.uuids.current, stored.past);
     own.left_outdated = 0;
     own.voters = {static_cast<std::uint32_t>(stored.voters >> 32U),
                   static_cast<std::uint32_t>(stored.voters)};
-    own.is_client = own.is_witness = false;
+    target.is_client = own.is_witness = false;
     own.capacity_sectors = target.disk->layout.data_sectors_max;
     for (std::uint32_t id = 0; id < wire::nodes_max; ++id) {
         const format::peer_record& record = stored.peers.at(id);
@@ -169,7 +169,7 @@ void take_over_from_pair(volume& target) {
     // The Primary of a pair needed no votes. The other hosts get theirs when they are in sync.
     if (is_primary(*target.owner)) {
         const auto self = static_cast<std::uint32_t>(own_bit(target));
-        target.mesh.voters = target.mesh.told.voters = {self, self};
+        target.mesh->voters = target.mesh->told.voters = {self, self};
     }
 }
 
@@ -190,7 +190,7 @@ bool is_written_to(const volume& target) {
 }
 
 static void update_peer_records(const volume& target, format::superblock_v09& stored) {
-    const volume_facts& own = target.mesh;
+    const volume_facts& own = *target.mesh;
     for (std::uint32_t id = 0; id < wire::nodes_max; ++id) {
         format::peer_record& record = stored.peers.at(id);
         const bool has_base = id != target.owner->node_id && own.bases.at(id) != own.lineage[0];
@@ -204,18 +204,18 @@ static void update_peer_records(const volume& target, format::superblock_v09& st
             std::uint32_t& flags = stored.peers.at(each->peer.node_ids->peer).flags;
             flags &= ~(peer_flag::full_sync | peer_flag::has_differences);
             flags |= each->has_differences ? peer_flag::has_differences : 0;
-            flags |= each->mesh.heard && has_disk(*each->mesh.heard) ? peer_flag::device_seen : 0;
+            flags |= each->mesh->heard && has_disk(*each->mesh->heard) ? peer_flag::device_seen : 0;
         }
     }
 }
 
 static std::uint64_t position_while_written(const volume& target) {
-    return trails(target) || state::is_trailing(target.mesh.position) ? state::position_trailing
-                                                                      : state::position_in_motion;
+    return trails(target) || state::is_trailing(target.mesh->position) ? state::position_trailing
+                                                                       : state::position_in_motion;
 }
 
 void take_back_records(volume& target) {
-    const auto line = std::exchange(target.mesh.stored_as_trailing, std::nullopt);
+    const auto line = std::exchange(target.mesh->stored_as_trailing, std::nullopt);
     if (!line || target.disk == nullptr || !target.disk->superblock_dirty()) {
         return;
     }
@@ -230,10 +230,10 @@ void update_records(volume& target) {
         return;
     }
     local_disk& device = *target.disk;
-    const volume_facts& own = target.mesh;
+    const volume_facts& own = *target.mesh;
     if (!device.superblock_dirty()) {
         const format::superblock_v09& stored = records_of(target);
-        target.mesh.stored_as_trailing =
+        target.mesh->stored_as_trailing =
             stored.position == state::position_trailing
                 ? std::optional(state::stored_lineage(device.super.uuids.current, stored.past))
                 : std::nullopt;

@@ -8,9 +8,9 @@
 namespace lockstep::replica::mesh {
 
 static kinship relation_after_repair(const peer_volume& there, const report& said) {
-    const kinship own = kinship_of(there.own.mesh, said);
+    const kinship own = kinship_of(*there.own.mesh, said);
     const victim loser =
-        own == kinship::diverged && there.peer.mesh.heard ? victim_of(there) : victim::nobody;
+        own == kinship::diverged && there.peer.mesh->heard ? victim_of(there) : victim::nobody;
     if (loser == victim::nobody) {
         return own;
     }
@@ -19,7 +19,7 @@ static kinship relation_after_repair(const peer_volume& there, const report& sai
 
 static connection due_resync(const peer_volume& there, const report& said) {
     const volume& target = there.own;
-    if (!target.has_disk() || !has_disk(said) || there.mesh.may_skip_sync ||
+    if (!target.has_disk() || !has_disk(said) || there.mesh->may_skip_sync ||
         said.to_you.skips_sync) {
         return connection::connected;
     }
@@ -45,20 +45,21 @@ static connection due_resync(const peer_volume& there, const report& said) {
 state::peer_part reported_state(const peer_volume& there) {
     const machinery& all = there.peer.all;
     state::peer_part shown = there.state;
-    if (there.mesh.is_behind) {
+    if (there.mesh->is_behind) {
         shown.connection = connection::ahead;
-    } else if (there.mesh.is_ahead && shown.connection == connection::connected) {
+    } else if (there.mesh->is_ahead && shown.connection == connection::connected) {
         shown.connection = connection::behind;
     }
     if (!all.reports_as_drbd_9 || all.is_mixed()) {
         return shown;
     }
-    if (!there.mesh.heard) {
-        const bool is_outdated = (there.own.mesh.left_outdated & bit_of(there)) != 0 ||
-                                 (there.mesh.is_fenced && (is_primary(all) || all.mesh->candidacy));
+    if (!there.mesh->heard) {
+        const bool is_outdated =
+            (there.own.mesh->left_outdated & bit_of(there)) != 0 ||
+            (there.mesh->is_fenced && (is_primary(all) || all.mesh->candidacy));
         shown.peer_disk = is_outdated ? disk::outdated : shown.peer_disk;
     } else if (shown.connection == connection::connected) {
-        shown.connection = due_resync(there, *there.mesh.heard);
+        shown.connection = due_resync(there, *there.mesh->heard);
     } else if (is_sync_source(shown.connection)) {
         shown.peer_disk =
             std::min(shown.peer_disk, disk::inconsistent); // one event ends the resync

@@ -18,12 +18,12 @@ namespace lockstep::replica::mesh {
 using wire::command;
 
 static report own_report(const volume& target) {
-    const volume_facts& own = target.mesh;
+    const volume_facts& own = *target.mesh;
     report said{.lineage = state::blank_lineage};
     said.roster = own.roster.id;
     said.to_you.roster_seen = own.own_roster_seen;
     said.is_witness = own.is_witness;
-    if (target.has_disk() || own.is_client) {
+    if (target.has_disk() || target.is_client) {
         said.lineage = own.lineage;
         said.voters = own.voters;
     }
@@ -58,9 +58,9 @@ void update_own_report(volume& target) {
                               (!follows(target) && is_written_to(target)));
     target.owner->mesh->polls |= is_unsettled;
     target.owner->mesh->is_due |=
-        !std::exchange(target.mesh.told_is_current, !is_unsettled) && !is_unsettled;
+        !std::exchange(target.mesh->told_is_current, !is_unsettled) && !is_unsettled;
     if (!is_unsettled) {
-        target.mesh.told = own_report(target);
+        target.mesh->told = own_report(target);
     }
 }
 
@@ -71,28 +71,28 @@ bool can_send(machinery& all) {
 }
 
 static void send_report(peer_volume& there) {
-    report said = there.own.mesh.told;
-    said.to_you = {.roster_seen = there.mesh.roster_seen,
-                   .run = there.mesh.run,
-                   .end_position = there.mesh.end_position,
+    report said = there.own.mesh->told;
+    said.to_you = {.roster_seen = there.mesh->roster_seen,
+                   .run = there.mesh->run,
+                   .end_position = there.mesh->end_position,
                    .replication =
                        static_cast<std::uint8_t>(state::with_pause(there.state.connection, false)),
-                   .is_ready = there.mesh.step == step::ready,
+                   .is_ready = there.mesh->step == step::ready,
                    .pauses = there.state.sync_paused_user || there.state.sync_paused_after,
                    .is_equal = is_equal(there),
                    .is_left_out = is_left_out(there),
-                   .skips_sync = there.mesh.skips_sync,
-                   .has_no_vote = there.mesh.has_no_vote,
-                   .invalidates = there.mesh.invalidates};
-    if (said == there.mesh.told || !can_send(there.peer.all)) {
+                   .skips_sync = there.mesh->skips_sync,
+                   .has_no_vote = there.has_no_vote,
+                   .invalidates = there.mesh->invalidates};
+    if (said == there.mesh->told || !can_send(there.peer.all)) {
         return;
     }
-    there.mesh.skips_sync = false;
+    there.mesh->skips_sync = false;
     there.peer.all.mesh->is_due |= there.peer.handshake.discard_my_data(); // that may end by this
-    if (!there.mesh.told || has_disk(said) != has_disk(*there.mesh.told)) {
+    if (!there.mesh->told || has_disk(said) != has_disk(*there.mesh->told)) {
         there.peer.all.checkpoints.introduce(there);
     }
-    if (!std::exchange(there.mesh.told, said)) {
+    if (!std::exchange(there.mesh->told, said)) {
         there.peer.handshake.send_sync_settings(there);
     }
     there.peer.link.send(channel::data, there.number, command::replica_report, said);
@@ -107,22 +107,22 @@ void send_reports(peer& to) {
                            to.handshake.discard_my_data()};
     said.primary_path = path_to_primary(all);
     const auto tell = [&to, &said] {
-        if (std::exchange(to.mesh.told, said) != said) {
+        if (std::exchange(to.mesh->told, said) != said) {
             to.link.send(channel::data, wire::whole_resource, command::node_report, said);
         }
     };
-    if (to.mesh.told && to.mesh.told->parts) {
+    if (to.mesh->told && to.mesh->told->parts) {
         return;
     }
     tell();
     to.each_volume([](peer_volume& each) {
-        if (each.own.mesh.told_is_current && each.peer.is_connected()) {
+        if (each.own.mesh->told_is_current && each.peer.is_connected()) {
             send_report(each);
         }
     });
     // Last, since the reports may say why.
-    if (to.mesh.parts_at != never &&
-        !any_volume(all, [](const volume& each) { return !each.mesh.told_is_current; })) {
+    if (to.mesh->parts_at != never &&
+        !any_volume(all, [](const volume& each) { return !each.mesh->told_is_current; })) {
         said.parts = true;
         said.leaves_outdated = all.mesh->leader == &to && leaves_outdated(all);
         tell();
@@ -143,13 +143,13 @@ void tell_of_removal(volume& target) {
 
 void node_report_received(peer& from, const wire::node_report& said) {
     const wire::node_report before =
-        std::exchange(from.mesh.heard, said).value_or(wire::node_report{});
+        std::exchange(from.mesh->heard, said).value_or(wire::node_report{});
     const state::role role = said.is_primary ? state::role::primary : state::role::secondary;
     from.common.peer_role = role;
     from.each_volume([role](peer_volume& each) {
         state::peer_part next = each.state;
         next.peer_role = role;
-        each.mesh.is_ahead &= role == state::role::primary;
+        each.mesh->is_ahead &= role == state::role::primary;
         set_state(each, next);
     });
     if (before.primary_path != said.primary_path) {
@@ -168,20 +168,20 @@ void node_report_received(peer& from, const wire::node_report& said) {
 }
 
 void report_received(peer_volume& there, const report& said) {
-    if (said.is_gone || !there.peer.mesh.heard) {
-        there.mesh.must_be_fenced &= !said.is_gone;
+    if (said.is_gone || !there.peer.mesh->heard) {
+        there.mesh->must_be_fenced &= !said.is_gone;
         forget_reports(there, connection::wf_report_params);
         return;
     }
     const bool is_invalidated =
-        said.to_you.invalidates && !(there.mesh.heard && there.mesh.heard->to_you.invalidates);
-    there.mesh.invalidates &= disk_of(said) != disk::inconsistent;
-    if (!std::exchange(there.mesh.heard, said)) {
-        there.mesh.told.reset(); // it may not have had the volume then
+        said.to_you.invalidates && !(there.mesh->heard && there.mesh->heard->to_you.invalidates);
+    there.mesh->invalidates &= disk_of(said) != disk::inconsistent;
+    if (!std::exchange(there.mesh->heard, said)) {
+        there.mesh->told.reset(); // it may not have had the volume then
     }
-    there.mesh.may_skip_sync &= has_disk(said) && is_blank(said.lineage) && said.to_you.run == 0;
-    there.mesh.is_fenced = false;
-    there.mesh.is_behind &= said.roster != 0;
+    there.mesh->may_skip_sync &= has_disk(said) && is_blank(said.lineage) && said.to_you.run == 0;
+    there.mesh->is_fenced = false;
+    there.mesh->is_behind &= said.roster != 0;
     state::peer_part next = there.state;
     next.connection = std::max(next.connection, connection::connected);
     next.peer_disk = peer_disk_of(there, said);
@@ -193,24 +193,21 @@ void report_received(peer_volume& there, const report& said) {
     if (said.to_you.skips_sync) {
         skip_first_sync(there);
     }
-    there.own.mesh.office.may_tell_in_step = true;
+    there.own.mesh->office.may_tell_in_step = true;
     look_again(there.peer.all);
 }
 
 void forget_reports(peer_volume& there, connection next) {
     drop_member(there.own, bit_of(there));
     // Also for a peer that was no member: its disk may be back.
-    if (there.mesh.must_be_fenced && there.own.mesh.office.service == service::runs) {
-        there.own.mesh.office.service = service::waits;
+    if (there.mesh->must_be_fenced && there.own.mesh->office.service == service::runs) {
+        there.own.mesh->office.service = service::waits;
     }
     end_run(there);
     peer_volume_facts kept;
-    kept.serves_reads = there.mesh.serves_reads;
-    kept.is_fenced = there.mesh.is_fenced;
-    kept.is_client = there.mesh.is_client;
-    kept.has_no_vote = there.mesh.has_no_vote;
-    kept.must_be_fenced = there.mesh.must_be_fenced;
-    there.mesh = kept;
+    kept.is_fenced = there.mesh->is_fenced;
+    kept.must_be_fenced = there.mesh->must_be_fenced;
+    *there.mesh = kept;
     state::peer_part now = there.state;
     now.connection = next;
     now.peer_role = there.peer.common.peer_role;

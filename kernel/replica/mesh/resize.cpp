@@ -33,10 +33,10 @@ node_mask connected_disks(const volume& target) {
 
 bool are_all_in_sync(const volume& target) {
     const wire::roster& roster =
-        is_primary(*target.owner) ? target.mesh.office.roster : target.mesh.roster;
+        is_primary(*target.owner) ? target.mesh->office.roster : target.mesh->roster;
     const node_mask others = nodes_with_bitmaps(target);
     const bool is_at_rest = target.owner->mesh->backed == 0;
-    return target.has_disk(disk::up_to_date) && target.mesh.has_quorum && target.move == nullptr &&
+    return target.has_disk(disk::up_to_date) && target.mesh->has_quorum && target.move == nullptr &&
            connected_disks(target) == others &&
            (is_at_rest || roster.in_step == (others | own_bit(target))) &&
            !any_neighbour(target, [is_at_rest](const peer_volume& there, const report& said) {
@@ -74,7 +74,7 @@ outcome interrupted(std::string_view why) {
 
 // Of a Primary: no other disk is equal to that one any more.
 void single_out(volume& target, node_mask kept) {
-    office& ours = target.mesh.office;
+    office& ours = target.mesh->office;
     ++ours.roster.position;
     ours.outdating |= ours.roster.in_step & ~kept;
     drop_member(target, ours.roster.recipients & ~kept);
@@ -123,8 +123,8 @@ private:
         const bool is_order = next == phase::ordering;
         each_neighbour(target, [&](peer_volume& there, const report&) {
             if ((nodes & bit_of(there)) != 0) {
-                there.mesh.resize_asked = id_;
-                there.mesh.resize_reply.reset();
+                there.mesh->resize_asked = id_;
+                there.mesh->resize_reply.reset();
                 there.peer.link.send(channel::data, target.number, wire::command::resize_request,
                                      wire::resize_request{id_,
                                                           is_order ? arguments_.size_sectors : 0,
@@ -154,7 +154,7 @@ private:
         if (phase_ != phase::leaving_others) {
             return take_replies(target);
         }
-        if (target.mesh.told_is_current) {
+        if (target.mesh->told_is_current) {
             change(target);
         }
         return std::nullopt;
@@ -163,11 +163,11 @@ private:
     std::optional<outcome> take_replies(volume& target) {
         std::uint64_t room = wire::sectors_max;
         for (const peer_volume* each : target.at) {
-            const auto& reply = each->mesh.resize_reply;
+            const auto& reply = each->mesh->resize_reply;
             if ((asked_ & bit_of(*each)) == 0) {
                 continue;
             }
-            if (each->mesh.resize_asked != id_) {
+            if (each->mesh->resize_asked != id_) {
                 return interrupted("a connection was lost");
             }
             if (!reply) {
@@ -222,8 +222,8 @@ private:
         } else {
             // Another node may do the same just now. A crashed disk keeps its low rank: an absent
             // Primary must still see that unflushed writes may be lost.
-            target.mesh.position += 1 + (all.world.random_number() >> 32U);
-            target.mesh.told_is_current = false;
+            target.mesh->position += 1 + (all.world.random_number() >> 32U);
+            target.mesh->told_is_current = false;
             enter(target, phase::leaving_others);
         }
         return std::nullopt;
@@ -238,9 +238,9 @@ private:
     }
 
     void finish_change(volume& target, bool is_stored) {
-        if ((target.mesh.office.roster.in_step & own_bit(target)) != 0) {
+        if ((target.mesh->office.roster.in_step & own_bit(target)) != 0) {
             single_out(target, own_bit(target));
-            target.mesh.position = target.mesh.office.roster.position;
+            target.mesh->position = target.mesh->office.roster.position;
         }
         end_runs(target);
         set_guard(target, false);
@@ -252,7 +252,7 @@ private:
     }
 
     bool is_spread(const volume& target) const {
-        return target.mesh.told_is_current &&
+        return target.mesh->told_is_current &&
                !any_neighbour(target, [this](const peer_volume&, const report& said) {
                    return has_disk(said) && said.size_sectors != wanted_;
                });
@@ -274,7 +274,7 @@ private:
 void make_way_for(peer_volume& first, const on_outcome& done) {
     volume& target = first.own;
     machinery& all = *target.owner;
-    const wire::roster& roster = target.mesh.office.roster;
+    const wire::roster& roster = target.mesh->office.roster;
     if (!is_confirmed(target) || roster.in_step != connected_disks(target) ||
         (roster.in_step & bit_of(first)) == 0) {
         done(interrupted("not all disks are in sync"));
@@ -284,8 +284,8 @@ void make_way_for(peer_volume& first, const on_outcome& done) {
     all.mesh->commands.emplace_back(
         [&all, number = target.number, kept = bit_of(first), position = roster.position, done] {
             const volume* const found = all.find(number);
-            const bool holds = found != nullptr && found->mesh.office.roster.in_step == kept &&
-                               found->mesh.office.roster.position >= position;
+            const bool holds = found != nullptr && found->mesh->office.roster.in_step == kept &&
+                               found->mesh->office.roster.position >= position;
             if (holds && !is_confirmed(*found)) {
                 return false;
             }
@@ -347,8 +347,8 @@ void resize_requested(peer_volume& from, const wire::resize_request& request) {
 }
 
 void resize_answered(peer_volume& from, const wire::resize_reply& reply) {
-    if (reply.id == from.mesh.resize_asked) {
-        from.mesh.resize_reply = reply;
+    if (reply.id == from.mesh->resize_asked) {
+        from.mesh->resize_reply = reply;
         look_again(from.peer.all);
     }
 }

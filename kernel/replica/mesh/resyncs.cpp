@@ -20,7 +20,7 @@ namespace lockstep::replica::mesh {
 namespace {
 
 connection replication_at(const peer_volume& there) {
-    return static_cast<connection>(there.mesh.heard->to_you.replication);
+    return static_cast<connection>(there.mesh->heard->to_you.replication);
 }
 
 bool is_source(const peer_volume& there) {
@@ -30,36 +30,36 @@ bool is_source(const peer_volume& there) {
 }
 
 bool is_in_same_run(const peer_volume& there) {
-    return there.mesh.heard->to_you.run == there.mesh.run;
+    return there.mesh->heard->to_you.run == there.mesh->run;
 }
 
 bool is_ready_in(const peer_volume& there, connection state) {
     return is_in_same_run(there) && replication_at(there) == state &&
-           there.mesh.heard->to_you.is_ready;
+           there.mesh->heard->to_you.is_ready;
 }
 
 bool can_be_source(const peer_volume& there) {
     const volume& target = there.own;
-    const report& said = *there.mesh.heard;
-    if (!target.has_disk() || disk_of(said) != disk::up_to_date || there.mesh.is_client ||
-        there.peer.mesh.parts_at != never) {
+    const report& said = *there.mesh->heard;
+    if (!target.has_disk() || disk_of(said) != disk::up_to_date || there.is_client ||
+        there.peer.mesh->parts_at != never) {
         return false;
     }
     const bool has_data = target.has_disk(disk::outdated);
     if (follows(target)) {
-        return !has_data && (target.mesh.roster.in_step & bit_of(there)) != 0;
+        return !has_data && (target.mesh->roster.in_step & bit_of(there)) != 0;
     }
     const bool is_out = is_left_out(target);
     if (said.roster != 0 ? !(is_out && backs_same(there.peer))
                          : is_out || is_overtaken(target, said)) {
         return false;
     }
-    switch (kinship_of(said, target.mesh)) {
+    switch (kinship_of(said, *target.mesh)) {
     case kinship::newer:
         return true;
     case kinship::same:
-        return !has_data || said.roster != 0 || said.position > target.mesh.position ||
-               (there.mesh.cannot_vouch && target.state.disk == disk::outdated);
+        return !has_data || said.roster != 0 || said.position > target.mesh->position ||
+               (there.mesh->cannot_vouch && target.state.disk == disk::outdated);
     case kinship::diverged:
         return !has_data || victim_of(there) == victim::self;
     default:
@@ -71,20 +71,20 @@ void choose_source(volume& target) {
     peer_volume* best = nullptr;
     const peer* const leader = target.owner->mesh->leader;
     each_neighbour(target, [&](peer_volume& there, const report& said) {
-        if (can_be_source(there) && (best == nullptr || is_ahead(said, *best->mesh.heard) ||
+        if (can_be_source(there) && (best == nullptr || is_ahead(said, *best->mesh->heard) ||
                                      (&there.peer == leader && said.roster != 0))) {
             best = &there;
         }
     });
     // A resync between the two disks that a verify has compared clears the record of both.
     each_neighbour(target, [&](peer_volume& there, const report& said) {
-        if (best != nullptr && (there.has_differences || there.mesh.is_chosen_source) &&
-            can_be_source(there) && !is_ahead(*best->mesh.heard, said)) {
+        if (best != nullptr && (there.has_differences || there.mesh->is_chosen_source) &&
+            can_be_source(there) && !is_ahead(*best->mesh->heard, said)) {
             best = &there;
         }
     });
     if (best != nullptr) {
-        best->mesh.run = random_id(*target.owner);
+        best->mesh->run = random_id(*target.owner);
         set_replication(*best, connection::starting_sync_t);
     }
 }
@@ -103,14 +103,14 @@ bool mark_known_differences(peer_volume& source) {
 
 void give_up_data(peer_volume& there) {
     volume& target = there.own;
-    const report& said = *there.mesh.heard;
-    if (target.has_disk(disk::outdated) && kinship_of(said, target.mesh) == kinship::diverged &&
+    const report& said = *there.mesh->heard;
+    if (target.has_disk(disk::outdated) && kinship_of(said, *target.mesh) == kinship::diverged &&
         !yields_without_changes(there)) {
         note_split_brain_solved(there, victim::self);
     }
     bool keeps_writes = is_reconciliation(there);
-    if (is_blank(target.mesh.lineage) ||
-        state::was_rolled_back(target.mesh.lineage[0], said.bases.at(*target.owner->node_id),
+    if (is_blank(target.mesh->lineage) ||
+        state::was_rolled_back(target.mesh->lineage[0], said.bases.at(*target.owner->node_id),
                                said.lineage)) {
         target.owner->log(log_level::notice, there, "Writing the whole bitmap, full sync required");
         target.disk->mark_for_all(0, target.size_sectors);
@@ -119,23 +119,23 @@ void give_up_data(peer_volume& there) {
     keeps_writes &= !mark_known_differences(there);
     set_disk(target, disk::inconsistent);
     if (keeps_writes) {
-        target.mesh.reconciles_to = {said.lineage[0], said.position};
+        target.mesh->reconciles_to = {said.lineage[0], said.position};
     }
-    target.mesh.told_is_current = false;
+    target.mesh->told_is_current = false;
     target.disk->store_bitmap(
-        resuming(there, [](peer_volume& found, bool) { found.mesh.step = step::invalidated; }));
+        resuming(there, [](peer_volume& found, bool) { found.mesh->step = step::invalidated; }));
 }
 
 void prepare_target(peer_volume& there) {
     volume& target = there.own;
-    const report& said = *there.mesh.heard;
+    const report& said = *there.mesh->heard;
     if (!can_be_source(there)) {
         end_run(there);
-    } else if (there.mesh.step == step::begun && is_ready_in(there, connection::starting_sync_s)) {
+    } else if (there.mesh->step == step::begun && is_ready_in(there, connection::starting_sync_s)) {
         ask_handler(there, "before-resync-target", step::allowed);
-    } else if (there.mesh.step == step::allowed && target.move == nullptr) {
+    } else if (there.mesh->step == step::allowed && target.move == nullptr) {
         give_up_data(there);
-    } else if (there.mesh.step == step::invalidated && target.mesh.told_is_current &&
+    } else if (there.mesh->step == step::invalidated && target.mesh->told_is_current &&
                has_size(target, said.size_sectors)) {
         if (!follows(target)) {
             adopt_lineage(target, said);
@@ -147,15 +147,15 @@ void prepare_target(peer_volume& there) {
 
 void finish_target(peer_volume& there) {
     volume& target = there.own;
-    const report& said = *there.mesh.heard;
-    if (!is_ready_in(there, connection::sync_source) || said.roster != target.mesh.roster.id ||
+    const report& said = *there.mesh->heard;
+    if (!is_ready_in(there, connection::sync_source) || said.roster != target.mesh->roster.id ||
         has_stale_handler(*target.owner)) {
         return;
     }
     if (!follows(target)) {
         adopt_lineage(target, said);
-        target.mesh.position = said.position;
-    } else if (target.mesh.position < said.to_you.end_position) {
+        target.mesh->position = said.position;
+    } else if (target.mesh->position < said.to_you.end_position) {
         target.owner->mesh->polls = true;
         return;
     }
@@ -163,7 +163,7 @@ void finish_target(peer_volume& there) {
     for (peer_volume* each : target.at) {
         each->has_differences = false; // a third disk keeps its own record of them
     }
-    there.mesh.is_chosen_source = false;
+    there.mesh->is_chosen_source = false;
     set_disk(target, disk::up_to_date);
     end_run(there);
     call_after_resync(there);
@@ -172,24 +172,24 @@ void finish_target(peer_volume& there) {
 void drive_target(peer_volume& there) {
     const connection now = there.state.connection;
     if ((is_in_same_run(there) && replication_at(there) == connection::connected) ||
-        !has_disk(*there.mesh.heard)) {
+        !has_disk(*there.mesh->heard)) {
         end_run(there);
     } else if (now == connection::starting_sync_t) {
         prepare_target(there);
-    } else if (now == connection::wf_sync_uuid && there.mesh.step == step::begun) {
+    } else if (now == connection::wf_sync_uuid && there.mesh->step == step::begun) {
         start_fetching(there);
     } else if (is_sync_target(now) && there.run.finishing) {
-        there.mesh.step = step::ready;
+        there.mesh->step = step::ready;
         finish_target(there);
     }
 }
 
 bool gets_all_writes(const peer_volume& there) {
-    const wire::roster& roster = there.own.mesh.roster;
+    const wire::roster& roster = there.own.mesh->roster;
     if (!follows(there.own)) {
-        return there.mesh.heard->roster == 0;
+        return there.mesh->heard->roster == 0;
     }
-    if (there.mesh.heard->roster != roster.id || (roster.in_step & own_bit(there.own)) == 0) {
+    if (there.mesh->heard->roster != roster.id || (roster.in_step & own_bit(there.own)) == 0) {
         return false;
     }
     there.peer.all.mesh->polls = true;
@@ -200,20 +200,20 @@ void drive_source(peer_volume& there) {
     volume& target = there.own;
     if (!is_in_same_run(there) || replication_at(there) == connection::connected ||
         !target.has_disk(disk::up_to_date)) {
-        if (is_sync_source(there.state.connection) && is_complete(*there.mesh.heard)) {
+        if (is_sync_source(there.state.connection) && is_complete(*there.mesh->heard)) {
             there.peer.resync.log_end(there);
             there.has_differences = false;
         }
         end_run(there);
     } else if (there.state.connection == connection::starting_sync_s) {
-        if (replication_at(there) == connection::wf_bitmap_t && target.mesh.told_is_current &&
+        if (replication_at(there) == connection::wf_bitmap_t && target.mesh->told_is_current &&
             gets_all_writes(there)) {
             set_replication(there, connection::wf_bitmap_s);
             there.peer.exchange.start_sending(there);
         }
-    } else if (is_ready_in(there, connection::sync_target) && there.mesh.step != step::ready) {
-        there.mesh.step = step::ready;
-        there.mesh.end_position = target.mesh.position;
+    } else if (is_ready_in(there, connection::sync_target) && there.mesh->step != step::ready) {
+        there.mesh->step = step::ready;
+        there.mesh->end_position = target.mesh->position;
     }
 }
 
@@ -224,7 +224,7 @@ void consider_request(peer_volume& there) {
         std::ranges::none_of(target.at, [](const peer_volume* each) { return is_target(*each); });
     if (is_free && replication_at(there) == connection::starting_sync_t && !is_in_same_run(there) &&
         target.disk->keeps_bitmap(there.peer.id)) {
-        there.mesh.run = there.mesh.heard->to_you.run;
+        there.mesh->run = there.mesh->heard->to_you.run;
         set_replication(there, connection::starting_sync_s);
         ask_handler(there, "before-resync-source", step::ready);
     }
@@ -249,7 +249,7 @@ void drive_resyncs(volume& target) {
     const bool is_busy = any_neighbour(target, [](const peer_volume& there, const report&) {
         return there.state.connection > connection::connected;
     });
-    if (!is_busy && recover_from_reconciliation(target) && target.mesh.told_is_current &&
+    if (!is_busy && recover_from_reconciliation(target) && target.mesh->told_is_current &&
         !defers_resync(target)) {
         choose_source(target);
     }
@@ -275,7 +275,7 @@ void end_runs(volume& target) {
 }
 
 void end_runs_beside_roster(volume& target) {
-    const wire::roster& roster = target.mesh.roster;
+    const wire::roster& roster = target.mesh->roster;
     for (peer_volume* each : target.at) {
         const node_mask partners = is_source(*each) ? roster.recipients : roster.in_step;
         if (each->state.connection != connection::starting_sync_s &&
@@ -291,7 +291,7 @@ void ask_handler(peer_volume& there, const char* name, step next) {
         pinged.peer.all.helpers.call_for_peer(
             name, pinged, resuming(pinged, [name, next](peer_volume& found, int code) {
                 if (handler_allows_resync(code, is_source(found))) {
-                    found.mesh.step = next;
+                    found.mesh->step = next;
                 } else {
                     part(found.peer, fmt::format("{} handler returned {}", name, code),
                          parting::refused);
@@ -313,7 +313,7 @@ void start_fetching(peer_volume& there) {
 void call_after_resync(peer_volume& there) {
     there.peer.all.mesh->commands.emplace_back([&other = there.peer, number = there.number] {
         peer_volume* const found = other.find(number);
-        if (found != nullptr && !found->own.mesh.told_is_current) {
+        if (found != nullptr && !found->own.mesh->told_is_current) {
             return false;
         }
         if (found != nullptr && found->own.has_disk(disk::outdated)) {

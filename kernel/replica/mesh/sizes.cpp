@@ -22,8 +22,8 @@ void change_size(volume& target, std::uint64_t sectors, bool is_clean,
         all.moves.end(found);
         look_again(all);
     };
-    target.mesh.capacity_sectors = layout->data_sectors_max;
-    target.mesh.told_is_current = false;
+    target.mesh->capacity_sectors = layout->data_sectors_max;
+    target.mesh->told_is_current = false;
     all.moves.begin(target, measured, *layout,
                     [&target, sectors, is_clean, end](const result<>& moved) {
                         moved ? set_size(target, sectors, is_clean, end) : end(false);
@@ -44,13 +44,13 @@ std::uint64_t size_at_attach(const volume& target) {
 bool has_size(volume& target, std::uint64_t sectors) {
     if (target.move == nullptr && target.size_sectors != sectors) {
         // What of a new part has to be copied its source has marked.
-        change_size(target, sectors, !is_blank(target.mesh.lineage), [](volume&, bool) {});
+        change_size(target, sectors, !is_blank(target.mesh->lineage), [](volume&, bool) {});
     }
     return target.move == nullptr && target.size_sectors == sectors;
 }
 
 void follow_size(volume& target) {
-    if (target.has_disk() && is_blank(target.mesh.lineage)) {
+    if (target.has_disk() && is_blank(target.mesh->lineage)) {
         std::uint64_t least = target.size_sectors;
         bool some_have_data = false;
         each_neighbour(target, [&](const peer_volume&, const report& said) {
@@ -61,7 +61,7 @@ void follow_size(volume& target) {
             has_size(target, least);
         }
     } else if (target.disk == nullptr) {
-        const office& ours = target.mesh.office;
+        const office& ours = target.mesh->office;
         const report* best = nullptr;
         each_neighbour(target, [&](const peer_volume& there, const report& said) {
             const bool counts =

@@ -9,16 +9,16 @@ namespace lockstep::replica::mesh {
 
 // If neither disk has changes, all pairs of the two sides have to choose alike.
 static bool loses_tie(const peer_volume& there, const report& said) {
-    return there.own.mesh.lineage[0] < said.lineage[0];
+    return there.own.mesh->lineage[0] < said.lineage[0];
 }
 
 victim victim_of(const peer_volume& there) {
     const peer& other = there.peer;
-    const report& said = *there.mesh.heard;
-    if (other.handshake.discard_my_data() != other.mesh.heard->discards) {
-        return other.mesh.heard->discards ? victim::peer : victim::self;
+    const report& said = *there.mesh->heard;
+    if (other.handshake.discard_my_data() != other.mesh->heard->discards) {
+        return other.mesh->heard->discards ? victim::peer : victim::self;
     }
-    const bool is_used_there = other.mesh.heard->is_primary || said.roster != 0;
+    const bool is_used_there = other.mesh->heard->is_primary || said.roster != 0;
     const victim chosen = victim_by_policy(there, said, is_used_there);
     if (chosen != victim::nobody || other.link.rules.mesh_version < 2) {
         return chosen;
@@ -34,9 +34,9 @@ victim victim_of(const peer_volume& there) {
 }
 
 bool yields_without_changes(const peer_volume& there) {
-    const report& said = *there.mesh.heard;
+    const report& said = *there.mesh->heard;
     return !there.peer.handshake.discard_my_data() &&
-           victim_by_policy(there, said, there.peer.mesh.heard->is_primary || said.roster != 0) ==
+           victim_by_policy(there, said, there.peer.mesh->heard->is_primary || said.roster != 0) ==
                victim::nobody;
 }
 
@@ -63,7 +63,7 @@ victim victim_by_policy(const peer_volume& there, const report& said, bool is_us
 bool wait_for_demotion(peer_volume& there) {
     peer& other = there.peer;
     const bool has_own = there.bits().weight() != 0;
-    const bool has_theirs = (there.mesh.heard->marked & own_bit(there.own)) != 0;
+    const bool has_theirs = (there.mesh->heard->marked & own_bit(there.own)) != 0;
     if (other.net.rr_conflict != options::rr_conflict::retry_connect ||
         other.link.rules.mesh_version < 2 || has_own == has_theirs) {
         return false;
@@ -72,7 +72,7 @@ bool wait_for_demotion(peer_volume& there) {
         supersede(other.all);
         return true;
     }
-    return has_own && other.mesh.heard->is_primary;
+    return has_own && other.mesh->heard->is_primary;
 }
 
 void refuse_split_brain(peer_volume& there) {

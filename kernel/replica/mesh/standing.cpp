@@ -19,7 +19,7 @@ namespace lockstep::replica::mesh {
 namespace {
 
 void note_bases(const peer_volume& there, const report& said) {
-    volume_facts& own = there.own.mesh;
+    volume_facts& own = *there.own.mesh;
     for (std::uint32_t id = 0; id < wire::nodes_max; ++id) {
         const std::uint64_t known =
             mask_of(id) == bit_of(there) ? said.lineage[0] : said.bases.at(id);
@@ -32,8 +32,8 @@ void note_bases(const peer_volume& there, const report& said) {
 void refuse_if_unfit(peer_volume& there, const report& said) {
     const volume& target = there.own;
     peer& other = there.peer;
-    if (is_primary(other.all) && !other.all.mesh->is_superseded && other.mesh.heard->is_primary &&
-        other.mesh.heard->claim != 0 &&
+    if (is_primary(other.all) && !other.all.mesh->is_superseded && other.mesh->heard->is_primary &&
+        other.mesh->heard->claim != 0 &&
         other.all.resource_options.quorum == options::node_count::off &&
         !(target.has_disk() && has_disk(said))) {
         part(
@@ -42,13 +42,13 @@ void refuse_if_unfit(peer_volume& there, const report& said) {
             parting::refused);
     }
     // A Primary may be adjusted before its peers. Its new disk then waits for their bitmaps.
-    if (has_disk(said) && there.mesh.is_client && !other.mesh.heard->is_primary) {
+    if (has_disk(said) && there.is_client && !other.mesh->heard->is_primary) {
         part(other, client_has_disk, parting::refused);
     }
-    if (!target.has_disk() || !has_disk(said) || other.mesh.stands_alone) {
+    if (!target.has_disk() || !has_disk(said) || other.mesh->stands_alone) {
         return;
     }
-    const kinship found = kinship_of(target.mesh, said);
+    const kinship found = kinship_of(*target.mesh, said);
     if (found == kinship::unrelated) {
         part(other, unrelated_data, parting::refused);
     } else if (found == kinship::diverged && target.has_disk(disk::outdated) && is_complete(said) &&
@@ -78,20 +78,20 @@ void distrust_if_restored(peer_volume& there, const report& said) {
         return;
     }
     all.checkpoints.log_histories(there);
-    if ((target.mesh.roster.in_step & bit_of(there)) != 0) {
+    if ((target.mesh->roster.in_step & bit_of(there)) != 0) {
         drop_member(target, own_bit(target));
         leave_roster(target);
     }
-    if (!follows(target) && kinship_of(target.mesh, said) != kinship::newer) {
-        target.mesh.position = state::lowest_position(all.world.random_number());
+    if (!follows(target) && kinship_of(*target.mesh, said) != kinship::newer) {
+        target.mesh->position = state::lowest_position(all.world.random_number());
     }
-    target.mesh.reconciles_to.reset();
+    target.mesh->reconciles_to.reset();
     end_runs(target);
     target.disk->mark_for_all(0, target.size_sectors);
     if (target.move == nullptr) {
         target.disk->store_bitmap([](bool) {});
     }
-    target.mesh.told_is_current = false;
+    target.mesh->told_is_current = false;
     all.checkpoints.note_full_resync(there);
     look_again(all);
 }
@@ -100,10 +100,10 @@ void distrust_if_restored(peer_volume& there, const report& said) {
 bool sees_all_disks_at_rest(const volume& target) {
     node_mask missing = nodes_with_bitmaps(target);
     each_neighbour(target, [&missing](const peer_volume& there, const report& said) {
-        missing &=
-            has_disk(said) && !is_blank(said.lineage) && said.roster == 0 && !there.mesh.may_be_dead
-                ? ~bit_of(there)
-                : missing;
+        missing &= has_disk(said) && !is_blank(said.lineage) && said.roster == 0 &&
+                           !there.mesh->may_be_dead
+                       ? ~bit_of(there)
+                       : missing;
     });
     return missing == 0 && nodes_with_bitmaps(target) != 0;
 }
@@ -111,7 +111,7 @@ bool sees_all_disks_at_rest(const volume& target) {
 // The neighbour has kept the unflushed writes that this disk may have lost in a crash. It is
 // Inconsistent only until it has reconciled with a node that this one cannot reach.
 bool reconciles_elsewhere(const volume& target, const report& said) {
-    return target.mesh.position < state::position_origin &&
+    return target.mesh->position < state::position_origin &&
            said.position >= state::position_origin && (said.source & ~own_bit(target)) != 0 &&
            !any_neighbour(target, [&said](const peer_volume& there, const report&) {
                return bit_of(there) == said.source;
@@ -128,15 +128,15 @@ disk worth_of(const volume& target) {
         if (said.roster != 0 && backs_same(there.peer) && !is_out) {
             return;
         }
-        const kinship found = kinship_of(said, target.mesh);
+        const kinship found = kinship_of(said, *target.mesh);
         is_behind |= found == kinship::newer;
         may_lack_some |= found == kinship::same && reconciles_elsewhere(target, said);
         may_lack_some |=
             found == kinship::diverged && is_complete(said) && victim_of(there) == victim::self;
         if (found == kinship::same && is_complete(said)) {
             is_vouched_for |=
-                said.roster == 0 && !there.mesh.cannot_vouch && disk_of(said) >= disk::consistent;
-            may_lack_some |= said.roster != 0 || said.position > target.mesh.position;
+                said.roster == 0 && !there.mesh->cannot_vouch && disk_of(said) >= disk::consistent;
+            may_lack_some |= said.roster != 0 || said.position > target.mesh->position;
         }
     });
     if (is_behind || !is_vouched_for) {
@@ -147,24 +147,24 @@ disk worth_of(const volume& target) {
 
 // Also to the peer, which judges by the last report that it was sent.
 bool may_look_diverged(const peer_volume& there) {
-    const peer_volume_facts& known = there.mesh;
+    const peer_volume_facts& known = *there.mesh;
     return there.own.has_disk() &&
            (!known.heard || !known.told ||
             kinship_of(*known.told, *known.heard) == kinship::diverged ||
-            kinship_of(there.own.mesh.told, *known.heard) == kinship::diverged);
+            kinship_of(there.own.mesh->told, *known.heard) == kinship::diverged);
 }
 
 void note_newest(volume& target) {
     each_neighbour(target, [&target](const peer_volume&, const report& said) {
-        const kinship found = kinship_of(said, target.mesh);
+        const kinship found = kinship_of(said, *target.mesh);
         const bool is_orphaned =
             found > kinship::newer && is_complete(said) &&
             !any_neighbour(target, [&](const peer_volume&, const report& other) {
-                return has_disk(other) && other.lineage[0] == target.mesh.lineage[0];
+                return has_disk(other) && other.lineage[0] == target.mesh->lineage[0];
             });
         if ((found == kinship::newer && has_disk(said)) || is_orphaned) {
-            target.mesh.lineage = said.lineage;
-            target.mesh.voters = said.voters;
+            target.mesh->lineage = said.lineage;
+            target.mesh->voters = said.voters;
         }
     });
 }
@@ -173,15 +173,15 @@ void note_newest(volume& target) {
 
 bool is_equal(const peer_volume& there) {
     const volume& target = there.own;
-    const auto& said = there.mesh.heard;
+    const auto& said = there.mesh->heard;
     return said && said->roster == 0 && is_complete(*said) && !follows(target) &&
-           target.has_disk(disk::outdated) && have_same_content(*said, target.mesh);
+           target.has_disk(disk::outdated) && have_same_content(*said, *target.mesh);
 }
 
 void judge_standing(volume& target) {
     each_neighbour(target, refuse_if_unfit);
     each_neighbour(target, distrust_if_restored);
-    if (target.mesh.is_client && !follows(target)) {
+    if (target.is_client && !follows(target)) {
         note_newest(target);
     }
     if (!target.has_disk()) {
@@ -194,11 +194,11 @@ void judge_standing(volume& target) {
         if (has_disk(said)) {
             note_bases(there, said);
         }
-        if (is_equal(there) && said.to_you.is_equal && target.mesh.told_is_current) {
+        if (is_equal(there) && said.to_you.is_equal && target.mesh->told_is_current) {
             clear_marks(there);
         }
         // The word was for the data that the two have met with.
-        if (!there.peer.any_volume(may_look_diverged) && target.mesh.told_is_current) {
+        if (!there.peer.any_volume(may_look_diverged) && target.mesh->told_is_current) {
             there.peer.handshake.set_discard_my_data(false);
         }
     });
@@ -207,25 +207,25 @@ void judge_standing(volume& target) {
 void declare_good(volume& target) {
     leave_roster(target);
     end_runs(target);
-    target.mesh.lineage =
-        state::continued(target.mesh.lineage, target.owner->world.random_number());
-    target.mesh.position = state::position_origin;
-    target.mesh.voters = {};
+    target.mesh->lineage =
+        state::continued(target.mesh->lineage, target.owner->world.random_number());
+    target.mesh->position = state::position_origin;
+    target.mesh->voters = {};
     set_disk(target, disk::up_to_date);
     look_again(*target.owner);
 }
 
 void adopt_lineage(volume& target, const report& from) {
-    target.mesh.lineage = from.lineage;
-    target.mesh.bases = from.bases;
-    target.mesh.voters = from.voters;
+    target.mesh->lineage = from.lineage;
+    target.mesh->bases = from.bases;
+    target.mesh->voters = from.voters;
     look_again(*target.owner);
 }
 
 void skip_first_sync(peer_volume& there) {
     volume& target = there.own;
-    const report& said = *there.mesh.heard;
-    if (!target.has_disk() || !is_blank(target.mesh.lineage) || said.roster != 0 ||
+    const report& said = *there.mesh->heard;
+    if (!target.has_disk() || !is_blank(target.mesh->lineage) || said.roster != 0 ||
         said.size_sectors != target.size_sectors || target.move != nullptr) {
         return;
     }
@@ -233,7 +233,7 @@ void skip_first_sync(peer_volume& there) {
                       "Accepted new current UUID, preparing to skip initial sync");
     end_runs(target);
     adopt_lineage(target, said);
-    target.mesh.position = said.position;
+    target.mesh->position = said.position;
     clear_marks(there);
     set_disk(target, disk::up_to_date);
 }

@@ -50,7 +50,7 @@ struct mesh_syncs final : sync_rules {
     }
 
     bool should_be_equal(const peer_volume& there) const override {
-        const node_mask in_sync = there.own.mesh.roster.in_step;
+        const node_mask in_sync = there.own.mesh->roster.in_step;
         return is_equal(there) ||
                ((in_sync & own_bit(there.own)) != 0 && (in_sync & bit_of(there)) != 0);
     }
@@ -59,13 +59,13 @@ struct mesh_syncs final : sync_rules {
         const machinery& all = there.peer.all;
         if (follows(there.own)) {
             return all.mesh->leader == &there.peer &&
-                   (there.own.mesh.roster.in_step & own_bit(there.own)) != 0;
+                   (there.own.mesh->roster.in_step & own_bit(there.own)) != 0;
         }
         return !is_primary(all) && scrub::is_in_sync(there);
     }
 
     std::optional<scrub::participants> own_part_in_scrub(const volume& target) const override {
-        const volume_facts& own = target.mesh;
+        const volume_facts& own = *target.mesh;
         if (!is_primary(*target.owner)) {
             return scrub::participants{.has_own_disk = target.has_disk(disk::up_to_date),
                                        .content = own.lineage[0] + own.position};
@@ -80,7 +80,7 @@ struct mesh_syncs final : sync_rules {
 
     bool takes_part_in_scrub(const peer_volume& there) const override {
         return is_primary(there.peer.all)
-                   ? (there.own.mesh.office.roster.in_step & bit_of(there)) != 0
+                   ? (there.own.mesh->office.roster.in_step & bit_of(there)) != 0
                    : scrub::is_in_sync(there);
     }
 

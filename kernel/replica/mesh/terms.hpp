@@ -49,13 +49,13 @@ inline bool is_complete(const report& said) {
     return disk_of(said) >= disk::outdated;
 }
 inline bool follows(const volume& target) {
-    return target.mesh.roster.id != 0;
+    return target.mesh->roster.id != 0;
 }
 // The Primary does not wait for this disk: the protocol is A or B, and it has a good one itself.
 inline bool trails(const volume& target) {
     const peer* const leader = target.owner->mesh->leader;
     return leader != nullptr && leader->net.protocol != options::protocol::c &&
-           (target.mesh.roster.in_step & mask_of(leader->node_ids->peer)) != 0;
+           (target.mesh->roster.in_step & mask_of(leader->node_ids->peer)) != 0;
 }
 
 inline bool is_blank(const state::lineage& line) {
@@ -82,16 +82,16 @@ bool is_ahead(const One& one, const Other& other) {
 
 // The peer stands behind the same claim as this node.
 inline bool backs_same(const peer& other) {
-    return other.mesh.heard && other.all.mesh->backed != 0 &&
-           other.mesh.heard->backed == other.all.mesh->backed;
+    return other.mesh->heard && other.all.mesh->backed != 0 &&
+           other.mesh->heard->backed == other.all.mesh->backed;
 }
 
 // The peers that have told of this volume.
 template <class Use>
 void each_neighbour(const volume& target, Use use) {
     for (peer_volume* each : target.at) {
-        if (each->mesh.heard) {
-            use(*each, *each->mesh.heard);
+        if (each->mesh->heard) {
+            use(*each, *each->mesh->heard);
         }
     }
 }
@@ -99,7 +99,7 @@ void each_neighbour(const volume& target, Use use) {
 template <class Holds>
 bool any_neighbour(const volume& target, Holds holds) {
     return std::ranges::any_of(target.at, [&](const peer_volume* each) {
-        return each->mesh.heard && holds(*each, *each->mesh.heard);
+        return each->mesh->heard && holds(*each, *each->mesh->heard);
     });
 }
 
@@ -111,13 +111,13 @@ bool any_volume(const machinery& all, Holds holds) {
 
 inline bool has_readable_peer(const volume& target) {
     return any_neighbour(target, [](const peer_volume& there, const report& said) {
-        return there.mesh.serves_reads && disk_of(said) == disk::up_to_date;
+        return there.serves_reads && disk_of(said) == disk::up_to_date;
     });
 }
 
 // This node or a neighbour knows of a later generation.
 inline bool is_overtaken(const volume& target, const report& said) {
-    return kinship_of(target.mesh, said) == kinship::newer ||
+    return kinship_of(*target.mesh, said) == kinship::newer ||
            any_neighbour(target, [&](const peer_volume&, const report& other) {
                return kinship_of(other, said) == kinship::newer;
            });

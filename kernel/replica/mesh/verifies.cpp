@@ -13,11 +13,11 @@ using state::verdict;
 
 bool can_be_compared(const peer_volume& there) {
     if (there.peer.all.is_mixed()) {
-        return there.mesh.mixed.is_even && !is_written_by_third(there);
+        return there.mesh->mixed.is_even && !is_written_by_third(there);
     }
     const node_mask both = own_bit(there.own) | bit_of(there);
     return is_equal(there) ||
-           ((there.own.mesh.roster.in_step & both) == both && !is_written_by_third(there));
+           ((there.own.mesh->roster.in_step & both) == both && !is_written_by_third(there));
 }
 
 outcome may_verify(const peer_volume& there) {
@@ -42,7 +42,7 @@ void start_verify(peer_volume& there, const on_outcome& done) {
     // The report that tells of it goes before its first request.
     there.peer.all.mesh->commands.emplace_back([&other = there.peer, number = there.number, done] {
         peer_volume* const found = other.find(number);
-        if (found != nullptr && !found->own.mesh.told_is_current) {
+        if (found != nullptr && !found->own.mesh->told_is_current) {
             return false;
         }
         const outcome judged = found != nullptr ? may_verify(*found) : no_such_volume();
@@ -50,7 +50,7 @@ void start_verify(peer_volume& there, const on_outcome& done) {
             return mixed::propose_verify(*found, done);
         }
         if (found != nullptr && judged.ok) {
-            found->mesh.run = random_id(other.all);
+            found->mesh->run = random_id(other.all);
             set_replication(*found, connection::verify_s);
         }
         other.all.defer([done, judged] { done(judged); });
@@ -62,10 +62,10 @@ void start_verify(peer_volume& there, const on_outcome& done) {
 void drive_verifies(volume& target) {
     each_neighbour(target, [](peer_volume& there, const report& said) {
         const auto theirs = static_cast<connection>(said.to_you.replication);
-        const bool is_same_run = said.to_you.run == there.mesh.run;
+        const bool is_same_run = said.to_you.run == there.mesh->run;
         const connection now = there.state.connection;
         if (now == connection::connected && theirs == connection::verify_s && !is_same_run) {
-            there.mesh.run = said.to_you.run;
+            there.mesh->run = said.to_you.run;
             if (can_be_compared(there)) {
                 set_replication(there, connection::verify_t);
             }

@@ -20,7 +20,7 @@ static state::votes count_among(const volume& target, node_mask set, node_mask h
     set = (set & configured.disks) != 0 ? set : configured.all();
     const node_mask clients = configured.tie_breakers & set;
     node_mask voters = configured.disks & set;
-    const node_mask outdated = voters & target.mesh.left_outdated;
+    const node_mask outdated = voters & target.mesh->left_outdated;
     voters &= ~outdated;
     const auto count = [](node_mask nodes) { return static_cast<unsigned>(std::popcount(nodes)); };
     return {count(voters & here & up_to_date),
@@ -59,27 +59,28 @@ bool is_redundant(const volume& target, node_mask here, node_mask up_to_date) {
 // know that, so there it only keeps a quorum that exists.
 bool is_quorum(const volume& target, const state::votes& counted) {
     return state::has_quorum(counted, target.owner->resource_options.quorum,
-                             target.mesh.has_quorum || !target.owner->is_mixed());
+                             target.mesh->has_quorum || !target.owner->is_mixed());
 }
 
 void note_sole_copy(volume& target) {
     machinery& all = *target.owner;
     if (all.resource_options.quorum == options::node_count::majority && !all.is_mixed() &&
-        target.mesh.office.roster.recipients == own_bit(target)) {
+        target.mesh->office.roster.recipients == own_bit(target)) {
         const node_mask others = nodes_with_bitmaps(target);
-        all.mesh->is_due |= std::exchange(target.mesh.left_outdated, others) != others;
+        all.mesh->is_due |= std::exchange(target.mesh->left_outdated, others) != others;
     }
 }
 
 // The nodes that could vote for this one, and those of them that are UpToDate.
 static std::pair<node_mask, node_mask> reachable_nodes(const volume& target) {
-    const bool has_vote = (target.has_disk() || target.mesh.is_witness) && !defers_resync(target) &&
-                          !is_newer_than_office(target, target.mesh.told);
+    const bool has_vote = (target.has_disk() || target.mesh->is_witness) &&
+                          !defers_resync(target) &&
+                          !is_newer_than_office(target, target.mesh->told);
     node_mask here = has_vote ? own_bit(target) : 0;
     node_mask up_to_date = target.has_disk(disk::up_to_date) ? own_bit(target) : 0;
     each_neighbour(target, [&](const peer_volume& there, const report& said) {
-        const bool is_free = there.peer.mesh.heard->backed == 0 || backs_same(there.peer);
-        if ((there.mesh.is_client ? said.is_witness : has_disk(said) && !said.defers_resync) &&
+        const bool is_free = there.peer.mesh->heard->backed == 0 || backs_same(there.peer);
+        if ((there.is_client ? said.is_witness : has_disk(said) && !said.defers_resync) &&
             (!is_primary(*target.owner) || (is_free && !is_newer_than_office(target, said)))) {
             here |= bit_of(there);
             up_to_date |= disk_of(said) == disk::up_to_date ? bit_of(there) : 0;
@@ -89,7 +90,7 @@ static std::pair<node_mask, node_mask> reachable_nodes(const volume& target) {
 }
 
 bool may_have_caught_up(const volume& target) {
-    const wire::roster& roster = target.mesh.office.roster;
+    const wire::roster& roster = target.mesh->office.roster;
     if (roster.in_step != 0) {
         node_mask following = follows(target) ? own_bit(target) : 0;
         each_neighbour(target, [&following](const peer_volume& there, const report& said) {
@@ -103,7 +104,7 @@ bool may_have_caught_up(const volume& target) {
     }
     return count_among(target, 0, own_bit(target), 0).unknown > 0 ||
            std::ranges::any_of(target.at, [](const peer_volume* each) {
-               return each->peer.is_connected() && !each->mesh.is_client;
+               return each->peer.is_connected() && !each->is_client;
            });
 }
 
@@ -125,7 +126,7 @@ static void yield_to_newer_data(volume& target, bool can_outvote) {
 
 void judge_quorum(volume& target) {
     machinery& all = *target.owner;
-    volume_facts& own = target.mesh;
+    volume_facts& own = *target.mesh;
     const options::resource_options& wanted = all.resource_options;
     if (own.left_outdated != 0 && may_have_caught_up(target)) {
         own.left_outdated = 0;
@@ -134,7 +135,7 @@ void judge_quorum(volume& target) {
     const auto [here, up_to_date] = reachable_nodes(target);
     const state::votes counted = count_votes(target, here, up_to_date);
     // What it knew before its restart is on one of any majority of the disks.
-    if (own.is_client && !own.is_witness && is_majority_of_disks(target, here)) {
+    if (target.is_client && !own.is_witness && is_majority_of_disks(target, here)) {
         own.is_witness = true;
         look_again(all);
     }

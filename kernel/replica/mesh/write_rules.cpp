@@ -11,17 +11,17 @@ namespace {
 
 struct mesh_writes final : write_rules {
     bool fails_all(const volume& target) const override {
-        return target.mesh.office.service == service::fails;
+        return target.mesh->office.service == service::fails;
     }
 
     bool takes_requests(const volume& target) const override {
-        return target.mesh.office.service == service::runs;
+        return target.mesh->office.service == service::runs;
     }
 
     bool takes_new_requests(const volume& target) const override { return takes_requests(target); }
 
     bool is_halted(const volume& target) const override {
-        return target.state.suspended() || target.mesh.office.service == service::waits;
+        return target.state.suspended() || target.mesh->office.service == service::waits;
     }
 
     // A DRBD 9 peer may need zeroes as data.
@@ -45,7 +45,7 @@ struct mesh_writes final : write_rules {
     bool keeps_data(const app_request&) const override { return false; }
 
     void peer_missed_write(peer_volume& there) const override {
-        there.mesh.mixed.is_even = false; // or the mark would be cleared again
+        there.mesh->mixed.is_even = false; // or the mark would be cleared again
     }
 
     void peer_refused(const app_request&, peer_volume& there, bool) const override {
@@ -53,14 +53,14 @@ struct mesh_writes final : write_rules {
     }
 
     void confirmed_stable(const app_request& youngest, peer& by) const override {
-        by.mesh.stable_through = youngest.position;
+        by.mesh->stable_through = youngest.position;
         by.all.hurry_peers();
     }
 
     bool accept(peer_request& write) const override { return write_arrives(write); }
 
     void write_skipped(peer& from, std::uint64_t sectors) const override {
-        from.mesh.received_through += sectors;
+        from.mesh->received_through += sectors;
     }
 };
 

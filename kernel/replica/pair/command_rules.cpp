@@ -19,7 +19,7 @@ namespace {
 
 // It is Outdated unless the peer, with which it is being compared, says that it has everything.
 void outdate_negotiating(volume& target, const on_outcome& done) {
-    target.negotiated_disk = std::min(target.negotiated_disk, disk::outdated);
+    target.pair->negotiated_disk = std::min(target.pair->negotiated_disk, disk::outdated);
     target.disk->set_flags(target.disk->super.flags & ~format::md_flag::was_up_to_date);
     target.disk->store_superblock([done](bool stored) {
         done(stored ? outcome{}
@@ -158,7 +158,7 @@ struct pair_commands final : command_rules {
         }
         own.set_generation(state::new_current_by_admin(own.generation(), all.world.random_number(),
                                                        target.state.role, skip));
-        target.effective_generation = own.super.uuids.current;
+        target.pair->effective_generation = own.super.uuids.current;
         if (clear_bitmap) {
             own.super.checkpoints = {}; // this disk is about to be cloned
             own.bits.clear_all();

@@ -44,7 +44,7 @@ bool gate_closed(const app_request& request) {
     // would be the source.
     const bool failed_here = !is_read && request.local == local_part::failed && target.has_disk();
     return ((only_here || failed_here) && target.generation_stores > 0) ||
-           (only_here && target.new_generation_due) ||
+           (only_here && target.pair->new_generation_due) ||
            ((peer_lacks || we_lack) && target.state.suspended_fencing);
 }
 
@@ -73,7 +73,7 @@ bool kept_nowhere(const app_request& write) {
     const bool is_target = target.has_disk() && !target.has_disk(state::disk::up_to_date);
     const bool by_own_target = here_only && (is_target || was_target);
     const bool generation_lacks =
-        write.disk_was_lost || target.unstored.current != 0 || target.new_generation_due;
+        write.disk_was_lost || target.unstored.current != 0 || target.pair->new_generation_due;
     const bool by_lost_disk =
         here_only && (write.is_write() || generation_lacks) && !target.has_disk();
     const bool there_only =

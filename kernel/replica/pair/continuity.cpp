@@ -57,7 +57,7 @@ void continuity::disk_attached() {
 
 bool continuity::has_all(const volume& target) const {
     const disk own =
-        target.state.disk == disk::negotiating ? target.negotiated_disk : target.state.disk;
+        target.state.disk == disk::negotiating ? target.pair->negotiated_disk : target.state.disk;
     return own > disk::outdated && ("\n" + kept_).find("\n" + line_of(target)) != std::string::npos;
 }
 

@@ -19,6 +19,11 @@
 
 namespace lockstep::replica {
 
+// None of this node's marks stands for an acknowledged write: replica_record::is_idle.
+inline bool has_no_own_changes(const peer_volume& there) {
+    return there.own.generation_is_idle || there.pair->marked_by_command;
+}
+
 struct pair_control {
     explicit pair_control(machinery& resource) : all(resource) {}
 
@@ -43,7 +48,8 @@ struct pair_control {
     volume_handshake handshake{all.peer};
     resync_control resyncs{all.peer};
     leased_reads reads{all.peer};
-    unsigned promotions = 0; // under way
+    unsigned promotions = 0;                 // under way
+    std::uint64_t first_handler_of_mesh = 0; // after the change to a mesh
 
     // These have work only in the DRBD 9 protocol.
     pair_transactions commits{all.peer};

@@ -22,7 +22,7 @@ bool is_newest_copy(const volume& target, disk_management::failed_operation what
     const bool peer_may_have_all =
         is_frozen && !peer.lacks_completed && peer.state.peer_role != state::role::primary;
     const bool peer_is_behind =
-        peer.has_refused ||
+        peer.pair->has_refused ||
         (peer.state.peer_disk != disk::up_to_date &&
          (what == disk_management::failed_operation::read || !sends_data(peer.state)));
     return target.state.disk == disk::up_to_date && !peer_may_have_all &&
@@ -70,15 +70,15 @@ result<> check_generation(const volume& target) {
     const bool goes_on_from_it = target.state.role != state::role::primary &&
                                  target.disk->super.uuids.bitmap != 0 &&
                                  state::identity(target.disk->super.uuids.bitmap) ==
-                                     state::identity(target.effective_generation);
+                                     state::identity(target.pair->effective_generation);
     if (!lacks_writes && (nothing_since || goes_on_from_it ||
                           state::may_attach_generation(target.at_peer.whole_state(),
-                                                       target.effective_generation, own))) {
+                                                       target.pair->effective_generation, own))) {
         return {};
     }
     return fail(fmt::format("Can only attach to the data we lost last (see kernel "
                             "log): this disk has {:016X}, in use is {:016X}",
-                            own, target.effective_generation),
+                            own, target.pair->effective_generation),
                 {}, "demote this node first, or attach the disk that was lost",
                 state::error_wrong_generation);
 }
@@ -98,7 +98,7 @@ struct pair_disks final : disk_rules {
             const error why = never_compared();
             return refused(why.code, why.what, why.remedy);
         }
-        if (target.at_peer.owes_comparison) {
+        if (target.at_peer.pair->owes_comparison) {
             // Its answer, and the bitmap behind that, would be taken for those to this attach.
             return refused(
                 error_already_attached,
@@ -116,8 +116,8 @@ struct pair_disks final : disk_rules {
             own.set_generation(target.unstored.before);
             target.attaching->undone_generation = undone;
         }
-        if (target.given_up_in_sync &&
-            state::missed_end_of_sync(own.generation(), *target.given_up_in_sync)) {
+        if (target.pair->given_up_in_sync &&
+            state::missed_end_of_sync(own.generation(), *target.pair->given_up_in_sync)) {
             // With its base, what is left of the marks would look like changes of its own.
             own.set_generation(state::finish_sync_source(own.generation()));
         }
@@ -139,7 +139,7 @@ struct pair_disks final : disk_rules {
     }
 
     void grew_without_changes(volume& target) const override {
-        target.at_peer.marked_by_command = true;
+        target.at_peer.pair->marked_by_command = true;
     }
 
     void bitmap_loaded(volume& target) const override {
@@ -163,7 +163,7 @@ struct pair_disks final : disk_rules {
             return tl::unexpected(never_compared());
         }
         if (!judged.negotiate) {
-            judged.disk = state::worth_alone(judged.disk, target.effective_generation,
+            judged.disk = state::worth_alone(judged.disk, target.pair->effective_generation,
                                              target.disk->super.uuids.current);
             judged.disk =
                 target.peer_is_ahead ? std::min(judged.disk, disk::outdated) : judged.disk;
@@ -179,8 +179,8 @@ struct pair_disks final : disk_rules {
             target.log_suspended = true;
             all.log(log_level::info, target, "Suspended AL updates");
         }
-        target.negotiated_disk = judged.disk;
-        target.at_peer.negotiated_peer_disk = judged.peer_disk;
+        target.pair->negotiated_disk = judged.disk;
+        target.at_peer.pair->negotiated_peer_disk = judged.peer_disk;
         state::state_change wanted;
         if (judged.negotiate) {
             wanted = wanted.with(disk::negotiating);
@@ -216,8 +216,8 @@ struct pair_disks final : disk_rules {
         }
         if (target.state.disk > disk::inconsistent) {
             // Which of the writes before a failed flush are lost nobody knows.
-            target.errors_noted = what != disk_management::failed_operation::flush &&
-                                  target.state.disk == disk::up_to_date;
+            target.pair->errors_noted = what != disk_management::failed_operation::flush &&
+                                        target.state.disk == disk::up_to_date;
             all.pair->states.change(target, state::state_change{}.with(disk::inconsistent),
                                     state::change_kind::hard);
             if (target.state.disk == disk::inconsistent) {

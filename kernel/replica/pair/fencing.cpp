@@ -116,7 +116,7 @@ void fencing::ask(std::function<void(consent)> done) {
 bool fencing::has_unconfirmed_disk() const {
     return policy() == options::fencing::resource_and_stonith &&
            std::ranges::any_of(all_.volumes, [](const auto& entry) {
-               return entry.second->is_unconfirmed && entry.second->at_peer.connected();
+               return entry.second->pair->is_unconfirmed && entry.second->at_peer.connected();
            });
 }
 
@@ -214,7 +214,7 @@ void fencing::state_moved(volume& target, const state::volume_state& before,
         if (superseded_) {
             // Nothing was completed since the peer was lost, and nothing will be.
             for (auto& [number, each] : all_.volumes) {
-                each->new_generation_due = false;
+                each->pair->new_generation_due = false;
             }
         }
         end_superseded();
@@ -295,7 +295,7 @@ void fencing::write_refused(volume& target) {
     if (all_.common.role != role::primary || !own_is_good(target) || !peer_is_good(target)) {
         return;
     }
-    target.at_peer.has_refused = true;
+    target.at_peer.pair->has_refused = true;
     if (target.options.fencing != options::fencing::resource_and_stonith) {
         return;
     }
@@ -467,7 +467,7 @@ void fencing::outdate_self() {
 // the data, and refusals do not.
 void fencing::go_on_from_refused_writes() {
     for (auto& [number, each] : all_.volumes) {
-        if (each->at_peer.has_refused && own_is_good(*each) &&
+        if (each->at_peer.pair->has_refused && own_is_good(*each) &&
             each->disk->generation().bitmap == 0) {
             all_.pair->generations.make_new(*each);
         }

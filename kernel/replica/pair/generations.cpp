@@ -37,8 +37,8 @@ bool peer_keeps_up(const state::volume_state& before, const state::volume_state&
 void present_by_peer(volume& target, const state::volume_state& before,
                      const state::volume_state& after) {
     if (target.at_peer.uuids) {
-        target.effective_generation = state::presented_by_peer(
-            before, after, target.effective_generation, target.at_peer.uuids->current);
+        target.pair->effective_generation = state::presented_by_peer(
+            before, after, target.pair->effective_generation, target.at_peer.uuids->current);
     }
     // With its own disk back as Outdated, and no other, it still completes nothing.
     const bool is_useless = after.disk == disk::outdated && after.peer_disk != disk::up_to_date;
@@ -50,13 +50,13 @@ void present_by_peer(volume& target, const state::volume_state& before,
 void present_by_disk(volume& target, const state::volume_state& before,
                      const state::volume_state& after) {
     const std::uint64_t own = target.disk->super.uuids.current;
-    target.effective_generation =
-        state::presented_after_change(before, after, target.effective_generation, own);
+    target.pair->effective_generation =
+        state::presented_after_change(before, after, target.pair->effective_generation, own);
     if (!loses_data(before, after)) {
         return;
     }
     if (target.unstored.current != 0) {
-        target.effective_generation = target.unstored.before.current;
+        target.pair->effective_generation = target.unstored.before.current;
     }
     // Our detach may still be on its way through the peer, which has made a generation for us
     // already: what we go on with without our disk.
@@ -64,7 +64,7 @@ void present_by_disk(volume& target, const state::volume_state& before,
     const std::uint64_t by_peer =
         there ? state::made_upon_ours(after, own, there->current, there->bitmap) : 0;
     if (by_peer != 0) {
-        target.presented_before = std::exchange(target.effective_generation, by_peer);
+        target.presented_before = std::exchange(target.pair->effective_generation, by_peer);
     }
 }
 
@@ -75,7 +75,7 @@ void generations::at_change(volume& target, const state::volume_state& before,
     // Demoted with errors it has told nobody that anything was written.
     target.generation_is_idle &=
         after.role != role::primary || after.suspended_fencing || after.disk < disk::inconsistent;
-    target.new_generation_due &= !peer_keeps_up(before, after);
+    target.pair->new_generation_due &= !peer_keeps_up(before, after);
     present_by_peer(target, before, after);
     if (target.disk == nullptr || after.disk <= disk::attaching) {
         return;
@@ -111,7 +111,7 @@ void generations::go_on(volume& target, const state::volume_state& before,
         target.generation_is_idle = state::diskless_peer_is_promoted(before, after);
         break;
     case state::new_generation::when_resumed:
-        target.new_generation_due = true;
+        target.pair->new_generation_due = true;
         break;
     case state::new_generation::no:
         break;
@@ -164,7 +164,7 @@ void generations::make_new(volume& target) {
 }
 
 void generations::begin(volume& target, const state::generation& next) {
-    target.new_generation_due = false;
+    target.pair->new_generation_due = false;
     target.generation_is_idle = false;
     local_disk& own = *target.disk;
     if (target.unstored.current == 0) {
@@ -173,7 +173,7 @@ void generations::begin(volume& target, const state::generation& next) {
     own.set_generation(next);
     own.store_after_peer_writes();
     all_.peer.writes.generation_made(target);
-    target.effective_generation = own.super.uuids.current;
+    target.pair->effective_generation = own.super.uuids.current;
     target.unstored.current = own.super.uuids.current;
     all_.log(log_level::info, target,
              fmt::format("new current UUID {}", state::text(own.generation()).view()));
@@ -185,7 +185,7 @@ void generations::begin(volume& target, const state::generation& next) {
 
 void generations::make_due() {
     for (auto& [number, each] : all_.volumes) {
-        if (each->new_generation_due) {
+        if (each->pair->new_generation_due) {
             make_new(*each);
         }
     }
@@ -199,9 +199,10 @@ void generations::store(volume& target, std::function<void(bool)> done) {
             --found->generation_stores;
             found->retry_overlaps |= !found->peer_waiting_overlap.empty(); // a generation_probe
             if (stored && found->generation_stores == 0 && found->unstored.current != 0) {
-                if (state::identity(found->effective_generation) ==
+                if (state::identity(found->pair->effective_generation) ==
                     state::identity(found->unstored.before.current)) {
-                    found->effective_generation = found->unstored.current; // with its last breath
+                    found->pair->effective_generation =
+                        found->unstored.current; // with its last breath
                 }
                 found->unstored.current = 0;
             }

@@ -19,10 +19,10 @@ using state::role;
 // is an old one.
 static bool attaches_other_data(const peer_volume& target, const wire::uuids& uuids) {
     const auto is_last = [&target](std::uint64_t uuid) {
-        return state::identity(uuid) == state::identity(target.own.effective_generation);
+        return state::identity(uuid) == state::identity(target.own.pair->effective_generation);
     };
     return target.connected() && target.state.peer_disk < disk::inconsistent &&
-           target.own.effective_generation != 0 && !is_last(uuids.current) &&
+           target.own.pair->effective_generation != 0 && !is_last(uuids.current) &&
            !is_last(uuids.bitmap) && !is_last(uuids.history1) && !is_last(uuids.history2);
 }
 
@@ -34,27 +34,27 @@ static bool is_unusable_for_primary(const peer_volume& target, const wire::uuids
 
 void volume_handshake::uuids_received(peer_volume& target, const wire::uuids& uuids) {
     target.uuids = uuids;
-    target.uuids_are_old = false;
+    target.pair->uuids_are_old = false;
     if (target.own.presented_before != 0 &&
         state::identity(target.own.presented_before) == state::identity(uuids.current)) {
-        target.own.effective_generation = std::exchange(target.own.presented_before, 0);
+        target.own.pair->effective_generation = std::exchange(target.own.presented_before, 0);
     }
-    if (!state::may_connect_generation(target.whole_state(), target.own.effective_generation,
+    if (!state::may_connect_generation(target.whole_state(), target.own.pair->effective_generation,
                                        uuids.current)) {
         all_.pair->sizes.peer_is_refused(target.own);
         peer_.disconnect_at_once(fmt::format("Can only connect to data with current UUID={:016X}",
-                                             target.own.effective_generation));
+                                             target.own.pair->effective_generation));
         return;
     }
     // One that had made a generation for us when it was lost had flushed what that stands for.
-    if ((target.lost_writes || target.lacks_completed) && uuids.bitmap == 0 &&
+    if ((target.pair->lost_writes || target.lacks_completed) && uuids.bitmap == 0 &&
         state::depends_on_new_peer(target.whole_state())) {
         all_.pair->sizes.peer_is_refused(target.own);
         peer_.disconnect_at_once("The peer has lost writes that only the detached local disk has: "
                                  "attach that disk first, or demote this node");
         return;
     }
-    if (target.is_out_for_lost_disk && state::depends_on_new_peer(target.whole_state())) {
+    if (target.pair->is_out_for_lost_disk && state::depends_on_new_peer(target.whole_state())) {
         all_.pair->sizes.peer_is_refused(target.own);
         peer_.disconnect_at_once("The detached local disk records the peer as Outdated: attach "
                                  "that disk first, or demote this node");
@@ -64,26 +64,26 @@ void volume_handshake::uuids_received(peer_volume& target, const wire::uuids& uu
         skip_initial_sync(target, uuids);
     }
     follow_generation(target, uuids);
-    if (target.hears_first && !peer_.is_numbered() && target.own.disk != nullptr &&
+    if (target.pair->hears_first && !peer_.is_numbered() && target.own.disk != nullptr &&
         target.own.state.disk >= disk::negotiating) {
         take_missed_start(target);
     }
     peer_was_heard(target);
     const std::uint64_t presented =
         attaches_other_data(target, uuids) || is_unusable_for_primary(target, uuids)
-            ? target.own.effective_generation
-            : state::presented_after_uuids(target.whole_state(), target.own.effective_generation,
-                                           uuids.current);
-    if (presented != target.own.effective_generation) {
+            ? target.own.pair->effective_generation
+            : state::presented_after_uuids(target.whole_state(),
+                                           target.own.pair->effective_generation, uuids.current);
+    if (presented != target.own.pair->effective_generation) {
         state::volume_state soon = target.whole_state();
         if (all_.pair->commands.asks_for_role()) {
             soon.role = role::primary; // the peer's consent comes by the other channel
         }
-        if (state::made_upon_ours(soon, target.own.effective_generation, uuids.current,
+        if (state::made_upon_ours(soon, target.own.pair->effective_generation, uuids.current,
                                   uuids.bitmap) == presented) {
-            target.own.presented_before = target.own.effective_generation;
+            target.own.presented_before = target.own.pair->effective_generation;
         }
-        target.own.effective_generation = presented;
+        target.own.pair->effective_generation = presented;
         all_.world.changed();
     }
 }
@@ -112,7 +112,7 @@ void volume_handshake::follow_generation(peer_volume& target, const wire::uuids&
 
 // What was sent first by DRBD 9 is known: now ours.
 void volume_handshake::peer_was_heard(peer_volume& target) {
-    if (std::exchange(target.hears_first, false) && !target.handshake_due) {
+    if (std::exchange(target.pair->hears_first, false) && !target.pair->handshake_due) {
         send_generation(target);
     }
 }
@@ -170,8 +170,8 @@ static bool is_older_than_resync(const peer_volume& target, const state::peer_st
 
 void volume_handshake::state_received(peer_volume& target, const wire::state_word& word) {
     peer_was_heard(target); // without a disk it has no UUIDS
-    target.owes_comparison = false;
-    ++target.states_received;
+    target.pair->owes_comparison = false;
+    ++target.pair->states_received;
     if (is_sync_source(target.state.connection) &&
         state::unpack(word.bits).connection == connection::ahead) {
         all_.pair->resyncs.overtaken(target);
@@ -193,10 +193,10 @@ void volume_handshake::state_received(peer_volume& target, const wire::state_wor
         // sync that we have to compare anything for.
         all_.pair->commands.when_answered([this, word, number = target.own.number,
                                            serial = peer_.link.serial,
-                                           count = target.states_received] {
+                                           count = target.pair->states_received] {
             peer_volume* const found = peer_.find(number);
             if (found != nullptr && peer_.link.up && peer_.link.serial == serial &&
-                found->states_received == count) {
+                found->pair->states_received == count) {
                 state_received(*found, word);
             }
         });
@@ -483,7 +483,7 @@ bool volume_handshake::has_all_that_was_sent(const peer_volume& target) const {
 
 void volume_handshake::finish_state(peer_volume& target, const state::peer_state_facts& facts,
                                     const state::peer_state_view& view, connection next) {
-    if (state::cannot_thaw(target.whole_state(), view, next, target.own.new_generation_due) &&
+    if (state::cannot_thaw(target.whole_state(), view, next, target.own.pair->new_generation_due) &&
         !has_all_that_was_sent(target)) {
         all_.log(log_level::error, target,
                  "Aborting Connect, can not thaw IO with an only Consistent peer");
@@ -512,21 +512,21 @@ void volume_handshake::finish_state(peer_volume& target, const state::peer_state
         state::restarted_while_frozen(target.whole_state(), view)) {
         peer_.transfers.leave_to_resync(target.own);
     }
-    target.consider_resync = false;
+    target.pair->consider_resync = false;
     if (view.meaning == state::peer_state_meaning::handshake &&
         target.own.has_disk(disk::negotiating)) {
         // Compared anew.
-        target.own_behind = false;
+        target.pair->own_behind = false;
         target.is_behind = false;
     }
     const bool agrees =
-        target.primary_may_refuse && facts.reported.connection >= connection::connected;
-    target.primary_may_refuse &= !agrees;
-    target.primary_may_refuse |=
+        target.pair->primary_may_refuse && facts.reported.connection >= connection::connected;
+    target.pair->primary_may_refuse &= !agrees;
+    target.pair->primary_may_refuse |=
         state::frozen_primary_connects(target.whole_state(), facts.reported, next);
     // (The in-kernel DRBD says so of a disk that it was about to sync, too.)
     if (peer_.handshake.peer_is_lockstep() && state::goes_on_with_ours(facts.reported)) {
-        target.own_behind = false;
+        target.pair->own_behind = false;
     }
     const state::volume_state before = target.whole_state();
     // While the bitmap was being written something may have happened; the facts of the packet
@@ -537,12 +537,12 @@ void volume_handshake::finish_state(peer_volume& target, const state::peer_state
     // A disk that was not compared, since the peer has none, is worth what it would be alone.
     const bool not_compared =
         target.own.state.disk == disk::negotiating && facts.reported.disk < disk::negotiating;
-    disk negotiated = target.own.negotiated_disk;
+    disk negotiated = target.own.pair->negotiated_disk;
     if (not_compared) {
         const auto alone = all_.pair->states.context(&target.own).negotiating;
         negotiated = alone ? alone->disk : disk::diskless;
     }
-    if (target.numbered.disk_is_untold) {
+    if (target.pair->numbered.disk_is_untold) {
         negotiated = disk::negotiating; // the peer may have one by the time that it hears of ours
     }
     const auto adoption = state::adopt_peer_state(fresh, view, next, negotiated);

@@ -20,10 +20,10 @@ state::peer_state_facts volume_handshake::facts_of(const peer_volume& target,
     facts.own = target.whole_state();
     facts.reported = state::unpack(word.bits);
     facts.peer_uuids_known = target.uuids.has_value();
-    facts.peer_uuids_old = target.uuids_are_old;
+    facts.peer_uuids_old = target.pair->uuids_are_old;
     facts.peer_inconsistent =
         target.uuids && (target.uuids->flags & wire::uuid_flag::inconsistent) != 0;
-    facts.consider_resync = target.consider_resync;
+    facts.consider_resync = target.pair->consider_resync;
     facts.peer_restarted = peer_was_restarted(target);
     facts.bits_left = target.own.disk != nullptr ? target.bits().weight() : 0;
     facts.bits_failed = target.run.failed_bits;
@@ -37,19 +37,20 @@ state::handshake_input volume_handshake::input_of(const peer_volume& target,
     input.self.uuids = own.generation();
     // Compared as they were sent, so that both nodes see the same numbers.
     const bool peer_attaches = attaches_disk(target);
-    input.self.bits = peer_attaches ? own.bits.weight() : target.last_sent_bits;
+    input.self.bits = peer_attaches ? own.bits.weight() : target.pair->last_sent_bits;
     input.self.sync_is_unbroken =
-        peer_attaches ? tells_of_unbroken_sync(target) : target.last_sent_unbroken;
+        peer_attaches ? tells_of_unbroken_sync(target) : target.pair->last_sent_unbroken;
     input.self.discard_my_data = peer_.handshake.discard_my_data();
     input.self.crashed_primary = target.own.crashed_primary;
-    input.self.disk = target.own.state.disk == disk::negotiating ? target.own.negotiated_disk
+    input.self.disk = target.own.state.disk == disk::negotiating ? target.own.pair->negotiated_disk
                                                                  : target.own.state.disk;
     // As it was sent: a demotion by the policy may have come in between, for another volume.
     input.self.role = demoted_in_link_ == peer_.link.serial ? role::primary : target.own.state.role;
-    input.self.peer_is_out = target.last_sent_peer_disk == disk::outdated;
-    input.self.has_stayed = (peer_.handshake.own_rules() & has_stayed) != 0 ||
-                            (peer_attaches ? tells_of_staying(target) : target.last_sent_stayed);
-    input.self.is_idle = target.is_idle();
+    input.self.peer_is_out = target.pair->last_sent_peer_disk == disk::outdated;
+    input.self.has_stayed =
+        (peer_.handshake.own_rules() & has_stayed) != 0 ||
+        (peer_attaches ? tells_of_staying(target) : target.pair->last_sent_stayed);
+    input.self.is_idle = has_no_own_changes(target);
     const wire::uuids& peer = *target.uuids;
     input.peer.uuids = {peer.current, peer.bitmap, {peer.history1, peer.history2}};
     input.peer.bits = peer.bits_set;
@@ -93,10 +94,10 @@ state::numbered_decision volume_handshake::decision_on(const peer_volume& target
     if (!peer_.is_numbered()) {
         return {state::decide(input), {}};
     }
-    state::numbered_input numbered{all_.pair->reports.own_record(target), target.numbered.record,
-                                   !target.connected()};
+    state::numbered_input numbered{all_.pair->reports.own_record(target),
+                                   target.pair->numbered.record, !target.connected()};
     if (!attaches_disk(target)) {
-        numbered.self.claims = target.numbered.claimed;
+        numbered.self.claims = target.pair->numbered.claimed;
     }
     return state::decide_numbered(input, numbered);
 }
@@ -112,10 +113,10 @@ bool volume_handshake::presents_other_data(const peer_volume& target,
     }
     if (target.own.has_disk()) {
         return reported.role == role::primary && reported.disk < disk::negotiating &&
-               differ(target.numbered.presented_there, target.own.disk->generation().current);
+               differ(target.pair->numbered.presented_there, target.own.disk->generation().current);
     }
     return all_.common.role == role::primary && reported.disk >= disk::inconsistent &&
-           target.uuids && differ(target.numbered.presented, target.uuids->current);
+           target.uuids && differ(target.pair->numbered.presented, target.uuids->current);
 }
 
 vote volume_handshake::vote_on(const peer_volume& target, const wire::state_word& word) const {
@@ -136,8 +137,9 @@ vote volume_handshake::vote_on(const peer_volume& target, const wire::state_word
         }
         next = decision.next_connection();
     }
-    return state::cannot_thaw(facts.own, view, next, target.own.new_generation_due) ? vote::retry
-                                                                                    : vote::yes;
+    return state::cannot_thaw(facts.own, view, next, target.own.pair->new_generation_due)
+               ? vote::retry
+               : vote::yes;
 }
 
 } // namespace lockstep::replica

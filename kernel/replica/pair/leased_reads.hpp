@@ -20,6 +20,7 @@ public:
     // Ends the held reads that can end.
     void settle();
     bool holds(const volume& target) const;
+    bool holds_any() const { return !held_.empty(); }
     // For so long the peer may still complete reads. 0 while connected: then it has a say in
     // everything.
     instant left_to_peer() const;

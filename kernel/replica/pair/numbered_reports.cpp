@@ -53,22 +53,22 @@ state::numbered_record numbered_reports::own_record(const peer_volume& target) c
     self.bits = own.disk->bits.weight();
     self.crashed_primary = own.crashed_primary;
     self.has_stayed = all_.pair->continuity.has_all(own);
-    self.disk = own.state.disk == disk::negotiating ? own.negotiated_disk : own.state.disk;
+    self.disk = own.state.disk == disk::negotiating ? own.pair->negotiated_disk : own.state.disk;
     state::numbered_record made;
     // A disk that the peer attaches is compared once only.
     const bool has_marks_for_it =
         target.connected() && own.state.disk == disk::up_to_date && self.bits != 0;
-    made.claims = state::claims_of(self, target.numbered.insists || has_marks_for_it);
+    made.claims = state::claims_of(self, target.pair->numbered.insists || has_marks_for_it);
     made.history = history_of(*own.disk);
     return made;
 }
 
 void numbered_reports::send_uuids(peer_volume& target, const wire::uuids& said) {
-    if (target.numbered.disk_is_untold) {
+    if (target.pair->numbered.disk_is_untold) {
         return;
     }
     const state::numbered_record own = own_record(target);
-    target.numbered.claimed = own.claims;
+    target.pair->numbered.claimed = own.claims;
     wire::uuids110 out;
     out.current = said.current;
     out.bits_set = said.bits_set;
@@ -86,19 +86,21 @@ void numbered_reports::send_uuids(peer_volume& target, const wire::uuids& said) 
 }
 
 void numbered_reports::send_presented(peer_volume& target) {
-    target.numbered.presented = target.own.effective_generation;
+    target.pair->numbered.presented = target.own.pair->effective_generation;
     peer_.link.send(
         channel::data, target.number, command::current_uuid,
-        wire::current_uuid{target.numbered.presented, ~wire::mask_of(peer_.node_ids->peer)});
+        wire::current_uuid{target.pair->numbered.presented, ~wire::mask_of(peer_.node_ids->peer)});
 }
 
 void numbered_reports::at_change(peer_volume& target, const state::volume_state& before,
                                  const state::volume_state& after) {
-    target.numbered.insists &= after.connection < connection::connected;
-    target.numbered.disk_is_untold = after.disk == disk::negotiating &&
-                                     (target.numbered.disk_is_untold || before.disk != after.disk);
+    target.pair->numbered.insists &= after.connection < connection::connected;
+    target.pair->numbered.disk_is_untold =
+        after.disk == disk::negotiating &&
+        (target.pair->numbered.disk_is_untold || before.disk != after.disk);
     if (before.disk != after.disk || before.peer_disk != after.peer_disk) {
-        target.numbered.is_source_of_new_part.reset(); // a new disk makes it grow without a commit
+        target.pair->numbered.is_source_of_new_part
+            .reset(); // a new disk makes it grow without a commit
     }
     if (loses_data(before, after) && !target.connected() && target.handshake_sent &&
         target.may_be_answered()) {
@@ -107,13 +109,14 @@ void numbered_reports::at_change(peer_volume& target, const state::volume_state&
     if (lives_on_peer(after) && !lives_on_peer(before)) {
         // At once: no write may be sent before it.
         volume& own = target.own;
-        own.presented_before = target.uuids ? target.uuids->current : own.effective_generation;
-        own.effective_generation = all_.world.random_number() | state::uuid_primary_bit;
+        own.presented_before =
+            target.uuids ? target.uuids->current : own.pair->effective_generation;
+        own.pair->effective_generation = all_.world.random_number() | state::uuid_primary_bit;
         if (target.uuids) {
-            target.uuids->current = own.effective_generation;
+            target.uuids->current = own.pair->effective_generation;
         }
         all_.log(log_level::info, target,
-                 fmt::format("sending new current UUID: {:016X}", own.effective_generation));
+                 fmt::format("sending new current UUID: {:016X}", own.pair->effective_generation));
         send_presented(target);
     }
 }
@@ -152,7 +155,7 @@ void numbered_reports::announce_disk(volume_number number, std::uint64_t link_se
     const auto still_untold = [this, number, link_serial]() -> peer_volume* {
         peer_volume* const found = peer_.find(number);
         return found != nullptr && found->connected() && peer_.link.serial == link_serial &&
-                       found->numbered.disk_is_untold
+                       found->pair->numbered.disk_is_untold
                    ? found
                    : nullptr;
     };
@@ -182,7 +185,7 @@ void numbered_reports::announce_disk(volume_number number, std::uint64_t link_se
                                    peer_volume* const found = still_untold();
                                    if (found != nullptr && given == vote::yes) {
                                        all_.pair->commits.commit();
-                                       found->numbered.disk_is_untold = false;
+                                       found->pair->numbered.disk_is_untold = false;
                                        all_.pair->states.ask_for_comparison(*found);
                                        return;
                                    }
@@ -222,7 +225,7 @@ void numbered_reports::amend(peer_volume& target, state::amendment what) {
                           all_.common.role));
         break;
     case state::amendment::insist:
-        target.numbered.insists = true;
+        target.pair->numbered.insists = true;
         break;
     }
 }
@@ -235,7 +238,7 @@ void numbered_reports::uuids_received(peer_volume& target, const wire::uuids110&
         identity(said.current) == identity(target.own.presented_before)) {
         return;
     }
-    state::numbered_record& record = target.numbered.record;
+    state::numbered_record& record = target.pair->numbered.record;
     record.claims = {(said.flags & uuid_flag::crashed_primary) != 0,
                      (said.flags & uuid_flag::reconnect) != 0,
                      (said.flags & uuid_flag::lost_quorum) != 0};
@@ -243,7 +246,7 @@ void numbered_reports::uuids_received(peer_volume& target, const wire::uuids110&
     record.other_bases = said.bitmaps;
     const std::uint64_t base = std::exchange(record.other_bases.at(peer_.node_ids->own), 0);
     // A Primary of DRBD 9 would not wait for us to amend that.
-    if (target.hears_first && target.own.has_disk() && said.bits_set == 0 &&
+    if (target.pair->hears_first && target.own.has_disk() && said.bits_set == 0 &&
         target.bits().weight() == 0 &&
         state::missed_finish(target.own.disk->generation(), {said.current, base})) {
         amend(target, state::amendment::retire_base);
@@ -257,12 +260,12 @@ void numbered_reports::uuids_received(peer_volume& target, const wire::uuids110&
 }
 
 void numbered_reports::current_uuid_received(peer_volume& target, const wire::current_uuid& said) {
-    target.numbered.presented_there = said.value;
+    target.pair->numbered.presented_there = said.value;
     all_.pair->handshake.peer_was_heard(target);
     if (target.state.peer_role != role::primary || !target.connected()) {
         return;
     }
-    if (target.own_behind && target.own.has_disk(disk::outdated)) {
+    if (target.pair->own_behind && target.own.has_disk(disk::outdated)) {
         peer_.drop_link(
             connection::network_failure,
             "the Primary has lost its disk, and has outdated information about the local disk");
@@ -276,9 +279,9 @@ void numbered_reports::take_generation(peer_volume& target, std::uint64_t uuid,
                                        wire::node_mask weak) {
     const bool only_here = (weak & wire::mask_of(peer_.node_ids->peer)) != 0;
     const disk worth = only_here && target.own.state.disk == disk::negotiating
-                           ? target.own.negotiated_disk
+                           ? target.own.pair->negotiated_disk
                            : target.own.state.disk;
-    if (!target.connected() || worth < disk::outdated || target.own_behind) {
+    if (!target.connected() || worth < disk::outdated || target.pair->own_behind) {
         return;
     }
     const state::generation own = target.own.disk->generation();
@@ -309,7 +312,7 @@ void numbered_reports::were_left_out(peer_volume& target) {
 }
 
 void numbered_reports::state_received(peer_volume& target, std::uint32_t bits) {
-    target.numbered.record.has_quorum = (bits & state::quorum_bit) != 0;
+    target.pair->numbered.record.has_quorum = (bits & state::quorum_bit) != 0;
     const wire::state_word word{state::pack(state::unpack_numbered(bits))};
     all_.pair->handshake.peer_has(target);
     if (all_.pair->connecting.is_open()) {

@@ -110,7 +110,7 @@ private:
 
     bool lost_disk_forbids_it() const {
         if (force_ || std::ranges::none_of(all_.volumes, [](const auto& entry) {
-                return entry.second->at_peer.is_out_for_lost_disk;
+                return entry.second->at_peer.pair->is_out_for_lost_disk;
             })) {
             return false;
         }
@@ -291,9 +291,9 @@ private:
                 each->generation_is_idle = !forcing_ && each->state.suspended_fencing &&
                                            !all_.peer.net.allow_two_primaries;
             } else {
-                each->new_generation_due |= new_one;
+                each->pair->new_generation_due |= new_one;
                 own.set_generation(state::with_role(own.generation(), role::primary));
-                each->effective_generation = own.super.uuids.current;
+                each->pair->effective_generation = own.super.uuids.current;
             }
             if (forcing_ && each->at_peer.connected()) {
                 all_.pair->states.send_uuids(each->at_peer);
@@ -350,7 +350,7 @@ static bool peer_may_lack_writes(const machinery& all, const volume& target) {
 // The peer was lost while I/O was suspended, and with it what it had not got of the writes that
 // were completed. I/O is not going to be resumed, and the peer may be promoted.
 static bool keeps_more_than_peer(const machinery& all, const volume& target) {
-    return target.new_generation_due && !all.pair->fencing.superseded() &&
+    return target.pair->new_generation_due && !all.pair->fencing.superseded() &&
            !target.at_peer.connected() && peer_may_lack_writes(all, target);
 }
 
@@ -392,7 +392,7 @@ static void become_secondary(machinery& all, const on_outcome& done) {
             }
             for (auto& [number, each] : all.volumes) {
                 if (each->disk != nullptr && each->state.disk >= disk::inconsistent) {
-                    each->new_generation_due &=
+                    each->pair->new_generation_due &=
                         !marks_say_enough(all, *each) && !peer_lacks_nothing(all, *each);
                     if (keeps_more_than_peer(all, *each)) {
                         all.pair->generations.make_new(*each);

@@ -24,7 +24,7 @@ struct pair_reads final : read_rules {
         const bool is_resynced =
             peer_to_read_from(target) != nullptr && is_sync_target(target.at_peer.state.connection);
         const bool marks_tell =
-            target.state.disk == disk::inconsistent && (is_resynced || target.errors_noted);
+            target.state.disk == disk::inconsistent && (is_resynced || target.pair->errors_noted);
         return target.state.disk == disk::up_to_date ||
                (marks_tell && !target.disk->bits.any_in(read.sector, read.sectors()));
     }

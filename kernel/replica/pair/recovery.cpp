@@ -33,9 +33,9 @@ void restore_volume(machinery& all, volume& target, const state::volume_state& b
 void restore_generation(machinery& all, volume& target) {
     local_disk& own = *target.disk;
     own.set_generation(state::with_role(own.generation(), role::primary));
-    target.effective_generation = own.super.uuids.current;
-    target.new_generation_due = own.generation().bitmap == 0;
-    if (target.new_generation_due && !all.common.suspended()) {
+    target.pair->effective_generation = own.super.uuids.current;
+    target.pair->new_generation_due = own.generation().bitmap == 0;
+    if (target.pair->new_generation_due && !all.common.suspended()) {
         all.pair->generations.make_new(target);
     }
 }

@@ -63,7 +63,7 @@ bool resize_commit::commit(peer_volume& target) {
     if (all_.common.role == state::role::primary) {
         primaries_ |= wire::mask_of(peer_.node_ids->own);
     }
-    target.numbered.is_source_of_new_part = is_source(primaries_, true);
+    target.pair->numbered.is_source_of_new_part = is_source(primaries_, true);
     all_.pair->commits.commit_resize(primaries_, target.own.size_sectors);
     return true;
 }
@@ -100,7 +100,7 @@ void resize_commit::proposed(volume_number about, const wire::twopc_request& req
         agreed.user = request.first;
         agreed.flags =
             static_cast<std::uint16_t>(request.second >> 48U) & wire::size_flag::no_resync;
-        found->numbered.is_source_of_new_part = is_source(commit->first, false);
+        found->pair->numbered.is_source_of_new_part = is_source(commit->first, false);
         all_.pair->sizes.received(*found, agreed);
     });
     all_.pair->commits.answer_resize(vote::yes, most,

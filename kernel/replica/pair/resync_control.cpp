@@ -29,7 +29,7 @@ resync_control::resync_control(peer& with) : peer_(with), all_(with.all) {}
 // A target of DRBD 9 does not wait for its source: it could have ended before we have begun.
 void resync_control::hold_requests(peer_volume& target, bool holds) {
     holds &= peer_.is_numbered();
-    if (std::exchange(target.numbered.holds_data, holds) != holds) {
+    if (std::exchange(target.pair->numbered.holds_data, holds) != holds) {
         holds ? peer_.link.hold_data() : peer_.link.release_data();
     }
 }
@@ -39,8 +39,8 @@ void resync_control::prepare_full_sync(peer_volume& target, bool as_source) {
         return;
     }
     local_disk& own = *target.own.disk;
-    target.marked_by_command = as_source && target.own.state.role != state::role::primary &&
-                               own.generation().bitmap == 0 && own.bits.weight() == 0;
+    target.pair->marked_by_command = as_source && target.own.state.role != state::role::primary &&
+                                     own.generation().bitmap == 0 && own.bits.weight() == 0;
     own.set_flags(own.super.flags | format::md_flag::full_sync);
     own.bits.set_all();
     own.bits.mark_all_dirty();
@@ -163,7 +163,7 @@ void resync_control::sync_uuid_received(peer_volume& target, std::uint64_t sync_
         return;
     }
     if (target.state.connection == connection::starting_sync_t) {
-        target.early_sync_uuid = sync_uuid; // at_change() takes it up
+        target.pair->early_sync_uuid = sync_uuid; // at_change() takes it up
         return;
     }
     if (all_.pair->commands.asks_for_sync(target.own)) {
@@ -249,7 +249,7 @@ void resync_control::believe_target(peer_volume& target) {
     if (target.uuids && target.own.disk != nullptr &&
         target.own.state.role != state::role::primary &&
         goes_on_from(*target.uuids, state::finish_sync_source(target.own.disk->generation()))) {
-        target.own.effective_generation = target.uuids->current;
+        target.own.pair->effective_generation = target.uuids->current;
     }
     all_.defer([this, number = target.number, serial = peer_.link.serial] {
         peer_volume* found = peer_.find(number);
@@ -437,11 +437,12 @@ void resync_control::at_change(peer_volume& target, const state::volume_state& b
     if (after.connection == connection::starting_sync_s) {
         hold_requests(target, true);
     }
-    if (after.connection == connection::wf_sync_uuid && target.early_sync_uuid) {
+    if (after.connection == connection::wf_sync_uuid && target.pair->early_sync_uuid) {
         all_.defer([this, number = target.number] {
             peer_volume* found = peer_.find(number);
-            if (found != nullptr && found->early_sync_uuid) {
-                sync_uuid_received(*found, *std::exchange(found->early_sync_uuid, std::nullopt));
+            if (found != nullptr && found->pair->early_sync_uuid) {
+                sync_uuid_received(*found,
+                                   *std::exchange(found->pair->early_sync_uuid, std::nullopt));
             }
         });
     }

@@ -54,9 +54,9 @@ state::sizes_decision decision_on(const peer_volume& target, const wire::sizes& 
     at.own = facts_of(target);
     at.device = target.own.size_sectors;
     at.backing_changed = backing_changed;
-    at.resize_pending = target.resize_pending;
+    at.resize_pending = target.pair->resize_pending;
     at.has_asked = target.size_asked;
-    at.last_sent = target.last_size_sent;
+    at.last_sent = target.pair->last_size_sent;
     at.last_received = target.sizes ? target.sizes->current : 0;
     state::sizes_report report;
     report.disk = sizes.disk;
@@ -71,7 +71,7 @@ state::sizes_decision decision_on(const peer_volume& target, const wire::sizes& 
 // could wait for the other.
 bool is_source_of_new_part(const peer_volume& target) {
     if (target.peer.is_numbered()) {
-        return target.numbered.is_source_of_new_part.value_or(state::is_source_after_grow(
+        return target.pair->numbered.is_source_of_new_part.value_or(state::is_source_after_grow(
             target.whole_state(), target.peer.all.pair->connecting.is_initiator()));
     }
     return (target.sizes && (target.sizes->flags & wire::size_flag::awaits_resync) != 0) ||
@@ -94,7 +94,7 @@ void size_changes::send(peer_volume& target, std::uint64_t current_sectors, std:
     wire::sizes out;
     const auto facts = facts_of(target);
     out.disk = facts.own_disk == 0 || is_held(target) ? facts.own_disk : capacity_now(target.own);
-    target.capacity_sent = out.disk;
+    target.pair->capacity_sent = out.disk;
     out.user = facts.own_disk != 0 ? target.own.options.size_sectors : 0;
     out.current = current_sectors;
     out.max_request_bytes = target.peer.link.rules.data_bytes();
@@ -105,14 +105,14 @@ void size_changes::send(peer_volume& target, std::uint64_t current_sectors, std:
     out.limits.io_min = block;
     out.limits.discard_enabled =
         target.own.disk != nullptr && target.own.disk->frees_space() ? 1 : 0;
-    target.last_size_sent = current_sectors;
+    target.pair->last_size_sent = current_sectors;
     target.peer.link.send(channel::data, target.number, wire::command::sizes, out);
 }
 
 void size_changes::thawed(peer_volume& target) {
     if (target.connected() && target.state.peer_disk < disk::negotiating &&
         has_sized_disk(target.own) && target.own.move == nullptr &&
-        capacity_now(target.own) > target.capacity_sent) {
+        capacity_now(target.own) > target.pair->capacity_sent) {
         send(target, target.own.size_sectors, 0);
     }
 }
@@ -151,7 +151,7 @@ void size_changes::received(peer_volume& target, const wire::sizes& sizes) {
     // A disk that was attached since tells its size when it is compared.
     const bool told = target.state.connection == connection::wf_report_params &&
                       target.own.state.disk > disk::negotiating;
-    if (told && is_held(target) && target.capacity_sent == target.own.size_sectors &&
+    if (told && is_held(target) && target.pair->capacity_sent == target.own.size_sectors &&
         decision_on(target, sizes, false).device == target.own.size_sectors) {
         if (layout->data_sectors_max > target.own.size_sectors) {
             all_.log(log_level::notice, target,
@@ -160,7 +160,7 @@ void size_changes::received(peer_volume& target, const wire::sizes& sizes) {
         agree_with_peer(target, sizes, false);
         return;
     }
-    if (told && layout->data_sectors_max > target.capacity_sent) {
+    if (told && layout->data_sectors_max > target.pair->capacity_sent) {
         all_.pair->states.drop_link(connection::network_failure, "our disk has grown meanwhile");
         return;
     }
@@ -212,8 +212,8 @@ void size_changes::agree_with_peer(peer_volume& target, const wire::sizes& sizes
     if (target.own.disk == nullptr) {
         agree_on_block(target, role::primary, target.state.connection);
     }
-    target.own.before_peer = {has_sized_disk(target.own) ? 0 : target.own.size_sectors,
-                              target.own.options.size_sectors};
+    target.own.pair->before_peer = {has_sized_disk(target.own) ? 0 : target.own.size_sectors,
+                                    target.own.options.size_sectors};
     target.own.options.size_sectors = decision.user;
     if (decision.device == target.own.size_sectors) {
         answer_peer(target, decision, no_resync);
@@ -258,18 +258,18 @@ void size_changes::agree_with_peer(peer_volume& target, const wire::sizes& sizes
 }
 
 void size_changes::peer_is_refused(volume& target) {
-    if (has_sized_disk(target) || target.before_peer.device == 0) {
+    if (has_sized_disk(target) || target.pair->before_peer.device == 0) {
         return;
     }
-    target.options.size_sectors = target.before_peer.asked;
-    if (target.size_sectors != target.before_peer.device) {
-        announce_size(target, target.before_peer.device);
+    target.options.size_sectors = target.pair->before_peer.asked;
+    if (target.size_sectors != target.pair->before_peer.device) {
+        announce_size(target, target.pair->before_peer.device);
     }
 }
 
 void size_changes::answer_peer(peer_volume& target, const state::sizes_decision& decision,
                                bool no_resync) {
-    target.resize_pending = false;
+    target.pair->resize_pending = false;
     if (std::exchange(target.size_asked, false)) {
         all_.writes.state_moved(target.own);
     }
@@ -283,8 +283,8 @@ void size_changes::answer_peer(peer_volume& target, const state::sizes_decision&
     if (decision.resync_new_part) {
         resync_new_part(target);
     }
-    target.grow_after_negotiation |= decision.resync_later;
-    if (target.handshake_due) {
+    target.pair->grow_after_negotiation |= decision.resync_later;
+    if (target.pair->handshake_due) {
         target.peer.all.pair->handshake.send_generation(target);
     }
 }
@@ -308,7 +308,7 @@ void size_changes::resync_what_is_behind(peer_volume& target) {
 
 void size_changes::resync_after_negotiation(peer_volume& target, const state::volume_state& now) {
     const bool both_there = now.disk > disk::negotiating && now.peer_disk > disk::negotiating;
-    if (both_there && std::exchange(target.grow_after_negotiation, false) &&
+    if (both_there && std::exchange(target.pair->grow_after_negotiation, false) &&
         now.connection == connection::connected) {
         resync_new_part(target);
     }
@@ -494,7 +494,7 @@ void size_changes::tell_peer(peer_volume& target, const resize_arguments& argume
         }
         return;
     }
-    target.resize_pending |= grew; // or by one before, which is not answered yet
+    target.pair->resize_pending |= grew; // or by one before, which is not answered yet
     target.size_asked = true;
     send(target, 0, flags_of(arguments));
 }

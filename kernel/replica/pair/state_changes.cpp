@@ -32,11 +32,12 @@ state_changes::without_peer(const volume& target) {
     alone.peer_disk = disk::unknown;
     if (target.state.role == role::primary &&
         (target.peer_is_ahead ||
-         !state::may_attach_generation(alone, target.effective_generation, own))) {
+         !state::may_attach_generation(alone, target.pair->effective_generation, own))) {
         return std::nullopt;
     }
-    const disk worth = state::worth_alone(target.negotiated_disk, target.effective_generation, own);
-    alone.peer_disk = target.at_peer.negotiated_peer_disk;
+    const disk worth =
+        state::worth_alone(target.pair->negotiated_disk, target.pair->effective_generation, own);
+    alone.peer_disk = target.at_peer.pair->negotiated_peer_disk;
     const bool may_have_caught_up =
         state::peer_may_catch_up(alone, target.disk->generation(), target.options.fencing);
     return state::transition_context::negotiated_disks{
@@ -65,10 +66,10 @@ state::transition_context state_changes::context(const volume* about) const {
         facts.negotiates_when_connected =
             about->at_peer.handshake_sent && !about->at_peer.lacks_it();
         facts.peer_lacks_volume = about->at_peer.presence == peer_presence::missing;
-        facts.primary_may_refuse = about->at_peer.primary_may_refuse;
-        facts.own_behind = about->at_peer.own_behind;
+        facts.primary_may_refuse = about->at_peer.pair->primary_may_refuse;
+        facts.own_behind = about->at_peer.pair->own_behind;
         facts.peer_behind = about->at_peer.is_behind;
-        facts.was_only_consistent = about->was_only_consistent;
+        facts.was_only_consistent = about->pair->was_only_consistent;
         facts.peer_may_have_caught_up =
             about->at_peer.handshake_sent && about->at_peer.may_catch_up();
         facts.target_has_all = is_sync_source(about->at_peer.state.connection) &&
@@ -275,7 +276,7 @@ void state_changes::at_change(volume& target, const state::volume_state& before,
 }
 
 void state_changes::ask_for_comparison(peer_volume& target) {
-    target.owes_comparison = true;
+    target.pair->owes_comparison = true;
     all_.pair->sizes.send(target, 0, 0);
     send_uuids(target);
     send_state(target);
@@ -285,13 +286,13 @@ void state_changes::ask_for_comparison(peer_volume& target) {
 // appears, and not once more when it can be compared.
 void state_changes::send_state(peer_volume& target) {
     // Without our UUIDS the peer would connect and compare nothing.
-    const bool follows_uuids = target.handshake_due || target.hears_first;
+    const bool follows_uuids = target.pair->handshake_due || target.pair->hears_first;
     if (target.peer.link.up && !target.peer.handshake.before_parameters() && !follows_uuids) {
         state::volume_state told = target.whole_state();
-        if (told.disk == disk::attaching || target.numbered.disk_is_untold) {
+        if (told.disk == disk::attaching || target.pair->numbered.disk_is_untold) {
             told.disk = disk::diskless;
         }
-        target.last_sent_peer_disk = told.peer_disk;
+        target.pair->last_sent_peer_disk = told.peer_disk;
         target.peer.link.send(channel::data, target.number, wire::command::state,
                               wire::state_word{target.peer.is_numbered()
                                                    ? state::pack_numbered(told)
@@ -311,8 +312,8 @@ void state_changes::send_uuids(peer_volume& target, std::uint64_t extra_flags) {
     out.bitmap = generation.bitmap;
     out.history1 = generation.history[0];
     out.history2 = generation.history[1];
-    target.last_sent_bits = target.own.disk->bits.weight();
-    out.bits_set = target.last_sent_bits;
+    target.pair->last_sent_bits = target.own.disk->bits.weight();
+    out.bits_set = target.pair->last_sent_bits;
     out.flags = extra_flags;
     if (target.peer.handshake.discard_my_data()) {
         out.flags |= wire::uuid_flag::discard_my_data;
@@ -320,23 +321,24 @@ void state_changes::send_uuids(peer_volume& target, std::uint64_t extra_flags) {
     if (target.own.crashed_primary) {
         out.flags |= wire::uuid_flag::crashed_primary;
     }
-    if (target.is_idle() && target.peer.handshake.peer_is_lockstep()) {
+    if (has_no_own_changes(target) && target.peer.handshake.peer_is_lockstep()) {
         out.flags |= wire::uuid_flag::idle;
     }
-    target.last_sent_unbroken = target.peer.all.pair->handshake.tells_of_unbroken_sync(target);
-    if (target.last_sent_unbroken) {
+    target.pair->last_sent_unbroken =
+        target.peer.all.pair->handshake.tells_of_unbroken_sync(target);
+    if (target.pair->last_sent_unbroken) {
         out.flags |= wire::uuid_flag::unbroken_sync;
     }
     if (target.peer.link.rules.checks_integrity &&
         target.own.disk->super.has(format::md_flag::has_differences)) {
         out.flags |= wire::uuid_flag::has_differences;
     }
-    target.last_sent_stayed = target.peer.all.pair->handshake.tells_of_staying(target);
-    if (target.last_sent_stayed) {
+    target.pair->last_sent_stayed = target.peer.all.pair->handshake.tells_of_staying(target);
+    if (target.pair->last_sent_stayed) {
         out.flags |= wire::uuid_flag::stayed;
     }
     if (target.own.state.disk == disk::negotiating
-            ? target.own.negotiated_disk == disk::inconsistent
+            ? target.own.pair->negotiated_disk == disk::inconsistent
             : target.own.state.disk == disk::inconsistent) {
         out.flags |= wire::uuid_flag::inconsistent;
     }

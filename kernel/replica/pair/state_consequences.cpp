@@ -266,10 +266,10 @@ void state_changes::forget_peer_of(peer_volume& target) {
     target.peer.resync.abandon(target);
     target.peer.verify.link_lost(target);
     target.sizes.reset();
-    target.resize_pending = false;
+    target.pair->resize_pending = false;
     target.size_asked = false;
-    target.owes_comparison = false;
-    target.numbered.forget_connection();
+    target.pair->owes_comparison = false;
+    target.pair->numbered.forget_connection();
     if (!target.own.state.suspended()) {
         target.uuids.reset();
     }

@@ -29,7 +29,7 @@ struct pair_syncs final : sync_rules {
 
     void run_abandoned(peer_volume& there) const override {
         there.peer.all.pair->resyncs.hold_requests(there, false);
-        there.early_sync_uuid.reset();
+        there.pair->early_sync_uuid.reset();
     }
 
     void difference_found(peer_volume& there) const override {

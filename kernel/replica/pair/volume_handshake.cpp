@@ -56,7 +56,7 @@ void volume_handshake::enter_parameters(const std::function<void()>& before_volu
     }
     peer_.transfers.mark_what_peer_lacks();
     peer_.each_volume([this](peer_volume& each) {
-        each.lost_writes |= each.left_unflushed && peer_was_restarted(each);
+        each.pair->lost_writes |= each.left_unflushed && peer_was_restarted(each);
         if (needs_generation_for_marks(each)) {
             all_.pair->generations.make_new(each.own);
         }
@@ -69,7 +69,7 @@ void volume_handshake::enter_parameters(const std::function<void()>& before_volu
 bool volume_handshake::needs_generation_for_marks(const peer_volume& target) const {
     const volume& own = target.own;
     const bool keeps_writes = all_.common.suspended_fencing || all_.common.suspended_no_data;
-    return !peer_.handshake.peer_is_lockstep() && own.new_generation_due && !keeps_writes &&
+    return !peer_.handshake.peer_is_lockstep() && own.pair->new_generation_due && !keeps_writes &&
            own.has_disk(state::disk::up_to_date) &&
            (own.disk->bits.weight() > 0 || all_.pair->sizes.may_grow(target));
 }
@@ -80,21 +80,21 @@ void volume_handshake::send_volume(peer_volume& target) {
     peer_.handshake.send_sync_settings(target);
     all_.pair->sizes.send(target, target.own.size_sectors, 0);
     // Blocks that are marked because the device grows now are to be in our UUIDS.
-    target.handshake_due = all_.pair->sizes.may_grow(target) && !target.sizes;
-    target.hears_first = peer_.is_numbered() ? all_.pair->connecting.is_open() &&
-                                                   !all_.pair->connecting.is_initiator()
-                                             : peer_.link.rules.peer_is_drbd_9;
+    target.pair->handshake_due = all_.pair->sizes.may_grow(target) && !target.sizes;
+    target.pair->hears_first = peer_.is_numbered() ? all_.pair->connecting.is_open() &&
+                                                         !all_.pair->connecting.is_initiator()
+                                                   : peer_.link.rules.peer_is_drbd_9;
     if (target.may_catch_up()) {
         store_before_generation(target);
     }
-    if (!target.handshake_due) {
+    if (!target.pair->handshake_due) {
         send_generation(target);
     }
 }
 
 // Our UUIDS follow the peer's SIZES, which are read when the superblock is stored.
 void volume_handshake::store_before_generation(peer_volume& target) {
-    target.handshake_due = true;
+    target.pair->handshake_due = true;
     peer_.handshake.read_on_when_stored(target);
 }
 
@@ -123,7 +123,7 @@ void volume_handshake::peer_has(peer_volume& target) {
 void volume_handshake::peer_removes(peer_volume& target) {
     all_.log(log_level::info, target, "the peer has removed its volume");
     target.presence = peer_presence::missing;
-    target.handshake_due = target.hears_first = false;
+    target.pair->handshake_due = target.pair->hears_first = false;
     target.handshake_sent = true;
     all_.pair->states.change(target,
                              state::state_change{}.with(state::connection::wf_report_params),
@@ -156,8 +156,8 @@ void volume_handshake::note_missing(const state::volume_state& reported) {
 }
 
 void volume_handshake::send_generation(peer_volume& target) {
-    target.handshake_due = false;
-    if (target.hears_first) {
+    target.pair->handshake_due = false;
+    if (target.pair->hears_first) {
         return;
     }
     if (peer_.is_numbered() && !target.own.has_disk()) {
@@ -193,7 +193,7 @@ bool volume_handshake::state_sent() const {
 
 bool volume_handshake::comparing() const {
     return state_sent() || peer_.any_volume([](const peer_volume& each) {
-        return (each.handshake_due || each.hears_first) && each.may_be_answered() &&
+        return (each.pair->handshake_due || each.pair->hears_first) && each.may_be_answered() &&
                each.state.connection == state::connection::wf_report_params;
     });
 }

@@ -81,8 +81,7 @@ public:
     link_security security{*this};
     bool is_numbered() const { return link.up && link.rules.has_node_ids(); }
 
-    mesh::peer_facts mesh;
-    mixed::retry_facts retries;
+    std::unique_ptr<mesh::peer_facts> mesh; // null in a pair
 
     void drop_link(state::connection why, std::string_view reason);
     void disconnect_at_once(std::string_view reason, parting how = parting::refused);

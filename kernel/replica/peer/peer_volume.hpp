@@ -8,11 +8,13 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 
 #include "kernel/replica/divergence.hpp"
 #include "kernel/replica/intrusive_list.hpp"
 #include "kernel/replica/mesh/facts.hpp"
+#include "kernel/replica/pair/facts.hpp"
 #include "kernel/replica/peer/generation_probe.hpp"
 #include "kernel/replica/peer/rate_marks.hpp"
 #include "kernel/replica/peer/resync_pace.hpp"
@@ -71,24 +73,6 @@ struct peer_counters {
 // peer may speak of it at any moment.
 enum class peer_presence : std::uint8_t { unknown, silent, missing, there };
 
-// What only the language of DRBD 9 needs.
-struct numbered_facts {
-    state::numbered_record record;     // the rest of its last UUIDS110
-    state::claims claimed;             // in our last one
-    std::uint64_t presented = 0;       // in our last CURRENT_UUID
-    std::uint64_t presented_there = 0; // in its last one
-    bool insists = false;              // until the two are connected: state::claims_of()
-    bool disk_is_untold = false;       // it is Negotiating, and the peer has not agreed to that yet
-    bool holds_data = false;           // see resync_runner::hold_requests()
-    std::optional<bool> is_source_of_new_part; // by the COMMIT of a resize
-
-    void forget_connection() {
-        presented = presented_there = 0;
-        disk_is_untold = false;
-        is_source_of_new_part.reset();
-    }
-};
-
 // Of this connection; see checkpoints.hpp.
 struct checkpoint_facts {
     std::optional<wire::checkpoint> heard;
@@ -109,61 +93,36 @@ struct peer_volume {
     // Connections below Connected and the peer's role are the same in all volumes.
     state::peer_part state;
 
+    // --- configuration ---
+    bool is_client = false;   // `bitmap no`
+    bool has_no_vote = false; // a client with `tiebreaker no`
+    bool serves_reads = true; // allow-remote-read
+
     // --- what the two have told each other ---
     peer_presence presence = peer_presence::unknown;
     std::optional<wire::uuids> uuids;
     std::optional<wire::sizes> sizes;
-    numbered_facts numbered;
     checkpoint_facts checkpoints;
     bool has_differences = false; // found by a verify or a scrub: only a repair clears the marks
     replica::peer_changes peer_changes; // outlasts the connection
-    mesh::peer_volume_facts mesh;
-    // What its disk is to become when Negotiating ends without a resync (or the link breaks).
-    state::disk negotiated_peer_disk = state::disk::unknown;
-    bool uuids_are_old = false;       // they were sent before our disk was attached
-    bool owes_comparison = false;     // it was told of that disk, and has not answered
-    bool handshake_due = false;       // our UUIDS and STATE wait for the peer's SIZES
-    bool hears_first = false;         // and these for those of DRBD 9: see take_missed_start()
-    std::uint64_t capacity_sent = 0;  // in our last SIZES
-    bool handshake_sent = false;      // our STATE of the handshake is out
-    std::uint64_t last_sent_bits = 0; // in our last UUIDS
-    bool last_sent_unbroken = false;  // likewise: replica_record::sync_is_unbroken
-    bool last_sent_stayed = false;    // and replica_record::has_stayed
-    state::disk last_sent_peer_disk = state::disk::unknown; // in our last STATE
-    bool consider_resync = false;                           // the peer was forced to UpToDate
-    std::uint64_t states_received = 0; // one that is put off is void when the next has come
-    std::uint64_t last_size_sent = 0;
-    bool resize_pending = false;
-    bool size_asked = false; // by a resize of ours, and the peer has not answered
-    bool grow_after_negotiation = false;
+    bool handshake_sent = false;        // our STATE of the handshake is out
+    bool size_asked = false;            // by a resize of ours, and the peer has not answered
 
     // Of its engine that we were connected with last; 0: not known.
     std::uint64_t incarnation = 0;
     // It has writes of an earlier connection, of the time when our disk counted, or of its own time
     // as Primary in its cache perhaps.
     bool may_cache = false;
-    // It had not flushed all that our disk had when it was lost; and it has been restarted since.
-    // Until both are in sync: with our disk gone as well, its data are older than what was read.
-    bool left_unflushed = false;
-    bool lost_writes = false;
+    bool left_unflushed = false; // it had not flushed all that our disk had when it was lost
     // A sync target by the handshake's decision, or Behind; and not in sync since.
-    bool own_behind = false;
     bool is_behind = false;
-    // Its disk has refused a write, and its STATE has not said yet what has become of that disk.
-    bool has_refused = false;
-    // A Primary without a disk, or a frozen one, has connected, and not agreed yet to our data.
-    bool primary_may_refuse = false;
     // The peer lacks a write that was completed, and its generation may not show that: it has not
     // taken part in a resync since.
     bool lacks_completed = false;
-    // Our disk was lost while it said that the peer's is Outdated, or had gone on without that.
-    // When it is back it counts, so nothing may be written to the peer's alone until then; or until
-    // somebody has changed a role.
-    bool is_out_for_lost_disk = false;
-    // All that is marked comes from a command (invalidate, invalidate-remote) that a Secondary got
-    // while the two were in sync, or from the attach of a disk that was in sync or has only grown:
-    // no changes of its own.
-    bool marked_by_command = false;
+
+    // The state of the control plane; the other one is null.
+    std::unique_ptr<pair::peer_volume_facts> pair;
+    std::unique_ptr<mesh::peer_volume_facts> mesh;
 
     // --- under way ---
     peer_counters counters;
@@ -183,8 +142,6 @@ struct peer_volume {
     timer resync_timer;
     std::uint64_t verify_start_sector = 0; // of the next or running verify
     std::uint64_t verify_stop_sector = ~std::uint64_t{0};
-    // SYNC_UUID of a source that was ready before our bitmap was stored (StartingSyncT).
-    std::optional<std::uint64_t> early_sync_uuid;
     // Bitmap exchange.
     std::optional<wire::bitmap_transfer> bitmap_out;
     std::optional<wire::bitmap_transfer> bitmap_in;
@@ -211,8 +168,6 @@ struct peer_volume {
                (presence == peer_presence::silent &&
                 state.connection == state::connection::wf_report_params);
     }
-    // Nothing that it says of changes of its own was acknowledged: replica_record::is_idle.
-    bool is_idle() const;
     // The two connect, and its Outdated disk may be UpToDate once it has our UUIDS: see
     // state::peer_may_catch_up().
     bool may_catch_up() const;

@@ -31,7 +31,7 @@ void tell_in_sync(const peer_request& written) {
 }
 
 void note_unlisted_writes(peer& primary) {
-    facts_of(primary).unlisted_through = primary.mesh.received_through;
+    facts_of(primary).unlisted_through = primary.mesh->received_through;
 }
 
 } // namespace lockstep::replica::mixed

@@ -48,7 +48,7 @@ bool has_better_claim(const peer_volume& there) {
     // Both disks have all completed writes. The target is Inconsistent for a while, so a node that
     // has stayed up must not come to depend on one that has just restarted.
     if (has_stayed && is_lockstep(there)) {
-        return there.own.mesh.was_in_step;
+        return there.own.mesh->was_in_step;
     }
     return !says(there, uuid_flag::lost_quorum) && there.bits().weight() != 0;
 }
@@ -78,7 +78,7 @@ plan after_split(const peer_volume& there, const report& said) {
     if (discards != says(there, uuid_flag::discard_my_data)) {
         return {source_if(!discards)};
     }
-    const bool counts_here = target.mesh.has_quorum && is_good(target);
+    const bool counts_here = target.mesh->has_quorum && is_good(target);
     const bool counts_there = facts_of(there).has_quorum && is_good(said);
     if (quorum_is_exclusive(target)) {
         // After an even split neither side can gain quorum. A disk without changes loses nothing.
@@ -103,7 +103,7 @@ plan after_split(const peer_volume& there, const report& said) {
 
 plan by_generations(const peer_volume& there, const report& said) {
     const volume& target = there.own;
-    const kinship found = mesh::kinship_of(target.mesh, said);
+    const kinship found = mesh::kinship_of(*target.mesh, said);
     if (found == kinship::unrelated && target.has_disk(disk::outdated) && mesh::is_complete(said)) {
         return {sync_role::none, obstacle::refused, mesh::unrelated_data};
     }
@@ -145,7 +145,7 @@ std::string_view obstacle_there(const peer_volume& there, const report& said, sy
 plan with_one_disk(const peer_volume& there, const report& said) {
     const volume& target = there.own;
     const bool is_current = !is_lockstep(there) && is_good(target) && !target.crashed_primary &&
-                            said.lineage[0] == target.mesh.lineage[0];
+                            said.lineage[0] == target.mesh->lineage[0];
     const bool leans_on_us = target.has_disk() && primaries_there(there) == bit_of(there);
     return (leans_on_us && !is_current) || (has_disk(said) && is_primary(*target.owner))
                ? waits("the Primary has no disk to sync from. Promote a host that has one")
@@ -157,7 +157,7 @@ std::optional<plan> by_sizes(const peer_volume& there, const report& said) {
     const std::uint64_t wanted = common_size(target, said);
     const bool fits_here =
         wanted == target.size_sectors ||
-        (is_blank(target.mesh.lineage) && wanted <= target.mesh.capacity_sectors);
+        (is_blank(target.mesh->lineage) && wanted <= target.mesh->capacity_sectors);
     const bool fits_there =
         wanted == said.size_sectors || (is_blank(said.lineage) && wanted <= said.capacity_sectors);
     if (!fits_here || !fits_there) {
@@ -173,7 +173,7 @@ std::optional<plan> by_sizes(const peer_volume& there, const report& said) {
 
 // All but the comparison of two disks.
 std::optional<plan> before_generations(const peer_volume& there, const report& said) {
-    if (has_disk(said) && there.mesh.is_client) {
+    if (has_disk(said) && there.is_client) {
         return plan{sync_role::none, obstacle::refused, mesh::client_has_disk};
     }
     if (there.own.attaching != nullptr ||
@@ -189,7 +189,7 @@ bool awaits_resync_from_third(const peer_volume& there) {
     const machinery& all = there.peer.all;
     return !is_primary(all) && !all.mesh->candidacy && !there.connected() &&
            std::ranges::any_of(all.peers, [&](const peer* each) {
-               return each != &there.peer && all.now() < each->retries.awaits_resync_until;
+               return each != &there.peer && all.now() < each->mesh->retries.awaits_resync_until;
            });
 }
 
@@ -213,17 +213,17 @@ report report_of(const peer_volume& there) {
     said.size_sectors = known.sizes->current != 0 ? known.sizes->current : said.capacity_sectors;
     said.block_bytes = known.sizes->limits.logical_block == 4096 ? 4096 : 512;
     said.marked = known.uuids->bits_set != 0 ? own_bit(there.own) : 0;
-    said.is_witness = there.mesh.is_client;
+    said.is_witness = there.is_client;
     return said;
 }
 
 footing footing_of(const volume& target) {
-    return {target.mesh.lineage[0], worth(target.state.disk), primaries_here(*target.owner),
+    return {target.mesh->lineage[0], worth(target.state.disk), primaries_here(*target.owner),
             target.has_disk() ? target.size_sectors : 0};
 }
 
 std::uint64_t common_size(const volume& target, const report& said) {
-    if (!is_blank(target.mesh.lineage)) {
+    if (!is_blank(target.mesh->lineage)) {
         return target.size_sectors;
     }
     return is_blank(said.lineage) ? std::min(target.size_sectors, said.size_sectors)
@@ -268,7 +268,7 @@ plan make_plan(const peer_volume& there) {
     }
     // Its disk was away, and ours has had all writes meanwhile.
     if (there.connected() && facts_of(there).state->disk == disk::negotiating) {
-        const bool is_stranger = mesh::kinship_of(there.own.mesh, said) == kinship::unrelated;
+        const bool is_stranger = mesh::kinship_of(*there.own.mesh, said) == kinship::unrelated;
         return is_stranger ? plan{sync_role::none, obstacle::refused, mesh::unrelated_data}
                            : unless_held_here(there, {sync_role::source});
     }
@@ -295,7 +295,7 @@ plan read_plan(const peer_volume& there) {
 }
 
 bool bitmaps_suffice(const peer_volume& there, const report& said) {
-    const mesh::volume_facts& own = there.own.mesh;
+    const mesh::volume_facts& own = *there.own.mesh;
     const std::uint64_t base = own.bases.at(there.peer.node_ids->peer);
     const std::uint64_t its_base = said.bases.at(*there.peer.all.node_id);
     // It shows the generation of its other source.

@@ -23,7 +23,7 @@ namespace {
 
 void update_report(peer_volume& there) {
     if (there.connected()) {
-        there.mesh.heard = report_of(there);
+        there.mesh->heard = report_of(there);
     }
     look_again(there.peer.all);
 }
@@ -39,20 +39,20 @@ void sizes_received(peer_volume& there, const wire::sizes& said) {
 
 void skip_first_sync(peer_volume& there) {
     volume& target = there.own;
-    if (!target.has_disk() || !is_blank(target.mesh.lineage) || is_syncing(target)) {
+    if (!target.has_disk() || !is_blank(target.mesh->lineage) || is_syncing(target)) {
         return;
     }
 
-    const auto bases = target.mesh.bases;
+    const auto bases = target.mesh->bases;
     mesh::skip_first_sync(there);
-    target.mesh.bases = bases;
-    target.mesh.position = state::position_origin;
+    target.mesh->bases = bases;
+    target.mesh->position = state::position_origin;
     if (is_good(target)) {
         take_for_equal(there);
         // The others skip it as well, or get everything as any blank disk does.
         each_neighbour(target, [](peer_volume& third, const report& said) {
             if (has_disk(said) &&
-                (is_blank(said.lineage) || said.lineage[0] == third.own.mesh.lineage[0])) {
+                (is_blank(said.lineage) || said.lineage[0] == third.own.mesh->lineage[0])) {
                 mesh::clear_marks(third);
             }
         });
@@ -106,10 +106,10 @@ void answer_comparison(peer_volume& there) {
 
 void take_state(peer_volume& there, const state::volume_state& said, disk before) {
     state::peer_part next = there.state;
-    next.peer_disk = disk_of(*there.mesh.heard);
+    next.peer_disk = disk_of(*there.mesh->heard);
     next.sync_paused_peer = said.sync_paused_user || said.sync_paused_after;
     mesh::set_state(there, next);
-    if (!is_good(*there.mesh.heard)) {
+    if (!is_good(*there.mesh->heard)) {
         facts_of(there).is_even = false;
         facts_of(there.peer).dagtag.reset();
     }
@@ -236,7 +236,7 @@ bool packet_received(peer& from, const wire::header& head, const_byte_span paylo
 void take_for_equal(peer_volume& there) {
     peer_volume_facts& known = facts_of(there);
     known.state->disk = there.state.peer_disk = disk::up_to_date;
-    known.uuids->current = there.own.mesh.lineage[0];
+    known.uuids->current = there.own.mesh->lineage[0];
     known.is_even = true;
     update_report(there);
 }

@@ -39,7 +39,7 @@ void drive_round(machinery& all) {
 bool is_lockstep_at_rest(const peer* other) {
     return !other->is_configured || (other->is_connected() && other->handshake.peer_is_lockstep() &&
                                      !other->any_volume([](const peer_volume& each) {
-                                         return !each.mesh.is_client && !facts_of(each).is_even;
+                                         return !each.is_client && !facts_of(each).is_even;
                                      }));
 }
 
@@ -172,7 +172,7 @@ void leave_peers(machinery& all) {
 
 void finish_demotion(machinery& all, on_outcome done) {
     for (auto& [number, each] : all.volumes) {
-        each->mesh.left_outdated = 0;
+        each->mesh->left_outdated = 0;
     }
     tell_of_demotion(all);
     hasten_attempts(all);

@@ -52,11 +52,11 @@ verdict judge_volume(const volume& target, bool force) {
         any_neighbour(target, [](const peer_volume& there, const report&) {
             return facts_of(there).is_odd_since != never;
         });
-    if (!target.mesh.told_is_current || target.state.disk == disk::consistent ||
+    if (!target.mesh->told_is_current || target.state.disk == disk::consistent ||
         awaits_comparison) {
         return verdict::in_transient_state;
     }
-    return target.mesh.has_quorum || force ? verdict::success : verdict::no_quorum;
+    return target.mesh->has_quorum || force ? verdict::success : verdict::no_quorum;
 }
 
 verdict judge_candidacy(machinery& all) {
@@ -118,10 +118,10 @@ void propose_promotion(machinery& all) {
 }
 
 wire::roster next_roster(volume& target) {
-    const mesh::office& ours = target.mesh.office;
+    const mesh::office& ours = target.mesh->office;
     const node_mask kept =
         ours.roster.id == 0 ? ~node_mask{0} : ours.roster.recipients & ~ours.dropped;
-    wire::roster next{1, ours.roster.id == 0 ? target.mesh.lineage : ours.roster.lineage,
+    wire::roster next{1, ours.roster.id == 0 ? target.mesh->lineage : ours.roster.lineage,
                       ours.roster.position};
     next.in_step = is_good(target) ? kept & own_bit(target) : 0;
     const bool has_own_disk = next.in_step != 0;
@@ -132,7 +132,7 @@ wire::roster next_roster(volume& target) {
                             ? kept & bit_of(there)
                             : 0;
         next.recipients |= is_sync_source(there.state.connection) ? bit_of(there) : 0;
-        next.witnesses |= there.mesh.is_client ? bit_of(there) : 0;
+        next.witnesses |= there.is_client ? bit_of(there) : 0;
     });
     next.recipients |= next.in_step;
     return next;
@@ -140,12 +140,12 @@ wire::roster next_roster(volume& target) {
 
 // A generation that only this node knows would be a split brain.
 void owe_generation(volume& target) {
-    target.mesh.office.generations_owed = 1;
+    target.mesh->office.generations_owed = 1;
     each_neighbour(target, [](peer_volume& there, const report&) {
-        there.own.mesh.mixed.unanswered |= bit_of(there);
+        there.own.mesh->mixed.unanswered |= bit_of(there);
         there.peer.keepalive.ping([&other = there.peer, number = there.number](bool) {
             if (volume* const found = other.all.find(number)) {
-                found->mesh.mixed.unanswered &= ~bit_of(other);
+                found->mesh->mixed.unanswered &= ~bit_of(other);
             }
             look_again(other.all);
         });
@@ -154,7 +154,7 @@ void owe_generation(volume& target) {
 
 void take_roster(volume& target, const wire::roster& next) {
     machinery& all = *target.owner;
-    mesh::office& ours = target.mesh.office;
+    mesh::office& ours = target.mesh->office;
     const wire::roster before = std::exchange(ours.roster, next);
     const node_mask lost = before.id == 0 && target.has_disk()
                                ? mesh::nodes_with_bitmaps(target) & ~next.in_step
@@ -163,13 +163,13 @@ void take_roster(volume& target, const wire::roster& next) {
     ours.dropped = 0;
     ours.service = mesh::service::waits;
     ours.asked_at = all.now();
-    target.mesh.left_outdated &= ~next.recipients;
+    target.mesh->left_outdated &= ~next.recipients;
     for (peer* each : all.peers) {
         // Also a survivor that has had no write has to know where it stands.
         if ((next.recipients & ~before.recipients & bit_of(*each)) != 0) {
             each->link.send(channel::data, wire::whole_resource, command::dagtag,
                             wire::dagtag{all.mesh->stream_position});
-            each->mesh.sent_through.reset();
+            each->mesh->sent_through.reset();
         }
     }
     if ((lost & ~before.witnesses) != 0) {
@@ -183,12 +183,12 @@ void take_roster(volume& target, const wire::roster& next) {
 
 void make_generation(volume& target) {
     machinery& all = *target.owner;
-    mesh::office& ours = target.mesh.office;
+    mesh::office& ours = target.mesh->office;
     ours.roster.lineage = state::continued(ours.roster.lineage, all.world.random_number());
     ours.generations_owed = 0;
     ours.asked_at = all.now();
     if (target.has_disk()) {
-        target.mesh.lineage = ours.roster.lineage;
+        target.mesh->lineage = ours.roster.lineage;
     }
     all.log(log_level::info, target,
             fmt::format("new current UUID: {:016X}", ours.roster.lineage[0]));
@@ -197,7 +197,7 @@ void make_generation(volume& target) {
 }
 
 bool lacks_generation(const peer_volume& there, const report& said) {
-    const wire::roster& roster = there.own.mesh.office.roster;
+    const wire::roster& roster = there.own.mesh->office.roster;
     return ((is_lockstep(there) ? roster.members() : roster.in_step) & bit_of(there)) != 0 &&
            said.lineage[0] != roster.lineage[0];
 }
@@ -231,28 +231,28 @@ void drive_candidacy(machinery& all) {
 }
 
 bool is_confirmed(const volume& target) {
-    const mesh::office& ours = target.mesh.office;
+    const mesh::office& ours = target.mesh->office;
     // Through a node without a disk the lost one has to learn that it is Outdated.
     const bool awaits_round = ours.roster.witnesses != 0 && facts_of(*target.owner).owes_round;
-    return ours.roster.in_step != 0 && ours.dropped == 0 && target.mesh.told_is_current &&
-           target.mesh.mixed.unanswered == 0 && !awaits_round &&
+    return ours.roster.in_step != 0 && ours.dropped == 0 && target.mesh->told_is_current &&
+           target.mesh->mixed.unanswered == 0 && !awaits_round &&
            !any_neighbour(target, lacks_generation) && mesh::may_vote_for(*target.owner, 0);
 }
 
 void lead(volume& target) {
     machinery& all = *target.owner;
-    mesh::office& ours = target.mesh.office;
+    mesh::office& ours = target.mesh->office;
     if (!is_primary(all) || all.mesh->is_superseded) {
         return;
     }
     if (const wire::roster next = next_roster(target); next != ours.roster || ours.dropped != 0) {
         take_roster(target, next);
     } else if (ours.generations_owed > 0 && !all.mesh->is_due && is_confirmed(target) &&
-               target.mesh.has_quorum && mesh::members_have_quorum(target) &&
+               target.mesh->has_quorum && mesh::members_have_quorum(target) &&
                !mesh::awaits_fencing(target)) {
         make_generation(target);
     }
-    target.mesh.roster = target.has_disk() ? ours.roster : wire::roster{};
+    target.mesh->roster = target.has_disk() ? ours.roster : wire::roster{};
     each_neighbour(target, [&](peer_volume& there, const report& said) {
         const options::net_options& net = there.peer.net;
         if (lacks_generation(there, said) && net.ko_count != 0 &&

@@ -37,10 +37,10 @@ instant time_for_bitmaps(const volume& target) {
 // At once, unlike DRBD 9: so a node with old data gets no quorum by this one.
 void adopt_generation(peer_volume& there) {
     volume& target = there.own;
-    const report& said = *there.mesh.heard;
-    if (target.mesh.lineage[0] != said.lineage[0]) {
-        const state::lineage own = target.mesh.lineage;
-        target.mesh.lineage =
+    const report& said = *there.mesh->heard;
+    if (target.mesh->lineage[0] != said.lineage[0]) {
+        const state::lineage own = target.mesh->lineage;
+        target.mesh->lineage =
             state::remembering(state::remembering(state::remembering({said.lineage[0]}, said.bases),
                                                   std::span(own).first(1)),
                                said.lineage);
@@ -59,13 +59,13 @@ void end_resync(peer_volume& there, bool is_even) {
 
 void prepare_target(peer_volume& there) {
     volume& target = there.own;
-    if (there.mesh.step == step::allowed) {
+    if (there.mesh->step == step::allowed) {
         mesh::set_disk(target, disk::inconsistent);
-        take_block_of_data(target, there.mesh.heard->block_bytes);
-        there.mesh.step = step::invalidated;
+        take_block_of_data(target, there.mesh->heard->block_bytes);
+        there.mesh->step = step::invalidated;
         look_again(*target.owner);
-    } else if (there.mesh.step == step::invalidated && target.mesh.told_is_current) {
-        there.mesh.step = step::ready;
+    } else if (there.mesh->step == step::invalidated && target.mesh->told_is_current) {
+        there.mesh->step = step::ready;
         facts_of(there).run->since = target.owner->now();
         there.peer.link.end_pause(there.number);
     }
@@ -73,7 +73,7 @@ void prepare_target(peer_volume& there) {
 
 void finish_target(peer_volume& there) {
     volume& target = there.own;
-    target.mesh.position =
+    target.mesh->position =
         has_kept_cache(there) ? state::position_origin : state::position_in_motion;
     mesh::set_disk(target, disk::up_to_date);
     end_resync(there, true);
@@ -85,11 +85,11 @@ void drive_target(peer_volume& there) {
     if (now == connection::wf_bitmap_t) {
         prepare_target(there);
     } else if (now == connection::wf_sync_uuid) {
-        if (there.mesh.step != step::busy && facts_of(there).run->has_begun_there) {
+        if (there.mesh->step != step::busy && facts_of(there).run->has_begun_there) {
             note_unlisted_writes(there.peer);
             mesh::start_fetching(there);
         }
-    } else if (there.own.mesh.lineage[0] != there.mesh.heard->lineage[0]) {
+    } else if (there.own.mesh->lineage[0] != there.mesh->heard->lineage[0]) {
         adopt_generation(there);
     } else if (there.run.finishing && !mesh::has_stale_handler(there.peer.all) &&
                tell(there)) { // the source has to hear that we were its target
@@ -101,11 +101,11 @@ void drive_target(peer_volume& there) {
 // which we have left out during WFBitMapS: too late, if the resync was short.
 void finish_source(peer_volume& there) {
     const machinery& all = there.peer.all;
-    if (is_good(*there.mesh.heard)) {
+    if (is_good(*there.mesh->heard)) {
         // DRBD 9 forgets the generation that it had, and the marks that are left have to count from
         // one that it knows.
-        there.own.mesh.bases.at(there.peer.node_ids->peer) =
-            is_lockstep(there) ? there.mesh.heard->lineage[0] : there.own.mesh.lineage[0];
+        there.own.mesh->bases.at(there.peer.node_ids->peer) =
+            is_lockstep(there) ? there.mesh->heard->lineage[0] : there.own.mesh->lineage[0];
     } else if (there.bits().weight() != 0) {
         // While this connection lasts DRBD 9 takes no other source.
         connect_anew(there.peer, "the peer has aborted the resync");
@@ -115,17 +115,17 @@ void finish_source(peer_volume& there) {
         all.now() > facts_of(there).run->since + 2 * deciseconds(there.peer.net.timeout_ds);
     const bool has_all = there.bits().weight() == 0 || all.mesh->leader == &there.peer ||
                          (is_primary(all) && was_long);
-    end_resync(there, has_all && is_good(*there.mesh.heard));
+    end_resync(there, has_all && is_good(*there.mesh->heard));
 }
 
 void drive_source(peer_volume& there) {
     if (there.state.connection == connection::wf_bitmap_s) {
-        if (there.mesh.step == step::allowed && tell(there)) {
-            there.mesh.step = step::ready;
+        if (there.mesh->step == step::allowed && tell(there)) {
+            there.mesh->step = step::ready;
             facts_of(there).run->since = there.peer.all.now();
             there.peer.exchange.start_sending(there);
         }
-    } else if (facts_of(there).run->has_ended_there && there.mesh.step != step::busy) {
+    } else if (facts_of(there).run->has_ended_there && there.mesh->step != step::busy) {
         // Its last acknowledgements come by the other channel.
         there.peer.keepalive.ping(
             resuming(there, [](peer_volume& found, bool) { finish_source(found); }));
@@ -140,12 +140,12 @@ std::string_view obstacle_to_run(const peer_volume& there) {
     if ((primaries & ~(own_bit(target) | bit_of(there))) != 0) {
         return primary_takes_over;
     }
-    const bool has_source = mesh::is_target(there) ? is_good(*there.mesh.heard) : is_good(target);
-    if (now == connection::connected || !has_source || !has_disk(*there.mesh.heard) ||
-        (target.mesh.office.dropped & bit_of(there)) != 0) {
+    const bool has_source = mesh::is_target(there) ? is_good(*there.mesh->heard) : is_good(target);
+    if (now == connection::connected || !has_source || !has_disk(*there.mesh->heard) ||
+        (target.mesh->office.dropped & bit_of(there)) != 0) {
         return "a disk has dropped out of the resync";
     }
-    const bool awaits_peer = !is_resync_running(now) && there.mesh.step == step::ready;
+    const bool awaits_peer = !is_resync_running(now) && there.mesh->step == step::ready;
     return awaits_peer &&
                    has_come(*target.owner, facts_of(there).run->since + time_for_bitmaps(target))
                ? "the peer does not begin the resync"
@@ -157,7 +157,7 @@ void count_from_peer(peer_volume& there, const report& said) {
     const std::uint64_t base =
         says(there, uuid_flag::sync_target) ? state::uuid_just_created : said.lineage[0];
     there.own.disk->store_bitmap(resuming(there, [base](peer_volume& found, bool) {
-        found.own.mesh.bases.at(found.peer.node_ids->peer) = base;
+        found.own.mesh->bases.at(found.peer.node_ids->peer) = base;
         mesh::ask_handler(found, "before-resync-source", step::allowed);
     }));
 }
@@ -210,7 +210,7 @@ void begin_planned_resync(peer_volume& there) {
     // Only the node that has made the plan sees that.
     const bool loses_data =
         own == sync_role::target ? target.has_disk(disk::outdated) : mesh::is_complete(said);
-    if (loses_data && mesh::kinship_of(target.mesh, said) == kinship::diverged) {
+    if (loses_data && mesh::kinship_of(*target.mesh, said) == kinship::diverged) {
         mesh::note_split_brain_solved(there, own == sync_role::target ? mesh::victim::self
                                                                       : mesh::victim::peer);
     }
@@ -221,7 +221,7 @@ void begin_planned_resync(peer_volume& there) {
         count_from_peer(there, said);
         return;
     }
-    if (own == sync_role::target && is_blank(target.mesh.lineage)) {
+    if (own == sync_role::target && is_blank(target.mesh->lineage)) {
         target.disk->mark_for_all(0, target.size_sectors);
     }
     begin_resync(there, own);

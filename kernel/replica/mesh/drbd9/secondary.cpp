@@ -17,7 +17,7 @@ namespace lockstep::replica::mixed {
 namespace {
 
 void update_roster(volume& target) {
-    wire::roster& roster = target.mesh.roster;
+    wire::roster& roster = target.mesh->roster;
     const peer* const leader = target.owner->mesh->leader;
     const bool followed = mesh::follows(target);
     roster = {};
@@ -30,7 +30,7 @@ void update_roster(volume& target) {
             roster.in_step |= is_good(said) ? bit_of(there) : 0;
         });
     }
-    target.mesh.told_is_current &= followed == mesh::follows(target);
+    target.mesh->told_is_current &= followed == mesh::follows(target);
 }
 
 void set_leader(machinery& all, peer* next) {
@@ -58,14 +58,14 @@ peer* neighbour_with_id(const machinery& all, std::uint32_t node_id) {
 // A node without a disk may know a generation that no disk has stored.
 bool has_older_data(const peer_volume& there) {
     const bool may_be_stored = std::ranges::any_of(there.own.at, [](const peer_volume* each) {
-        const auto& said = each->mesh.heard;
-        return each->peer.is_configured && !each->mesh.is_client &&
-               (!said || !has_disk(*said) || said->lineage[0] == each->own.mesh.lineage[0]);
+        const auto& said = each->mesh->heard;
+        return each->peer.is_configured && !each->is_client &&
+               (!said || !has_disk(*said) || said->lineage[0] == each->own.mesh->lineage[0]);
     });
 
-    return (there.own.has_disk() || may_be_stored) && there.mesh.heard &&
-           is_good(*there.mesh.heard) &&
-           mesh::kinship_of(there.own.mesh, *there.mesh.heard) == kinship::newer;
+    return (there.own.has_disk() || may_be_stored) && there.mesh->heard &&
+           is_good(*there.mesh->heard) &&
+           mesh::kinship_of(*there.own.mesh, *there.mesh->heard) == kinship::newer;
 }
 
 // The first write may come before the COMMIT, so we follow from our YES on.
@@ -102,9 +102,9 @@ bool is_in_doubt(const volume& target) {
 }
 
 bool can_be_reconciled(const peer_volume& there, sync_role own) {
-    const auto& said = there.mesh.heard;
+    const auto& said = there.mesh->heard;
     return said && there.state.connection == connection::connected && is_good(there.own) &&
-           is_good(*said) && said->lineage[0] == there.own.mesh.lineage[0] &&
+           is_good(*said) && said->lineage[0] == there.own.mesh->lineage[0] &&
            local_obstacle(there, own).empty();
 }
 
@@ -146,7 +146,7 @@ void lose_leader(machinery& all) {
     if (lost.common.peer_role != role::primary) {
         return;
     }
-    facts_of(all).lost_primary = {lost.mesh.received_through, lost.node_ids->peer};
+    facts_of(all).lost_primary = {lost.mesh->received_through, lost.node_ids->peer};
     for (peer* each : all.peers) {
         facts_of(*each).was_told_dagtag = false;
         each->each_volume([](peer_volume& there) { facts_of(there).is_even = false; });
@@ -175,21 +175,21 @@ void judge_standing(volume& target) {
     const bool is_alone = primaries_here(all) == 0;
     bool is_behind = false;
     each_neighbour(target, [&](peer_volume& there, const report& said) {
-        const bool is_same = said.lineage[0] == target.mesh.lineage[0];
+        const bool is_same = said.lineage[0] == target.mesh->lineage[0];
         bool& is_even = facts_of(there).is_even;
         is_even &= is_good(target) && is_good(said) && (is_same || !is_alone);
         is_behind |= has_disk(said) && !facts_of(there).run &&
-                     mesh::kinship_of(said, target.mesh) == kinship::newer;
+                     mesh::kinship_of(said, *target.mesh) == kinship::newer;
         if (is_even) {
             mesh::clear_marks(there);
         }
         if (is_even && is_same) {
-            target.mesh.bases.at(there.peer.node_ids->peer) = said.lineage[0];
+            target.mesh->bases.at(there.peer.node_ids->peer) = said.lineage[0];
         }
-        if (target.mesh.is_client && all.mesh->leader == &there.peer &&
-            target.mesh.lineage[0] != said.lineage[0]) {
-            target.mesh.lineage = state::remembering(
-                state::continued(target.mesh.lineage, said.lineage[0]), said.bases);
+        if (target.is_client && all.mesh->leader == &there.peer &&
+            target.mesh->lineage[0] != said.lineage[0]) {
+            target.mesh->lineage = state::remembering(
+                state::continued(target.mesh->lineage, said.lineage[0]), said.bases);
         }
     });
     if (is_good(target) && is_alone && is_behind) {
@@ -199,8 +199,9 @@ void judge_standing(volume& target) {
                        is_alone && is_in_doubt(target) ? disk::consistent : disk::up_to_date);
     }
     if (is_good(target) && !is_alone) {
-        target.mesh.position = state::position_origin; // what a crash has taken was never completed
-        target.mesh.was_in_step = true;
+        target.mesh->position =
+            state::position_origin; // what a crash has taken was never completed
+        target.mesh->was_in_step = true;
     }
     if (!is_primary(all)) {
         update_roster(target);
@@ -216,17 +217,17 @@ void read_on_when_stored(peer_volume& there) {
 
 void take_generation(peer_volume& leader, node_mask weak) {
     volume& target = leader.own;
-    const std::uint64_t next = leader.mesh.heard->lineage[0];
-    if (!is_good(target) || next == target.mesh.lineage[0] ||
-        is_blank(leader.mesh.heard->lineage)) {
+    const std::uint64_t next = leader.mesh->heard->lineage[0];
+    if (!is_good(target) || next == target.mesh->lineage[0] ||
+        is_blank(leader.mesh->heard->lineage)) {
         return;
     }
     if ((weak & own_bit(target)) != 0) {
         note_left_out(leader);
         return;
     }
-    target.mesh.lineage =
-        state::remembering(state::continued(target.mesh.lineage, next), leader.mesh.heard->bases);
+    target.mesh->lineage =
+        state::remembering(state::continued(target.mesh->lineage, next), leader.mesh->heard->bases);
     for (peer_volume* each : target.at) {
         facts_of(*each).is_even &= (weak & bit_of(*each)) == 0;
     }

@@ -30,13 +30,13 @@ inline resource_facts& facts_of(const machinery& all) {
     return *all.mesh->mixed;
 }
 inline peer_facts& facts_of(peer& other) {
-    return other.mesh.mixed;
+    return other.mesh->mixed;
 }
 inline peer_volume_facts& facts_of(peer_volume& there) {
-    return there.mesh.mixed;
+    return there.mesh->mixed;
 }
 inline const peer_volume_facts& facts_of(const peer_volume& there) {
-    return there.mesh.mixed;
+    return there.mesh->mixed;
 }
 
 inline node_mask bit_of(const peer& other) {
@@ -98,7 +98,7 @@ inline void outdate_disks(machinery& all) {
 }
 
 inline bool is_stored(const machinery& all) {
-    return !any_volume(all, [](const volume& each) { return !each.mesh.told_is_current; });
+    return !any_volume(all, [](const volume& each) { return !each.mesh->told_is_current; });
 }
 
 // If it has not, all is looked at again then.

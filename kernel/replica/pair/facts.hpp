@@ -1,0 +1,91 @@
+// What a pair keeps in a volume and in its peer volume.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "kernel/state/generation.hpp"
+#include "kernel/state/numbered_handshake.hpp"
+#include "kernel/state/types.hpp"
+
+namespace lockstep::replica::pair {
+
+struct volume_facts {
+    // Of a volume without a disk, before it took the size of the peer that it has met last.
+    struct {
+        std::uint64_t device = 0;
+        std::uint64_t asked = 0; // by the configuration
+    } before_peer;
+    // What the disk is to become when Negotiating ends without a resync (or the link breaks).
+    state::disk negotiated_disk = state::disk::inconsistent;
+    bool errors_noted = false; // Inconsistent by pass_on alone: what has no bit is good
+    // The generation that this node has presented to its users; 0 before it had any data.
+    std::uint64_t effective_generation = 0;
+    // That of a disk that was in sync when it was given up, whatever the disk had stored by then.
+    std::optional<state::generation> given_up_in_sync;
+    // A new current generation is due when I/O is resumed.
+    bool new_generation_due = false;
+    // A peer without a disk has connected, whose own may be newer; compared with none, nor used,
+    // since.
+    bool is_unconfirmed = false;
+    bool was_only_consistent = false; // before that
+};
+
+// What only the DRBD 9 protocol needs.
+struct numbered_facts {
+    state::numbered_record record;     // the rest of its last UUIDS110
+    state::claims claimed;             // in our last one
+    std::uint64_t presented = 0;       // in our last CURRENT_UUID
+    std::uint64_t presented_there = 0; // in its last one
+    bool insists = false;              // until the two are connected: state::claims_of()
+    bool disk_is_untold = false;       // it is Negotiating, and the peer has not agreed to that yet
+    bool holds_data = false;           // see resync_runner::hold_requests()
+    std::optional<bool> is_source_of_new_part; // by the COMMIT of a resize
+
+    void forget_connection() {
+        presented = presented_there = 0;
+        disk_is_untold = false;
+        is_source_of_new_part.reset();
+    }
+};
+
+struct peer_volume_facts {
+    numbered_facts numbered;
+    // What its disk is to become when Negotiating ends without a resync (or the link breaks).
+    state::disk negotiated_peer_disk = state::disk::unknown;
+    bool uuids_are_old = false;       // they were sent before our disk was attached
+    bool owes_comparison = false;     // it was told of that disk, and has not answered
+    bool handshake_due = false;       // our UUIDS and STATE wait for the peer's SIZES
+    bool hears_first = false;         // and these for those of DRBD 9: see take_missed_start()
+    std::uint64_t capacity_sent = 0;  // in our last SIZES
+    std::uint64_t last_sent_bits = 0; // in our last UUIDS
+    bool last_sent_unbroken = false;  // likewise: replica_record::sync_is_unbroken
+    bool last_sent_stayed = false;    // and replica_record::has_stayed
+    state::disk last_sent_peer_disk = state::disk::unknown; // in our last STATE
+    bool consider_resync = false;                           // the peer was forced to UpToDate
+    std::uint64_t states_received = 0; // one that is put off is void when the next has come
+    std::uint64_t last_size_sent = 0;
+    bool resize_pending = false;
+    bool grow_after_negotiation = false;
+    // The peer was restarted after it had left writes unflushed. Until both are in sync: with our
+    // disk gone as well, its data are older than what was read.
+    bool lost_writes = false;
+    // Our disk is a sync target by the handshake's decision, or Behind; and not in sync since.
+    bool own_behind = false;
+    // Its disk has refused a write, and its STATE has not said yet what has become of that disk.
+    bool has_refused = false;
+    // A Primary without a disk, or a frozen one, has connected, and not agreed yet to our data.
+    bool primary_may_refuse = false;
+    // Our disk was lost while it said that the peer's is Outdated, or had gone on without that.
+    // When it is back it counts, so nothing may be written to the peer's alone until then; or until
+    // somebody has changed a role.
+    bool is_out_for_lost_disk = false;
+    // All that is marked comes from a command (invalidate, invalidate-remote) that a Secondary got
+    // while the two were in sync, or from the attach of a disk that was in sync or has only grown:
+    // no changes of its own.
+    bool marked_by_command = false;
+    // SYNC_UUID of a source that was ready before our bitmap was stored (StartingSyncT).
+    std::optional<std::uint64_t> early_sync_uuid;
+};
+
+} // namespace lockstep::replica::pair
