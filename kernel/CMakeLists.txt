@@ -6,8 +6,8 @@ foreach(header engine_process engine_recovery engine_resizes engine_settings eng
 endforeach()
 
 add_executable(lockstep-engine engine.cpp engine_process.cpp engine_settings.cpp
-               engine_recovery.cpp engine_resizes.cpp engine_succession.cpp engine_surroundings.cpp
-               engine_target.cpp engine_volumes.cpp)
+               engine_recovery.cpp engine_resizes.cpp engine_runtime.cpp engine_succession.cpp
+               engine_surroundings.cpp engine_target.cpp engine_volumes.cpp)
 target_include_directories(lockstep-engine PRIVATE ${CMAKE_BINARY_DIR}/rooms/engine)
 target_compile_definitions(lockstep-engine PRIVATE LOCKSTEP_VERSION="${PROJECT_VERSION}")
 target_link_libraries(lockstep-engine PRIVATE kernel_base kernel_options kernel_state

@@ -78,34 +78,11 @@ result<cpu_set_t> parse_cpu_mask(const std::string& text) {
     return mask;
 }
 
-std::string runtime_key(const std::string& resource) {
-    return "runtime directory of " + resource;
-}
-
-// The keeper's: an engine that has died leaves no socket, and no minor that looks taken.
-void remove_runtime(host::keeper_job& job) {
-    const control::runtime_directory runtime(job.argument(0));
-    const std::string& resource = job.argument(1);
-    for (const std::uint32_t minor : runtime.minors()) {
-        if (runtime.resource_of_minor(minor) == resource) {
-            runtime.unlink_minor(minor, resource);
-        }
-    }
-    ::unlink((runtime.resource_directory(resource) + "/nbd").c_str());
-    runtime.remove(resource);
-    job.forget(runtime_key(resource));
-}
-
-void remember_runtime(host::keeper_job& job) {
-    job.remember(runtime_key(job.argument(1)), "tidy-runtime", {job.argument(0), job.argument(1)});
-}
-
 } // namespace
 
 process::process(settings use)
     : settings_(std::move(use)), claims_(runtime_.root() + "/claims", settings_.resource),
-      resource_claim_("resource-" + control::encode_name(settings_.resource)),
-      recovery_note_(runtime_.root() + "/claims/" + resource_claim_ + ".recovery") {}
+      resource_claim_(claim_of(settings_.resource)), recovery_note_(recovery_note_path()) {}
 
 process::~process() = default;
 
@@ -210,8 +187,7 @@ result<> process::start_keeper() {
                                                    device::device_operations().end());
     operations.insert(operations.end(), device::ublk_operations().begin(),
                       device::ublk_operations().end());
-    operations.push_back({"tidy-runtime", remove_runtime});
-    operations.push_back({"remember-runtime", remember_runtime});
+    operations.insert(operations.end(), runtime_operations().begin(), runtime_operations().end());
     auto started = host::keeper::start(use, operations);
     if (!started) {
         return tl::unexpected(started.error());
@@ -259,7 +235,7 @@ result<> process::start_rooms() {
 
     host::volume_disks::settings disks;
     disks.files_allowed = settings_.files_as_disks;
-    disks.undo_prefix = settings_.undo_directory + "/undo-" + settings_.resource + "-";
+    disks.undo_prefix = undo_prefix_of(settings_.resource);
     disks.undo_mib = settings_.undo_mib;
     host::helper_settings helpers;
     helpers.program = settings_.helper;
@@ -276,8 +252,7 @@ result<> process::start_rooms() {
     host::port_hooks& hooks = *this;
     ports_ = std::make_unique<host::replica_ports>(
         host::replica_ports::parts{*loop_, *keeper_, claims_, *log_, disks, helpers,
-                                   settings_.faults,
-                                   runtime_.root() + "/claims/" + settings_.resource + ".in-sync"},
+                                   settings_.faults, in_sync_note_path()},
         hooks);
     resource_ = std::make_unique<replica::resource>(settings_.resource, *ports_,
                                                     replica::memory_pools{*peer_buffers_},
@@ -290,7 +265,7 @@ result<> process::start_front_ends() {
     device::front_end_settings front;
     front.resource = settings_.resource;
     front.device_directory = settings_.device_directory;
-    front.nbd_socket = runtime_.resource_directory(settings_.resource) + "/nbd";
+    front.nbd_socket = nbd_socket_path();
     front.nbd_listen = settings_.nbd_listen;
     front.device_nodes = settings_.device_nodes;
     front.device = settings_.device;
@@ -316,9 +291,12 @@ result<> process::start_front_ends() {
     control::surroundings& around = *this;
     replica_target_ =
         std::make_unique<control::resource_target>(*resource_, around, [this] { changed(); });
-    target_ =
-        std::make_unique<target>(*loop_, *replica_target_, *resource_, *volumes_, log_->recent(),
-                                 ports_->helpers(), *keeper_, [this] { apply_cpu_mask(); });
+    target_ = std::make_unique<target>(*loop_, *replica_target_, *resource_, *volumes_,
+                                       log_->recent(), ports_->helpers(), *keeper_,
+                                       target::hooks{[this] { apply_cpu_mask(); },
+                                                     [this](const std::string& name, on_done done) {
+                                                         rename(name, std::move(done));
+                                                     }});
     return {};
 }
 

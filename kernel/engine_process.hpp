@@ -4,6 +4,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 
 #include "kernel/control/binding/resource_target.hpp"
@@ -73,6 +74,18 @@ private:
     device::volume_names names_of(replica::volume_number volume) const;
 
     std::optional<std::uint32_t> peer_of(const replica::helper_call& call) const;
+
+    // engine_runtime.cpp
+    static std::span<const host::keeper_operation> runtime_operations();
+    static std::string claim_of(const std::string& resource);
+    std::string recovery_note_path() const;
+    std::string in_sync_note_path() const;
+    std::string nbd_socket_path() const;
+    std::string undo_prefix_of(const std::string& resource) const;
+    result<> claim_new_name(const std::string& name);
+    void rename(const std::string& name, on_done done);
+    void call_rename(const std::string& from, const std::string& to, host::on_answer done);
+    void take_name(const std::string& name, on_done done);
 
     // engine_succession.cpp
     std::string recovery_obstacle() const;

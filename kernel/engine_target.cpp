@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "kernel/control/binding/commands.hpp"
 #include "kernel/state/types.hpp"
 
 namespace lockstep::engine {
@@ -65,6 +66,14 @@ void target::execute(const request& what, on_reply done) {
             resizes_.finish(minor, end, done);
         });
         break;
+    case command::rename_resource:
+        begin([this, name = what.new_name, done = std::move(done)] {
+            calls_.rename(name, [this, done](const result<>& renamed) {
+                done(renamed ? reply{} : control::to_reply(renamed.error()));
+                ended();
+            });
+        });
+        break;
     case command::restart_fence_handlers:
         helpers_.restart_unlimited();
         done({});
@@ -72,7 +81,7 @@ void target::execute(const request& what, on_reply done) {
     case command::resource_options:
         inner_.execute(what, [this, done = std::move(done)](reply end) {
             if (end.ok) {
-                options_changed_();
+                calls_.options_changed();
             }
             done(std::move(end));
         });

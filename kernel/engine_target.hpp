@@ -9,9 +9,11 @@
 //                            down, and if that is refused or takes too long, without waiting for
 //                            disk and peer. Not held up by what else is under way.
 //   resize                   the replica, then see engine_resizes.hpp
+//   rename-resource          the process alone: see engine_runtime.cpp
 //   resource-options         the replica, then the CPU mask
 //
-// One of the first three at a time: the next waits for the answer of the one before.
+// A promotion, demotion, down or rename runs alone: the next waits for the answer of the one
+// before.
 #pragma once
 
 #include <deque>
@@ -29,12 +31,16 @@ namespace lockstep::engine {
 
 class target final : public control::target {
 public:
+    struct hooks {
+        std::function<void()> options_changed;
+        std::function<void(const std::string&, std::function<void(result<>)>)> rename;
+    };
+
     target(host::event_loop& loop, control::target& inner, const replica::resource& resource,
            volumes& volumes, const host::recent_log& log, host::helper_calls& helpers,
-           host::keeper& keeper, std::function<void()> options_changed)
+           host::keeper& keeper, hooks calls)
         : loop_(loop), inner_(inner), volumes_(volumes), resizes_(loop, resource, volumes),
-          log_(log), helpers_(helpers), keeper_(keeper),
-          options_changed_(std::move(options_changed)) {}
+          log_(log), helpers_(helpers), keeper_(keeper), calls_(std::move(calls)) {}
     ~target() override {
         loop_.clear_timer(patience_);
         loop_.remove(demotion_);
@@ -78,7 +84,7 @@ private:
     host::helper_calls& helpers_;
     host::keeper& keeper_;
     std::uint32_t fence_peer_failures_ = 0;
-    std::function<void()> options_changed_;
+    hooks calls_;
     bool busy_ = false;
     std::deque<std::function<void()>> waiting_;
     std::vector<on_reply> waiting_forced_;

@@ -133,6 +133,8 @@ result<control::request> request_of(const invocation& asked) {
         filled = fill_attach(asked, made);
     } else if (made.what == control::command::new_minor) {
         filled = fill_new_minor(asked, made);
+    } else if (made.what == control::command::rename_resource) {
+        made.new_name = asked.arguments[0];
     } else if (made.what == control::command::set_node_id) {
         filled = is_drbd_9_mode().map([&made](bool is_9) { made.is_drbd_9_mode = is_9; });
     }

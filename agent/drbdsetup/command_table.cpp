@@ -276,6 +276,7 @@ constexpr std::array<command_row, table.size() + our_table.size()> joined() {
 constexpr auto all_commands = joined();
 
 constexpr std::array a_node{text("node_id")};
+constexpr std::array a_name{text("new_name")};
 constexpr std::array a_minor{text("minor")};
 constexpr std::array a_peer{text("peer_node_id")};
 constexpr std::array a_peer_device{text("peer_node_id"), text("volume")};
@@ -299,6 +300,9 @@ constexpr auto table_of_9 = std::to_array<command_row>({
     row_maker("resource-options", on_resource, "Changes options of a resource.")
         .section(changeable(options::object::resource))
         .asks(command::resource_options),
+    row_maker("rename-resource", on_resource, "Renames a running resource on this node.")
+        .arguments(a_name)
+        .asks(command::rename_resource),
     row_maker("new-peer", on_resource, "Adds a peer.")
         .arguments(a_peer)
         .section(all_of(options::object::connection))

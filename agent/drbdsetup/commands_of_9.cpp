@@ -130,7 +130,7 @@ int run_command_of_9(const session& now) {
     if (request == command::set_node_id) {
         return start_numbered(now);
     }
-    if (request > command::set_node_id) {
+    if (request > command::set_node_id || request == command::rename_resource) {
         return run_change(now); // the engine knows the numbers
     }
     const result<control::snapshot> meant = what_is_meant(now);

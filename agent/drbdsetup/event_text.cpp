@@ -2,6 +2,7 @@
 
 #include <cstdlib>
 #include <ctime>
+#include <utility>
 
 #include <fmt/format.h>
 
@@ -86,6 +87,15 @@ void event_text::add_fields(std::string& text, const control::event& what,
     }
 }
 
+void event_text::rename(const control::event& what) {
+    for (auto& [key, each] : std::exchange(known_, {})) {
+        if (each.resource == what.resource && !what.fields.empty()) {
+            each.resource = what.fields.front().value;
+        }
+        known_.emplace(key_of(each), each);
+    }
+}
+
 std::string event_text::line(control::event what) {
     const std::string key = key_of(what);
     const auto before = known_.find(key);
@@ -96,7 +106,9 @@ std::string event_text::line(control::event what) {
     text.reserve(usual_line_bytes);
     text.append(control::name(what.kind)).append(1, ' ').append(key);
     add_fields(text, what, compares ? &before->second : nullptr);
-    if (lasting && what.kind == control::event_kind::destroy) {
+    if (what.kind == control::event_kind::rename) {
+        rename(what);
+    } else if (lasting && what.kind == control::event_kind::destroy) {
         known_.erase(key);
     } else if (lasting) {
         (before != known_.end() ? before->second : known_[key]) = std::move(what);

@@ -25,6 +25,7 @@ public:
     void forget() { known_.clear(); }
 
 private:
+    void rename(const control::event& what);
     void add_fields(std::string& text, const control::event& what,
                     const control::event* before) const;
 

@@ -82,6 +82,8 @@ struct watched {
     objects known;
     std::optional<objects> retold; // while it tells all that exists once more
     bool may_have_successor = false;
+    std::int64_t pid = 0;
+    std::optional<std::string> new_name; // until it is filed under that
 };
 
 std::string identity(const event& what) {
@@ -185,7 +187,8 @@ void event_command::join(std::vector<event>& initial) {
     watch_.refresh();
     some_are_new_ = false;
     some_do_not_answer_ = false;
-    for (const std::string& name : wanted_names()) {
+    const std::vector<std::string> names = wanted_names();
+    for (const std::string& name : names) {
         if (engines_.count(name) != 0) {
             continue;
         }
@@ -198,8 +201,16 @@ void event_command::join(std::vector<event>& initial) {
             }
             continue;
         }
+        // A renamed engine appears in the runtime directory before its event arrives.
+        if (std::ranges::any_of(engines_, [&](const auto& each) {
+                return each.second.pid == (*client)->engine().pid &&
+                       std::ranges::count(names, each.first) == 0;
+            })) {
+            continue;
+        }
         watched fresh;
         fresh.client = std::move(*client);
+        fresh.pid = fresh.client->engine().pid;
         fresh.may_have_successor = fresh.client->engine().may_have_successor;
         const result<std::vector<event>> told = subscribe(fresh);
         if (!told) {
@@ -282,6 +293,9 @@ bool event_command::drain(watched& engine, bool& ended) {
             return true;
         }
         const auto* greeting = std::get_if<control::hello>(&**message);
+        if (greeting != nullptr) {
+            engine.pid = greeting->pid;
+        }
         if (greeting != nullptr && !greeting->is_successor) {
             engine.may_have_successor = false; // it was started anew
             ended = true;
@@ -307,6 +321,13 @@ bool event_command::take(watched& engine, const event& what) {
             return true;
         }
         return show_differences(engine);
+    }
+    if (what.kind == event_kind::rename && !what.fields.empty()) {
+        engine.new_name = what.fields.front().value;
+        for (auto& [id, each] : engine.known) {
+            each.resource = *engine.new_name;
+        }
+        return old_text_ || show(what);
     }
     if (is_lasting(what) && what.kind == event_kind::destroy) {
         engine.known.erase(identity(what));
@@ -376,11 +397,19 @@ bool event_command::bury(watched& engine, const std::string& resource) {
 }
 
 bool event_command::drain() {
-    for (const std::string& name : std::exchange(unread_, {})) {
+    for (std::string name : std::exchange(unread_, {})) {
         watched& engine = engines_.at(name);
         bool ended = false;
-        if (!drain(engine, ended) ||
-            (ended && !await_successor(engine, name) && !bury(engine, name))) {
+        if (!drain(engine, ended)) {
+            return false;
+        }
+        if (engine.new_name && !engines_.contains(*engine.new_name)) {
+            auto entry = engines_.extract(name);
+            name = entry.key() = *std::exchange(engine.new_name, std::nullopt);
+            engines_.insert(std::move(entry));
+            some_are_new_ = true; // another engine may have taken the old name
+        }
+        if (ended && !await_successor(engine, name) && !bury(engine, name)) {
             return false;
         }
     }

@@ -38,6 +38,9 @@ result<> take_argument(std::string_view what, const std::string& word, invocatio
     if (what == "remote-addr") {
         return put(into.peer_address, end_of_path(word, "peer:"));
     }
+    if (what == "new_name") {
+        return {}; // the engine checks it
+    }
     if (what == "minor") {
         return put(into.minor, number_up_to(control::max_minor, what, word));
     }

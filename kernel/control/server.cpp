@@ -239,6 +239,17 @@ void server::changed() {
     }
 }
 
+void server::renamed(const std::string& name) {
+    event told;
+    told.kind = event_kind::rename;
+    told.object = event_object::resource;
+    told.resource = std::exchange(greeting_.resource, name);
+    told.time_us = sockets_.wall_clock_us();
+    told.fields = {{"new_name", name}};
+    publish(told);
+    stream_.start(engine_.look());
+}
+
 void server::publish(const event& what) {
     const std::string line = encode(what);
     for (const auto& [id, each] : sessions_) {

@@ -72,6 +72,9 @@ public:
                       std::optional<std::uint32_t> minor, int status,
                       std::optional<std::uint32_t> peer = {});
 
+    // The engine has this name from now on.
+    void renamed(const std::string& name);
+
     std::size_t clients() const { return sessions_.size(); }
     std::size_t watchers() const { return watchers_; }
     // Is any reply still to come or not yet sent? An engine that leaves waits for false.

@@ -30,6 +30,8 @@ public:
     socket_server& operator=(const socket_server&) = delete;
 
     server& clients() { return server_; }
+    // The directory of the socket was renamed.
+    void moved_to(std::string path) { path_ = std::move(path); }
 
     // Stops accepting, hangs up on everybody once their output is sent (at most
     // `linger_ms` later), and removes the socket. closed() tells when no operation is left.

@@ -27,6 +27,7 @@ public:
     void configure(const volume_names& names, on_done done) override;
     void set_backing_disk(volume_number volume, const std::string& disk) override;
     void name_by_volume(volume_number volume, on_done done) override;
+    void rename(const std::string& resource, const std::string& nbd_socket, on_done done) override;
     void publish(const volume_properties& properties, on_done done) override;
     void withdraw(volume_number volume, bool force, on_withdrawn done) override;
     void grow(volume_number volume, std::uint64_t size_bytes, on_done done) override;
@@ -127,6 +128,28 @@ void front_ends_of_resource::name_by_volume(volume_number volume, on_done done) 
         return;
     }
     found->device->name_by_volume(std::move(done));
+}
+
+void front_ends_of_resource::rename(const std::string& resource, const std::string& nbd_socket,
+                                    on_done done) {
+    settings_.resource = resource;
+    settings_.nbd_socket = nbd_socket;
+    nbd_.rename(resource, nbd_socket);
+    const auto pending = std::make_shared<std::pair<unsigned, result<>>>(1, result<>{});
+    const auto one_done = [pending, done = std::move(done)](const result<>& how) {
+        auto& [count, first_failure] = *pending;
+        first_failure = first_failure ? how : first_failure;
+        if (--count == 0) {
+            done(first_failure);
+        }
+    };
+    for (const auto& [volume, each] : fronts_) {
+        if (each.device != nullptr) {
+            ++pending->first;
+            each.device->rename(resource, one_done);
+        }
+    }
+    later([one_done] { one_done({}); });
 }
 
 void front_ends_of_resource::publish(const volume_properties& properties, on_done done) {

@@ -88,6 +88,9 @@ public:
     virtual void set_backing_disk(volume_number volume, const std::string& disk) = 0;
     // by-res/RES becomes by-res/RES/VOL; whether it is published does not matter.
     virtual void name_by_volume(volume_number volume, on_done done) = 0;
+    // The links by-res and the NBD exports follow. The caller has moved the NBD socket.
+    virtual void rename(const std::string& resource, const std::string& nbd_socket,
+                        on_done done) = 0;
     virtual void publish(const volume_properties& properties, on_done done) = 0;
     // force: never in_use; requests under way and later ones fail with I/O errors for their
     // holders.

@@ -37,6 +37,7 @@ public:
     // By volume number.
     nbd_export& at(std::size_t index) { return *exports_[index]; }
     std::string name(const nbd_export& which) const;
+    void rename(std::string resource) { resource_ = std::move(resource); }
 
 private:
     std::string resource_;

@@ -108,6 +108,17 @@ result<> nbd_server::listen() {
     return {};
 }
 
+void nbd_server::rename(const std::string& resource, const std::string& socket) {
+    settings_.resource = resource;
+    settings_.socket = socket;
+    exports_.rename(resource);
+    for (const auto& each : listeners_) {
+        if (!each->path.empty()) {
+            each->path = socket;
+        }
+    }
+}
+
 void nbd_server::add_listener(owned_fd socket, std::string path) {
     auto made = std::make_unique<listener>();
     made->server = this;

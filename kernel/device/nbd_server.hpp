@@ -39,6 +39,9 @@ public:
     // Disconnects the volume's clients; with the last volume, stops listening and disconnects all.
     void withdraw(volume_number volume);
 
+    // The caller has moved the unix socket to `socket`. Clients stay connected.
+    void rename(const std::string& resource, const std::string& socket);
+
     unsigned clients(volume_number volume);
     // Nothing is published, and nothing is left of what was.
     bool idle() const {

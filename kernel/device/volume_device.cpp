@@ -144,9 +144,17 @@ void volume_device::set_backing_disk(const std::string& disk) {
 }
 
 void volume_device::name_by_volume(on_done done) {
-    enqueue([this, done = std::move(done)] {
+    move_link_by_res([this] { names_.by_res_has_volume = true; }, std::move(done));
+}
+
+void volume_device::rename(const std::string& resource, on_done done) {
+    move_link_by_res([this, resource] { names_.resource = resource; }, std::move(done));
+}
+
+void volume_device::move_link_by_res(std::function<void()> change_names, on_done done) {
+    enqueue([this, change_names = std::move(change_names), done = std::move(done)] {
         const std::string before = links().front();
-        names_.by_res_has_volume = true;
+        change_names();
         const auto all = links();
         if (state_ == state::absent || before == all.front()) {
             step_ended();

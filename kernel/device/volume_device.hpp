@@ -38,6 +38,7 @@ public:
     void configure(on_done done);
     void set_backing_disk(const std::string& disk);
     void name_by_volume(on_done done);
+    void rename(const std::string& resource, on_done done);
     void show(const volume_properties& properties, on_done done);
     void hide(bool force, on_hidden done);
     void grow(std::uint64_t size_bytes, on_done done);
@@ -66,6 +67,7 @@ private:
     void let_go();
     void abort_front();
     std::vector<std::string> links() const;
+    void move_link_by_res(std::function<void()> change_names, on_done done);
     void front_lost(std::string_view why) override;
     void front_drained() override { around_.loop.defer(turn_); }
 

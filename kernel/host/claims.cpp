@@ -40,6 +40,19 @@ std::string claims::path_of(std::string_view key) const {
     return directory_ + "/" + name + ".lock";
 }
 
+void claims::write_holder(int fd) const {
+    if (::ftruncate(fd, 0) == 0) {
+        [[maybe_unused]] const ssize_t count = ::pwrite(fd, holder_.data(), holder_.size(), 0);
+    }
+}
+
+void claims::rename_holder(std::string holder) {
+    holder_ = std::move(holder);
+    for (const auto& [key, fd] : held_) {
+        write_holder(fd.get());
+    }
+}
+
 result<> claims::take(std::string_view key, int code, mode how) {
     if (held_.count(key) != 0) {
         return {};
@@ -64,10 +77,7 @@ result<> claims::take(std::string_view key, int code, mode how) {
         }
         // Whoever releases a claim removes its file: a lock on a removed file is worth nothing.
         if (still_named(fd.get(), path)) {
-            if (::ftruncate(fd.get(), 0) == 0) {
-                [[maybe_unused]] const ssize_t count =
-                    ::pwrite(fd.get(), holder_.data(), holder_.size(), 0);
-            }
+            write_holder(fd.get());
             held_.emplace(std::string(key), std::move(fd));
             return {};
         }

@@ -27,12 +27,14 @@ public:
     // One that the engine before had, and that was never free since.
     void inherit(const std::string& key, owned_fd lock) { held_.emplace(key, std::move(lock)); }
     void release(std::string_view key);
+    void rename_holder(std::string holder);
     const std::string& directory() const { return directory_; }
     // The lock's descriptor, for somebody who is to hold the claim as well; -1 if it is not ours.
     int descriptor(std::string_view key) const;
 
 private:
     std::string path_of(std::string_view key) const;
+    void write_holder(int fd) const;
 
     std::string directory_;
     std::string holder_;

@@ -64,6 +64,8 @@ public:
     helper_calls(const helper_calls&) = delete;
     helper_calls& operator=(const helper_calls&) = delete;
 
+    void rename_resource(std::string name) { settings_.resource = std::move(name); }
+
     // `ended` is called later, exactly once; exit_code as DRBD counts it: 0 also for a handler that
     // was killed by a signal, is missing, or disabled. A handler without a time limit holds up all
     // I/O, so it is called again after a second if it was killed or could not be started.

@@ -301,7 +301,10 @@ private:
             }
             break;
         case keeper_message::kind::hold:
-            if (!message.texts.empty()) {
+            if (message.texts.size() > 3 && message.texts[0] == held_new_name &&
+                received.fds.size() == 1) {
+                rename_resource(message.texts, std::move(received.fds.front()));
+            } else if (!message.texts.empty()) {
                 succession_.hold(
                     message.texts[0],
                     {{message.texts.begin() + 1, message.texts.end()}, std::move(received.fds)});
@@ -318,6 +321,15 @@ private:
         default:
             log(log_severity::error, "keeper: an unexpected message from the engine");
         }
+    }
+
+    void rename_resource(const std::vector<std::string>& texts, owned_fd claim) {
+        settings_.resource = texts[1];
+        if (!settings_.restart_command.empty()) {
+            settings_.restart_command.back() = texts[1];
+        }
+        succession_.change({{texts.begin() + 3, texts.end()}, texts[2]});
+        ::close(std::exchange(settings_.held_fd, claim.release()));
     }
 
     const keeper_operation* operation(const std::string& name) const {

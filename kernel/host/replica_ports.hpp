@@ -61,6 +61,7 @@ public:
 
     std::uint64_t disk_errors(replica::volume_number volume) { return disk_errors_[volume]; }
     helper_calls& helpers() { return helpers_; }
+    run_note& note() { return note_; }
     volume_disks& disks() { return disks_; }
     peer_link& wire(replica::peer_id peer);
     // After disconnect(): runs the loop until the kernel holds nothing of the links.

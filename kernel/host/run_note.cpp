@@ -23,6 +23,13 @@ void run_note::keep(const std::string& text) const {
     std::filesystem::remove(path_, problem); // the old one does not hold any more
 }
 
+void run_note::move_to(std::string path) {
+    const std::string text = read();
+    keep({});
+    path_ = std::move(path);
+    keep(text);
+}
+
 std::string run_note::read() const {
     std::ifstream in(path_, std::ios::binary);
     std::stringstream text;

@@ -14,6 +14,7 @@ public:
     // Empty: there is none any more. One that can't be written is none.
     void keep(const std::string& text) const;
     std::string read() const;
+    void move_to(std::string path);
     const std::string& path() const { return path_; }
 
 private:

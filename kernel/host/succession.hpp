@@ -23,6 +23,9 @@ constexpr const char* held_log = "log";
 constexpr const char* held_claim = "claim";
 // The engine ends because it was told to: that is no death.
 constexpr const char* held_on_purpose = "on-purpose";
+// The resource was renamed. The texts are its name, the path of the note and the successor's
+// command; the descriptor is the claim. The keeper takes these for itself.
+constexpr const char* held_new_name = "new-name";
 
 struct held_item {
     std::vector<std::string> texts;
@@ -42,6 +45,13 @@ public:
     void hold(const std::string& key, held_item item) { held_[key] = std::move(item); }
     void let_go(const std::string& key) { held_.erase(key); }
     void let_go_of_all() { held_.clear(); }
+
+    // Unless there is never a successor.
+    void change(successor_settings settings) {
+        if (!settings_.command.empty()) {
+            settings_ = std::move(settings);
+        }
+    }
 
     bool is_wanted() const;
     bool is_on_purpose() const { return held_.contains(held_on_purpose); }

@@ -58,6 +58,7 @@ public:
     std::string undo_file(replica::volume_number volume) const {
         return settings_.undo_prefix + std::to_string(volume);
     }
+    void set_undo_prefix(std::string prefix) { settings_.undo_prefix = std::move(prefix); }
 
     // How long the disk has not answered, while it was asked for something.
     instant silent_for(replica::volume_number volume) const;

@@ -17,6 +17,10 @@ peer_handle resource::peer(peer_id id) {
     return peer_handle(*machinery_->peers[static_cast<std::size_t>(id)]);
 }
 
+void resource::rename(std::string name) {
+    machinery_->name = std::move(name);
+}
+
 void resource::disk_done(disk_request& request, int error) {
     local_disk::finish(request, error);
     machinery_->settle();

@@ -76,6 +76,7 @@ public:
     outcome become_mesh();
     // A mesh shows DRBD 9's sequences of states from now on.
     void report_as_drbd_9();
+    void rename(std::string name); // for the log and the status
     outcome add_peer(std::uint32_t node_id, std::string host_name = {});
     std::optional<peer_id> find_peer(std::uint32_t node_id) const;
     // Of a node that is no peer any more: its bitmaps are free, and it has no vote.

@@ -28,7 +28,7 @@ public:
     resource_context(const resource_context&) = delete;
     resource_context& operator=(const resource_context&) = delete;
 
-    const std::string name;
+    std::string name;
     ports& world;
     // Another one for each engine: the time of its start.
     const std::uint64_t incarnation;

@@ -6,6 +6,7 @@
 import itertools
 import os
 import pathlib
+import re
 import sys
 
 from mesh import DISK, NAMES, Mesh, PairOrMesh, status
@@ -39,6 +40,34 @@ def a_killed_or_replaced_engine_is_a_pause(hosts):
             alpha.shell(command)
             load.goes_on()
     same(alpha.run("drbdsetup", "show", "r0"), before)
+    hosts.all_equal()
+
+
+def a_resource_is_renamed_under_load(hosts):
+    hosts.begin()
+    alpha = hosts.alpha
+    alpha.run("drbdsetup", "new-resource", "taken")
+    watcher = alpha.shell("setsid drbdsetup events2 >/tmp/events 2>&1 </dev/null & echo $!").strip()
+    until(lambda: "exists -" in alpha.run("cat", "/tmp/events"), "events2 has started")
+    with VerifiedLoad(alpha.shell, loops=2) as load:
+        ended(alpha.try_run("drbdsetup", "rename-resource", "r0", "taken"), 10, "belongs to resource taken")
+        ended(alpha.try_run("drbdsetup", "rename-resource", "r0", "a/b"), 10, "has no '/'")
+        alpha.run("drbdsetup", "rename-resource", "r0", "web")
+        same(alpha.shell("ls /dev/drbd/by-res; readlink -f /dev/drbd/by-res/web"), "web\n/dev/drbd0\n")
+        ended(alpha.try_run("drbdsetup", "status", "r0"), 10, "No such resource")
+        alpha.run("nbdinfo", "--size", "nbd+unix:///web?socket=/run/lockstep/resources/web/nbd")
+        alpha.run("drbdsetup", "restart-engine", "web")
+        load.goes_on()
+        expect(alpha.run("drbdsetup", "status", "web").startswith("web role:Primary"), "the next engine has the name")
+        alpha.run("drbdsetup", "rename-resource", "web", "r0")
+        load.goes_on()
+    until(lambda: "new_name:r0" in alpha.run("cat", "/tmp/events"), "the second event")
+    alpha.run("kill", watcher)
+    same([each for each in alpha.run("cat", "/tmp/events").splitlines() if re.match(r"\w+ resource", each)
+          and not each.startswith(("exists", "change"))],
+         ["rename resource name:r0 new_name:web", "rename resource name:web new_name:r0"])
+    alpha.run("drbdsetup", "down", "taken")
+    same(alpha.shell("ls /run/lockstep/resources /run/lockstep/started | grep -c web || true"), "0\n")
     hosts.all_equal()
 
 
@@ -135,7 +164,7 @@ def program():
             node.add_disk("sdc1", 8 << 20)
             node.start()
         return 1 if run_scenarios([
-            a_killed_or_replaced_engine_is_a_pause, pass_on_hides_the_errors_of_one_disk,
+            a_killed_or_replaced_engine_is_a_pause, a_resource_is_renamed_under_load, pass_on_hides_the_errors_of_one_disk,
             the_primary_pulls_ahead_of_a_slow_peer, invalidate_remote_repairs_a_peer_by_checksums,
             retry_connect_works_or_is_named, a_connection_fails_over_between_paths], hosts) else 0
 

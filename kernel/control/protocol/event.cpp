@@ -8,8 +8,8 @@ namespace lockstep::control {
 
 namespace {
 
-constexpr std::array<std::string_view, 6> kind_names = {"exists",  "create", "change",
-                                                        "destroy", "call",   "response"};
+constexpr std::array<std::string_view, 7> kind_names = {"exists", "create",   "change", "destroy",
+                                                        "call",   "response", "rename"};
 constexpr std::array<std::string_view, 7> object_names = {
     "-", "resource", "connection", "device", "peer-device", "helper", "path"};
 

@@ -22,7 +22,7 @@
 
 namespace lockstep::control {
 
-enum class event_kind : std::uint8_t { exists, create, change, destroy, call, response };
+enum class event_kind : std::uint8_t { exists, create, change, destroy, call, response, rename };
 // `none` only in the "exists -" that ends the initial state.
 enum class event_object : std::uint8_t {
     none,

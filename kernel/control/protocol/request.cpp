@@ -33,6 +33,7 @@ enum field : std::uint32_t {
     peer_field = 1U << 14,
     keep_bitmap_field = 1U << 15,
     mode_field = 1U << 16,
+    name_field = 1U << 17,
 };
 
 struct command_row {
@@ -41,7 +42,7 @@ struct command_row {
     std::uint32_t fields;
 };
 
-constexpr std::array<command_row, 38> rows = {{
+constexpr std::array<command_row, 39> rows = {{
     {command::status, "status", none},
     {command::events, "events", none},
     {command::new_minor, "new-minor", minor_field | volume_field | detach_field},
@@ -73,6 +74,7 @@ constexpr std::array<command_row, 38> rows = {{
     {command::restart_engine, "restart-engine", none},
     {command::scrub, "scrub", minor_field | verify_fields},
     {command::restart_fence_handlers, "restart-fence-handlers", none},
+    {command::rename_resource, "rename-resource", name_field},
     {command::set_node_id, "set-node-id", node_field | settings_field | mode_field},
     {command::new_peer, "new-peer", peer_field | settings_field},
     {command::del_peer, "del-peer", peer_field | force_field},
@@ -143,6 +145,9 @@ void take_fields(json_fields& fields, std::uint32_t which, request& into) {
     if ((which & address_fields) != 0) {
         take_addresses(fields, into);
     }
+    if ((which & name_field) != 0) {
+        into.new_name = fields.text("new-name", "", max_path_bytes);
+    }
     if ((which & settings_field) != 0) {
         take_settings(fields, into.settings);
     }
@@ -193,6 +198,9 @@ void put_fields(json& into, std::uint32_t which, const request& value) {
     if ((which & address_fields) != 0) {
         into["local-address"] = value.local_address;
         into["peer-address"] = value.peer_address;
+    }
+    if ((which & name_field) != 0) {
+        into["new-name"] = value.new_name;
     }
     if ((which & settings_field) != 0 && !value.settings.empty()) {
         into["settings"] = settings_json(value.settings);

@@ -48,6 +48,7 @@ enum class command : std::uint8_t {
     restart_engine,         // the same; answered only if it is refused
     scrub,                  // not in drbd-utils; answered when the range has been compared
     restart_fence_handlers, // not in drbd-utils; those for which frozen I/O waits
+    rename_resource,
     // Of DRBD 9, where nodes have numbers: all but the first need that one before them.
     set_node_id,
     new_peer,
@@ -95,6 +96,7 @@ struct request {
     std::string meta_index;               // attach: "internal", "flexible", or a decimal number
     std::string local_address;            // connect: "ipv4:10.0.0.1:7789", "ipv6:[::1]:7789"
     std::string peer_address;             // connect
+    std::string new_name;                 // rename_resource
     std::vector<option_setting> settings; // attach, connect, ...-options
     bool set_defaults = false; // ...-options: start from the defaults, not from what is set
 

@@ -9,6 +9,7 @@
 #include <cerrno>
 #include <charconv>
 #include <climits>
+#include <cstdio>
 #include <cstdlib>
 #include <memory>
 
@@ -156,6 +157,22 @@ result<std::string> runtime_directory::prepare(std::string_view resource) const 
 void runtime_directory::remove(std::string_view resource) const {
     ::unlink(control_socket(resource).c_str());
     ::rmdir(resource_directory(resource).c_str());
+}
+
+result<> runtime_directory::rename(std::string_view from, std::string_view to) const {
+    remove(to); // what a dead engine has left
+    if (std::rename(resource_directory(from).c_str(), resource_directory(to).c_str()) != 0) {
+        return fail_errno(errno, "Can not rename the runtime directory", resource_directory(to));
+    }
+    mark_started(to, true);
+    mark_started(from, false);
+    for (const std::uint32_t minor : minors()) {
+        // The old link now leads nowhere, so link_minor() replaces it.
+        if (resource_of_minor(minor) == from) {
+            (void)link_minor(minor, to);
+        }
+    }
+    return {};
 }
 
 result<> runtime_directory::link_minor(std::uint32_t minor, std::string_view resource) const {

@@ -38,6 +38,10 @@ public:
     // Removes the socket and the directory of a resource; nothing else must be in it.
     void remove(std::string_view resource) const;
 
+    // Moves the directory with its sockets, the links of its minors and the mark of its start. The
+    // caller holds the claims on both names.
+    result<> rename(std::string_view from, std::string_view to) const;
+
     // Fails if another resource has the minor ("Minor or volume exists already", code 161), unless
     // that resource has no directory any more.
     result<> link_minor(std::uint32_t minor, std::string_view resource) const;
