@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "agent/drbdsetup/wrapped_text.hpp"
+#include "kernel/base/drbd_mode.hpp"
 #include "kernel/options/xml_help.hpp"
 
 namespace lockstep::drbdsetup {
@@ -157,8 +158,11 @@ std::string command_xml(const command_row& row, bool with_ours) {
             text += xml_of(option);
         }
     }
+    // In DRBD 9 mode every resource is to work as a mesh.
+    const bool is_for_mesh = row.section && row.section->object && is_drbd_9_mode().value_or(false);
     for (const options::option_row& option : settings_of(row)) {
-        text += options::xml_help(option);
+        text += is_for_mesh ? options::xml_help(option, options::topology::mesh)
+                            : options::xml_help(option);
     }
     return text + "</command>\n";
 }

@@ -42,6 +42,14 @@ std::string xml_help(const option_row& row) {
     return fmt::format("\t<option name=\"{}\" type=\"string\">\n\t</option>\n", row.name);
 }
 
+std::string xml_help(option_row row, topology in) {
+    std::vector<word_value> words(row.words.begin(), row.words.end());
+    std::erase_if(words,
+                  [&](const word_value& each) { return !check_topology(in, row.name, each.word); });
+    row.words = words;
+    return xml_help(row);
+}
+
 std::string xml_help(section where, bool only_at_run_time) {
     std::string out;
     for (const option_row& row : rows(where)) {

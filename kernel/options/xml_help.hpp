@@ -4,6 +4,7 @@
 #include <string>
 
 #include "kernel/options/table.hpp"
+#include "kernel/options/topology.hpp"
 
 namespace lockstep::options {
 
@@ -11,5 +12,7 @@ namespace lockstep::options {
 // net-options, resource-options). Each line ends with a line feed.
 std::string xml_help(section where, bool only_at_run_time);
 std::string xml_help(const option_row& row); // of one
+// Lists only the words that work in that topology.
+std::string xml_help(option_row row, topology in);
 
 } // namespace lockstep::options

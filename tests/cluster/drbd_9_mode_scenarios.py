@@ -143,6 +143,15 @@ def a_host_behind_nat_is_reached_at_its_outside_address(mesh):
     same([each.run("drbdadm", "-d", "adjust", "r0") for each in mesh.hosts], ["", ""])
 
 
+def xml_help_lists_the_values_that_a_mesh_takes(mesh):
+    def policies(*command):
+        text = mesh.alpha.run(*command, "xml-help", "new-peer")
+        return re.findall("<handler>(.*)</handler>", text.partition('"after-sb-0pri"')[2].partition("</option>")[0])
+
+    same(policies("drbdsetup"), ["disconnect", "discard-zero-changes"])
+    expect("discard-least-changes" in policies("env", "-u", "LOCKSTEP_DRBD_MODE", "drbdsetup"), "a pair has more")
+
+
 def program():
     with Cluster("drbd9mode", sys.argv[1], environment=["LOCKSTEP_DRBD_MODE=9"]) as cluster:
         return 1 if run_scenarios([
@@ -150,7 +159,8 @@ def program():
             a_forced_promotion_is_one_step, a_peer_without_remote_reads_serves_none,
             disks_with_the_same_first_uuid_need_no_sync,
             a_primary_without_volumes_gets_one_without_a_sync, a_path_is_removed_while_connecting,
-            a_host_behind_nat_is_reached_at_its_outside_address], Mesh.started(cluster)) else 0
+            a_host_behind_nat_is_reached_at_its_outside_address, xml_help_lists_the_values_that_a_mesh_takes],
+            Mesh.started(cluster)) else 0
 
 
 if __name__ == "__main__":
