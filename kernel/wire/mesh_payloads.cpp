@@ -49,7 +49,7 @@ template <class X>
 auto added_fields_of(X& of) {
     if constexpr (requires { of.to_you; }) {
         return std::tie(of.voters.current, of.voters.next, of.to_you.has_no_vote, of.defers_resync,
-                        of.to_you.invalidates);
+                        of.to_you.invalidates, of.to_you.is_indirect);
     } else if constexpr (requires { of.voters; }) {
         return std::tie(of.voters.current, of.voters.next);
     } else if constexpr (requires { of.primary_path; }) {

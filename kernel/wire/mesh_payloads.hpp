@@ -45,6 +45,7 @@ struct pair_report {
     bool has_no_vote = false; // from version 2: the receiver is no tie-breaker
 
     bool invalidates = false; // from version 2: invalidate-remote
+    bool is_indirect = false; // from version 2: the target of that run gets no writes
     bool operator==(const pair_report&) const = default;
 };
 

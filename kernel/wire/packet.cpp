@@ -215,7 +215,7 @@ length_range tail_lengths(const row& r, const protocol& rules) {
         return {extra, extra};
     }
     case tail::mesh_2: {
-        const std::uint32_t added = r.code == c::replica_report ? 11 : 8;
+        const std::uint32_t added = r.code == c::replica_report ? 12 : 8;
         const std::uint32_t extra = rules.mesh_version >= 2 ? added : 0;
         return {extra, extra};
     }

@@ -16,7 +16,8 @@ foreach(subject IN ITEMS
         attach block_size both_disks completion concurrent_writes congestion disk_options disk_return drbd_9_peer
         failed_write fencing fencing_disk fencing_promotion fencing_resync full_log full_sync_start generation
         generation_probe handlers handshake_commands in_kernel_peer integrity large_bitmap lasting_marks
-        leaning_primary locked_areas mesh_commands mesh_fencing mesh_handlers mesh_hosts mesh_mixed mesh_protocols
+        leaning_primary locked_areas mesh_commands mesh_fencing mesh_handlers mesh_hosts mesh_indirect_resync
+        mesh_mixed mesh_protocols
         mesh_quorum mesh_reconfiguration mesh_resize mesh_resync mesh_split_brain mesh_stream metadata_v09
         mixed_busy_source mixed_meeting mixed_packets mixed_resync net_options operation oracle
         pace peer_settings read_lease received_writes recovery resent_writes resize resize_faults resize_races
@@ -147,10 +148,12 @@ lockstep_seeds(simulation_mesh_partial 350 --mesh --partial)
 set_tests_properties(simulation_partial simulation_mesh_partial PROPERTIES LABELS simulation TIMEOUT 300)
 lockstep_seeds(simulation_mesh_varied 1000 --mesh --varied)
 lockstep_seeds(simulation_mesh_dense 500 --mesh --dense)
+lockstep_seeds(simulation_mesh_indirect 400 --mesh --indirect)
 lockstep_seeds(simulation_mesh_failing 400 --mesh --pass-on)
 lockstep_seeds(simulation_mesh_congested 300 --mesh --congested)
 lockstep_seeds(simulation_mesh_recovering 400 --mesh --recovering)
 set_tests_properties(simulation_mesh_recovering simulation_mesh_congested simulation_mesh_failing
+                     simulation_mesh_indirect
                      PROPERTIES LABELS simulation TIMEOUT 300)
 lockstep_seeds(simulation_mixed_histories 1500 --mesh --mixed)
 lockstep_seeds(simulation_mixed_varied 400 --mesh --mixed --varied --dense)

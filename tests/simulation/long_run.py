@@ -289,6 +289,7 @@ def main() -> int:
     parser.add_argument("--growing", action="store_true", help="the disks become larger")
     parser.add_argument("--commands", action="store_true",
                         help="administrators type one command after the other")
+    parser.add_argument("--indirect", action="store_true", help="with --mesh: a stale node reaches only a Secondary")
     parser.add_argument("--recovering", action="store_true", help="engines are replaced under their clients")
     parser.add_argument("--v09", action="store_true", help="the metadata of a pair are of DRBD 9")
     parser.add_argument("--edges", action="store_true", help="faults come just after a state has changed")
@@ -325,7 +326,7 @@ def main() -> int:
         signal.signal(number, lambda *_: runner.stop())
     if options.once_failed:
         return once_failed(runner, options.jobs)
-    kinds = ("cluster", "wide", "growing", "commands", "recovering", "v09", "edges", "dense", "congested",
+    kinds = ("indirect", "cluster", "wide", "growing", "commands", "recovering", "v09", "edges", "dense", "congested",
              "foreign", "numbered", "swarm", "mesh", "varied", "mixed", "maintenance", "partial", "pass-on")
     kind = [f"--{name}" for name in kinds if getattr(options, name.replace("-", "_"))]
     return run(options, kind, runner)

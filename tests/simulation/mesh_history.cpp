@@ -94,12 +94,15 @@ class mesh_history : public mesh_world {
 public:
     explicit mesh_history(const run_options& options)
         : mesh_world(options.seed, draw_settings(options)), steps_(options.steps),
-          is_dense_(options.dense), is_recovering_(options.recovering) {}
+          is_dense_(options.dense), is_recovering_(options.recovering),
+          is_indirect_(options.indirect) {}
 
     run_result run() {
         begin();
         for (unsigned round = 0; round < 2 && failure().empty(); ++round) {
-            if (random.percent(25)) {
+            if (is_indirect_) {
+                leave_one_behind_a_secondary();
+            } else if (random.percent(25)) {
                 lose_primary_under_load();
             } else if (random.percent(15)) {
                 spoil_one_disk();
@@ -384,6 +387,28 @@ private:
         compare_good_disks();
     }
 
+    // From peace. The faults that follow meet its resync at any stage.
+    void leave_one_behind_a_secondary() {
+        const auto id = static_cast<unsigned>(random.below(settings.disks));
+        const auto near =
+            static_cast<unsigned>((id + random.between(1, settings.disks - 1)) % settings.disks);
+        say(fmt::format("== {} reaches only {}", id, near));
+        cut_off(id, true);
+        load();
+        run_for(seconds(4));
+        pass_time();
+        between(id, near).faults.cut = false;
+        run_until([&] { return nodes[id]->state().disk == state::disk::inconsistent; }, seconds(8));
+        for (auto turns = random.below(40); turns > 0; --turns) {
+            if (random.percent(10)) {
+                between(near, random.percent(50) ? id : (near + 1) % size())
+                    .hold_up_one_channel(random);
+            }
+            load();
+            run_for(random.below(random.percent(5) ? seconds(8) : milliseconds(8)));
+        }
+    }
+
     // From peace: a disk is to get everything anew.
     void spoil_one_disk() {
         const auto id = static_cast<unsigned>(random.below(settings.disks));
@@ -509,6 +534,7 @@ private:
     std::uint32_t steps_;
     bool is_dense_;
     bool is_recovering_;
+    bool is_indirect_;
     instant flaps_until_ = 0;
     std::uint64_t first_size_ = 0;
     std::map<std::pair<unsigned, std::uint64_t>, unsigned> open_commands_; // by node and its life

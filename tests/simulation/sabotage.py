@@ -181,7 +181,7 @@ RULES = [
      "there.bits().weight() != 0 ? 1 : 0", "0"),
     ("a disk that was restored from a copy gets everything",
      "kernel/replica/mesh/resyncs.cpp", None, "simulation_mesh_resync",
-     "state::was_rolled_back(", "false && state::was_rolled_back("),
+     "if (needs_full_sync(*target.mesh, *target.owner->node_id, said)) {", "if (is_blank(target.mesh->lineage)) {"),
     ("survivors in a mixed mesh are made equal from the one that is ahead",
      "kernel/replica/mesh/drbd9/secondary.cpp", None, "simulation_mesh_mixed",
      "known.dagtag->position < own->position", "known.dagtag->position > own->position"),

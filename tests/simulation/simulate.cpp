@@ -50,7 +50,7 @@ void say_seed(int signal) {
 
 // What repeats one of them.
 std::string command_of(const run_options& options, const std::string& program, bool cluster) {
-    const std::array<std::pair<bool, std::string_view>, 20> flags = {{
+    const std::array<std::pair<bool, std::string_view>, 21> flags = {{
         {options.partial, "--partial"},
         {options.maintenance, "--maintenance"},
         {options.mesh, "--mesh"},
@@ -62,6 +62,7 @@ std::string command_of(const run_options& options, const std::string& program, b
         {options.growing, "--growing"},
         {options.commands, "--commands"},
         {options.recovering, "--recovering"},
+        {options.indirect, "--indirect"},
         {options.edges, "--edges"},
         {options.dense, "--dense"},
         {options.swarm, "--swarm"},
@@ -134,6 +135,8 @@ int main(int argc, char** argv) try {
     app.add_flag("--wide", options.wide, "the activity log covers a tenth of the device");
     app.add_flag("--growing", options.growing, "the disks become larger now and then");
     app.add_flag("--commands", options.commands, "administrators type one after the other");
+    app.add_flag("--indirect", options.indirect,
+                 "with --mesh: a stale node reaches only a Secondary");
     app.add_flag("--recovering", options.recovering, "engines are replaced under their clients");
     app.add_flag("--edges", options.edges,
                  "faults and commands come just after a state has changed");

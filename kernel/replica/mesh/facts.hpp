@@ -79,6 +79,14 @@ struct volume_facts {
 // Where a resync stands within its replication state.
 enum class step : std::uint8_t { begun, busy, allowed, invalidated, ready };
 
+// See indirect_resync.hpp.
+struct indirect_facts {
+    bool is_running = false;    // the present run is indirect
+    bool keeps_data = false;    // a complete disk starts no pass during this connection
+    unsigned passes = 0;        // that have copied all that was marked at their start
+    instant not_before = never; // of the next pass, while one is possible
+};
+
 struct peer_volume_facts {
     std::optional<report> heard;
     std::optional<report> told;
@@ -102,6 +110,7 @@ struct peer_volume_facts {
     // so only a resync, which the peer has to answer, makes this disk good again.
     bool cannot_vouch = false;
     bool may_be_dead = false; // it has answered no PING since
+    indirect_facts indirect;
     mixed::peer_volume_facts mixed;
 };
 

@@ -29,9 +29,8 @@ static bool fits(const volume& target, const wire::roster& offered) {
     if ((offered.in_step & self) != 0) {
         return target.has_disk(disk::outdated) && have_same_content(*target.mesh, offered);
     }
-    return std::ranges::any_of(target.at, [](const peer_volume* each) {
-        return is_target(*each) && each->state.connection != connection::starting_sync_t;
-    });
+    return std::ranges::any_of(target.at,
+                               [](const peer_volume* each) { return is_ready_for_writes(*each); });
 }
 
 void take_roster(volume& target, const wire::roster& offered) {
@@ -46,6 +45,9 @@ void take_roster(volume& target, const wire::roster& offered) {
     target.mesh->position = offered.position;
     for (peer_volume* each : target.at) {
         each->mesh->is_ahead = false;
+        // If only the link to the Primary fails, a consistent copy is worth more than a partial
+        // one.
+        each->mesh->indirect.keeps_data = true;
     }
     doubt_recipients(target);
 

@@ -69,7 +69,8 @@ void settle_write(const open_write& write, peer_volume& there, bool has_it) {
         }
         there.peer.all.mesh->is_due |= write.is_marked;
     } else if (!has_it) {
-        if (there.state.connection != connection::starting_sync_s) {
+        if (there.state.connection != connection::starting_sync_s &&
+            !there.mesh->indirect.is_running) {
             end_run(there);
         }
         mark(write, there);

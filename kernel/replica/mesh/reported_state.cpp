@@ -20,7 +20,7 @@ static kinship relation_after_repair(const peer_volume& there, const report& sai
 static connection due_resync(const peer_volume& there, const report& said) {
     const volume& target = there.own;
     if (!target.has_disk() || !has_disk(said) || there.mesh->may_skip_sync ||
-        said.to_you.skips_sync) {
+        said.to_you.skips_sync || (there.mesh->indirect.passes > 0 && !backs_same(there.peer))) {
         return connection::connected;
     }
     // Members of a replica set store a generation one after the other.

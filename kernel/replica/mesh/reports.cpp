@@ -45,9 +45,7 @@ static report own_report(const volume& target) {
             (is_syncing(each->state.connection) && (own.roster.in_step & both) == both &&
              target.owner->mesh->leader != &each->peer && !is_primary(*target.owner));
         said.marked |= each->bits().weight() != 0 && !are_kept ? bit_of(*each) : 0;
-        said.source |= is_target(*each) && each->state.connection != connection::starting_sync_t
-                           ? bit_of(*each)
-                           : 0;
+        said.source |= is_ready_for_writes(*each) ? bit_of(*each) : 0;
     }
     return said;
 }
@@ -83,7 +81,8 @@ static void send_report(peer_volume& there) {
                    .is_left_out = is_left_out(there),
                    .skips_sync = there.mesh->skips_sync,
                    .has_no_vote = there.has_no_vote,
-                   .invalidates = there.mesh->invalidates};
+                   .invalidates = there.mesh->invalidates,
+                   .is_indirect = there.mesh->indirect.is_running};
     if (said == there.mesh->told || !can_send(there.peer.all)) {
         return;
     }

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "kernel/replica/logical_block.hpp"
+#include "kernel/replica/mesh/indirect_resync.hpp"
 #include "kernel/replica/mesh/leader.hpp"
 #include "kernel/replica/mesh/links.hpp"
 #include "kernel/replica/mesh/mesh.hpp"
@@ -83,6 +84,11 @@ void choose_source(volume& target) {
             best = &there;
         }
     });
+    if (peer_volume* const indirect = due_indirect_source(target);
+        best == nullptr && indirect != nullptr) {
+        best = indirect;
+        best->mesh->indirect.is_running = true;
+    }
     if (best != nullptr) {
         best->mesh->run = random_id(*target.owner);
         set_replication(*best, connection::starting_sync_t);
@@ -101,6 +107,12 @@ bool mark_known_differences(peer_volume& source) {
     return has_marked;
 }
 
+bool needs_full_sync(const volume& target, const report& source) {
+    return is_blank(target.mesh->lineage) ||
+           state::was_rolled_back(target.mesh->lineage[0], source.bases.at(*target.owner->node_id),
+                                  source.lineage);
+}
+
 void give_up_data(peer_volume& there) {
     volume& target = there.own;
     const report& said = *there.mesh->heard;
@@ -109,9 +121,7 @@ void give_up_data(peer_volume& there) {
         note_split_brain_solved(there, victim::self);
     }
     bool keeps_writes = is_reconciliation(there);
-    if (is_blank(target.mesh->lineage) ||
-        state::was_rolled_back(target.mesh->lineage[0], said.bases.at(*target.owner->node_id),
-                               said.lineage)) {
+    if (needs_full_sync(target, said)) {
         target.owner->log(log_level::notice, there, "Writing the whole bitmap, full sync required");
         target.disk->mark_for_all(0, target.size_sectors);
         keeps_writes = false;
@@ -129,7 +139,8 @@ void give_up_data(peer_volume& there) {
 void prepare_target(peer_volume& there) {
     volume& target = there.own;
     const report& said = *there.mesh->heard;
-    if (!can_be_source(there)) {
+    const bool is_indirect = there.mesh->indirect.is_running;
+    if (!is_indirect && !can_be_source(there)) {
         end_run(there);
     } else if (there.mesh->step == step::begun && is_ready_in(there, connection::starting_sync_s)) {
         ask_handler(there, "before-resync-target", step::allowed);
@@ -137,9 +148,12 @@ void prepare_target(peer_volume& there) {
         give_up_data(there);
     } else if (there.mesh->step == step::invalidated && target.mesh->told_is_current &&
                has_size(target, said.size_sectors)) {
-        if (!follows(target)) {
+        // An indirect target keeps its generation, unless that would start another full sync.
+        if (is_indirect ? needs_full_sync(target, said) : !follows(target)) {
             adopt_lineage(target, said);
         }
+        // Only this source knows what an indirect resync has copied.
+        there.mesh->is_chosen_source |= is_indirect;
         take_block_of_data(target, said.block_bytes);
         set_replication(there, connection::wf_bitmap_t);
     }
@@ -169,10 +183,23 @@ void finish_target(peer_volume& there) {
     call_after_resync(there);
 }
 
+void finish_indirect_target(peer_volume& there) {
+    if (!is_ready_in(there, connection::sync_source)) {
+        return;
+    }
+    there.peer.resync.log_end(there);
+    const bool is_consistent = finish_indirect_pass(there);
+    end_run(there);
+    if (is_consistent) {
+        call_after_resync(there);
+    }
+}
+
 void drive_target(peer_volume& there) {
     const connection now = there.state.connection;
+    const bool is_indirect = there.mesh->indirect.is_running;
     if ((is_in_same_run(there) && replication_at(there) == connection::connected) ||
-        !has_disk(*there.mesh->heard)) {
+        !has_disk(*there.mesh->heard) || (is_indirect && !can_be_indirect_source(there))) {
         end_run(there);
     } else if (now == connection::starting_sync_t) {
         prepare_target(there);
@@ -180,7 +207,7 @@ void drive_target(peer_volume& there) {
         start_fetching(there);
     } else if (is_sync_target(now) && there.run.finishing) {
         there.mesh->step = step::ready;
-        finish_target(there);
+        is_indirect ? finish_indirect_target(there) : finish_target(there);
     }
 }
 
@@ -198,8 +225,9 @@ bool gets_all_writes(const peer_volume& there) {
 
 void drive_source(peer_volume& there) {
     volume& target = there.own;
+    const bool is_indirect = there.mesh->indirect.is_running;
     if (!is_in_same_run(there) || replication_at(there) == connection::connected ||
-        !target.has_disk(disk::up_to_date)) {
+        !target.has_disk(disk::up_to_date) || (is_indirect && !is_written_by_third(there))) {
         if (is_sync_source(there.state.connection) && is_complete(*there.mesh->heard)) {
             there.peer.resync.log_end(there);
             there.has_differences = false;
@@ -207,13 +235,14 @@ void drive_source(peer_volume& there) {
         end_run(there);
     } else if (there.state.connection == connection::starting_sync_s) {
         if (replication_at(there) == connection::wf_bitmap_t && target.mesh->told_is_current &&
-            gets_all_writes(there)) {
+            (is_indirect || gets_all_writes(there))) {
             set_replication(there, connection::wf_bitmap_s);
             there.peer.exchange.start_sending(there);
         }
     } else if (is_ready_in(there, connection::sync_target) && there.mesh->step != step::ready) {
         there.mesh->step = step::ready;
-        there.mesh->end_position = target.mesh->position;
+        there.mesh->end_position =
+            is_indirect ? end_of_indirect_pass(there) : target.mesh->position;
     }
 }
 
@@ -225,6 +254,7 @@ void consider_request(peer_volume& there) {
     if (is_free && replication_at(there) == connection::starting_sync_t && !is_in_same_run(there) &&
         target.disk->keeps_bitmap(there.peer.id)) {
         there.mesh->run = there.mesh->heard->to_you.run;
+        there.mesh->indirect.is_running = there.mesh->heard->to_you.is_indirect;
         set_replication(there, connection::starting_sync_s);
         ask_handler(there, "before-resync-source", step::ready);
     }
@@ -234,6 +264,11 @@ void consider_request(peer_volume& there) {
 
 bool is_target(const peer_volume& there) {
     return is_syncing(there.state.connection) && !is_source(there);
+}
+
+bool is_ready_for_writes(const peer_volume& there) {
+    return is_target(there) && there.state.connection != connection::starting_sync_t &&
+           !there.mesh->indirect.is_running;
 }
 
 void drive_resyncs(volume& target) {
@@ -259,6 +294,7 @@ void end_run(peer_volume& there) {
     if (there.state.connection <= connection::connected) {
         return;
     }
+    there.mesh->indirect.is_running = false;
     const bool has_copied = is_resync_running(there.state.connection);
     set_replication(there, connection::connected);
     there.peer.resync.abandon(there);

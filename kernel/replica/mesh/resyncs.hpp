@@ -12,7 +12,8 @@
 //                                                      ready, with the position that it has reached
 //     UpToDate when it has reached that, too
 //
-// Either ends a run by going back to Established.
+// Either ends a run by going back to Established. A target that does not reach the Primary takes
+// the same steps with other conditions: see indirect_resync.hpp.
 #pragma once
 
 #include "kernel/replica/mesh/facts.hpp"
@@ -21,6 +22,8 @@
 namespace lockstep::replica::mesh {
 
 bool is_target(const peer_volume& there);
+// This node is the target of that peer, and may join the replica set for it.
+bool is_ready_for_writes(const peer_volume& there);
 void drive_resyncs(volume& target);
 
 // A resync, or a verify.

@@ -15,6 +15,7 @@ struct mesh_syncs final : sync_rules {
     void start_source(peer_volume& there) const override {
         set_replication(there, connection::sync_source);
         there.peer.resync.started(there);
+        there.run.clears_at_request = there.mesh->indirect.is_running;
     }
 
     void start_verify(peer_volume& there, const on_outcome& done) const override {

@@ -89,8 +89,8 @@ public:
     std::array<instant, 2> send_blocked_since{never, never};
 
 private:
-    // The longest packet that is sent as one value: REPLICA_REPORT.
-    static constexpr std::size_t packet_bytes_max = 632;
+    // Room for the longest packet that is sent as one value: REPLICA_REPORT.
+    static constexpr std::size_t packet_bytes_max = 640;
 
     void send_encoded(channel which, const_byte_span bytes);
     buffer_ref copy_of(const_byte_span bytes);

@@ -51,6 +51,9 @@ struct sync_run {
     bool stores_marks = false;
     bool unannounced = false; // begun while Connected, after a growth: nothing was exchanged for it
     bool use_checksums = false;
+    // On a source whose target gets no writes: an acknowledgement would clear the mark of a later
+    // one.
+    bool clears_at_request = false;
     bool helper_running = false; // before-resync-*: the run begins when it has ended
     bool finishing = false;      // the last PING is under way
     bool own_error = false;      // of a source with pass_on, when the target had finished

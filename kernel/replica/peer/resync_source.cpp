@@ -51,6 +51,9 @@ void resync_runner::serve_request(peer_volume& target, const wire::digest_reques
     read->thin = thin;
     read->digest = request.of_block;
     ++target.counters.unacked;
+    if (target.run.clears_at_request) {
+        target.clear_marks(read->sector, read->sectors());
+    }
     serve(*read);
 }
 
@@ -206,7 +209,7 @@ void resync_runner::answer_request(peer_request& request, int error) {
         count_failed(target, request.sector, request.size);
         peer_.requests.send_ack(request, command::neg_rs_dreply);
     } else if (by_checksum && digest_of(peer_.net.csums_alg, data) == request.digest) {
-        if (is_sync_source(target.state.connection)) {
+        if (is_sync_source(target.state.connection) && !target.run.clears_at_request) {
             target.clear_marks(request.sector, request.sectors());
         }
         target.run.same_checksum_bits += request.size / 4096;
@@ -261,7 +264,9 @@ void resync_runner::write_acknowledged(peer_volume& target, const wire::block_ac
         return;
     }
     if (written) {
-        target.clear_marks(ack.sector, ack.size_bytes / 512);
+        if (!target.run.clears_at_request) {
+            target.clear_marks(ack.sector, ack.size_bytes / 512);
+        }
         target.marks.advance(context_.now(), target.bits().weight());
     } else {
         count_failed(target, ack.sector, ack.size_bytes);

@@ -1,0 +1,90 @@
+#include "kernel/replica/mesh/indirect_resync.hpp"
+
+#include "kernel/replica/mesh/mesh.hpp"
+#include "kernel/replica/mesh/open_writes.hpp"
+
+namespace lockstep::replica::mesh {
+
+// The connection to the Primary may only be slower to start. The pause doubles after each pass.
+static instant pause_before_pass(const peer_volume& source) {
+    constexpr unsigned doublings_max = 7;
+    return seconds(3) << std::min(source.mesh->indirect.passes, doublings_max);
+}
+
+static bool reaches_primary(const machinery& all) {
+    return is_primary(all) || all.mesh->backed != 0 ||
+           std::ranges::any_of(all.peers, [](const peer* each) {
+               return each->mesh->heard && each->mesh->heard->is_primary;
+           });
+}
+
+bool can_be_indirect_source(const peer_volume& there) {
+    const volume& target = there.own;
+    const report& said = *there.mesh->heard;
+    if (there.peer.link.rules.mesh_version < 2 || !target.has_disk() || there.is_client ||
+        disk_of(said) != disk::up_to_date || said.roster == 0 ||
+        there.peer.mesh->parts_at != never || reaches_primary(*target.owner) ||
+        is_overtaken(target, said)) {
+        return false;
+    }
+    const kinship found = kinship_of(said, *target.mesh);
+    return target.has_disk(disk::outdated)
+               ? found == kinship::newer && !there.mesh->indirect.keeps_data
+               : found == kinship::newer || found == kinship::same;
+}
+
+static bool has_work(const peer_volume& there) {
+    const report& said = *there.mesh->heard;
+    return there.bits().weight() != 0 || (said.marked & own_bit(there.own)) != 0 ||
+           kinship_of(said, *there.own.mesh) == kinship::newer;
+}
+
+peer_volume* due_indirect_source(volume& target) {
+    machinery& all = *target.owner;
+    // A second source would copy the same blocks again.
+    const bool has_source = any_neighbour(target, [](const peer_volume& there, const report&) {
+        return there.mesh->is_chosen_source && can_be_indirect_source(there);
+    });
+    peer_volume* due = nullptr;
+    each_neighbour(target, [&](peer_volume& there, const report&) {
+        instant& start = there.mesh->indirect.not_before;
+        if (!can_be_indirect_source(there) || !has_work(there) ||
+            (has_source && !there.mesh->is_chosen_source)) {
+            start = never;
+            return;
+        }
+        start = std::min(start, all.now() + pause_before_pass(there));
+        if (all.now() < start) {
+            all.mesh->alarm.arm_earlier(start);
+        } else if (due == nullptr) {
+            start = never;
+            due = &there;
+        }
+    });
+    return due;
+}
+
+bool finish_indirect_pass(peer_volume& source) {
+    volume& target = source.own;
+    const report& said = *source.mesh->heard;
+    ++source.mesh->indirect.passes;
+    if (said.to_you.end_position == 0 || kinship_of(said, *target.mesh) != kinship::newer) {
+        target.owner->log(log_level::notice, source,
+                          "The disk stays Inconsistent: the Primary is not connected, so its "
+                          "latest writes do not reach this node");
+        return false;
+    }
+    target.mesh->position = state::lowest_position(target.owner->world.random_number());
+    for (peer_volume* each : target.at) {
+        each->mesh->indirect.keeps_data = true;
+    }
+    set_disk(target, disk::outdated);
+    return true;
+}
+
+std::uint64_t end_of_indirect_pass(peer_volume& there) {
+    ++there.mesh->indirect.passes;
+    return there.bits().weight() == 0 && !lacks_open_write(there) ? there.own.mesh->position : 0;
+}
+
+} // namespace lockstep::replica::mesh
