@@ -201,7 +201,6 @@ void the_options_of_a_pair_are_refused_by_name(void**) {
         change(given);
         return it.peer(1, 2).connect(given);
     };
-    assert_true(says(connect([](auto& given) { given.tentative = true; }), "--tentative"));
     assert_true(says(connect([](auto& given) { given.net.allow_two_primaries = true; }),
                      "allow-two-primaries"));
     assert_true(says(connect([](auto& given) {
@@ -211,6 +210,29 @@ void the_options_of_a_pair_are_refused_by_name(void**) {
     assert_true(
         says(connect([](auto& given) { given.net.rr_conflict = options::rr_conflict::violently; }),
              "rr-conflict"));
+    it.adjust_all();
+    it.all_equal();
+}
+
+void a_tentative_connect_names_the_resync_and_changes_nothing(void**) {
+    mesh_story it;
+    assert_done(it.disconnect(2, 0));
+    assert_done(it.disconnect(2, 1));
+    assert_true(it.write(0) == fate::done);
+    const std::uint64_t generation = it.generation(2);
+    for (const auto& [asker, other, words] :
+         {std::tuple(2U, 0U, "would become SyncTarget, doing a bitmap-based"),
+          std::tuple(0U, 2U, "would become SyncSource, doing a bitmap-based")}) {
+        const auto verdicts = it.watch_log(asker, words);
+        it.disconnect(asker, other);
+        assert_done(it.peer(asker, other).connect({it.settings.each.net, false, true, {}}));
+        it.connect(other, asker);
+        it.calm_down();
+        assert_int_equal(*verdicts, 1);
+        assert_int_equal(it.link(asker, other), connection::standalone);
+        assert_int_equal(it.generation(2), generation);
+        assert_int_equal(it.marked_kib(0, 2), 4);
+    }
     it.adjust_all();
     it.all_equal();
 }
@@ -399,6 +421,7 @@ int main() {
         in_both_languages(a_verify_says_what_it_lacks),
         in_both_languages(a_verify_between_secondaries_ends_when_a_third_node_is_promoted),
         cmocka_unit_test(the_options_of_a_pair_are_refused_by_name),
+        cmocka_unit_test(a_tentative_connect_names_the_resync_and_changes_nothing),
         in_both_languages(a_disconnect_from_a_silent_peer_ends_after_timeout),
         in_both_languages(force_is_added_to_a_promotion_that_waits),
         in_both_languages(a_resync_waits_for_the_device_that_resync_after_names),

@@ -110,6 +110,7 @@ struct peer_volume_facts {
     // so only a resync, which the peer has to answer, makes this disk good again.
     bool cannot_vouch = false;
     bool may_be_dead = false; // it has answered no PING since
+    bool is_dry_run_done = false;
     indirect_facts indirect;
     mixed::peer_volume_facts mixed;
 };
@@ -126,6 +127,7 @@ struct peer_facts {
     // The two part, by then at the latest.
     instant parts_at = never;
     std::optional<parting> stands_alone; // afterwards
+    instant dry_run_ends_at = never;
     std::vector<on_outcome> waiting_parted;
     mixed::peer_facts mixed;
     mixed::retry_facts retries; // outlast the connection

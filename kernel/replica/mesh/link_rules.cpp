@@ -4,6 +4,7 @@
 #include "kernel/replica/mesh/drbd9/hearing.hpp"
 #include "kernel/replica/mesh/drbd9/meeting.hpp"
 #include "kernel/replica/mesh/drbd9/mixed.hpp"
+#include "kernel/replica/mesh/dry_run.hpp"
 #include "kernel/replica/mesh/follower.hpp"
 #include "kernel/replica/mesh/links.hpp"
 #include "kernel/replica/mesh/open_writes.hpp"
@@ -21,6 +22,11 @@ namespace {
 
 bool mesh_packet_received(const arrival& packet) {
     peer& from = packet.from;
+    if (from.handshake.is_tentative()) {
+        return packet.head.code == command::replica_report
+                   ? packet.for_volume(dry_run_report_received)
+                   : packet.head.code == command::node_report;
+    }
     switch (packet.head.code) {
     case command::node_report:
         return packet.as<wire::node_report>(
@@ -71,7 +77,9 @@ struct mesh_links final : link_rules {
             with.is_numbered()
                 ? !shake.peer_is_lockstep() || (shake.peer_rules() & rule_is_mixed) != 0
                 : with.link.rules.is_mesh;
-        if (with.is_numbered() && !with.all.is_mixed()) {
+        if (with.is_numbered() && shake.is_tentative()) {
+            with.disconnect_at_once(mixed::not_with_drbd_9("--tentative", {}).text);
+        } else if (with.is_numbered() && !with.all.is_mixed()) {
             with.all.defer([&with] { switch_to_drbd_9_for(with); });
         } else if (peer_is_ready) {
             shake.enter(handshake_phase::parameters);

@@ -32,8 +32,8 @@ static void start_connecting(peer& to) {
 }
 
 outcome connect(peer& to, const options::net_options& net) {
-    if (to.handshake.is_dry_run()) {
-        return refused(code_invalid, "--tentative is possible for a pair only", "leave it out");
+    if (to.handshake.is_tentative() && to.all.is_mixed()) {
+        return mixed::not_with_drbd_9("--tentative", "leave it out");
     }
     for (auto& [number, each] : to.all.volumes) {
         if (each->attaching != nullptr) {

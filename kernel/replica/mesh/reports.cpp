@@ -2,6 +2,7 @@
 
 #include "kernel/replica/mesh/disk_commands.hpp"
 #include "kernel/replica/mesh/drbd9/links.hpp"
+#include "kernel/replica/mesh/dry_run.hpp"
 #include "kernel/replica/mesh/election.hpp"
 #include "kernel/replica/mesh/leader.hpp"
 #include "kernel/replica/mesh/links.hpp"
@@ -99,6 +100,10 @@ static void send_report(peer_volume& there) {
 
 void send_reports(peer& to) {
     if (!to.is_connected()) {
+        return;
+    }
+    if (to.handshake.is_tentative()) {
+        drive_dry_run(to);
         return;
     }
     const machinery& all = to.all;

@@ -107,12 +107,6 @@ bool mark_known_differences(peer_volume& source) {
     return has_marked;
 }
 
-bool needs_full_sync(const volume& target, const report& source) {
-    return is_blank(target.mesh->lineage) ||
-           state::was_rolled_back(target.mesh->lineage[0], source.bases.at(*target.owner->node_id),
-                                  source.lineage);
-}
-
 void give_up_data(peer_volume& there) {
     volume& target = there.own;
     const report& said = *there.mesh->heard;
@@ -121,7 +115,7 @@ void give_up_data(peer_volume& there) {
         note_split_brain_solved(there, victim::self);
     }
     bool keeps_writes = is_reconciliation(there);
-    if (needs_full_sync(target, said)) {
+    if (needs_full_sync(*target.mesh, *target.owner->node_id, said)) {
         target.owner->log(log_level::notice, there, "Writing the whole bitmap, full sync required");
         target.disk->mark_for_all(0, target.size_sectors);
         keeps_writes = false;
@@ -149,7 +143,8 @@ void prepare_target(peer_volume& there) {
     } else if (there.mesh->step == step::invalidated && target.mesh->told_is_current &&
                has_size(target, said.size_sectors)) {
         // An indirect target keeps its generation, unless that would start another full sync.
-        if (is_indirect ? needs_full_sync(target, said) : !follows(target)) {
+        if (is_indirect ? needs_full_sync(*target.mesh, *target.owner->node_id, said)
+                        : !follows(target)) {
             adopt_lineage(target, said);
         }
         // Only this source knows what an indirect resync has copied.

@@ -68,6 +68,13 @@ kinship kinship_of(const One& one, const Other& other) {
     return state::kinship_of({one.lineage, one.bases}, {other.lineage, other.bases});
 }
 
+// No bitmap covers what the disk of the node `node_id` lacks.
+template <class Target, class Source>
+bool needs_full_sync(const Target& target, std::uint32_t node_id, const Source& source) {
+    return is_blank(target.lineage) ||
+           state::was_rolled_back(target.lineage[0], source.bases.at(node_id), source.lineage);
+}
+
 // Or a roster.
 template <class One, class Other>
 bool have_same_content(const One& one, const Other& other) {

@@ -59,6 +59,7 @@ public:
     void set_discard_my_data(bool value) { discard_my_data_ = value; }
     bool discard_my_data() const { return discard_my_data_; }
     void set_tentative(bool value) { tentative_ = value; }
+    bool is_tentative() const { return tentative_; }
 
     // Tells the peer of changed settings on a live connection.
     void send_protocol(wire::command code);
