@@ -172,6 +172,29 @@ void retry_connect_reconnects_after_a_forced_demotion(void**) {
     assert_int_equal(it.nodes[0]->state().role, state::role::secondary);
 }
 
+void a_larger_size_takes_effect_at_up_and_a_smaller_one_does_not(void**) {
+    mesh_settings given;
+    given.each.disk.size_sectors = 256;
+    mesh_story it(given);
+    const auto restart_with = [&it](std::uint64_t sectors) {
+        assert_true(it.write(0) == fate::done);
+        for (const auto& each : it.nodes) {
+            each->crash(true);
+            each->settings().disk.size_sectors = sectors;
+        }
+        it.adjust_all();
+        assert_done(it.promote(0));
+        it.all_equal();
+    };
+    restart_with(384);
+    const auto warnings = it.watch_log(1, "the device stays at 192 KiB");
+    restart_with(128);
+    assert_int_equal(*warnings, 1);
+    for (const auto& each : it.nodes) {
+        assert_int_equal(each->device_size(0), 384);
+    }
+}
+
 } // namespace
 
 int main() {
@@ -184,6 +207,7 @@ int main() {
         cmocka_unit_test(a_congested_peer_stays_while_the_quorum_needs_it),
         cmocka_unit_test(invalidate_remote_overwrites_the_peer_from_this_node),
         cmocka_unit_test(two_nodes_cannot_invalidate_each_other),
+        cmocka_unit_test(a_larger_size_takes_effect_at_up_and_a_smaller_one_does_not),
         cmocka_unit_test(force_resync_starts_only_the_first_sync),
         cmocka_unit_test(new_current_uuid_on_the_primary_reaches_all_disks),
         cmocka_unit_test(an_idle_primary_without_quorum_option_retries_until_it_is_demoted),

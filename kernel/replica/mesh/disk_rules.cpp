@@ -30,7 +30,11 @@ struct mesh_disks final : disk_rules {
         return state::state_on_attach(flags, {target.state, {}}, options::fencing::dont_care);
     }
 
-    void bitmap_loaded(volume& target) const override { load_records(target); }
+    void bitmap_loaded(volume& target) const override {
+        load_records(target);
+        // An attempt can fail because another node makes one at the same time.
+        target.mesh->size_attempts_left = target.options.size_sectors != 0 ? 3 : 0;
+    }
 
     result<> metadata_stored(volume&, state::attached&) const override { return {}; }
 

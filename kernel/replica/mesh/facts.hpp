@@ -70,7 +70,9 @@ struct volume_facts {
     std::optional<std::pair<std::uint64_t, std::uint64_t>> reconciles_to;
     std::optional<state::lineage> stored_as_trailing;
     bool voters_were_removed = false; // since the last generation: the next one is not counted
-    instant resync_not_before = 0;    // see pass_on.hpp
+    unsigned size_attempts_left = 0;  // see grow_to_configured_size()
+    bool grows_by_option = false;
+    instant resync_not_before = 0; // see pass_on.hpp
     instant resync_delay = 0;
     mesh::office office;
     mixed::volume_facts mixed;

@@ -12,6 +12,7 @@
 #include "kernel/replica/mesh/quorum_lease.hpp"
 #include "kernel/replica/mesh/records.hpp"
 #include "kernel/replica/mesh/reports.hpp"
+#include "kernel/replica/mesh/resize.hpp"
 #include "kernel/replica/mesh/resyncs.hpp"
 #include "kernel/replica/mesh/sizes.hpp"
 #include "kernel/replica/mesh/split_brain.hpp"
@@ -76,6 +77,9 @@ static void look(machinery& all) {
     // What was concluded is looked at again before anything is said, or done for the application.
     if (all.mesh->is_due) {
         return;
+    }
+    for (auto& [number, each] : all.volumes) {
+        grow_to_configured_size(*each);
     }
     drive_candidacy(all);
     drive_commands(all);

@@ -318,6 +318,40 @@ void resize(volume& target, const resize_arguments& arguments, on_outcome done) 
     });
 }
 
+void grow_to_configured_size(volume& target) {
+    volume_facts& own = *target.mesh;
+    const std::uint64_t wanted = target.options.size_sectors;
+    if (own.size_attempts_left == 0 || own.grows_by_option || target.resizing ||
+        !target.has_disk() || !may_resize(target).ok) {
+        return;
+    }
+    if (wanted <= target.size_sectors) {
+        own.size_attempts_left = 0;
+        if (wanted != 0 && wanted < target.size_sectors) {
+            target.owner->log(log_level::warning, target,
+                              fmt::format("The option size is {} KiB, but the device stays at {} "
+                                          "KiB. To cut off the rest: drbdadm resize.",
+                                          wanted / 2, target.size_sectors / 2));
+        }
+        return;
+    }
+    --own.size_attempts_left;
+    own.grows_by_option = true;
+    resize_arguments arguments;
+    arguments.size_sectors = wanted;
+    resize(target, arguments, [&all = *target.owner, number = target.number](const outcome& end) {
+        if (volume* const found = all.find(number)) {
+            found->mesh->grows_by_option = false;
+            if (!end.ok && found->mesh->size_attempts_left == 0) {
+                all.log(
+                    log_level::warning, *found,
+                    fmt::format("The option size is not applied: {}; {}", end.text, end.remedy));
+            }
+            look_again(all);
+        }
+    });
+}
+
 void resize_requested(peer_volume& from, const wire::resize_request& request) {
     volume& target = from.own;
     const std::uint64_t capacity = target.has_disk() ? capacity_now(target) : 0;

@@ -15,6 +15,9 @@
 namespace lockstep::replica::mesh {
 
 void resize(volume& target, const resize_arguments& arguments, on_outcome done);
+// After an attach with a larger option `size`, once all disks are in sync. A smaller one is only
+// logged, because a stale configuration must not cut off data.
+void grow_to_configured_size(volume& target);
 
 void resize_requested(peer_volume& from, const wire::resize_request& request);
 void resize_answered(peer_volume& from, const wire::resize_reply& reply);
