@@ -56,6 +56,26 @@ void consensus_discards_only_an_unchanged_secondary(void**) {
     }
 }
 
+void call_pri_lost_after_sb_demotes_the_unchanged_primary_or_calls_the_handler(void**) {
+    for (const bool is_open : {false, true}) {
+        mesh_settings given = hosts(3, 0, options::node_count::off);
+        given.each.net.after_sb_0pri = options::after_split_brain::discard_zero_changes;
+        given.each.net.after_sb_2pri = options::after_split_brain::call_pri_lost;
+        given.each.net.after_sb_1pri = options::after_split_brain::call_pri_lost;
+        mesh_story it(given);
+        it.cut_off(2, true);
+        assert_true(it.write(0) == fate::done);
+        assert_done(it.promote(2));
+        it.nodes[2]->device_in_use = is_open;
+        it.cut_off(2, false);
+        it.calm_down();
+        assert_int_equal(it.is_primary(2), is_open);
+        assert_int_equal(it.is_in_sync(), !is_open);
+        assert_int_equal(it.called(2, "pri-lost-after-sb") != 0, is_open);
+        assert_true(it.is_primary(0));
+    }
+}
+
 mesh_settings congested(options::on_congestion policy) {
     mesh_settings given;
     given.distant_protocol = options::protocol::a;
@@ -202,6 +222,7 @@ int main() {
         cmocka_unit_test(retry_connect_rejoins_after_the_demotion_and_blocks_no_promotion),
         cmocka_unit_test(call_pri_lost_calls_the_handler_for_each_peer),
         cmocka_unit_test(consensus_discards_only_an_unchanged_secondary),
+        cmocka_unit_test(call_pri_lost_after_sb_demotes_the_unchanged_primary_or_calls_the_handler),
         cmocka_unit_test(a_primary_pulls_ahead_of_a_congested_peer_and_resyncs_it),
         cmocka_unit_test(on_congestion_disconnect_drops_only_that_peer),
         cmocka_unit_test(a_congested_peer_stays_while_the_quorum_needs_it),

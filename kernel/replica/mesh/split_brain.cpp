@@ -40,24 +40,50 @@ bool yields_without_changes(const peer_volume& there) {
                victim::nobody;
 }
 
-victim victim_by_policy(const peer_volume& there, const report& said, bool is_used_there) {
+static state::policy_result apply_policies(const peer_volume& there, const report& said,
+                                           bool is_used_there) {
     const peer& other = there.peer;
     const bool is_used_here = is_primary(other.all) || follows(there.own);
 
     state::handshake_input input;
     input.after_sb_0pri = other.net.after_sb_0pri;
     input.after_sb_1pri = other.net.after_sb_1pri;
+    input.after_sb_2pri = other.net.after_sb_2pri;
     input.self.role = is_used_here ? state::role::primary : state::role::secondary;
     // A report tells only whether blocks are marked.
     input.self.bits = there.bits().weight() != 0 ? 1 : 0;
     input.peer.bits = (said.marked & own_bit(there.own)) != 0 ? 1 : 0;
     input.resolve_conflicts = loses_tie(there, said);
-    const state::survivor kept =
-        state::by_policy(input, (is_used_here ? 1 : 0) + (is_used_there ? 1 : 0)).who;
-    if (kept == state::survivor::nobody) {
+    return state::by_policy(input, (is_used_here ? 1 : 0) + (is_used_there ? 1 : 0));
+}
+
+victim victim_by_policy(const peer_volume& there, const report& said, bool is_used_there) {
+    const state::policy_result found = apply_policies(there, said, is_used_there);
+    if (found.who == state::survivor::nobody || found.demote_first) {
         return victim::nobody;
     }
-    return kept == state::survivor::self ? victim::peer : victim::self;
+    return found.who == state::survivor::self ? victim::peer : victim::self;
+}
+
+bool demote_for_policy(peer_volume& there) {
+    machinery& all = there.peer.all;
+    const report& said = *there.mesh->heard;
+    const wire::node_report& node = *there.peer.mesh->heard;
+    if (node.discards != there.peer.handshake.discard_my_data() ||
+        !apply_policies(there, said, node.is_primary || said.roster != 0).demote_first) {
+        return false;
+    }
+    // A Secondary waits for its Primary, which comes to the same verdict.
+    if (is_primary(all) && !all.demoting()) {
+        demote(all, false, [&other = there.peer, number = there.number](const outcome& end) {
+            peer_volume* const found = other.find(number);
+            if (!end.ok && found != nullptr && other.is_connected()) {
+                other.all.helpers.call_for_peer("pri-lost-after-sb", *found, {});
+                refuse_split_brain(*found);
+            }
+        });
+    }
+    return true;
 }
 
 bool wait_for_demotion(peer_volume& there) {

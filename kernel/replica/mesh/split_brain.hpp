@@ -15,6 +15,9 @@ victim victim_of(const peer_volume& there);
 bool yields_without_changes(const peer_volume& there);
 victim victim_by_policy(const peer_volume& there, const report& said, bool is_used_there);
 
+// call-pri-lost-after-sb: this side loses, but has a Primary. That is demoted, or else calls the
+// handler. False: the policies ask for no demotion.
+bool demote_for_policy(peer_volume& there);
 // Under rr-conflict retry-connect, a Primary that has written nothing yields to the side that has,
 // once it is demoted. False: that is not the case here.
 bool wait_for_demotion(peer_volume& there);

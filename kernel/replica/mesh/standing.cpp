@@ -49,10 +49,14 @@ void refuse_if_unfit(peer_volume& there, const report& said) {
         return;
     }
     const kinship found = kinship_of(*target.mesh, said);
+    const bool is_split =
+        found == kinship::diverged && target.has_disk(disk::outdated) && is_complete(said);
+    if (is_split && demote_for_policy(there)) {
+        return;
+    }
     if (found == kinship::unrelated) {
         part(other, unrelated_data, parting::refused);
-    } else if (found == kinship::diverged && target.has_disk(disk::outdated) && is_complete(said) &&
-               victim_of(there) == victim::nobody) {
+    } else if (is_split && victim_of(there) == victim::nobody) {
         if (!wait_for_demotion(there)) {
             refuse_split_brain(there);
         }
