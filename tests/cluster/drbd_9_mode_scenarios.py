@@ -143,6 +143,23 @@ def a_host_behind_nat_is_reached_at_its_outside_address(mesh):
     same([each.run("drbdadm", "-d", "adjust", "r0") for each in mesh.hosts], ["", ""])
 
 
+def a_shipped_disk_fetches_only_the_changes(mesh):
+    alpha, gamma = mesh.alpha, mesh.gamma
+    mesh.take_down(options="")
+    alpha.shell(f"drbdadm create-md --force r0 && drbdadm up r0 && drbdadm primary --force r0 && {WRITE}")
+    alpha.shell("drbdadm secondary r0 && drbdadm disconnect r0 && drbdadm new-current-uuid --clear-bitmap r0")
+    shipped = f"{mesh.cluster.directory}/shipped"
+    alpha.shell(f"drbdadm down r0 && dd if=/dev/sdb1 of={shipped} bs=1M iflag=direct")
+    alpha.shell("drbdadm up r0 && drbdadm primary r0 && dd if=/dev/urandom of=/dev/drbd0 bs=4k count=3 oflag=direct")
+    gamma.shell(f"dd if={shipped} of=/dev/sdb1 bs=1M oflag=direct")
+    dump = gamma.run("drbdadm", "dump-md", "r0").replace("node-id 0;", "node-id 2;")
+    gamma.write("/tmp/dump", re.sub(r"^peer\[([02])\]", lambda found: f"peer[{2 - int(found[1])}]", dump, flags=re.M))
+    gamma.shell("drbdmeta --force 0 v09 /dev/sdb1 internal restore-md /tmp/dump && drbdadm up r0")
+    mesh.beta.shell("drbdadm create-md --force r0 && drbdadm up r0")
+    mesh.all_equal()
+    same(status(gamma)["devices"][0]["written"], 12)
+
+
 def xml_help_lists_the_values_that_a_mesh_takes(mesh):
     def policies(*command):
         text = mesh.alpha.run(*command, "xml-help", "new-peer")
@@ -159,8 +176,8 @@ def program():
             a_forced_promotion_is_one_step, a_peer_without_remote_reads_serves_none,
             disks_with_the_same_first_uuid_need_no_sync,
             a_primary_without_volumes_gets_one_without_a_sync, a_path_is_removed_while_connecting,
-            a_host_behind_nat_is_reached_at_its_outside_address, xml_help_lists_the_values_that_a_mesh_takes],
-            Mesh.started(cluster)) else 0
+            a_host_behind_nat_is_reached_at_its_outside_address, xml_help_lists_the_values_that_a_mesh_takes,
+            a_shipped_disk_fetches_only_the_changes], Mesh.started(cluster)) else 0
 
 
 if __name__ == "__main__":

@@ -98,14 +98,14 @@ void only_the_first_sync_is_skipped(void**) {
         mesh_story it(given, {});
         it.adjust_all();
         it.calm_down();
-        assert_true(
-            says(it.await([&](const auto& done) { it.engine(0).new_current_uuid(0, false, done); }),
-                 "only skips"));
+        assert_int_equal(
+            it.await([&](const auto& done) { it.engine(0).new_current_uuid(0, false, done); }).code,
+            151);
         assert_done(it.skip_first_sync(0));
         it.all_equal();
         assert_int_equal(it.received_kib(1) + it.received_kib(2), 0);
         assert_true(is_mixed || it.called(1, "before-resync-target") == 0);
-        assert_true(says(it.skip_first_sync(0), "only skips"));
+        assert_true(says(it.skip_first_sync(0), "on a used disk"));
     }
 }
 

@@ -148,7 +148,7 @@ void force_resync_starts_only_the_first_sync(void**) {
     assert_done(it.await(force));
     it.all_equal();
     assert_int_not_equal(it.received_kib(0), 0);
-    assert_true(says(it.await(force), "just created"));
+    assert_true(says(it.await(force), "all Inconsistent"));
 }
 
 void new_current_uuid_on_the_primary_reaches_all_disks(void**) {
@@ -158,6 +158,44 @@ void new_current_uuid_on_the_primary_reaches_all_disks(void**) {
     assert_int_not_equal(it.generation(0), before);
     it.all_equal();
     assert_int_equal(it.generation(2), it.generation(0));
+}
+
+void new_current_uuid_on_a_secondary_needs_no_copying(void**) {
+    mesh_story it;
+    const auto renew = [&](const auto& done) { it.engine(1).new_current_uuid(0, false, done); };
+    assert_true(says(it.await(renew), "only a Primary"));
+    it.demote(0);
+    it.all_equal();
+    const auto before = std::pair(it.generation(0), it.received_kib(0));
+    assert_done(it.await(renew));
+    it.all_equal();
+    assert_int_not_equal(it.generation(0), before.first);
+    assert_int_equal(it.received_kib(0), before.second);
+}
+
+void after_clear_bitmap_a_stale_or_diverged_disk_gets_a_full_sync(void**) {
+    for (const bool has_diverged : {false, true}) {
+        mesh_story it(hosts(3, 0, options::node_count::off));
+        assert_true(says(it.skip_first_sync(0), "with a Primary"));
+        it.kill(2);
+        it.cut_off(1, true);
+        assert_true(it.write(0, 5) == fate::done);
+        it.demote(0);
+        if (has_diverged) {
+            assert_done(it.promote(1));
+            it.demote(1);
+        }
+        assert_done(it.skip_first_sync(0));
+        assert_int_equal(it.marked_kib(0, 1), 0);
+        it.kill(0);
+        it.adjust(0);
+        assert_int_equal(it.marked_kib(0, 1), 0);
+        // No bitmap has ever marked this block.
+        it.nodes[1]->data_disk(0).write_now(100 << 12, std::vector(4096, std::byte{7}));
+        it.cut_off(1, false);
+        it.adjust(2);
+        it.all_equal();
+    }
 }
 
 void an_idle_primary_without_quorum_option_retries_until_it_is_demoted(void**) {
@@ -231,6 +269,8 @@ int main() {
         cmocka_unit_test(a_larger_size_takes_effect_at_up_and_a_smaller_one_does_not),
         cmocka_unit_test(force_resync_starts_only_the_first_sync),
         cmocka_unit_test(new_current_uuid_on_the_primary_reaches_all_disks),
+        cmocka_unit_test(new_current_uuid_on_a_secondary_needs_no_copying),
+        cmocka_unit_test(after_clear_bitmap_a_stale_or_diverged_disk_gets_a_full_sync),
         cmocka_unit_test(an_idle_primary_without_quorum_option_retries_until_it_is_demoted),
         cmocka_unit_test(retry_connect_reconnects_after_a_forced_demotion),
     };

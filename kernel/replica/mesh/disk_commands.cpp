@@ -152,11 +152,13 @@ static bool all_are_blank(const volume& target) {
 }
 
 void force_resync(volume& target, const on_outcome& done) {
-    if (!target.owner->mesh || target.owner->is_mixed() || !target.has_disk() ||
-        !all_are_blank(target)) {
+    if (!target.owner->mesh || target.owner->is_mixed() ||
+        target.state.disk != disk::inconsistent ||
+        any_neighbour(target,
+                      [](const peer_volume&, const report& said) { return is_complete(said); })) {
         done(refused(
             code_invalid,
-            "--force-resync needs a mesh of Lockstep nodes whose disks are all just created",
+            "--force-resync needs a mesh of Lockstep nodes whose disks are all Inconsistent",
             "use drbdadm primary --force, or drbdadm invalidate on the target"));
     } else if (target.move != nullptr) {
         done(outcome_of(verdict::in_transient_state));
@@ -174,6 +176,60 @@ static void start_generation(volume& target, const on_outcome& done) {
     finish_when_stored(*target.owner, done);
 }
 
+static outcome may_start_generation_as_secondary(const volume& target, bool clear_bitmap) {
+    constexpr int code_not_connected = 151;
+    if (target.owner->is_mixed()) {
+        return refused(code_not_connected,
+                       "beside DRBD 9, new-current-uuid is not possible on a used disk",
+                       "it only skips the first sync there, with --clear-bitmap");
+    }
+    if (target.owner->mesh->backed != 0 || is_primary(*target.owner)) {
+        return clear_bitmap
+                   ? refused(code_not_connected,
+                             "--clear-bitmap on a used disk is not possible with a Primary",
+                             "demote it first")
+                   : refused(code_not_connected,
+                             "only a Primary that serves I/O can start a generation now",
+                             "run the command there, or demote it first");
+    }
+    // A crashed or asynchronous disk may lack writes of its generation, and must not pass for
+    // newer.
+    if (!target.has_disk(disk::up_to_date) || target.mesh->position < state::position_origin) {
+        return refused(code_not_connected, "this disk may not have the newest data",
+                       "give --clear-bitmap while all disks are just created, or promote and "
+                       "demote this node first");
+    }
+    if (clear_bitmap && any_neighbour(target, [](const peer_volume&, const report& said) {
+            return has_disk(said);
+        })) {
+        return refused(
+            code_not_connected,
+            "--clear-bitmap on a used disk is not possible while another disk is connected",
+            "disconnect first; only copies of this disk will then avoid a full sync");
+    }
+    return target.move == nullptr ? outcome{} : outcome_of(verdict::in_transient_state);
+}
+
+// The bitmaps now start at the new generation, so a disk without it needs a full sync. They are
+// cleared only after the superblock has stored that.
+static void clear_bitmaps_when_stored(volume& target, const on_outcome& done) {
+    target.mesh->bases.fill(target.mesh->lineage[0]);
+    finish_when_stored(*target.owner, [&all = *target.owner, number = target.number,
+                                       generation = target.mesh->lineage[0], done](const outcome&) {
+        volume* const found = all.find(number);
+        if (found == nullptr || found->mesh->lineage[0] != generation ||
+            !may_start_generation_as_secondary(*found, true).ok) {
+            done(outcome_of(verdict::in_transient_state));
+            return;
+        }
+        for (peer_volume* each : found->at) {
+            each->has_differences = false;
+            each->bits().clear_all();
+        }
+        found->disk->store_bitmap([&all, done](bool) { finish_when_stored(all, done); });
+    });
+}
+
 void new_current_uuid(volume& target, bool clear_bitmap, const on_outcome& done) {
     if (!clear_bitmap && target.mesh->office.service == service::runs &&
         !target.owner->is_mixed()) {
@@ -181,11 +237,14 @@ void new_current_uuid(volume& target, bool clear_bitmap, const on_outcome& done)
         return;
     }
     if (!clear_bitmap || !all_are_blank(target)) {
-        done(refused(151,
-                     "in a mesh, new-current-uuid only skips the first sync, or starts a "
-                     "generation on the Primary",
-                     "give --clear-bitmap while all disks are just created and connected, or no "
-                     "option on the Primary"));
+        if (const outcome judged = may_start_generation_as_secondary(target, clear_bitmap);
+            !judged.ok) {
+            done(judged);
+            return;
+        }
+        declare_good(target);
+        clear_bitmap ? clear_bitmaps_when_stored(target, done)
+                     : finish_when_stored(*target.owner, done);
         return;
     }
     if (target.move != nullptr ||

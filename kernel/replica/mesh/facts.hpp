@@ -111,7 +111,8 @@ struct peer_volume_facts {
     // We have left a Primary as Outdated during this connection. A report may be older than that,
     // so only a resync, which the peer has to answer, makes this disk good again.
     bool cannot_vouch = false;
-    bool may_be_dead = false; // it has answered no PING since
+    bool may_be_dead = false;     // it has answered no PING since
+    bool is_marked_fully = false; // because the bitmap does not cover its disk
     bool is_dry_run_done = false;
     indirect_facts indirect;
     mixed::peer_volume_facts mixed;

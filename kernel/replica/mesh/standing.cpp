@@ -29,6 +29,21 @@ void note_bases(const peer_volume& there, const report& said) {
     }
 }
 
+// After new-current-uuid --clear-bitmap, the bitmap covers only disks that have had that
+// generation. An older disk notices that itself (needs_full_sync), but one on another branch
+// cannot.
+void mark_all_if_uncovered(peer_volume& there, const report& said) {
+    const volume& target = there.own;
+    const std::uint64_t base = target.mesh->bases.at(there.peer.node_ids->peer);
+    if (target.has_disk() && has_disk(said) && state::is_in(target.mesh->lineage, base) &&
+        kinship_of(*target.mesh, said) == kinship::diverged &&
+        !state::remembers({said.lineage, said.bases}, base) &&
+        !std::exchange(there.mesh->is_marked_fully, true)) {
+        there.bits().set_all();
+        look_again(*target.owner);
+    }
+}
+
 void refuse_if_unfit(peer_volume& there, const report& said) {
     const volume& target = there.own;
     peer& other = there.peer;
@@ -183,6 +198,7 @@ bool is_equal(const peer_volume& there) {
 }
 
 void judge_standing(volume& target) {
+    each_neighbour(target, mark_all_if_uncovered);
     each_neighbour(target, refuse_if_unfit);
     each_neighbour(target, distrust_if_restored);
     if (target.is_client && !follows(target)) {
