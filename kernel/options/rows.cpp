@@ -159,7 +159,8 @@ constexpr std::array disk_rows{
     number_row(D, "resync-after", "-1", -1, 1048575, '1', "",
                "Resync this device only after that minor; -1 depends on none."),
     clamped(number_row(D, "al-extents", "1237", 67, 65534, '1', "",
-                       "Number of 4 MiB extents that may be hot at the same time.")),
+                       "Number of 4 MiB extents that may be hot at the same time. With the "
+                       "default, busy regions beyond them get write-intent marks.")),
     boolean_row(D, "al-updates", "yes", "Keep the activity log up to date on disk."),
     boolean_row(D, "discard-zeroes-if-aligned", "yes",
                 "Free space on disks that do not promise zeroes there; no: write zeroes instead."),

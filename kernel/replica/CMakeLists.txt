@@ -11,7 +11,8 @@ lockstep_room(kernel/replica
     application/read_path.cpp application/write_admission.cpp application/write_completion.cpp
     application/write_path.cpp application/write_waiting.cpp
     disk/activity_log.cpp disk/attach.cpp disk/bitmap.cpp disk/disks.cpp disk/local_disk.cpp
-    disk/local_disk_bitmaps.cpp disk/local_disk_log.cpp disk/metadata_move.cpp disk/volume_size.cpp
+    disk/local_disk_bitmaps.cpp disk/local_disk_intent.cpp disk/local_disk_log.cpp disk/metadata_move.cpp
+    disk/volume_size.cpp disk/write_intent.cpp
     mesh/command_rules.cpp mesh/disk_commands.cpp mesh/disk_rules.cpp mesh/dry_run.cpp mesh/election.cpp
     mesh/engine_restart.cpp mesh/follower.cpp mesh/indirect_resync.cpp mesh/leader.cpp mesh/link_rules.cpp mesh/links.cpp
     mesh/membership.cpp mesh/mesh.cpp mesh/open_writes.cpp mesh/pass_on.cpp mesh/peer_fencing.cpp

@@ -122,6 +122,7 @@ struct app_request : list_hook<in_waiting>, list_hook<in_stream>, list_hook<in_v
     bool completed = false;     // reported to the front end
     bool kept = false;          // completed, and sent again if the peer is lost before its barrier
     bool extent_held = false;   // a reference in the activity log
+    bool by_intent = false;     // or on a write-intent mark
     std::uint64_t ticket = 0;   // of the activity log
     std::uint64_t block_id = 0; // what the peer echoes; 0 while unused
     // In a mesh: where a write ends in the stream; how many were completed before a flush; when a
@@ -172,6 +173,7 @@ struct peer_request : list_hook<in_waiting>, list_hook<in_volume> {
     bool thin = false;       // RS_THIN_REQ
     bool failed = false;
     bool extent_held = false;
+    bool by_intent = false;
     std::uint64_t ticket = 0;
     std::uint64_t arrival = 0; // ascending, over all volumes
     peer_epoch* of = nullptr;  // still this one only while the serial is the same

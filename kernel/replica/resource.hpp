@@ -13,6 +13,7 @@
 #include "kernel/base/bytes.hpp"
 #include "kernel/options/options.hpp"
 #include "kernel/replica/buffer_pool.hpp"
+#include "kernel/replica/disk/write_intent.hpp"
 #include "kernel/replica/io_request.hpp"
 #include "kernel/replica/object_pool.hpp"
 #include "kernel/replica/outcome.hpp"
@@ -52,6 +53,7 @@ struct memory_pools {
     pool_filling filling = pool_filling::at_once;
     // Of each activity log, whatever al-extents says: with few a small device makes it forget.
     std::uint32_t log_slots_max = UINT32_MAX;
+    write_intent_policy write_intent{};
 };
 
 // The longest read lease; see read_lease.hpp.

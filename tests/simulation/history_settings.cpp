@@ -166,6 +166,9 @@ history_settings draw_settings(random_source& random, const run_options& given) 
     if (drawn.wide && given.swarm) {
         drawn.node.log_slots_max = 4; // so that writes wait for slots
     }
+    if (given.large) {
+        drawn.node.act_large(apart);
+    }
     if (given.story == "takeover") {
         drawn.node.disk.fencing = options::fencing::resource_and_stonith;
         drawn.node.net.protocol = options::protocol::c;

@@ -286,6 +286,7 @@ def main() -> int:
     parser.add_argument("--cluster", action="store_true", help="with the daemons of 3 to 5 nodes")
     parser.add_argument("--partial", action="store_true", help="one part of a cluster at a time fails or hangs")
     parser.add_argument("--wide", action="store_true", help="the activity log covers a tenth")
+    parser.add_argument("--large", action="store_true", help="with --wide: write-intent marks come and go")
     parser.add_argument("--growing", action="store_true", help="the disks become larger")
     parser.add_argument("--commands", action="store_true",
                         help="administrators type one command after the other")
@@ -326,7 +327,7 @@ def main() -> int:
         signal.signal(number, lambda *_: runner.stop())
     if options.once_failed:
         return once_failed(runner, options.jobs)
-    kinds = ("indirect", "cluster", "wide", "growing", "commands", "recovering", "v09", "edges", "dense", "congested",
+    kinds = ("indirect", "large", "cluster", "wide", "growing", "commands", "recovering", "v09", "edges", "dense", "congested",
              "foreign", "numbered", "swarm", "mesh", "varied", "mixed", "maintenance", "partial", "pass-on")
     kind = [f"--{name}" for name in kinds if getattr(options, name.replace("-", "_"))]
     return run(options, kind, runner)

@@ -79,6 +79,9 @@ mesh_settings draw_settings(const run_options& options) {
     if (options.varied) {
         vary(random, made);
     }
+    if (options.large) {
+        each.act_large(random);
+    }
     if (options.pass_on) {
         each.disk.on_io_error = options::on_io_error::pass_on;
     }

@@ -66,10 +66,14 @@ void node::start_engine() {
         cables_[only_peer].net = net_;
         cables_[only_peer].side = side_;
     }
+    const auto write_intent = settings_.write_intent.value_or(
+        settings_.log_slots_max == UINT32_MAX ? replica::write_intent_policy{}
+                                              : replica::write_intent_policy{0});
     resource_ = std::make_unique<replica::resource>(
         name(), *this,
         replica::memory_pools{*peer_pool_, application_requests_max, peer_requests_max,
-                              replica::pool_filling::as_needed, settings_.log_slots_max},
+                              replica::pool_filling::as_needed, settings_.log_slots_max,
+                              write_intent},
         settings_.resource, settings_.read_lease_ms);
     if (net_ == nullptr) {
         resource_->set_node_id(side_);

@@ -39,6 +39,15 @@ struct node_settings {
     std::uint32_t peer_pool_bytes = 4U << 20U;
     std::uint32_t read_lease_ms = 500;
     std::uint32_t log_slots_max = UINT32_MAX;
+    // By default the shipped one, except with few slots: marks would hide what the log must do.
+    std::optional<replica::write_intent_policy> write_intent;
+
+    // For --large: a small device behaves like one that is much larger than the activity log.
+    void act_large(random_source& random) {
+        disk.al_extents = options::disk_options{}.al_extents;
+        log_slots_max = 2;
+        write_intent = {1, replica::milliseconds(random.between(1, random.percent(50) ? 20 : 900))};
+    }
 };
 
 // How a handler ends.

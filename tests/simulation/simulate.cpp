@@ -50,7 +50,7 @@ void say_seed(int signal) {
 
 // What repeats one of them.
 std::string command_of(const run_options& options, const std::string& program, bool cluster) {
-    const std::array<std::pair<bool, std::string_view>, 21> flags = {{
+    const std::array<std::pair<bool, std::string_view>, 22> flags = {{
         {options.partial, "--partial"},
         {options.maintenance, "--maintenance"},
         {options.mesh, "--mesh"},
@@ -59,6 +59,7 @@ std::string command_of(const run_options& options, const std::string& program, b
         {options.mixed, "--mixed"},
         {cluster, "--cluster"},
         {options.wide, "--wide"},
+        {options.large, "--large"},
         {options.growing, "--growing"},
         {options.commands, "--commands"},
         {options.recovering, "--recovering"},
@@ -133,6 +134,9 @@ int main(int argc, char** argv) try {
     app.add_option("--steps", options.steps, "steps of each round instead of a random number");
     app.add_option("--failures", failures_max, "go on until so many seeds have failed");
     app.add_flag("--wide", options.wide, "the activity log covers a tenth of the device");
+    app.add_flag("--large", options.large, "with --wide: write-intent marks come and go")
+        ->needs("--wide")
+        ->excludes("--cluster", "--maintenance", "--partial");
     app.add_flag("--growing", options.growing, "the disks become larger now and then");
     app.add_flag("--commands", options.commands, "administrators type one after the other");
     app.add_flag("--indirect", options.indirect,

@@ -86,7 +86,8 @@ void write_path::enter_log(app_request& write) {
         return;
     }
     const std::uint32_t extent = activity_log::extent_of_sector(write.sector);
-    const auto begun = target.disk->log->begin(extent, extent);
+    const auto begun = target.disk->enter_log(extent, extent);
+    write.by_intent = begun.by_intent;
     switch (begun.grant) {
     case activity_log::grant::active:
         write.extent_held = true;

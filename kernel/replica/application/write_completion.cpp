@@ -134,7 +134,7 @@ void write_path::retire(app_request& request) {
         request.extent_held = false;
         if (target.disk != nullptr && target.disk->log != nullptr) {
             const std::uint32_t extent = activity_log::extent_of_sector(request.sector);
-            target.retry_slots |= target.disk->log->end(extent, extent);
+            target.retry_slots |= target.disk->leave_log(extent, extent, request.by_intent);
         }
     }
     target.writes_kept -= request.kept ? 1 : 0;

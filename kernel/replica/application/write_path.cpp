@@ -185,7 +185,7 @@ void write_path::hold(app_request& write) {
         write.extent_held = false;
         if (target.disk != nullptr && target.disk->log != nullptr) {
             const std::uint32_t extent = activity_log::extent_of_sector(write.sector);
-            target.retry_slots |= target.disk->log->end(extent, extent);
+            target.retry_slots |= target.disk->leave_log(extent, extent, write.by_intent);
         }
     }
     if (write.interval.linked()) {

@@ -97,6 +97,10 @@ public:
     format::al_striping ring() const { return ring_; }
     // In the log on disk and not about to be replaced.
     bool is_active(std::uint32_t extent) const;
+    bool contains(std::uint32_t extent) const { return find(extent) != nil; }
+    bool would_evict_for(std::uint32_t extent) const {
+        return free_.count == 0 && !contains(extent);
+    }
     // Writes that hold the extent, waiting ones included.
     std::uint32_t references(std::uint32_t extent) const;
     // Extents with references.

@@ -396,6 +396,11 @@ void bitmap::mark_page_dirty(std::uint64_t page) {
     }
 }
 
+void bitmap::mark_page_cleared(std::uint64_t page) {
+    mark_page_dirty(page);
+    cleared_at_[page] = ++clears_;
+}
+
 void bitmap::mark_all_dirty() {
     for (std::uint64_t page = 0; page < pages_; ++page) {
         mark_page_dirty(page);

@@ -103,6 +103,8 @@ public:
     // A failed write leaves the page dirty.
     void end_page_write(std::uint64_t page, bool stored);
     void mark_page_dirty(std::uint64_t page);
+    // The disk has bits there that memory lacks: storing the page clears them.
+    void mark_page_cleared(std::uint64_t page);
     // Counts the changes that cleared bits. A page may be stored once the data device was flushed
     // after the last of them: what the cleared bits vouch for is durable then.
     std::uint64_t clears() const { return clears_; }

@@ -22,7 +22,9 @@ void local_disk::released::operator()(std::byte* memory) const noexcept {
 local_disk::local_disk(resource_context& context, volume& owner, const disk_properties& given,
                        write_path& writes, disk_management& disks, replica::checkpoints& tracker)
     : properties(given), context_(context), write_path_(writes), disks_(disks),
-      checkpoints_(tracker), owner_(owner), deadline_(context.clock, [this] { check_deadline(); }) {
+      checkpoints_(tracker), owner_(owner), deadline_(context.clock, [this] { check_deadline(); }),
+      intent_(context.memory.write_intent),
+      intent_period_(context.clock, [this] { end_intent_period(); }) {
     kept_.push_back({&bits, nullptr, 0});
     allocate_buffers();
 }
@@ -56,7 +58,10 @@ void local_disk::set_generation(const state::generation& value) {
 
 void local_disk::set_flags(std::uint32_t flags) {
     if (flags != super.flags) {
-        demoted_meanwhile_ |= (super.flags & ~flags & format::md_flag::primary_ind) != 0;
+        if ((super.flags & ~flags & format::md_flag::primary_ind) != 0) {
+            demoted_meanwhile_ = true;
+            clear_intent();
+        }
         super.flags = flags;
         on_disk_.remember_peer(super);
         mark_superblock();
@@ -202,7 +207,7 @@ void local_disk::flush_data(disk_request& request, void (*finished)(disk_request
 }
 
 bool local_disk::quiet() const {
-    const bool log_idle = log == nullptr || (log->used() == 0 && !log->transaction_needed() &&
+    const bool log_idle = log == nullptr || (!log_is_held() && !log->transaction_needed() &&
                                              !log->transaction_under_way());
     return outstanding_.empty() && log_idle && log_phase_ == log_phase::idle &&
            !superblock_dirty() && !storing_bitmap();
@@ -525,7 +530,7 @@ void local_disk::pages_flushed(int error) {
         if (slot.busy) {
             slot.busy = false;
             --pages_writing_;
-            bits.end_page_write(slot.page, false);
+            end_page_write(slot.page, false);
         }
     }
     if (!bitmap_jobs_.empty()) {
@@ -552,7 +557,7 @@ void local_disk::submit_pages() {
 void local_disk::page_written(page_slot& slot, int error) {
     slot.busy = false;
     --pages_writing_;
-    bits.end_page_write(slot.page, error == 0);
+    end_page_write(slot.page, error == 0);
     if (error != 0) {
         if (!bitmap_jobs_.empty()) {
             bitmap_jobs_.front().failed = true;

@@ -3,7 +3,8 @@
 //
 // What must be durable before what:
 //   - what the attach has read of the metadata, perhaps from a cache, before the disk is used;
-//   - an extent is in the activity log before a write in it is issued or sent;
+//   - an extent is in the activity log, or its region has a write-intent mark, before a write in
+//     it is issued or sent;
 //   - before the log forgets an extent: the data device is flushed, and the bitmap pages of that
 //     extent are stored;
 //   - before cleared bits are stored: the data device is flushed, and what is stored is how the
@@ -23,6 +24,7 @@
 #include "kernel/format/pair_superblock.hpp"
 #include "kernel/replica/disk/activity_log.hpp"
 #include "kernel/replica/disk/bitmap.hpp"
+#include "kernel/replica/disk/write_intent.hpp"
 #include "kernel/replica/ports.hpp"
 #include "kernel/replica/resource.hpp"
 #include "kernel/replica/timers.hpp"
@@ -135,6 +137,17 @@ public:
     bool storing_bitmap() const { return pages_writing_ > 0 || !bitmap_jobs_.empty(); }
 
     // --- activity log ---
+    struct log_entry : activity_log::begun {
+        bool by_intent = false; // see write_intent.hpp
+    };
+    // As activity_log::begin() and end().
+    log_entry enter_log(std::uint32_t first, std::uint32_t last);
+    bool leave_log(std::uint32_t first, std::uint32_t last, bool by_intent);
+    bool log_is_held() const {
+        return log != nullptr && (log->used() > 0 || intent_.references() > 0);
+    }
+    // The next store of the bitmap removes all write-intent marks.
+    void clear_intent();
     // Writes transactions while any is needed; tells the owner after each commit.
     void pump_log();
     // Writes an empty ring, before first use of a new layout. Its blocks have no numbers: left by
@@ -201,6 +214,7 @@ private:
     std::uint64_t bits_from(std::uint64_t page) const;
     // Copies the page of all bitmaps as it lies on disk.
     void begin_page_write(std::uint64_t page, std::byte* into);
+    void end_page_write(std::uint64_t page, bool stored);
     // `request.memory` has that copy.
     void submit_page(disk_request& request, std::uint64_t page);
     void write_pages();
@@ -209,6 +223,9 @@ private:
     void page_written(page_slot& slot, int error);
     void go_on_after_pages();
     void finish_bitmap_job();
+    bool may_mark_intent() const;
+    void store_intent();
+    void end_intent_period();
     void log_data_flushed(int error);
     void write_evicted_pages();
     void write_log_page();
@@ -230,6 +247,10 @@ private:
     std::unique_ptr<attach_job> given_up_;
     intrusive_list<disk_request, on_disk> outstanding_;
     timer deadline_;
+    write_intent intent_;
+    timer intent_period_;
+    bool stores_intent_ = false;
+    bool intent_is_due_ = false; // since that store began
 
     struct released {
         void operator()(std::byte* memory) const noexcept;

@@ -43,10 +43,16 @@ void local_disk::drop_bitmap(peer_id id) {
 }
 
 bool local_disk::resize_bitmaps(std::uint64_t sectors, bitmap::fill new_bits) {
-    return bits.resize(sectors, new_bits) &&
-           std::ranges::all_of(kept_, [&](const kept_bitmap& each) {
-               return each.owned == nullptr || each.owned->resize(sectors, new_bits);
-           });
+    const std::uint64_t pages_before = bits.pages();
+    if (!bits.resize(sectors, new_bits)) {
+        return false;
+    }
+    if (intent_.resize(bits.pages())) {
+        bits.mark_page_dirty(pages_before - 1);
+    }
+    return std::ranges::all_of(kept_, [&](const kept_bitmap& each) {
+        return each.owned == nullptr || each.owned->resize(sectors, new_bits);
+    });
 }
 
 void local_disk::mark_for_all(std::uint64_t sector, std::uint64_t sectors) {
@@ -98,16 +104,22 @@ void local_disk::load_page(std::uint64_t page, std::byte* stored) {
 void local_disk::begin_page_write(std::uint64_t page, std::byte* into) {
     const byte_span piece(into, stored_page_bytes());
     bits.begin_page_write(page, piece.first(bitmap::page_size));
-    if (!keeps_bitmap(main_bitmap)) {
+    const bool has_intent = intent_.page_write_begins(page);
+    if (has_intent || !keeps_bitmap(main_bitmap)) {
         std::ranges::copy(full_page(bits_from(page)), into);
     }
     format::spread_peer_bitmap(piece, on_disk_.bitmaps(), kept_.front().index, bits_from(page));
     for (const kept_bitmap& each : kept_) {
-        if (each.owned != nullptr) {
+        if (each.owned != nullptr && !has_intent) {
             format::put_peer_bitmap(each.owned->page_bytes(page), on_disk_.bitmaps(), each.index,
                                     piece);
         }
     }
+}
+
+void local_disk::end_page_write(std::uint64_t page, bool stored) {
+    bits.end_page_write(page, stored);
+    intent_.page_write_ended(page, stored);
 }
 
 } // namespace lockstep::replica

@@ -89,7 +89,7 @@ void local_disk::write_log_page() {
 
 void local_disk::log_page_written(int error) {
     log_page_busy_ = false;
-    bits.end_page_write(log_page_, error == 0);
+    end_page_write(log_page_, error == 0);
     if (error != 0) {
         log_phase_ = log_phase::idle;
         metadata_failed("the bitmap could not be written", error);

@@ -112,7 +112,7 @@ void metadata_moves::begin(volume& target, const disk_properties& properties,
 // is heard of on the data connection, which is not read meanwhile.
 void metadata_moves::check_drain(volume& target) {
     const bool is_frozen = target.state.suspended_fencing || target.state.suspended_no_data;
-    if (is_frozen && target.disk->log != nullptr && target.disk->log->used() > 0) {
+    if (is_frozen && target.disk->log_is_held()) {
         fail(target, {"the metadata can't change while writes are frozen",
                       {},
                       "see what the volume waits for (drbdsetup status --verbose), and try again "
@@ -167,6 +167,7 @@ void metadata_moves::proceed(volume& target) {
     }
     target.move->deadline.cancel();
     context_.plane->disks.log_forgets(target, 0, target.size_sectors);
+    target.disk->clear_intent();
     target.move->now = metadata_move_job::phase::moving;
     start(target);
 }

@@ -263,8 +263,7 @@ struct pair_disks final : disk_rules {
     bool move_needs_links(const volume& target) const override {
         const state::peer_part& there = target.at_peer.state;
         return there.peer_role == state::role::primary &&
-               there.peer_disk >= state::disk::inconsistent && target.disk->log != nullptr &&
-               target.disk->log->used() > 0;
+               there.peer_disk >= state::disk::inconsistent && target.disk->log_is_held();
     }
 
     void move_ended(volume& target, const metadata_move_job& job) const override {

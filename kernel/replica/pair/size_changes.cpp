@@ -28,7 +28,7 @@ bool has_sized_disk(const volume& own) {
 bool is_held(const peer_volume& target) {
     const volume& own = target.own;
     return target.state.connection == connection::wf_report_params && own.state.suspended() &&
-           own.disk != nullptr && own.disk->log != nullptr && own.disk->log->used() > 0;
+           own.disk != nullptr && own.disk->log_is_held();
 }
 
 state::size_facts facts_of(const peer_volume& target) {

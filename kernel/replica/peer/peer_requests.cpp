@@ -86,7 +86,7 @@ void peer_requests::release(peer_request& request) {
             const std::uint32_t first = activity_log::extent_of_sector(request.sector);
             const std::uint32_t last =
                 activity_log::extent_of_sector(request.sector + request.sectors() - 1);
-            target.own.retry_slots |= target.own.disk->log->end(first, last);
+            target.own.retry_slots |= target.own.disk->leave_log(first, last, request.by_intent);
         }
     }
     // A read may wait for this write without its ever having begun.

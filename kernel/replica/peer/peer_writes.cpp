@@ -286,7 +286,8 @@ void peer_writes::take_extents(peer_request& write) {
     }
     const std::uint32_t first = activity_log::extent_of_sector(write.sector);
     const std::uint32_t last = activity_log::extent_of_sector(write.sector + write.sectors() - 1);
-    const auto begun = target.own.disk->log->begin(first, last);
+    const auto begun = target.own.disk->enter_log(first, last);
+    write.by_intent = begun.by_intent;
     switch (begun.grant) {
     case activity_log::grant::active:
         write.extent_held = true;

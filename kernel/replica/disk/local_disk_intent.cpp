@@ -1,0 +1,95 @@
+// What protects a write: the activity log, or the write-intent mark of its region.
+#include <algorithm>
+
+#include "kernel/replica/disk/local_disk.hpp"
+#include "kernel/replica/resource_context.hpp"
+
+namespace lockstep::replica {
+
+namespace {
+
+constexpr std::uint64_t region_sectors = bitmap::bits_per_page * bitmap::sectors_per_bit;
+
+std::uint64_t region_of(std::uint32_t extent) {
+    return std::uint64_t{extent} * format::al_extent_sectors / region_sectors;
+}
+
+} // namespace
+
+// A chosen al-extents bounds the resync after a crash, and congestion-extents counts log entries.
+// The marks are on disk only while the superblock says Primary, so only a crash leaves them there.
+bool local_disk::may_mark_intent() const {
+    static const std::uint32_t default_extents = options::disk_options{}.al_extents;
+    return owner_.options.al_extents == default_extents && owner_.move == nullptr &&
+           super.has(format::md_flag::primary_ind) && says_primary() &&
+           std::ranges::all_of(context_.peers, [](const peer* each) {
+               return each->net.on_congestion == options::on_congestion::block;
+           });
+}
+
+local_disk::log_entry local_disk::enter_log(std::uint32_t first, std::uint32_t last) {
+    const bool may_mark = may_mark_intent(); // else the existing marks expire
+    if (may_mark && region_of(first) == region_of(last) && intent_.hold(region_of(first))) {
+        return {{activity_log::grant::active, 0}, true};
+    }
+    // A sequential writer misses each extent once, which costs little.
+    const bool is_scattered_miss =
+        first == last && log->would_evict_for(first) && (first == 0 || !log->contains(first - 1));
+    const log_entry entry{log->begin(first, last), false};
+    if (is_scattered_miss && may_mark) {
+        intent_period_.arm_earlier(context_.now() + intent_.period());
+        if (intent_.missed(region_of(first))) {
+            bits.mark_page_dirty(region_of(first));
+            store_intent();
+        }
+    }
+    return entry;
+}
+
+bool local_disk::leave_log(std::uint32_t first, std::uint32_t last, bool by_intent) {
+    if (!by_intent) {
+        return log->end(first, last);
+    }
+    intent_.release(region_of(first));
+    return false;
+}
+
+// No write waits for this. One job at a time stores all pages that have become due.
+void local_disk::store_intent() {
+    intent_is_due_ = true;
+    if (std::exchange(stores_intent_, true)) {
+        return;
+    }
+    intent_is_due_ = false;
+    store_bitmap([this](bool stored) {
+        stores_intent_ = false;
+        if (stored && intent_is_due_ && owner_.move == nullptr) {
+            store_intent();
+        }
+    });
+}
+
+// As for an extent that the log forgets: open writes are marked, and the data are flushed first.
+void local_disk::end_intent_period() {
+    if (abandoned_ || !owner_.has_disk()) {
+        return;
+    }
+    bool has_cleared = intent_is_due_;
+    const bool is_active = owner_.move != nullptr || intent_.end_period([&](std::uint64_t region) {
+        context_.plane->disks.log_forgets(owner_, region * region_sectors, region_sectors);
+        bits.mark_page_cleared(region);
+        has_cleared = true;
+    });
+    if (is_active) {
+        intent_period_.arm(context_.now() + intent_.period());
+    }
+    if (has_cleared && owner_.move == nullptr) {
+        store_intent();
+    }
+}
+
+void local_disk::clear_intent() {
+    intent_.clear_all([this](std::uint64_t region) { bits.mark_page_cleared(region); });
+}
+
+} // namespace lockstep::replica

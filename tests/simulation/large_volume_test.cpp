@@ -1,0 +1,131 @@
+// The defaults on a volume that is much larger than the activity log, with two and three hosts.
+#include "mesh_story.hpp"
+
+namespace {
+
+using namespace lockstep;
+using namespace lockstep::simulation;
+using replica::milliseconds;
+using replica::seconds;
+
+constexpr std::uint64_t mib = 2048; // sectors
+constexpr std::uint64_t region_kib = 128 << 10;
+constexpr std::uint64_t regions = 8;
+
+mesh_settings large(unsigned disks) {
+    mesh_settings given =
+        hosts(disks, 0, disks > 2 ? options::node_count::majority : options::node_count::off);
+    given.each.disk = {};
+    given.each.device_sectors = (regions * 128 + 2) * mib;
+    given.each.log_slots_max = 8;
+    given.each.write_intent = replica::write_intent_policy{};
+    return given;
+}
+
+struct large_volume : mesh_story {
+    explicit large_volume(const mesh_settings& given, bool skips_sync = true)
+        : mesh_story(given, {}) {
+        adjust_all();
+        if (skips_sync) {
+            assert_done(skip_first_sync(0));
+            calm_down();
+        }
+        assert_done(promote(0, !skips_sync));
+    }
+
+    void write_at(std::uint64_t sector) {
+        submit(0, 0, operation::write, sector, 8, true);
+        assert_true(run_until([this] { return nodes[0]->requests_open() == 0; }, seconds(5)));
+    }
+    // Every second extent of the first regions.
+    void write_scattered(std::uint64_t region_count) {
+        for (std::uint64_t count = 0; count < region_count * 16; ++count) {
+            write_at(count * 8 * mib);
+            run_for(milliseconds(70));
+        }
+    }
+    replica::volume_status volume(unsigned id) const { return nodes[id]->status().volumes[0]; }
+    std::uint64_t log_writes() const {
+        std::uint64_t sum = 0;
+        for (unsigned id = 0; id < size(); ++id) {
+            sum += volume(id).al_writes;
+        }
+        return sum;
+    }
+    std::uint64_t marked_kib_after_crash() {
+        cut_off(0, true);
+        nodes[0]->crash(false);
+        adjust(0);
+        return marked_kib(0, 1);
+    }
+};
+
+template <unsigned Disks>
+void scattered_writes_stop_using_the_log(void**) {
+    large_volume it(large(Disks));
+    it.write_scattered(4);
+    it.write_scattered(4);
+    const auto before = it.log_writes();
+    it.write_scattered(4);
+    assert_int_equal(it.log_writes(), before);
+    assert_int_equal(it.marked_kib(0, 1), 0);
+    it.all_equal();
+}
+
+template <unsigned Disks>
+void a_crash_leaves_only_the_busy_regions_marked(void**) {
+    large_volume it(large(Disks));
+    it.write_scattered(4);
+    for (unsigned round = 0; round < 40; ++round) {
+        it.write_scattered(2);
+    }
+    assert_in_range(it.marked_kib_after_crash(), 2 * region_kib, 2 * region_kib + 8 * 4096);
+}
+
+void the_marks_of_busy_regions_expire_after_a_change_of_al_extents(void**) {
+    large_volume it(large(2));
+    it.write_scattered(4);
+    options::disk_options chosen;
+    chosen.al_extents = 1236;
+    assert_done(
+        it.await([&](const auto& done) { it.engine(0).change_activity_log(0, chosen, done); }));
+    for (unsigned round = 0; round < 30; ++round) {
+        it.write_scattered(2);
+    }
+    assert_in_range(it.marked_kib_after_crash(), 4096, 8 * 4096);
+}
+
+void a_demotion_leaves_no_mark(void**) {
+    large_volume it(large(2));
+    it.write_scattered(4);
+    it.demote(0);
+    assert_int_equal(it.marked_kib_after_crash(), 0);
+}
+
+void sequential_writes_and_a_chosen_al_extents_mark_no_region(void**) {
+    for (const bool is_sequential : {true, false}) {
+        mesh_settings given = large(2);
+        given.each.disk.al_extents = is_sequential ? given.each.disk.al_extents : 1000;
+        large_volume it(given);
+        for (std::uint64_t count = 0; count < 100; ++count) {
+            it.write_at(count * (is_sequential ? 4 : 8) * mib);
+            it.run_for(milliseconds(70));
+        }
+        assert_in_range(it.marked_kib_after_crash(), 4096, 8 * 4096);
+    }
+}
+
+} // namespace
+
+int main() {
+    const CMUnitTest tests[] = {
+        cmocka_unit_test(scattered_writes_stop_using_the_log<2>),
+        cmocka_unit_test(scattered_writes_stop_using_the_log<3>),
+        cmocka_unit_test(a_crash_leaves_only_the_busy_regions_marked<2>),
+        cmocka_unit_test(a_crash_leaves_only_the_busy_regions_marked<3>),
+        cmocka_unit_test(the_marks_of_busy_regions_expire_after_a_change_of_al_extents),
+        cmocka_unit_test(a_demotion_leaves_no_mark),
+        cmocka_unit_test(sequential_writes_and_a_chosen_al_extents_mark_no_region),
+    };
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
+}
