@@ -181,7 +181,8 @@ constexpr std::array disk_rows{
     word_row(D, "read-balancing", "prefer-local", read_balancing_words,
              "Which replica answers reads."),
     number_row(D, "rs-discard-granularity", "0", 0, 1048576, '1', "",
-               "Resync zeroed areas of at least this many bytes as discards; 0: never."),
+               "Resync zeroed areas of at least this many bytes as discards; 0: 256 KiB between "
+               "Lockstep nodes, else never."),
 };
 
 constexpr std::array net_rows{

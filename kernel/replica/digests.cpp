@@ -3,6 +3,9 @@
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
 
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
 #include <algorithm>
 #include <memory>
 #include <string>
@@ -60,6 +63,15 @@ wire::digest digest_of(std::string_view algorithm, const_byte_span data) {
                    &size, algorithm_called(algorithm), nullptr);
     LOCKSTEP_CHECK(ok == 1);
     digest.size = static_cast<std::uint8_t>(size);
+    return digest;
+}
+
+wire::digest range_digest_of(const_byte_span data) {
+    const XXH128_hash_t hash = XXH3_128bits(data.data(), data.size());
+    wire::digest digest;
+    digest.size = 16;
+    store_big<std::uint64_t>(digest.bytes.data(), hash.high64);
+    store_big<std::uint64_t>(digest.bytes.data() + 8, hash.low64);
     return digest;
 }
 

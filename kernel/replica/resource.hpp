@@ -54,6 +54,8 @@ struct memory_pools {
     // Of each activity log, whatever al-extents says: with few a small device makes it forget.
     std::uint32_t log_slots_max = UINT32_MAX;
     write_intent_policy write_intent{};
+    // So many of the 32,768 blocks of a region must be marked for range_checksums.hpp.
+    std::uint32_t checksum_blocks_min = 16384;
 };
 
 // The longest read lease; see read_lease.hpp.

@@ -474,10 +474,12 @@ void read_balancing_chooses_the_replica(void**) {
 
 // --- rs-discard-granularity ---
 
-std::pair<std::uint64_t, std::uint64_t> thin_sync(std::uint32_t granularity) {
+std::pair<std::uint64_t, std::uint64_t> thin_sync(std::uint32_t granularity,
+                                                  bool is_lockstep = false) {
     auto settings = small_pair();
     settings.disk.rs_discard_granularity = granularity;
     story it(settings);
+    it.net.dialect.marked = is_lockstep;
     it.up_and_synced(); // all of it is zeroes
     return {it.status(0).at[only_peer].sent_kib, it.nodes[1]->data_disk(0).counters.zeroes};
 }
@@ -486,6 +488,7 @@ void rs_discard_granularity_resyncs_zeroes_as_discards(void**) {
     const auto [plain_kib, plain_discards] = thin_sync(0);
     assert_true(plain_kib > 7000);
     assert_int_equal(plain_discards, 0);
+    assert_true(thin_sync(0, true).first < 2 * 1024);
     for (const std::uint32_t granularity : {65536U, 1048576U}) {
         const auto [kib, discards] = thin_sync(granularity);
         assert_true(kib < 2 * 1024);

@@ -115,6 +115,52 @@ void sequential_writes_and_a_chosen_al_extents_mark_no_region(void**) {
     }
 }
 
+template <unsigned Disks>
+void the_resync_after_a_crash_copies_only_what_differs(void**) {
+    large_volume it(large(Disks));
+    for (const auto& each : it.nodes) {
+        for (std::uint64_t at = 1; at < 256; ++at) { // zeroes would not be sent anyway
+            each->data_disk(0).write_now((at << 20U) + 8192, std::vector(4096, std::byte{7}));
+        }
+    }
+    it.write_scattered(2);
+    it.write_scattered(2);
+    it.nodes[0]->data_disk(0).write_now(3 << 20, std::vector(4096, std::byte{1})); // never sent
+    assert_true(it.marked_kib_after_crash() >= 2 * region_kib);
+    const auto received = [&] { return it.received_kib(0) + it.received_kib(1); };
+    const auto before = received();
+    it.cut_off(0, false);
+    it.all_equal();
+    assert_in_range(received() - before, 4, 8 << 10);
+    assert_true(it.nodes[0]->data_disk(0).snapshot()[3 << 8] ==
+                it.nodes[1]->data_disk(0).snapshot()[3 << 8]);
+}
+
+void a_block_that_the_target_cannot_read_is_copied(void**) {
+    large_volume it(large(3));
+    it.write_at(0);
+    it.nodes[1]->data_disk(0).faults.spares_metadata = true;
+    it.nodes[1]->data_disk(0).faults.read_error_permille = 1000;
+    assert_done(it.invalidate(1));
+    assert_true(it.run_until([&] { return it.is_in_sync(); }, seconds(60)));
+}
+
+void zeroes_cross_the_link_as_ranges(void**) {
+    mesh_story it(large(2), {});
+    for (std::uint64_t at = 0; at < regions * 128; ++at) {
+        it.nodes[1]->data_disk(0).write_now(at << 20U, std::vector(4096, std::byte{7}));
+    }
+    it.adjust_all();
+    assert_done(it.promote(0, true));
+    it.calm_down();
+    it.all_equal();
+    assert_in_range(it.received_kib(1), 0, 4 << 10);
+    assert_true(it.nodes[1]->data_disk(0).counters.unmapping > 1000);
+    std::vector<std::byte> block(4096);
+    it.nodes[1]->data_disk(0).read_now(700 << 20, block);
+    assert_true(all_zero(block));
+}
+
 } // namespace
 
 int main() {
@@ -126,6 +172,10 @@ int main() {
         cmocka_unit_test(the_marks_of_busy_regions_expire_after_a_change_of_al_extents),
         cmocka_unit_test(a_demotion_leaves_no_mark),
         cmocka_unit_test(sequential_writes_and_a_chosen_al_extents_mark_no_region),
+        cmocka_unit_test(the_resync_after_a_crash_copies_only_what_differs<2>),
+        cmocka_unit_test(the_resync_after_a_crash_copies_only_what_differs<3>),
+        cmocka_unit_test(a_block_that_the_target_cannot_read_is_copied),
+        cmocka_unit_test(zeroes_cross_the_link_as_ranges),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -152,6 +152,7 @@ std::uint32_t most_in_flight(std::uint32_t max_buffers) {
     settings.disk.c_fill_target_sectors = 1 << 20;
     story it(settings);
     it.net.faults.delay_max = 20 * millisecond;
+    it.net.dialect.marked = false; // or the zeroes would need no acknowledgement
     it.up();
     std::uint32_t most = 0;
     it.check(it.primary(0, true), "primary --force");
@@ -326,6 +327,7 @@ std::uint64_t kib_sent_by_a_second_sync(const char* algorithm, bool after_crash_
     settings.net.csums_after_crash_only = after_crash_only;
     settings.external_metadata = true;
     story it(settings);
+    it.net.dialect.marked = false; // or the zeroes would not be sent anyway
     it.up_and_synced();
     if (crash) {
         it.some_writes(0, 3);

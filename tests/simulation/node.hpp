@@ -42,10 +42,13 @@ struct node_settings {
     // By default the shipped one, except with few slots: marks would hide what the log must do.
     std::optional<replica::write_intent_policy> write_intent;
 
+    std::uint32_t checksum_blocks_min = 16384;
+
     // For --large: a small device behaves like one that is much larger than the activity log.
     void act_large(random_source& random) {
         disk.al_extents = options::disk_options{}.al_extents;
         log_slots_max = 2;
+        checksum_blocks_min = 1;
         write_intent = {1, replica::milliseconds(random.between(1, random.percent(50) ? 20 : 900))};
     }
 };

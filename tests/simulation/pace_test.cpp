@@ -201,13 +201,15 @@ void the_requests_of_a_long_resync_stay_large(void**) {
     node_settings settings = settings_of(options::protocol::c);
     settings.device_sectors = 2 * device_kib;
     settings.disk.c_max_rate_kib = 1U << 20U;
+    settings.checksum_blocks_min = UINT32_MAX; // or no range would be written
     pair it(settings);
     assert_true(it.run([&](replica::on_outcome done) {
                       it.nodes[1]->machine().invalidate(0, std::move(done));
                   }).ok);
     assert_true(it.run_until([&] { return !it.is_in_sync(); }));
     expect_good(it);
-    assert_in_range(device_kib / it.nodes[1]->data_disk(0).counters.writes, 128, 1024);
+    const auto& counters = it.nodes[1]->data_disk(0).counters;
+    assert_in_range(device_kib / (counters.writes + counters.zeroes), 128, 1024);
 }
 
 } // namespace

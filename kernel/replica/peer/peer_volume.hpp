@@ -16,6 +16,7 @@
 #include "kernel/replica/mesh/facts.hpp"
 #include "kernel/replica/pair/facts.hpp"
 #include "kernel/replica/peer/generation_probe.hpp"
+#include "kernel/replica/peer/range_checksums.hpp"
 #include "kernel/replica/peer/rate_marks.hpp"
 #include "kernel/replica/peer/resync_pace.hpp"
 #include "kernel/replica/ports.hpp"
@@ -50,7 +51,8 @@ struct sync_run {
     std::uint64_t stored_sets = 0; // target: bitmap::sets() when its marks were last stored
     bool stores_marks = false;
     bool unannounced = false; // begun while Connected, after a growth: nothing was exchanged for it
-    bool use_checksums = false;
+    bool use_checksums = false; // by csums-alg
+    range_checksums ranges;
     // On a source whose target gets no writes: an acknowledgement would clear the mark of a later
     // one.
     bool clears_at_request = false;

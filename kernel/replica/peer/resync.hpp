@@ -79,7 +79,11 @@ private:
     bool has_stored_marks(peer_volume& target);
     std::uint64_t adjacent_blocks(const peer_volume& target, std::uint64_t first) const;
     bool request_next(peer_volume& target, std::uint32_t blocks_max, std::uint32_t& blocks);
+    bool compares_ranges() const;
+    wire::digest checksum_of(const_byte_span data) const;
+    bool asks_for_zeroes(const peer_volume& target, std::uint32_t size) const;
     void send_request(peer_volume& target, std::uint64_t sector, std::uint32_t size);
+    void ask_for_data(peer_request& asked);
     void checksum_read_done(peer_request& request, int error);
     void write_done(peer_request& write, int error);
     void admit_write(peer_request& write);

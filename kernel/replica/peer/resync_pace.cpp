@@ -165,6 +165,21 @@ void resync_pace::requested(instant now, std::uint32_t blocks) {
     throttle_.spend(static_cast<std::uint64_t>(sectors));
 }
 
+void resync_pace::not_transferred(std::uint64_t sectors) {
+    if (fixed_rate() || throttled_ || max_rate_kib_ != options::disk_options{}.c_max_rate_kib) {
+        return;
+    }
+    budget_ += static_cast<std::int64_t>(sectors);
+    auto left = static_cast<std::int64_t>(sectors);
+    for (std::uint64_t age = 0; age < slots && left > 0; ++age) {
+        std::int64_t& asked = asked_[(slot_ + slots - age) % slots];
+        const std::int64_t taken = std::min(asked, left);
+        asked -= taken;
+        asked_total_ -= taken;
+        left -= taken;
+    }
+}
+
 instant resync_pace::next_at(instant now) const {
     if (!stepped_) {
         return now;

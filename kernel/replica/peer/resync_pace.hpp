@@ -47,6 +47,8 @@ public:
 
     // Replies came in: so many sectors are no longer in flight.
     void arrived(std::uint64_t sectors) { arrived_ += sectors; }
+    // So many of them were equal or zeroes. They do not count against the default c-max-rate.
+    void not_transferred(std::uint64_t sectors);
     // Tell it what the application does (see there).
     resync_throttle& throttle() { return throttle_; }
 

@@ -21,7 +21,7 @@ void resync_runner::block_requested(peer_volume& target, const wire::block_reque
 }
 
 void resync_runner::checksum_received(peer_volume& target, const wire::digest_request& request) {
-    serve_request(target, request, false);
+    serve_request(target, request, compares_ranges() && peer_.link.rules.has_thin_resync());
 }
 
 void resync_runner::serve_request(peer_volume& target, const wire::digest_request& request,
@@ -176,7 +176,10 @@ void resync_runner::submit_read(peer_request& request, void (*when_done)(disk_re
 void resync_runner::read_done(peer_request& request, int error) {
     peer_volume& target = *request.target;
     const bool from_disk = request.disk.finished != nullptr;
-    if (error != 0 && from_disk) {
+    // The resync overwrites a block that cannot be read for a range checksum, which may repair it.
+    const bool is_optional =
+        request.what == peer_request::kind::checksum_read && !target.run.use_checksums;
+    if (error != 0 && from_disk && !is_optional) {
         disks_.io_error(target.own, disk_management::failed_operation::read, request.sector, error);
     }
     if (error == 0 && cancel_if_locked_out(request)) {
@@ -208,7 +211,7 @@ void resync_runner::answer_request(peer_request& request, int error) {
     if (error != 0) {
         count_failed(target, request.sector, request.size);
         peer_.requests.send_ack(request, command::neg_rs_dreply);
-    } else if (by_checksum && digest_of(peer_.net.csums_alg, data) == request.digest) {
+    } else if (by_checksum && checksum_of(data) == request.digest) {
         if (is_sync_source(target.state.connection) && !target.run.clears_at_request) {
             target.clear_marks(request.sector, request.sectors());
         }
@@ -234,27 +237,32 @@ void resync_runner::answer_request(peer_request& request, int error) {
 // block would wait for it.
 void resync_runner::checksum_read_done(peer_request& request, int error) {
     peer_volume& target = *request.target;
-    if (peer_.requests.current(request) && request.sync == target.syncs_ended) {
-        if (error != 0) {
-            count_failed(target, request.sector, request.size);
-            left_flight(target, request.size);
-        } else {
-            wire::digest_request out;
-            out.block = {request.sector, wire::block_id_resync, request.size, 0};
-            out.of_block = digest_of(peer_.net.csums_alg, {request.buffer.data(), request.size});
-            peer_.link.send(channel::data, target.number, command::csum_rs_request, out);
-            if (peer_.requests.current(request)) {
-                // Kept until it is answered.
-                target.own.in_flight.erase(request.interval);
-                target.own.retry_overlaps = true;
-                request.buffer.reset();
-                request.what = peer_request::kind::resync_request;
-                peer_requests::hold_asked(target, request);
-                return;
-            }
-        }
+    if (!peer_.requests.current(request) || request.sync != target.syncs_ended) {
+        peer_.requests.release(request);
+        return;
     }
-    peer_.requests.release(request);
+    if (error != 0 && (target.run.use_checksums || !request.interval.linked())) {
+        count_failed(target, request.sector, request.size);
+        left_flight(target, request.size);
+        peer_.requests.release(request);
+        return;
+    }
+    if (error == 0) {
+        wire::digest_request out;
+        out.block = {request.sector, wire::block_id_resync, request.size, 0};
+        out.of_block = checksum_of({request.buffer.data(), request.size});
+        peer_.link.send(channel::data, target.number, command::csum_rs_request, out);
+    }
+    if (!peer_.requests.current(request)) {
+        peer_.requests.release(request);
+        return;
+    }
+    // Kept until it is answered.
+    target.own.in_flight.erase(request.interval);
+    target.own.retry_overlaps = true;
+    request.buffer.reset();
+    request.what = peer_request::kind::resync_request;
+    error == 0 ? peer_requests::hold_asked(target, request) : ask_for_data(request);
 }
 
 void resync_runner::write_acknowledged(peer_volume& target, const wire::block_ack& ack,

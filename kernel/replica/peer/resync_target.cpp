@@ -15,6 +15,7 @@ namespace {
 
 // With so many under way neither the link nor a disk is idle.
 constexpr std::uint32_t requests_of_busy_link = 16;
+constexpr std::uint32_t zero_range_bytes_min = 256 << 10;
 
 } // namespace
 
@@ -144,18 +145,45 @@ bool resync_runner::request_next(peer_volume& target, std::uint32_t blocks_max,
     return peer_.link.up;
 }
 
+bool resync_runner::compares_ranges() const {
+    return peer_.net.csums_alg.empty() && peer_.link.rules.checks_integrity;
+}
+
+wire::digest resync_runner::checksum_of(const_byte_span data) const {
+    return compares_ranges() ? range_digest_of(data) : digest_of(peer_.net.csums_alg, data);
+}
+
+// Without rs-discard-granularity, a Lockstep peer is asked in all large requests.
+bool resync_runner::asks_for_zeroes(const peer_volume& target, std::uint32_t size) const {
+    if (target.own.options.rs_discard_granularity == 0) {
+        return size >= zero_range_bytes_min && peer_.link.rules.checks_integrity &&
+               peer_.link.rules.has_thin_resync();
+    }
+    const std::uint64_t least = thin_blocks(target);
+    return least != 0 && size >= least * 4096;
+}
+
+void resync_runner::ask_for_data(peer_request& asked) {
+    peer_volume& target = *asked.target;
+    peer_requests::hold_asked(target, asked);
+    peer_.link.send(channel::data, target.number,
+                    asks_for_zeroes(target, asked.size) ? wire::command::rs_thin_req
+                                                        : wire::command::rs_data_request,
+                    wire::block_request{asked.sector, wire::block_id_resync, asked.size, 0});
+}
+
 void resync_runner::send_request(peer_volume& target, std::uint64_t sector, std::uint32_t size) {
-    if (!target.run.use_checksums) {
+    const bool by_checksum =
+        target.run.use_checksums ||
+        (compares_ranges() &&
+         target.run.ranges.is_wanted(target.bits(), sector / bitmap::sectors_per_bit,
+                                     context_.memory.checksum_blocks_min));
+    if (!by_checksum) {
         peer_request* asked = peer_.requests.take(target, peer_request::kind::resync_request);
         LOCKSTEP_CHECK(asked != nullptr);
         asked->sector = sector;
         asked->size = size;
-        peer_requests::hold_asked(target, *asked);
-        const std::uint64_t least = thin_blocks(target);
-        const bool thin = least != 0 && size >= least * 4096;
-        peer_.link.send(channel::data, target.number,
-                        thin ? wire::command::rs_thin_req : wire::command::rs_data_request,
-                        wire::block_request{sector, wire::block_id_resync, size, 0});
+        ask_for_data(*asked);
         return;
     }
     peer_request* read = peer_.requests.take(target, peer_request::kind::checksum_read);
@@ -234,6 +262,7 @@ void resync_runner::deallocated_received(peer_volume& target, const wire::block_
         peer_.drop_link(connection::network_failure, "too many requests of the peer");
         return;
     }
+    target.pace.not_transferred(range.size_bytes / 512);
     // Zeroes for certain, deallocated where the device can.
     write->op = disk_request::operation::write_zeroes;
     write->sector = range.sector;
@@ -322,6 +351,8 @@ void resync_runner::in_sync_received(peer_volume& target, const wire::block_ack&
     if (target.own.disk != nullptr && !spoiled) {
         target.clear_marks(ack.sector, ack.size_bytes / 512);
         target.run.same_checksum_bits += ack.size_bytes / 4096;
+        target.run.ranges.matched();
+        target.pace.not_transferred(ack.size_bytes / 512);
     }
     left_flight(target, ack.size_bytes);
     tick(target);

@@ -132,6 +132,8 @@ class Counters(EngineTest):
     def test_a_sync_shows_how_far_it_is_how_fast_and_how_long_it_will_take(self):
         pair = self.pair(disk=self.SLOW)
         alpha, beta = pair.alpha, pair.beta
+        with open(f"{alpha.directory}/disk0", "r+b") as disk:
+            disk.write(b"x" * (DISK - METADATA))  # zeroes would not be sent
         alpha.setup("primary", alpha.minor(), "--force")
         beta.wait_for("SyncTarget")
         total = (DISK - METADATA) // 1024
