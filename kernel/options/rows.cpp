@@ -175,7 +175,8 @@ constexpr std::array disk_rows{
     number_row(D, "c-max-rate", "102400k", 250, 4194304, 'k', rate,
                "Upper limit of the resync controller."),
     number_row(D, "c-min-rate", "250k", 0, 4194304, 'k', rate,
-               "Application I/O does not throttle a resync below this speed; 0: no throttling."),
+               "Application I/O throttles a resync to this speed; 0: no throttling. With the "
+               "default, a resync takes the idle time, and 15 % of the busy time."),
     number_row(D, "disk-timeout", "0", 0, 6000, '1', tenths,
                "Detach when the backing device answers later than this; 0 waits for ever."),
     word_row(D, "read-balancing", "prefer-local", read_balancing_words,

@@ -161,6 +161,32 @@ void zeroes_cross_the_link_as_ranges(void**) {
     assert_true(all_zero(block));
 }
 
+// KiB of the first sync in four seconds, beside a write every `interval`.
+std::uint64_t resync_kib(instant interval, std::uint32_t min_rate_kib = 250) {
+    mesh_settings given = large(2);
+    given.each.disk.c_max_rate_kib = 50'000;
+    given.each.disk.c_min_rate_kib = min_rate_kib;
+    large_volume it(given, false);
+    for (const auto& each : it.nodes) {
+        each->data_disk(0).faults.latency_max = milliseconds(20); // the resync keeps them busy
+    }
+    it.run_for(seconds(1));
+    const auto before = it.marked_kib(0, 1);
+    for (const instant end = it.events.now() + seconds(4); it.events.now() < end;) {
+        it.submit(0, 0, mesh_world::operation::write, 1000 * mib, 64, true);
+        it.run_until([&it] { return it.nodes[0]->requests_open() == 0; }, seconds(5));
+        it.run_for(std::min(interval, end - std::min(end, it.events.now())));
+    }
+    return before - it.marked_kib(0, 1);
+}
+
+void a_resync_takes_the_idle_time_and_a_share_of_the_rest(void**) {
+    const std::uint64_t idle = resync_kib(seconds(4));
+    assert_in_range(resync_kib(milliseconds(200)), idle * 7 / 10, idle * 11 / 10);
+    assert_in_range(resync_kib(0), idle / 100, idle * 7 / 10);
+    assert_in_range(resync_kib(milliseconds(50), 500), 1, idle / 20);
+}
+
 } // namespace
 
 int main() {
@@ -176,6 +202,7 @@ int main() {
         cmocka_unit_test(the_resync_after_a_crash_copies_only_what_differs<3>),
         cmocka_unit_test(a_block_that_the_target_cannot_read_is_copied),
         cmocka_unit_test(zeroes_cross_the_link_as_ranges),
+        cmocka_unit_test(a_resync_takes_the_idle_time_and_a_share_of_the_rest),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

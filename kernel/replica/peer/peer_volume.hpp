@@ -18,6 +18,7 @@
 #include "kernel/replica/peer/generation_probe.hpp"
 #include "kernel/replica/peer/range_checksums.hpp"
 #include "kernel/replica/peer/rate_marks.hpp"
+#include "kernel/replica/peer/resync_gate.hpp"
 #include "kernel/replica/peer/resync_pace.hpp"
 #include "kernel/replica/ports.hpp"
 #include "kernel/replica/request.hpp"
@@ -53,6 +54,7 @@ struct sync_run {
     bool unannounced = false; // begun while Connected, after a growth: nothing was exchanged for it
     bool use_checksums = false; // by csums-alg
     range_checksums ranges;
+    std::optional<resync_gate> gate; // unless c-min-rate is set
     // On a source whose target gets no writes: an acknowledgement would clear the mark of a later
     // one.
     bool clears_at_request = false;

@@ -56,6 +56,36 @@ peer_volume* resync_runner::still(const run_id& run) const {
 
 // --- beginning ---
 
+void resync_runner::configure_pace(peer_volume& target) {
+    options::disk_options wanted = target.sync_options();
+    const bool has_gate = wanted.c_min_rate_kib == options::disk_options{}.c_min_rate_kib &&
+                          is_resync_running(target.state.connection);
+    if (has_gate != target.run.gate.has_value()) {
+        target.run.gate = has_gate ? std::optional(resync_gate{}) : std::nullopt;
+    }
+    wanted.c_min_rate_kib = has_gate ? 0 : wanted.c_min_rate_kib;
+    target.pace.configure(wanted, peer_.net.max_buffers);
+}
+
+bool resync_runner::gate_is_open(peer_volume& target) const {
+    if (!target.run.gate) {
+        return true;
+    }
+    const volume& own = target.own;
+    // Suspended requests may be waiting for this very resync.
+    resync_gate::activity seen{own.counters.application > 0 && !own.state.suspended(),
+                               target.run.in_flight > 0,
+                               target.pace.throttle().application_sectors()};
+    for (peer_request* each = own.peer_requests.front();
+         each != nullptr && !(seen.application && seen.resync);
+         each = own.peer_requests.after(*each)) {
+        seen.application |= each->what == peer_request::kind::write && each->disk.under_way();
+        seen.resync |= each->what == peer_request::kind::resync_read && each->disk.under_way();
+    }
+    target.run.gate->sample(context_.now(), seen);
+    return target.run.gate->is_open(context_.now());
+}
+
 void resync_runner::started(peer_volume& target) {
     target.run = {};
     target.run.total_bits = target.bits().weight();
@@ -64,7 +94,7 @@ void resync_runner::started(peer_volume& target) {
                                peer_.link.rules.has_checksum_resync() &&
                                (!peer_.net.csums_after_crash_only || target.own.crashed_primary);
     target.marks.start(context_.now(), target.run.total_bits);
-    target.pace.configure(target.sync_options(), peer_.net.max_buffers);
+    configure_pace(target);
     target.pace.start(context_.now());
     context_.log(log_level::info, target,
                  fmt::format("Began resync as {} (will sync {} KB [{} bits set]).",
@@ -74,7 +104,7 @@ void resync_runner::started(peer_volume& target) {
 }
 
 void resync_runner::options_changed(peer_volume& target) {
-    target.pace.configure(target.sync_options(), peer_.net.max_buffers);
+    configure_pace(target);
     if (is_sync_target(target.state.connection)) {
         tick(target);
     }

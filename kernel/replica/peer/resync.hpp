@@ -74,6 +74,11 @@ public:
     peer_volume* still(const run_id& run) const;
 
 private:
+    void configure_pace(peer_volume& target);
+    // Samples the gate. True if there is none.
+    bool gate_is_open(peer_volume& target) const;
+    // On the source: when the next request may be served; empty: now.
+    std::optional<instant> throttled_until(peer_volume& target) const;
     void cancel(peer_volume& target);
     std::uint64_t thin_blocks(const peer_volume& target) const;
     bool has_stored_marks(peer_volume& target);

@@ -57,34 +57,39 @@ void resync_runner::serve_request(peer_volume& target, const wire::digest_reques
     serve(*read);
 }
 
-// The application has right of way: while it is busy, only c-min-rate of the resync is served.
+// The application has right of way.
+std::optional<instant> resync_runner::throttled_until(peer_volume& target) const {
+    auto& throttle = target.pace.throttle();
+    if (!gate_is_open(target)) {
+        return resync_gate::next_at(context_.now());
+    }
+    return throttle.may_begin(context_.now()) ? std::nullopt
+                                              : std::optional(throttle.next_at(context_.now()));
+}
+
 void resync_runner::serve(peer_request& request) {
     peer_volume& target = *request.target;
     if (target.state.connection <= connection::connected) {
         retry(request); // its resync is over: no tick would come before the next one
         return;
     }
-    auto& throttle = target.pace.throttle();
-    if (!target.reads_throttled.empty() || !throttle.may_begin(context_.now())) {
-        target.reads_throttled.push_back(request);
-        target.resync_timer.arm_earlier(throttle.next_at(context_.now()));
-        return;
+    target.reads_throttled.push_back(request);
+    if (target.reads_throttled.front() == &request) {
+        serve_throttled(target);
     }
-    throttle.spend(request.sectors());
-    retry(request);
 }
 
 void resync_runner::serve_throttled(peer_volume& target) {
-    auto& throttle = target.pace.throttle();
     while (peer_request* read = target.reads_throttled.front()) {
-        if (!throttle.may_begin(context_.now())) {
-            target.resync_timer.arm_earlier(throttle.next_at(context_.now()));
+        if (const auto until = throttled_until(target)) {
+            target.resync_timer.arm_earlier(*until);
             return;
         }
         target.reads_throttled.remove(*read);
-        throttle.spend(read->sectors());
+        target.pace.throttle().spend(read->sectors());
         retry(*read);
     }
+    gate_is_open(target); // it learns of these reads
 }
 
 // The answer would stand behind a write that the peer holds until it has the answer. RS_CANCEL
@@ -205,6 +210,7 @@ void resync_runner::answer_request(peer_request& request, int error) {
         peer_.requests.release(request);
         return;
     }
+    gate_is_open(target); // it learns that this read has ended
     const const_byte_span data(request.buffer.data(), error == 0 ? request.size : 0);
     const bool by_checksum = request.digest.size > 0 && !target.run.distrusts_checksums;
     --target.counters.unacked;

@@ -32,6 +32,11 @@ void resync_runner::tick(peer_volume& target) {
     }
     const instant now = context_.now();
     target.marks.advance(now, target.bits().weight());
+    if (!gate_is_open(target)) {
+        target.resync_timer.arm(resync_gate::next_at(now));
+        check_finished(target);
+        return;
+    }
     std::uint32_t allowed = target.pace.blocks_now(now, target.run.in_flight_sectors);
     // Frozen for another volume: the source gets back first what it may have lost with its cache.
     while (allowed > 0 && !peer_.transfers.owes_peer(target.own) && has_stored_marks(target)) {
@@ -42,6 +47,7 @@ void resync_runner::tick(peer_volume& target) {
         target.pace.requested(now, blocks);
         allowed -= std::min(allowed, blocks);
     }
+    gate_is_open(target); // it learns of these requests
     target.resync_timer.arm(target.pace.next_at(now));
     check_finished(target);
 }

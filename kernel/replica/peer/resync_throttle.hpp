@@ -2,6 +2,8 @@
 // that the application hardly notices them. Both ends apply it: the target to what it asks for (by
 // way of resync_pace), the source to what it answers, since only it sees its own reads and writes.
 //
+// With the default c-min-rate, resync_gate.hpp takes its place for a resync.
+//
 // DRBD 8.4 looks at the average of the last seconds and then stops altogether for a while; here the
 // rate is paid out evenly.
 // Source: Linux 6.1 drivers/block/drbd/drbd_receiver.c (drbd_rs_c_min_rate_throttle).
@@ -22,7 +24,11 @@ public:
 
     // The application read or wrote so many sectors of the local disk (a Secondary: the peer's
     // application did), or one of its writes waits for the activity log or for resync.
-    void application_used(std::uint64_t sectors) { used_ += sectors; }
+    void application_used(std::uint64_t sectors) {
+        used_ += sectors;
+        used_in_all_ += sectors;
+    }
+    std::uint64_t application_sectors() const { return used_in_all_; }
     void application_waits() { waits_ = true; }
 
     // Whether the limit holds now: after 64 sectors or a wait, for 0.3 s.
@@ -42,6 +48,7 @@ private:
 
     std::uint32_t min_rate_kib_ = 0;
     std::uint64_t used_ = 0;
+    std::uint64_t used_in_all_ = 0;
     bool waits_ = false;
     bool active_ = false;
     instant until_ = 0;
