@@ -7,6 +7,7 @@
 
 #include "kernel/format/bitmap.hpp"
 #include "kernel/format/pair_superblock.hpp"
+#include "kernel/replica/application/read_path.hpp"
 #include "kernel/replica/disk/attach_job.hpp"
 #include "kernel/replica/logical_block.hpp"
 #include "kernel/replica/resource_context.hpp"
