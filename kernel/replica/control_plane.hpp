@@ -119,6 +119,8 @@ struct link_rules {
     // Our bits for lockstep_words::rules, beyond those that every node of this version sets.
     virtual std::uint64_t offered_rules(const peer& to) const = 0;
     virtual void authenticated(peer& with) const = 0;
+    // On a live connection, by a command here or by the peer's PROTOCOL_UPDATE.
+    virtual void net_options_changed(peer&) const {}
     // False: the packet is not one of this control plane.
     virtual bool packet_received(peer& from, channel which, const wire::header& head,
                                  const_byte_span payload) const = 0;

@@ -121,11 +121,12 @@ outcome check_net_change(const peer& with, const options::net_options& wanted) {
                        "connected with this peer",
                        "disconnect, and connect with the new options");
     }
-    if (with.link.up && with.all.mesh && wanted.protocol != with.net.protocol) {
-        return refused(
-            163,
-            "with more than one peer, or with quorum, the protocol can't change while connected",
-            "disconnect this peer, then on both nodes: drbdadm adjust");
+    if (with.link.up && with.all.mesh && wanted.protocol != with.net.protocol &&
+        !(talks && with.link.rules.checks_integrity)) {
+        return refused(163,
+                       "the protocol can't change while this peer is connecting, or runs an older "
+                       "release",
+                       "disconnect this peer, then on both nodes: drbdadm adjust");
     }
     if (!wanted.allow_two_primaries && with.all.common.role == role::primary &&
         with.common.peer_role == role::primary) {

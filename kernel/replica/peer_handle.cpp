@@ -182,6 +182,7 @@ outcome peer_handle::change_net_options(const options::net_options& options) {
     }
     peer_.security.options_changed(std::exchange(peer_.net, options));
     if (peer_.link.up && !peer_.handshake.before_parameters()) {
+        all.plane->links.net_options_changed(peer_);
         if (peer_.link.rules.has_ack_flags()) {
             peer_.handshake.send_protocol(wire::command::protocol_update);
         }

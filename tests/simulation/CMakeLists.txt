@@ -152,11 +152,12 @@ set_tests_properties(simulation_partial simulation_mesh_partial PROPERTIES LABEL
 lockstep_seeds(simulation_mesh_varied 1000 --mesh --varied)
 lockstep_seeds(simulation_mesh_dense 500 --mesh --dense)
 lockstep_seeds(simulation_mesh_indirect 400 --mesh --indirect)
+lockstep_seeds(simulation_mesh_protocol_changes 300 --mesh --protocols)
 lockstep_seeds(simulation_mesh_failing 400 --mesh --pass-on)
 lockstep_seeds(simulation_mesh_congested 300 --mesh --congested)
 lockstep_seeds(simulation_mesh_recovering 400 --mesh --recovering)
 set_tests_properties(simulation_mesh_recovering simulation_mesh_congested simulation_mesh_failing
-                     simulation_mesh_indirect
+                     simulation_mesh_indirect simulation_mesh_protocol_changes
                      PROPERTIES LABELS simulation TIMEOUT 300)
 lockstep_seeds(simulation_mixed_histories 1500 --mesh --mixed)
 lockstep_seeds(simulation_mixed_varied 400 --mesh --mixed --varied --dense)

@@ -79,6 +79,9 @@ mesh_settings draw_settings(const run_options& options) {
     if (options.varied) {
         vary(random, made);
     }
+    if (options.protocols && made.fencing == options::fencing::dont_care) {
+        made.protocol_changes = true;
+    }
     if (options.large) {
         each.act_large(random);
     }
@@ -122,6 +125,9 @@ public:
                     random.percent(20)) {
                     fail_some_requests();
                 }
+                if (settings.protocol_changes && random.percent(40)) {
+                    change_protocol();
+                }
                 if (is_recovering_ && random.percent(25)) {
                     replace_engines();
                 }
@@ -147,7 +153,9 @@ private:
     bool relies_on_fencing() const {
         return !has_quorum() && settings.fencing == options::fencing::resource_and_stonith;
     }
-    bool has_distant_node() const { return settings.distant_protocol != options::protocol::c; }
+    bool has_distant_node() const {
+        return settings.distant_protocol != options::protocol::c || settings.protocol_changes;
+    }
     unsigned any_node() { return static_cast<unsigned>(random.below(size())); }
     volume_number any_volume() {
         return static_cast<volume_number>(random.below(settings.each.volumes));
@@ -285,6 +293,30 @@ private:
             chosen.cause(*this, id, other);
         }
         pass_time();
+    }
+
+    // Like drbdadm adjust on one node after the other. The next fault may meet the change.
+    void change_protocol() {
+        settings.distant_protocol = random.percent(50)   ? options::protocol::c
+                                    : random.percent(70) ? options::protocol::a
+                                                         : options::protocol::b;
+        say(fmt::format("== protocol {}", static_cast<int>(settings.distant_protocol)));
+        load();
+        const unsigned first = any_node();
+        for (unsigned count = 0; count < size(); ++count) {
+            run_for(random.below(300'000));
+            const unsigned id = (first + count) % size();
+            for (unsigned other = 0; other < size() && nodes[id]->alive(); ++other) {
+                if (other != id && (id == settings.disks - 1 || other == settings.disks - 1) &&
+                    engine(id).find_peer(other)) {
+                    options::net_options net = nodes[id]->settings().net;
+                    net.protocol = settings.distant_protocol;
+                    if (!peer(id, other).change_net_options(net).ok) {
+                        peer(id, other).disconnect(true, counted(id));
+                    }
+                }
+            }
+        }
     }
 
     void replace_engines() {

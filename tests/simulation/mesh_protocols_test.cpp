@@ -53,6 +53,36 @@ void a_disk_that_was_waited_for_counts_more_even_if_it_has_crashed(void**) {
     }
 }
 
+void change_protocol(mesh_story& it, unsigned on, unsigned towards, options::protocol protocol) {
+    options::net_options net = it.nodes[on]->settings().net;
+    net.protocol = protocol;
+    assert_done(it.peer(on, towards).change_net_options(net));
+}
+
+void either_node_changes_the_protocol_of_a_live_connection(void**) {
+    for (const unsigned on : {0U, 2U}) {
+        mesh_story it(with_distant_node(options::protocol::c));
+        for (const auto protocol : {options::protocol::a, options::protocol::c}) {
+            change_protocol(it, on, 2 - on, protocol);
+            assert_true(it.write(0) == fate::done);
+            it.run_for(replica::milliseconds(100));
+            assert_true(it.peer(0, 2).state_of(0).connection == state::connection::connected);
+            it.nodes[2]->data_disk(0).faults.hung = true;
+            assert_int_equal(writes_and_flushes_at_once(it), protocol == options::protocol::a);
+            it.nodes[2]->data_disk(0).unhang();
+            it.all_equal();
+        }
+    }
+}
+
+// The peer would take its disk for one that has every completed write.
+void the_primary_waits_for_a_peer_that_has_not_stored_the_change(void**) {
+    mesh_story it(with_distant_node(options::protocol::c));
+    it.between(0, 2).faults.cut = true;
+    change_protocol(it, 0, 2, options::protocol::a);
+    assert_false(writes_and_flushes_at_once(it));
+}
+
 void a_primary_that_loses_its_disk_does_not_go_on_with_less_than_it_has_acknowledged(void**) {
     mesh_settings given = with_distant_node();
     given.each.resource.quorum = options::node_count::off;
@@ -115,6 +145,8 @@ int main() {
         cmocka_unit_test(a_disk_that_was_waited_for_counts_more_even_if_it_has_crashed),
         cmocka_unit_test(
             a_primary_that_loses_its_disk_does_not_go_on_with_less_than_it_has_acknowledged),
+        cmocka_unit_test(either_node_changes_the_protocol_of_a_live_connection),
+        cmocka_unit_test(the_primary_waits_for_a_peer_that_has_not_stored_the_change),
         cmocka_unit_test(no_read_goes_to_the_distant_node),
         cmocka_unit_test(a_distant_disk_that_fails_a_completed_write_still_trails),
     };

@@ -215,8 +215,9 @@ void mesh_world::note_holders(unsigned writer, volume_number volume) {
         unserved_.erase(volume);
     }
     for (unsigned id = 0; id < settings.disks; ++id) {
-        const bool is_synchronous = settings.distant_protocol == options::protocol::c ||
-                                    (id != settings.disks - 1 && writer != settings.disks - 1);
+        const bool is_synchronous =
+            (settings.distant_protocol == options::protocol::c && !settings.protocol_changes) ||
+            (id != settings.disks - 1 && writer != settings.disks - 1);
         if (nodes[id]->alive() && nodes[id]->state(volume).disk == state::disk::up_to_date &&
             (id == writer ||
              (is_synchronous && sees_peer(id, writer) && sees_peer(writer, id) &&

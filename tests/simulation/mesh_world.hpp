@@ -21,6 +21,7 @@ struct mesh_settings {
     options::fencing fencing = options::fencing::dont_care;
     // Of all connections of the last node with a disk.
     options::protocol distant_protocol = options::protocol::c;
+    bool protocol_changes = false; // the checker then never counts on the distant node
     options::on_congestion distant_congestion = options::on_congestion::block;
     bool is_mixed = false; // all disks remember a peer with DRBD 9
     bool verbose = false;

@@ -13,9 +13,10 @@ struct run_options {
     std::uint32_t steps = 0; // 0: drawn from the seed
     bool verbose = false;
     bool mesh = false;
-    bool varied = false;   // of a mesh
-    bool pass_on = false;  // of a mesh
-    bool indirect = false; // of a mesh: a stale node reaches only a Secondary
+    bool varied = false;    // of a mesh
+    bool pass_on = false;   // of a mesh
+    bool indirect = false;  // of a mesh: a stale node reaches only a Secondary
+    bool protocols = false; // of a mesh: the protocol of the distant node changes online
     bool maintenance = false;
     bool partial = false;
     bool mixed = false; // likewise

@@ -50,7 +50,7 @@ void say_seed(int signal) {
 
 // What repeats one of them.
 std::string command_of(const run_options& options, const std::string& program, bool cluster) {
-    const std::array<std::pair<bool, std::string_view>, 22> flags = {{
+    const std::array<std::pair<bool, std::string_view>, 23> flags = {{
         {options.partial, "--partial"},
         {options.maintenance, "--maintenance"},
         {options.mesh, "--mesh"},
@@ -64,6 +64,7 @@ std::string command_of(const run_options& options, const std::string& program, b
         {options.commands, "--commands"},
         {options.recovering, "--recovering"},
         {options.indirect, "--indirect"},
+        {options.protocols, "--protocols"},
         {options.edges, "--edges"},
         {options.dense, "--dense"},
         {options.swarm, "--swarm"},
@@ -141,6 +142,7 @@ int main(int argc, char** argv) try {
     app.add_flag("--commands", options.commands, "administrators type one after the other");
     app.add_flag("--indirect", options.indirect,
                  "with --mesh: a stale node reaches only a Secondary");
+    app.add_flag("--protocols", options.protocols, "with --mesh: a protocol changes online");
     app.add_flag("--recovering", options.recovering, "engines are replaced under their clients");
     app.add_flag("--edges", options.edges,
                  "faults and commands come just after a state has changed");

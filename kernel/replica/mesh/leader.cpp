@@ -341,6 +341,20 @@ void drop_member(volume& target, node_mask node) {
     }
 }
 
+void announce_protocol(peer& to) {
+    if (!is_primary(to.all) || !to.link.up || to.handshake.before_parameters() ||
+        to.handshake.sent_protocol() == to.net.protocol) {
+        return;
+    }
+    for (auto& [number, each] : to.all.volumes) {
+        office& ours = each->mesh->office;
+        ours.generations_owed = std::max(ours.generations_owed, 1U);
+        ours.service = ours.service == service::runs ? service::waits : ours.service;
+    }
+    look_again(to.all);
+    to.handshake.send_protocol(wire::command::protocol_update);
+}
+
 void log_replica_set(const volume& target, const wire::roster& next) {
     const auto names = [&target](node_mask nodes) {
         std::string text = (nodes & own_bit(target)) != 0 ? "this node" : "";
@@ -361,6 +375,9 @@ void lead(volume& target) {
     office& ours = target.mesh->office;
     if (!is_primary(all) || all.mesh->is_superseded) {
         return;
+    }
+    for (peer* each : all.peers) {
+        announce_protocol(*each); // it may have changed before the promotion
     }
     const wire::roster next = next_roster(target);
     update_outdating(target, next);

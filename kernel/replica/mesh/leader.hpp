@@ -18,6 +18,9 @@ void lead(volume& target);
 void log_replica_set(const volume& target, const wire::roster& next);
 // It has missed a write, or may have.
 void drop_member(volume& target, node_mask node);
+// A Secondary judges its disk by the protocol that the Primary has announced. So after a change no
+// request completes until the peer has stored a generation that follows the announcement.
+void announce_protocol(peer& to);
 // From what is known when all volumes have been looked at.
 void decide_service(machinery& all);
 

@@ -6,6 +6,7 @@
 #include "kernel/replica/mesh/drbd9/mixed.hpp"
 #include "kernel/replica/mesh/dry_run.hpp"
 #include "kernel/replica/mesh/follower.hpp"
+#include "kernel/replica/mesh/leader.hpp"
 #include "kernel/replica/mesh/links.hpp"
 #include "kernel/replica/mesh/open_writes.hpp"
 #include "kernel/replica/mesh/plane.hpp"
@@ -88,6 +89,8 @@ struct mesh_links final : link_rules {
             shake.exchange_settings();
         }
     }
+
+    void net_options_changed(peer& with) const override { announce_protocol(with); }
 
     bool packet_received(peer& from, channel, const wire::header& head,
                          const_byte_span payload) const override {

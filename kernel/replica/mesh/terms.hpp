@@ -54,7 +54,7 @@ inline bool follows(const volume& target) {
 // The Primary does not wait for this disk: the protocol is A or B, and it has a good one itself.
 inline bool trails(const volume& target) {
     const peer* const leader = target.owner->mesh->leader;
-    return leader != nullptr && leader->net.protocol != options::protocol::c &&
+    return leader != nullptr && leader->handshake.received_protocol() != options::protocol::c &&
            (target.mesh->roster.in_step & mask_of(leader->node_ids->peer)) != 0;
 }
 

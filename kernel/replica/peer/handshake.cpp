@@ -233,6 +233,7 @@ void handshake::read_on_when_stored(peer_volume& target) {
 // --- settings ---
 
 void handshake::send_protocol(command code) {
+    sent_protocol_ = peer_.net.protocol;
     wire::connection_settings out;
     out.wire_protocol = static_cast<std::uint32_t>(peer_.net.protocol);
     out.after_sb_0pri = static_cast<std::uint32_t>(peer_.net.after_sb_0pri);
@@ -290,6 +291,7 @@ void handshake::protocol_received(const wire::connection_settings& settings) {
 }
 
 void handshake::adopt_settings(const wire::connection_settings& settings) {
+    received_protocol_ = static_cast<options::protocol>(settings.wire_protocol);
     integrity_ = settings.integrity.view();
     const auto size = digest_size(integrity_);
     if (!size) {
@@ -308,6 +310,7 @@ void handshake::protocol_update_received(const wire::connection_settings& settin
     }
     peer_.net = std::move(*net);
     adopt_settings(settings);
+    context_.plane->links.net_options_changed(peer_);
     context_.world.changed();
 }
 

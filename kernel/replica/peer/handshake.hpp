@@ -55,6 +55,9 @@ public:
     std::string_view integrity_algorithm() const { return integrity_; }
     bool peer_compares_security() const;
     bool peer_is_lockstep() const { return peer_is_lockstep_; }
+    // The last PROTOCOL or PROTOCOL_UPDATE in each direction.
+    options::protocol sent_protocol() const { return sent_protocol_; }
+    options::protocol received_protocol() const { return received_protocol_; }
 
     void set_discard_my_data(bool value) { discard_my_data_ = value; }
     bool discard_my_data() const { return discard_my_data_; }
@@ -96,6 +99,8 @@ private:
     timer deadline_;
     wire::auth_challenge own_challenge_;
     std::string integrity_;
+    options::protocol sent_protocol_ = options::protocol::c;
+    options::protocol received_protocol_ = options::protocol::c;
     std::optional<wire::connection_settings> early_settings_; // came before the proposal
     bool peer_is_lockstep_ = false;
     std::uint64_t peer_incarnation_ = 0; // of its engine; 0: not known
