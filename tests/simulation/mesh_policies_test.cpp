@@ -126,9 +126,11 @@ void invalidate_remote_overwrites_the_peer_from_this_node(void**) {
     mesh_story it;
     assert_true(it.write(0) == fate::done);
     it.nodes[2]->data_disk(0).write_now(0, std::vector<std::byte>(4096));
+    const auto sent = [&] { return it.nodes[1]->status().volumes[0].at.values[1].sent_kib; };
+    const auto before = sent();
     assert_done(it.await([&](const auto& done) { it.peer(1, 2).invalidate_remote(0, done); }));
     it.all_equal();
-    assert_int_not_equal(it.nodes[1]->status().volumes[0].at.values[1].sent_kib, 0);
+    assert_true(sent() > before);
 }
 
 void two_nodes_cannot_invalidate_each_other(void**) {

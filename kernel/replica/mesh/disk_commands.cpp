@@ -142,6 +142,11 @@ void invalidate_requested(peer_volume& from) {
     }
     invalidate(from.own, true, report_end);
     from.mesh->is_chosen_source = from.own.state.disk == disk::inconsistent;
+    // The Primary starts new generations now. A source that has not reported them is passed over.
+    const peer* const leader = from.peer.all.mesh->leader;
+    if (from.mesh->is_chosen_source && leader != nullptr && leader != &from.peer) {
+        from.own.mesh->resync_not_before = from.peer.all.now() + seconds(1);
+    }
 }
 
 static bool all_are_blank(const volume& target) {
