@@ -185,7 +185,7 @@ void peer_link::unclaimed(const sockaddr_storage& from) {
         std::string text = "refused a connection from " + host_text(from) +
                            (paths_.size() == 1 && !listener_.is_shared()
                                 ? ": the peer is " + paths_.front().peer.host
-                                : ", which is not a configured peer");
+                                : ", which is no peer that this node waits for");
         if (const std::uint64_t more = strangers_.take_withheld(); more != 0) {
             text += " (and " + std::to_string(more) + " such lines before were not logged)";
         }
