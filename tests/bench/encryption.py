@@ -25,20 +25,23 @@ def cipher_mib_per_second():
 def tls(bench):
     run(f"{bench.stage}/usr/sbin/lockstep", "certificates", "--directory", f"{bench.directory}/etc", "127.0.0.1")
     os.rename(f"{bench.directory}/etc/127.0.0.1", f"{bench.directory}/etc/tlshd.d")
-    left, right = both = CertifiedEngine(bench, "left-tls", 7891, 7892), CertifiedEngine(bench, "right-tls", 7892, 7891)
+    left, right = both = (CertifiedEngine(bench, "left-tls", 7891, 7892, device_nodes=True),
+                          CertifiedEngine(bench, "right-tls", 7892, 7891))
     synced(left, right, "C")
 
-    def connected(setting):
+    def connected(setting, path):
         for each in both:
             each.setup("disconnect", "r0")
         for each in both:
             each.setup("connect", "r0", *each.addresses, "--max-buffers=8192", f"--tls={setting}")
         wait_until(lambda: left.connected() and ("tls:yes" in left.setup("status")) == (setting == "yes"), "the new link")
-        return left.uri()
+        return path
 
-    targets = {setting: functools.partial(connected, setting) for setting in ("no", "yes")}
-    single = bench.compare(targets, "randwrite", "4k", 1)
-    bench.row("TLS, latency of randwrite 4k depth 1", single["yes"][2], "us", "clear text", single["no"][2], 1.2, below=True)
+    for name, path in (("TLS, /dev/drbdN", left.node), ("TLS", left.uri())):
+        targets = {setting: functools.partial(connected, setting, path) for setting in ("no", "yes")}
+        single = bench.compare(targets, "randwrite", "4k", 1)
+        bench.row(f"{name}, latency of randwrite 4k depth 1", single["yes"][2], "us", "clear text", single["no"][2], 1.2,
+                  below=True)
     large = bench.compare(targets, "write", "1M", 8)
     bench.row("TLS, write 1M depth 8", large["yes"][1], "MiB/s", "clear text", large["no"][1], None)
     bench.row("TLS, write 1M depth 8", large["yes"][1], "MiB/s", "openssl speed of AES-128-GCM", cipher_mib_per_second(), None)
