@@ -46,8 +46,7 @@ def what_only_a_pair_can_have_is_refused_by_name(it):
     for net in ("rr-conflict violently", "allow-two-primaries yes", "after-sb-0pri discard-least-changes"):
         it.configure(net=f"{net};")
         ended(it.alpha.try_run("drbdadm", "adjust", "r0"), 10, net.split()[0], "for a pair only")
-    it.configure(net="protocol A;")
-    ended(it.alpha.try_run("drbdadm", "adjust", "r0"), 10, "disconnect this peer")
+    it.adjust(net="protocol A;")
     ended(it.alpha.try_run("drbdsetup", "outdate-peer", "r0"), 10, "cannot be marked Outdated by hand")
     Pair.write(it.alpha)
     it.adjust(net="ko-count 9; cram-hmac-alg sha256; shared-secret word; data-integrity-alg crc32c;")

@@ -281,6 +281,8 @@ def both_are_connected_and_inconsistent(session):
 # --- the first sync ---
 
 def the_first_sync_is_shown_on_both_sides(session):
+    # Zeroes would not count as sent.
+    session.primary.shell("dd if=/dev/urandom of=/dev/sdb1 bs=1M count=16 oflag=direct")
     session.primary.run("drbdadm", "--", "--overwrite-data-of-peer", "primary", "drbd0")
     progress = (r"\t\[[=>.]{21}\] sync'ed:\s+\d+\.\d% \(\d+/20476\)M",
                 r"\tfinish: \d+:\d\d:\d\d speed: [\d,]+ \([\d,]+\)")
