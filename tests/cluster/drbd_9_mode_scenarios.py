@@ -8,7 +8,7 @@ import re
 import sys
 
 from mesh import Mesh, peer_devices, status
-from nodes import Cluster, main, run_scenarios, until
+from nodes import Cluster, main, run, run_scenarios, until
 from pair import ended, expect, same
 
 WRITE = "dd if=/dev/urandom of=/dev/drbd0 bs=1M count=8 oflag=direct"
@@ -45,8 +45,12 @@ def established_comes_only_after_the_resync(mesh):
         until(lambda: peer_devices(mesh.gamma)["beta"]["replication-state"] == "PausedSyncT", "the resync waits")
         mesh.gamma.run("drbdadm", "connect", "r0:alpha")
         mesh.all_equal()
-    for seen in (replication(source, "gamma"), replication(target, "alpha"), replication(target, "beta")):
+    for seen in (replication(source, "gamma"), replication(target, "alpha")):
         expect(seen.index("Established") == len(seen) - 1 > 0, str(seen))
+    # If alpha takes seconds to connect, a resync from beta ends first.
+    seen = replication(target, "beta")
+    first = seen.index("Established")
+    expect(first > 0 and (first == len(seen) - 1 or seen[first - 1] == "SyncTarget"), str(seen))
 
 
 def a_fenced_peer_is_outdated(mesh):
@@ -148,11 +152,10 @@ def a_shipped_disk_fetches_only_the_changes(mesh):
     mesh.take_down(options="")
     alpha.shell(f"drbdadm create-md --force r0 && drbdadm up r0 && drbdadm primary --force r0 && {WRITE}")
     alpha.shell("drbdadm secondary r0 && drbdadm disconnect r0 && drbdadm new-current-uuid --clear-bitmap r0")
-    shipped = f"{mesh.cluster.directory}/shipped"
-    alpha.shell(f"drbdadm down r0 && dd if=/dev/sdb1 of={shipped} bs=1M iflag=direct")
+    alpha.run("drbdadm", "down", "r0")
+    run("dd", f"if={alpha.disks['sdb1'][1]}", f"of={gamma.disks['sdb1'][1]}", "bs=1M", "iflag=direct", "oflag=direct")
     alpha.shell("drbdadm up r0 && drbdadm primary r0 && dd if=/dev/urandom of=/dev/drbd0 bs=4k count=3 oflag=direct")
-    gamma.shell(f"dd if={shipped} of=/dev/sdb1 bs=1M oflag=direct")
-    dump = gamma.run("drbdadm", "dump-md", "r0").replace("node-id 0;", "node-id 2;")
+    dump = gamma.shell("drbdadm apply-al r0 && drbdadm dump-md r0").replace("node-id 0;", "node-id 2;")
     gamma.write("/tmp/dump", re.sub(r"^peer\[([02])\]", lambda found: f"peer[{2 - int(found[1])}]", dump, flags=re.M))
     gamma.shell("drbdmeta --force 0 v09 /dev/sdb1 internal restore-md /tmp/dump && drbdadm up r0")
     mesh.beta.shell("drbdadm create-md --force r0 && drbdadm up r0")

@@ -44,6 +44,9 @@ def a_killed_or_replaced_engine_is_a_pause(hosts):
 
 
 def a_resource_is_renamed_under_load(hosts):
+    def rename(old, new):
+        alpha.shell(f"sed -i 's/resource {old} /resource {new} /' /etc/drbd.conf && drbdsetup rename-resource {old} {new}")
+
     hosts.begin()
     alpha = hosts.alpha
     alpha.run("drbdsetup", "new-resource", "taken")
@@ -52,14 +55,14 @@ def a_resource_is_renamed_under_load(hosts):
     with VerifiedLoad(alpha.shell, loops=2) as load:
         ended(alpha.try_run("drbdsetup", "rename-resource", "r0", "taken"), 10, "belongs to resource taken")
         ended(alpha.try_run("drbdsetup", "rename-resource", "r0", "a/b"), 10, "has no '/'")
-        alpha.run("drbdsetup", "rename-resource", "r0", "web")
+        rename("r0", "web")
         same(alpha.shell("ls /dev/drbd/by-res; readlink -f /dev/drbd/by-res/web"), "web\n/dev/drbd0\n")
         ended(alpha.try_run("drbdsetup", "status", "r0"), 10, "No such resource")
         alpha.run("nbdinfo", "--size", "nbd+unix:///web?socket=/run/lockstep/resources/web/nbd")
         alpha.run("drbdsetup", "restart-engine", "web")
         load.goes_on()
         expect(alpha.run("drbdsetup", "status", "web").startswith("web role:Primary"), "the next engine has the name")
-        alpha.run("drbdsetup", "rename-resource", "web", "r0")
+        rename("web", "r0")
         load.goes_on()
     until(lambda: "new_name:r0" in alpha.run("cat", "/tmp/events"), "the second event")
     alpha.run("kill", watcher)

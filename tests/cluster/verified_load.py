@@ -29,7 +29,7 @@ setsid flock /run/load.lock sh -c 'until [ -e /run/load.end ]; do fio /run/load.
                                    touch /run/load.good' </dev/null >/run/load.log 2>&1 &
 """
 WRITES = """
-written() { drbdsetup status --statistics r0 | grep -o 'written:[0-9]*'; }
+written() { drbdsetup status --statistics | grep -o 'written:[0-9]*'; }
 before=$(written)
 until [ "$(written)" != "$before" ]; do
     ! grep -s 'error\\|bad' /run/load.log || exit
