@@ -291,12 +291,12 @@ result<> process::start_front_ends() {
     control::surroundings& around = *this;
     replica_target_ =
         std::make_unique<control::resource_target>(*resource_, around, [this] { changed(); });
-    target_ = std::make_unique<target>(*loop_, *replica_target_, *resource_, *volumes_,
-                                       log_->recent(), ports_->helpers(), *keeper_,
-                                       target::hooks{[this] { apply_cpu_mask(); },
-                                                     [this](const std::string& name, on_done done) {
-                                                         rename(name, std::move(done));
-                                                     }});
+    target_ = std::make_unique<target>(
+        *loop_, *replica_target_, *resource_, *volumes_, log_->recent(), ports_->helpers(),
+        *keeper_,
+        target::hooks{
+            [this] { apply_cpu_mask(); },
+            [this](const std::string& name, const on_done& done) { rename(name, done); }});
     return {};
 }
 

@@ -83,7 +83,7 @@ private:
     std::string nbd_socket_path() const;
     std::string undo_prefix_of(const std::string& resource) const;
     result<> claim_new_name(const std::string& name);
-    void rename(const std::string& name, on_done done);
+    void rename(const std::string& name, const on_done& done);
     void call_rename(const std::string& from, const std::string& to, host::on_answer done);
     void take_name(const std::string& name, on_done done);
 

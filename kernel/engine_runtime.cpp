@@ -99,7 +99,7 @@ void process::call_rename(const std::string& from, const std::string& to, host::
 }
 
 // The keeper is asked first, because one of an earlier release would go on with the old name.
-void process::rename(const std::string& name, on_done done) {
+void process::rename(const std::string& name, const on_done& done) {
     if (name == settings_.resource) {
         done({});
         return;
