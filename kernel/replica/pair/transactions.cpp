@@ -188,7 +188,7 @@ void pair_transactions::take_part(const wire::header& head, const wire::twopc_re
     } else {
         const bool parts = head.code == command::twopc_prepare &&
                            connection_in(change_in(request)) == connection::disconnecting;
-        theirs_.emplace();
+        theirs_ = peer_transaction{};
         theirs_->request = request;
         theirs_->parent = &peer_;
         theirs_->sum = own_reply;
