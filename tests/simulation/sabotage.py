@@ -71,7 +71,7 @@ RULES = [
      "    if (next == connection::wf_bitmap_s &&\n"
      "        state::restarted_while_frozen(target.whole_state(), view)) {\n", "    if (false) {\n"),
     ("a peer whose engine was restarted is known, whatever its disk",
-     "kernel/replica/pair/handshake_decide.cpp", 16467, [],
+     "kernel/replica/pair/handshake_decide.cpp", None, "simulation_leaning_primary",
      "    return target.incarnation != 0 && ", "    return false && "),
     ("a generation is stored after the writes of the peer that it stands for",
      "kernel/replica/disk/local_disk.cpp", 1374, ["--story", "detach"],
