@@ -16,8 +16,8 @@ BEGIN = "<!-- from doc/performance.md, by tests/bench/headlines.py -->"
 END = "<!-- end of figures -->"
 # As README says it, and the row that has it.
 HEADLINES = {
-    "a write of 4 KiB, until it is on both disks": "protocol C, latency of randwrite 4k depth 1",
-    "such writes in a second, 32 at a time": "protocol C, randwrite 4k depth 32",
+    "a write of 4 KiB, until it is on both disks": "200 GiB, pair, spread writes, depth 1, median latency",
+    "such writes in a second, 32 at a time": "200 GiB, pair, spread writes, depth 32",
     "the first sync": "first sync over loopback",
     "a client's outage when the Primary loses power": "outage: power loss, pair",
     "the same with a fencing device": "outage: power loss, fenced pair",
