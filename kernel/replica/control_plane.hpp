@@ -24,6 +24,7 @@ namespace lockstep::replica {
 
 class machinery;
 class peer;
+struct attach_job;
 struct peer_volume;
 struct volume;
 
@@ -35,6 +36,8 @@ struct write_rules {
     virtual bool fails_all(const volume& target) const = 0;
     virtual bool takes_requests(const volume& target) const = 0;
     virtual bool takes_new_requests(const volume& target) const = 0;
+    // A resize keeps new requests back, although the metadata do not move.
+    virtual bool awaits_size(const volume&) const { return false; }
     // No write can complete now, so no slot of the activity log comes free.
     virtual bool is_halted(const volume& target) const = 0;
     virtual std::uint32_t part_bytes_max(const volume& target, io_request::operation op) const = 0;
@@ -52,12 +55,16 @@ struct write_rules {
     virtual void peer_missed_write(peer_volume& there) const = 0;
     virtual void peer_refused(const app_request& write, peer_volume& there,
                               bool is_first_answer) const = 0;
+    virtual void written_without_own_disk(volume&) const {}
     virtual void covered_by_barrier(const app_request&, peer&) const {}
     virtual void epoch_acknowledged(peer&) const {}
     virtual void confirmed_stable(const app_request& youngest, peer& by) const = 0;
 
     // False: the peer's write is refused.
     virtual bool accept(peer_request& write) const = 0;
+    virtual void peer_write_failed(peer_volume&) const {}
+    // A read or write of the peer's application has arrived.
+    virtual void used_by_peer(volume&) const {}
     // The peer has written to a volume that this node does not have.
     virtual void write_skipped(peer&, std::uint64_t /*sectors*/) const {}
     virtual void peer_wrote_alone(peer_volume&) const {}
@@ -97,6 +104,7 @@ struct disk_rules {
     virtual state::verdict enter_service(volume& target, const state::attached& judged) const = 0;
     virtual void attached(volume&) const {}
     virtual void attach_reported(volume&) const {}
+    virtual void attach_failed(volume&, const attach_job&) const {}
 
     // Under on-io-error pass_on. False: the disk has to be detached.
     virtual bool pass_error_on(volume& target, disk_management::failed_operation what,
@@ -119,6 +127,7 @@ struct link_rules {
     // Our bits for lockstep_words::rules, beyond those that every node of this version sets.
     virtual std::uint64_t offered_rules(const peer& to) const = 0;
     virtual void authenticated(peer& with) const = 0;
+    virtual void handshake_reset(peer_volume&) const {}
     // On a live connection, by a command here or by the peer's PROTOCOL_UPDATE.
     virtual void net_options_changed(peer&) const {}
     // False: the packet is not one of this control plane.
@@ -154,6 +163,7 @@ struct sync_rules {
     // False: the source may not have the current data of this range yet.
     virtual bool may_request(const peer_volume& there, std::uint64_t sector,
                              std::uint64_t sectors) const = 0;
+    virtual void block_requested(peer_volume&) const {}
     // The source has cancelled a request. True: the blocks were requested again as a plain read.
     virtual bool read_instead(peer_volume&, const wire::block_ack&) const { return false; }
     virtual bool is_substitute_read(const peer_volume&, std::uint64_t /*block_id*/) const {

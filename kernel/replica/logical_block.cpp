@@ -24,10 +24,10 @@ bool may_be_in_use(const volume& target) {
 
 // 0: it has not said.
 std::uint32_t block_of_peer(const peer_volume& target) {
-    if (!target.sizes || !target.peer.link.rules.has_queue_limits()) {
+    if (!target.pair->sizes || !target.peer.link.rules.has_queue_limits()) {
         return 0;
     }
-    const std::uint32_t block = target.sizes->limits.logical_block;
+    const std::uint32_t block = target.pair->sizes->limits.logical_block;
     return is_block(block) ? block : 0;
 }
 

@@ -53,7 +53,7 @@ resource_status resource::status() const {
 bool resource::awaits_peer_size(std::uint32_t minor) const {
     for (const auto& [number, each] : machinery_->volumes) {
         if (each->minor == minor) {
-            return each->at_peer.size_asked;
+            return each->at_peer.pair && each->at_peer.pair->size_asked;
         }
     }
     return false;

@@ -54,6 +54,9 @@ public:
     volume* find(volume_number number) const;
     instant now() const { return world.now(); }
     bool fails_all(const volume& target) const { return plane->writes.fails_all(target); }
+    bool pauses_for_size(const volume& target) const {
+        return target.move != nullptr || plane->writes.awaits_size(target);
+    }
 
     // Runs `action` at the end of the event.
     void defer(std::function<void()> action) { deferred_.push_back(std::move(action)); }

@@ -81,7 +81,7 @@ std::string waiting_for(const machinery& all, const volume& target) {
                    ? "a change of the size waits for the requests under way"
                    : "the size is changing";
     }
-    if (target.pauses_for_size()) {
+    if (target.context.pauses_for_size(target)) {
         return "the size is changing";
     }
     if (target.state.disk == state::disk::failed && target.disk != nullptr) {

@@ -61,18 +61,6 @@ struct volume {
     bool storing_last = false;    // metadata is stored once more before the disk goes
     bool flushed_last = false;    // and what was written is made durable
     std::vector<std::function<void(bool)>> waiting_detached;
-    // A generation that this node has made and not known to be stored: nothing was completed under
-    // it. If its disk is lost first it is undone, here at once, and on the disk when that is back.
-    struct {
-        std::uint64_t current = 0; // 0: none
-        state::generation before;
-    } unstored;
-    // The one that a Primary without a disk presented before its peer made another one upon that.
-    // If the peer dies before it has stored it, nothing was completed under it.
-    std::uint64_t presented_before = 0;
-    // Frozen since the current one, or its base, was made; or it was made for a Primary over
-    // there. And the peer has neither read nor written here since.
-    bool generation_is_idle = false;
     // Writes that one of the disks lacks are not completed before this store is done.
     std::uint32_t generation_stores = 0;
 
@@ -91,9 +79,6 @@ struct volume {
     bool resizing = false;   // by a command that has not ended
     bool shown_busy = false; // to the other resources of this node; see resync_order
 
-    // Only the peer has some of what was completed, or our disk was lost as its target; not in sync
-    // since.
-    bool peer_is_ahead = false;
     // Some of what was completed may be in no copy any more: the next flush says so.
     bool writes_lost = false;
 
@@ -137,12 +122,6 @@ struct volume {
 
     bool has_disk(state::disk least = state::disk::inconsistent) const {
         return disk != nullptr && state.disk >= least;
-    }
-    // No request of the application begins. Beside another Primary also until that one has answered
-    // our resize: if it has made one, too, each would wait for the other to read on.
-    bool pauses_for_size() const {
-        return move != nullptr ||
-               (at_peer.size_asked && at_peer.state.peer_role == state::role::primary);
     }
     // Is what a Primary's own disk has safe? Not if the peer's is to take its place.
     bool counts_here() const { return has_disk(state::disk::up_to_date) && !leaving; }

@@ -72,7 +72,7 @@ RULES = [
      "        state::restarted_while_frozen(target.whole_state(), view)) {\n", "    if (false) {\n"),
     ("a peer whose engine was restarted is known, whatever its disk",
      "kernel/replica/pair/handshake_decide.cpp", None, "simulation_leaning_primary",
-     "    return target.incarnation != 0 && ", "    return false && "),
+     "    return target.pair->incarnation != 0 && ", "    return false && "),
     ("a generation is stored after the writes of the peer that it stands for",
      "kernel/replica/disk/local_disk.cpp", 1374, ["--story", "detach"],
      "peer_waits_ > 0 || storing", "storing"),

@@ -98,7 +98,7 @@ void write_path::pump(volume& target) {
             io_part_done(*request, EIO);
             continue;
         }
-        if (target.pauses_for_size() || target.state.suspended() ||
+        if (context_.pauses_for_size(target) || target.state.suspended() ||
             !context_.plane->writes.takes_new_requests(target)) {
             return;
         }
@@ -204,7 +204,7 @@ void write_path::go(app_request& write) {
     }
     // A change of the size waits for one that has lost a conflict, and still holds the log.
     const bool is_awaited = write.on_disk_only && write.extent_held;
-    if ((target.pauses_for_size() && !is_awaited) || target.state.suspended() ||
+    if ((context_.pauses_for_size(target) && !is_awaited) || target.state.suspended() ||
         !context_.plane->writes.takes_requests(target)) {
         // The state changed while the write waited. In the middle of a handshake it would be
         // neither in the bitmap that the peer was told of, nor sent.

@@ -47,7 +47,7 @@ void write_path::retry_waiting_data(volume& target) {
         end_waiting(target, EIO);
         return;
     }
-    if (target.pauses_for_size() || target.state.suspended() ||
+    if (context_.pauses_for_size(target) || target.state.suspended() ||
         !context_.plane->writes.takes_requests(target)) {
         return;
     }

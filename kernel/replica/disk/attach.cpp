@@ -118,9 +118,7 @@ void disk_management::let_waiting_begin(attach_job& job) {
 
 void disk_management::fail_attach(volume& target, const error& why) {
     auto job = std::move(target.attaching);
-    if (job->undone_generation != 0) {
-        target.unstored.current = job->undone_generation;
-    }
+    context_.plane->disks.attach_failed(target, *job);
     let_waiting_begin(*job);
     context_.log(log_level::error, target, "attach failed: " + why.text());
     context_.plane->states.change(target, state::state_change{}.with(disk::diskless),

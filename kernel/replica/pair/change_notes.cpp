@@ -48,8 +48,8 @@ void note_own_disk(volume& target, const state::volume_state& before,
     }
     if (state::settles_crash(before, after)) {
         target.crashed_primary = false;
-        if (target.at_peer.uuids) {
-            target.at_peer.uuids->flags &= ~wire::uuid_flag::crashed_primary;
+        if (target.at_peer.pair->uuids) {
+            target.at_peer.pair->uuids->flags &= ~wire::uuid_flag::crashed_primary;
         }
     }
     target.pair->is_unconfirmed = is_unconfirmed(target, before, after);
@@ -73,17 +73,17 @@ void note_who_is_behind(peer_volume& target, const state::volume_state& before,
     const bool in_sync = after.disk == disk::up_to_date && after.peer_disk == disk::up_to_date;
     if (after.connection < connection::connected || in_sync) {
         target.pair->own_behind = false;
-        target.is_behind = false;
+        target.pair->is_behind = false;
     }
     const bool is_forced = before.role != after.role && before.disk < disk::consistent &&
                            after.disk == disk::up_to_date;
-    target.own.peer_is_ahead &= !in_sync && !is_forced && !is_sync_source(after.connection);
+    target.own.pair->peer_is_ahead &= !in_sync && !is_forced && !is_sync_source(after.connection);
     // A disk that hangs, or fails, may never have stored that it is behind.
     const bool was_behind =
         target.pair->own_behind || (before.role != role::primary && before.disk < disk::consistent);
-    target.own.peer_is_ahead |= was_behind && before.disk >= disk::inconsistent &&
-                                after.disk < disk::inconsistent &&
-                                (target.own.detach_forced || target.own.io_error_seen);
+    target.own.pair->peer_is_ahead |= was_behind && before.disk >= disk::inconsistent &&
+                                      after.disk < disk::inconsistent &&
+                                      (target.own.detach_forced || target.own.io_error_seen);
     // What a Primary has not flushed itself nobody is told: its successor takes it for unflushed. A
     // Secondary that is connected asks for no more than the peer has.
     const bool loses_primary = before.connection >= connection::connected &&
@@ -94,13 +94,13 @@ void note_who_is_behind(peer_volume& target, const state::volume_state& before,
     target.left_unflushed &= !in_sync && !asks_no_more;
     target.own.writes_lost &= before.role == role::primary; // the next user has lost nothing
     target.pair->lost_writes &= !in_sync && !asks_no_more;
-    target.lacks_completed &= !in_sync && !asks_no_more;
+    target.pair->lacks_completed &= !in_sync && !asks_no_more;
     target.left_unflushed |= loses_primary;
     target.pair->has_refused &= after.peer_disk == disk::up_to_date;
     target.may_cache |= before.peer_role == role::primary && after.peer_role == role::secondary;
     target.pair->own_behind |=
         after.connection == connection::wf_bitmap_t || after.connection == connection::behind;
-    target.is_behind |=
+    target.pair->is_behind |=
         after.connection == connection::wf_bitmap_s || after.connection == connection::ahead;
 }
 

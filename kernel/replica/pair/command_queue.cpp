@@ -29,7 +29,7 @@ bool names_role(const state::state_change& wanted) {
 }
 
 bool resizes(const volume& target) {
-    return target.resizing || target.at_peer.size_asked;
+    return target.resizing || target.at_peer.pair->size_asked;
 }
 
 // Its source is still Connected while before-resync-source runs.

@@ -135,7 +135,7 @@ struct pair_commands final : command_rules {
             target.disk->bits.set_all();
             target.disk->bits.mark_all_dirty();
             target.disk->store_bitmap([](bool) {});
-            if (there.handshake_sent && !there.lacks_it()) {
+            if (there.pair->handshake_sent && !there.lacks_it()) {
                 there.peer.sent.connect_again("invalidate-remote: the peer has an earlier bitmap");
             }
             done({});
@@ -166,10 +166,10 @@ struct pair_commands final : command_rules {
         }
         if (skip) {
             all.pair->states.send_uuids(target.at_peer, wire::uuid_flag::skip_initial_sync);
-            if (target.at_peer.uuids) {
+            if (target.at_peer.pair->uuids) {
                 // It takes the generation over, and does not say so.
-                target.at_peer.uuids->current = own.super.uuids.current;
-                target.at_peer.uuids->bitmap = 0;
+                target.at_peer.pair->uuids->current = own.super.uuids.current;
+                target.at_peer.pair->uuids->bitmap = 0;
             }
             all.pair->states.change(
                 target, state::state_change{}.with(disk::up_to_date).with_peer(disk::up_to_date),

@@ -72,8 +72,8 @@ bool kept_nowhere(const app_request& write) {
                             !target.disk->super.has(format::md_flag::was_up_to_date);
     const bool is_target = target.has_disk() && !target.has_disk(state::disk::up_to_date);
     const bool by_own_target = here_only && (is_target || was_target);
-    const bool generation_lacks =
-        write.disk_was_lost || target.unstored.current != 0 || target.pair->new_generation_due;
+    const bool generation_lacks = write.disk_was_lost || target.pair->unstored.current != 0 ||
+                                  target.pair->new_generation_due;
     const bool by_lost_disk =
         here_only && (write.is_write() || generation_lacks) && !target.has_disk();
     const bool there_only =
@@ -165,11 +165,11 @@ void check_complete(app_request& request) {
                                     (request.local == local_part::none || is_passed_on(request)) &&
                                     request.at[only_peer].net != net_part::failed));
     // The old data of a disk that comes back would not be what the users have seen.
-    request.target->peer_is_ahead |=
+    request.target->pair->peer_is_ahead |=
         good && request.is_write() && request.local != local_part::done;
-    request.target->at_peer.lacks_completed |= good && request.is_write() &&
-                                               request.at[only_peer].lacks_it &&
-                                               request.at[only_peer].net != net_part::acknowledged;
+    request.target->at_peer.pair->lacks_completed |=
+        good && request.is_write() && request.at[only_peer].lacks_it &&
+        request.at[only_peer].net != net_part::acknowledged;
     all.writes.complete(request, good && !fails ? 0 : EIO);
     all.writes.retire(request);
 }

@@ -21,7 +21,7 @@ namespace lockstep::replica {
 
 // None of this node's marks stands for an acknowledged write: replica_record::is_idle.
 inline bool has_no_own_changes(const peer_volume& there) {
-    return there.own.generation_is_idle || there.pair->marked_by_command;
+    return there.own.pair->generation_is_idle || there.pair->marked_by_command;
 }
 
 struct pair_control {

@@ -20,7 +20,7 @@ bool is_newest_copy(const volume& target, disk_management::failed_operation what
     const bool is_frozen = target.state.suspended_fencing || target.state.suspended_no_data;
     // A second Primary writes to this disk even while our own I/O is frozen.
     const bool peer_may_have_all =
-        is_frozen && !peer.lacks_completed && peer.state.peer_role != state::role::primary;
+        is_frozen && !peer.pair->lacks_completed && peer.state.peer_role != state::role::primary;
     const bool peer_is_behind =
         peer.pair->has_refused ||
         (peer.state.peer_disk != disk::up_to_date &&
@@ -62,10 +62,11 @@ result<> check_generation(const volume& target) {
     const std::uint64_t own = target.disk->super.uuids.current;
     const bool alone = target.at_peer.state.peer_disk != disk::up_to_date;
     const bool lacks_writes =
-        target.peer_is_ahead && alone && target.state.role == state::role::primary;
+        target.pair->peer_is_ahead && alone && target.state.role == state::role::primary;
     // The peer has made a generation for what was to come without this disk, and nothing came.
-    const bool nothing_since = target.presented_before != 0 && !target.peer_is_ahead &&
-                               state::identity(target.presented_before) == state::identity(own);
+    const bool nothing_since =
+        target.pair->presented_before != 0 && !target.pair->peer_is_ahead &&
+        state::identity(target.pair->presented_before) == state::identity(own);
     // The Primary judges that one itself: what it had told a restarted engine may be an old disk's.
     const bool goes_on_from_it = target.state.role != state::role::primary &&
                                  target.disk->super.uuids.bitmap != 0 &&
@@ -87,8 +88,8 @@ result<> check_generation(const volume& target) {
 // nobody.
 std::uint64_t size_to_keep(const volume& target) {
     const peer_volume& there = target.at_peer;
-    const bool peer_is_blank = there.state.peer_disk == disk::inconsistent && there.uuids &&
-                               there.uuids->current == state::uuid_just_created;
+    const bool peer_is_blank = there.state.peer_disk == disk::inconsistent && there.pair->uuids &&
+                               there.pair->uuids->current == state::uuid_just_created;
     return peer_is_blank && target.state.role != state::role::primary ? 0 : target.size_sectors;
 }
 
@@ -111,9 +112,9 @@ struct pair_disks final : disk_rules {
     result<> superblock_loaded(volume& target) const override {
         local_disk& own = *target.disk;
         // It was stored after all before the disk was lost, and means nothing.
-        const std::uint64_t undone = std::exchange(target.unstored.current, 0);
+        const std::uint64_t undone = std::exchange(target.pair->unstored.current, 0);
         if (undone != 0 && state::identity(undone) == state::identity(own.super.uuids.current)) {
-            own.set_generation(target.unstored.before);
+            own.set_generation(target.pair->unstored.before);
             target.attaching->undone_generation = undone;
         }
         if (target.pair->given_up_in_sync &&
@@ -125,7 +126,7 @@ struct pair_disks final : disk_rules {
     }
 
     std::uint64_t size_limits(const volume& target, state::size_facts& facts) const override {
-        facts.peer_disk = target.at_peer.sizes ? target.at_peer.sizes->disk : 0;
+        facts.peer_disk = target.at_peer.pair->sizes ? target.at_peer.pair->sizes->disk : 0;
         facts.user = target.options.size_sectors;
         return size_to_keep(target);
     }
@@ -155,7 +156,7 @@ struct pair_disks final : disk_rules {
         // that there is no disk, has not seen our identifiers, so they are compared first; one that
         // is not there any more can't vouch for them.
         judged.negotiate = target.at_peer.connected() ||
-                           (target.at_peer.handshake_sent && !target.at_peer.lacks_it());
+                           (target.at_peer.pair->handshake_sent && !target.at_peer.lacks_it());
         if (auto fits = check_generation(target); !fits) {
             return fits;
         }
@@ -166,7 +167,7 @@ struct pair_disks final : disk_rules {
             judged.disk = state::worth_alone(judged.disk, target.pair->effective_generation,
                                              target.disk->super.uuids.current);
             judged.disk =
-                target.peer_is_ahead ? std::min(judged.disk, disk::outdated) : judged.disk;
+                target.pair->peer_is_ahead ? std::min(judged.disk, disk::outdated) : judged.disk;
         }
         return {};
     }
@@ -200,6 +201,12 @@ struct pair_disks final : disk_rules {
         if (target.at_peer.connected() && all.peer.link.rules.peer_is_drbd_9 &&
             !all.peer.is_numbered()) {
             all.defer([&all] { meet_again(all); });
+        }
+    }
+
+    void attach_failed(volume& target, const attach_job& job) const override {
+        if (job.undone_generation != 0) {
+            target.pair->unstored.current = job.undone_generation;
         }
     }
 

@@ -7,6 +7,7 @@
 #include "kernel/state/generation.hpp"
 #include "kernel/state/numbered_handshake.hpp"
 #include "kernel/state/types.hpp"
+#include "kernel/wire/payloads.hpp"
 
 namespace lockstep::replica::pair {
 
@@ -29,6 +30,21 @@ struct volume_facts {
     // since.
     bool is_unconfirmed = false;
     bool was_only_consistent = false; // before that
+    // A generation that this node has made and not known to be stored: nothing was completed under
+    // it. If its disk is lost first it is undone, here at once, and on the disk when that is back.
+    struct {
+        std::uint64_t current = 0; // 0: none
+        state::generation before;
+    } unstored;
+    // The one that a Primary without a disk presented before its peer made another one upon that.
+    // If the peer dies before it has stored it, nothing was completed under it.
+    std::uint64_t presented_before = 0;
+    // Frozen since the current one, or its base, was made; or it was made for a Primary over
+    // there. And the peer has neither read nor written here since.
+    bool generation_is_idle = false;
+    // Only the peer has some of what was completed, or our disk was lost as its target; not in sync
+    // since.
+    bool peer_is_ahead = false;
 };
 
 // What only the DRBD 9 protocol needs.
@@ -51,6 +67,19 @@ struct numbered_facts {
 
 struct peer_volume_facts {
     numbered_facts numbered;
+    // What the peer last sent.
+    std::optional<wire::uuids> uuids;
+    std::optional<wire::sizes> sizes;
+    bool handshake_sent = false; // our STATE of the handshake is out
+    bool size_asked = false;     // by a resize of ours, and the peer has not answered
+
+    // Of its engine that we were connected with last; 0: not known.
+    std::uint64_t incarnation = 0;
+    // A sync target by the handshake's decision, or Behind; and not in sync since.
+    bool is_behind = false;
+    // The peer lacks a write that was completed, and its generation may not show that: it has not
+    // taken part in a resync since.
+    bool lacks_completed = false;
     // What its disk is to become when Negotiating ends without a resync (or the link breaks).
     state::disk negotiated_peer_disk = state::disk::unknown;
     bool uuids_are_old = false;       // they were sent before our disk was attached

@@ -36,14 +36,14 @@ bool peer_keeps_up(const state::volume_state& before, const state::volume_state&
 
 void present_by_peer(volume& target, const state::volume_state& before,
                      const state::volume_state& after) {
-    if (target.at_peer.uuids) {
+    if (target.at_peer.pair->uuids) {
         target.pair->effective_generation = state::presented_by_peer(
-            before, after, target.pair->effective_generation, target.at_peer.uuids->current);
+            before, after, target.pair->effective_generation, target.at_peer.pair->uuids->current);
     }
     // With its own disk back as Outdated, and no other, it still completes nothing.
     const bool is_useless = after.disk == disk::outdated && after.peer_disk != disk::up_to_date;
     if (after.role != role::primary || (after.disk >= disk::inconsistent && !is_useless)) {
-        target.presented_before = 0;
+        target.pair->presented_before = 0;
     }
 }
 
@@ -55,16 +55,16 @@ void present_by_disk(volume& target, const state::volume_state& before,
     if (!loses_data(before, after)) {
         return;
     }
-    if (target.unstored.current != 0) {
-        target.pair->effective_generation = target.unstored.before.current;
+    if (target.pair->unstored.current != 0) {
+        target.pair->effective_generation = target.pair->unstored.before.current;
     }
     // Our detach may still be on its way through the peer, which has made a generation for us
     // already: what we go on with without our disk.
-    const auto& there = target.at_peer.uuids;
+    const auto& there = target.at_peer.pair->uuids;
     const std::uint64_t by_peer =
         there ? state::made_upon_ours(after, own, there->current, there->bitmap) : 0;
     if (by_peer != 0) {
-        target.presented_before = std::exchange(target.pair->effective_generation, by_peer);
+        target.pair->presented_before = std::exchange(target.pair->effective_generation, by_peer);
     }
 }
 
@@ -73,7 +73,7 @@ void present_by_disk(volume& target, const state::volume_state& before,
 void generations::at_change(volume& target, const state::volume_state& before,
                             const state::volume_state& after) {
     // Demoted with errors it has told nobody that anything was written.
-    target.generation_is_idle &=
+    target.pair->generation_is_idle &=
         after.role != role::primary || after.suspended_fencing || after.disk < disk::inconsistent;
     target.pair->new_generation_due &= !peer_keeps_up(before, after);
     present_by_peer(target, before, after);
@@ -108,7 +108,7 @@ void generations::go_on(volume& target, const state::volume_state& before,
     switch (state::generation_after(before, known, target.disk->generation())) {
     case state::new_generation::now:
         make_new(target);
-        target.generation_is_idle = state::diskless_peer_is_promoted(before, after);
+        target.pair->generation_is_idle = state::diskless_peer_is_promoted(before, after);
         break;
     case state::new_generation::when_resumed:
         target.pair->new_generation_due = true;
@@ -129,7 +129,7 @@ void generations::go_on(volume& target, const state::volume_state& before,
     if (state::writes_before_sync(after, target.disk->generation())) {
         target.disk->set_generation(
             state::ahead_of_peer(target.disk->generation(), all_.world.random_number()));
-        target.generation_is_idle = after.suspended_fencing;
+        target.pair->generation_is_idle = after.suspended_fencing;
         store(target, [](bool) {});
     }
 }
@@ -165,16 +165,16 @@ void generations::make_new(volume& target) {
 
 void generations::begin(volume& target, const state::generation& next) {
     target.pair->new_generation_due = false;
-    target.generation_is_idle = false;
+    target.pair->generation_is_idle = false;
     local_disk& own = *target.disk;
-    if (target.unstored.current == 0) {
-        target.unstored.before = own.generation();
+    if (target.pair->unstored.current == 0) {
+        target.pair->unstored.before = own.generation();
     }
     own.set_generation(next);
     own.store_after_peer_writes();
     all_.peer.writes.generation_made(target);
     target.pair->effective_generation = own.super.uuids.current;
-    target.unstored.current = own.super.uuids.current;
+    target.pair->unstored.current = own.super.uuids.current;
     all_.log(log_level::info, target,
              fmt::format("new current UUID {}", state::text(own.generation()).view()));
     store(target, [](bool) {});
@@ -198,13 +198,13 @@ void generations::store(volume& target, std::function<void(bool)> done) {
         if (volume* found = all_.find(number)) {
             --found->generation_stores;
             found->retry_overlaps |= !found->peer_waiting_overlap.empty(); // a generation_probe
-            if (stored && found->generation_stores == 0 && found->unstored.current != 0) {
+            if (stored && found->generation_stores == 0 && found->pair->unstored.current != 0) {
                 if (state::identity(found->pair->effective_generation) ==
-                    state::identity(found->unstored.before.current)) {
+                    state::identity(found->pair->unstored.before.current)) {
                     found->pair->effective_generation =
-                        found->unstored.current; // with its last breath
+                        found->pair->unstored.current; // with its last breath
                 }
-                found->unstored.current = 0;
+                found->pair->unstored.current = 0;
             }
             all_.writes.gate_moved();
         }

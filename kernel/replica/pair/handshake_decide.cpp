@@ -33,11 +33,11 @@ static bool is_unusable_for_primary(const peer_volume& target, const wire::uuids
 }
 
 void volume_handshake::uuids_received(peer_volume& target, const wire::uuids& uuids) {
-    target.uuids = uuids;
+    target.pair->uuids = uuids;
     target.pair->uuids_are_old = false;
-    if (target.own.presented_before != 0 &&
-        state::identity(target.own.presented_before) == state::identity(uuids.current)) {
-        target.own.pair->effective_generation = std::exchange(target.own.presented_before, 0);
+    if (target.own.pair->presented_before != 0 &&
+        state::identity(target.own.pair->presented_before) == state::identity(uuids.current)) {
+        target.own.pair->effective_generation = std::exchange(target.own.pair->presented_before, 0);
     }
     if (!state::may_connect_generation(target.whole_state(), target.own.pair->effective_generation,
                                        uuids.current)) {
@@ -47,7 +47,7 @@ void volume_handshake::uuids_received(peer_volume& target, const wire::uuids& uu
         return;
     }
     // One that had made a generation for us when it was lost had flushed what that stands for.
-    if ((target.pair->lost_writes || target.lacks_completed) && uuids.bitmap == 0 &&
+    if ((target.pair->lost_writes || target.pair->lacks_completed) && uuids.bitmap == 0 &&
         state::depends_on_new_peer(target.whole_state())) {
         all_.pair->sizes.peer_is_refused(target.own);
         peer_.disconnect_at_once("The peer has lost writes that only the detached local disk has: "
@@ -81,7 +81,7 @@ void volume_handshake::uuids_received(peer_volume& target, const wire::uuids& uu
         }
         if (state::made_upon_ours(soon, target.own.pair->effective_generation, uuids.current,
                                   uuids.bitmap) == presented) {
-            target.own.presented_before = target.own.pair->effective_generation;
+            target.own.pair->presented_before = target.own.pair->effective_generation;
         }
         target.own.pair->effective_generation = presented;
         all_.world.changed();
@@ -121,7 +121,7 @@ void volume_handshake::peer_was_heard(peer_volume& target) {
 // gone. DRBD 9.3.3 stands still, with its whole node, when it corrects that (by its rule
 // "sync-source-missed-start"): so we are what we would be if the packet had come.
 void volume_handshake::take_missed_start(peer_volume& target) {
-    const wire::uuids& peer = *target.uuids;
+    const wire::uuids& peer = *target.pair->uuids;
     state::handshake_input input;
     input.self.uuids = target.own.disk->generation();
     input.peer.uuids = {peer.current, peer.bitmap, {peer.history1, peer.history2}};
@@ -156,8 +156,8 @@ void volume_handshake::skip_initial_sync(peer_volume& target, const wire::uuids&
 }
 
 bool volume_handshake::peer_was_restarted(const peer_volume& target) const {
-    return target.incarnation != 0 && peer_.handshake.peer_incarnation() != 0 &&
-           target.incarnation != peer_.handshake.peer_incarnation();
+    return target.pair->incarnation != 0 && peer_.handshake.peer_incarnation() != 0 &&
+           target.pair->incarnation != peer_.handshake.peer_incarnation();
 }
 
 // The resync of a new part begins without a word of its target. Until that has taken a block of it,
@@ -306,7 +306,7 @@ bool volume_handshake::decide(peer_volume& target, const state::peer_state_facts
                          input.self.bits, input.self.discard_my_data ? 1 : 0));
     all_.log(log_level::info, target,
              fmt::format("peer {} bits:{} flags:{}", state::text(input.peer.uuids).view(),
-                         input.peer.bits, target.uuids->flags));
+                         input.peer.bits, target.pair->uuids->flags));
     all_.checkpoints.log_histories(target);
     if (decision.demote_first && !demote_victim()) {
         input.demotion_refused = true;
@@ -364,7 +364,7 @@ bool volume_handshake::decide(peer_volume& target, const state::peer_state_facts
             return false;
         }
     }
-    if (state::marks_need_generation(input, decision) && !target.own.peer_is_ahead) {
+    if (state::marks_need_generation(input, decision) && !target.own.pair->peer_is_ahead) {
         all_.pair->generations.make_new(target.own);
         peer_.drop_link(
             connection::network_failure,
@@ -376,10 +376,10 @@ bool volume_handshake::decide(peer_volume& target, const state::peer_state_facts
     }
     own.set_generation(state::corrected_self(own.generation(), decision.compared.correction));
     const auto corrected = state::corrected_peer(input.peer.uuids, decision.compared.correction);
-    target.uuids->current = corrected.current;
-    target.uuids->bitmap = corrected.bitmap;
-    target.uuids->history1 = corrected.history[0];
-    target.uuids->history2 = corrected.history[1];
+    target.pair->uuids->current = corrected.current;
+    target.pair->uuids->bitmap = corrected.bitmap;
+    target.pair->uuids->history1 = corrected.history[0];
+    target.pair->uuids->history2 = corrected.history[1];
     next = decision.next_connection();
     agree_on_block(target, input.peer.role, next);
     take_over = true;
@@ -398,7 +398,8 @@ void volume_handshake::mark_all(peer_volume& target, const state::peer_state_fac
     local_disk& own = *target.own.disk;
     all_.log(log_level::notice, target,
              "Writing the whole bitmap, full sync required after drbd_sync_handshake.");
-    if (peer_.is_numbered() && state::identity(target.uuids->current) == state::uuid_just_created) {
+    if (peer_.is_numbered() &&
+        state::identity(target.pair->uuids->current) == state::uuid_just_created) {
         // The target takes that for its generation.
         own.set_generation(state::ahead_of_peer(state::finish_sync_source(own.generation()),
                                                 all_.world.random_number()));
@@ -496,7 +497,7 @@ void volume_handshake::finish_state(peer_volume& target, const state::peer_state
             (target.bits().weight() > 0 || target.own.state.disk == disk::up_to_date);
         if (!marks_tell) {
             all_.pair->generations.make_new(target.own);
-            target.own.generation_is_idle = target.own.state.suspended_fencing;
+            target.own.pair->generation_is_idle = target.own.state.suspended_fencing;
         }
         all_.pair->states.change_all(state::state_change{}.with_suspended_no_data(false),
                                      state::change_kind::hard);
@@ -517,7 +518,7 @@ void volume_handshake::finish_state(peer_volume& target, const state::peer_state
         target.own.has_disk(disk::negotiating)) {
         // Compared anew.
         target.pair->own_behind = false;
-        target.is_behind = false;
+        target.pair->is_behind = false;
     }
     const bool agrees =
         target.pair->primary_may_refuse && facts.reported.connection >= connection::connected;
@@ -533,7 +534,7 @@ void volume_handshake::finish_state(peer_volume& target, const state::peer_state
     // still hold, our own state is taken anew.
     state::peer_state_facts fresh = facts;
     fresh.own = target.whole_state();
-    target.incarnation = peer_.handshake.peer_incarnation();
+    target.pair->incarnation = peer_.handshake.peer_incarnation();
     // A disk that was not compared, since the peer has none, is worth what it would be alone.
     const bool not_compared =
         target.own.state.disk == disk::negotiating && facts.reported.disk < disk::negotiating;

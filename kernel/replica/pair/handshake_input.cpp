@@ -19,10 +19,10 @@ state::peer_state_facts volume_handshake::facts_of(const peer_volume& target,
     state::peer_state_facts facts;
     facts.own = target.whole_state();
     facts.reported = state::unpack(word.bits);
-    facts.peer_uuids_known = target.uuids.has_value();
+    facts.peer_uuids_known = target.pair->uuids.has_value();
     facts.peer_uuids_old = target.pair->uuids_are_old;
     facts.peer_inconsistent =
-        target.uuids && (target.uuids->flags & wire::uuid_flag::inconsistent) != 0;
+        target.pair->uuids && (target.pair->uuids->flags & wire::uuid_flag::inconsistent) != 0;
     facts.consider_resync = target.pair->consider_resync;
     facts.peer_restarted = peer_was_restarted(target);
     facts.bits_left = target.own.disk != nullptr ? target.bits().weight() : 0;
@@ -51,7 +51,7 @@ state::handshake_input volume_handshake::input_of(const peer_volume& target,
         (peer_.handshake.own_rules() & has_stayed) != 0 ||
         (peer_attaches ? tells_of_staying(target) : target.pair->last_sent_stayed);
     input.self.is_idle = has_no_own_changes(target);
-    const wire::uuids& peer = *target.uuids;
+    const wire::uuids& peer = *target.pair->uuids;
     input.peer.uuids = {peer.current, peer.bitmap, {peer.history1, peer.history2}};
     input.peer.bits = peer.bits_set;
     input.peer.discard_my_data =
@@ -116,7 +116,8 @@ bool volume_handshake::presents_other_data(const peer_volume& target,
                differ(target.pair->numbered.presented_there, target.own.disk->generation().current);
     }
     return all_.common.role == role::primary && reported.disk >= disk::inconsistent &&
-           target.uuids && differ(target.pair->numbered.presented, target.uuids->current);
+           target.pair->uuids &&
+           differ(target.pair->numbered.presented, target.pair->uuids->current);
 }
 
 vote volume_handshake::vote_on(const peer_volume& target, const wire::state_word& word) const {

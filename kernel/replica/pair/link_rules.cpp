@@ -129,6 +129,8 @@ struct pair_links final : link_rules {
         }
     }
 
+    void handshake_reset(peer_volume& there) const override { there.pair->handshake_sent = false; }
+
     bool packet_received(peer& from, channel which, const wire::header& head,
                          const_byte_span payload) const override {
         const arrival packet{from, head, payload};

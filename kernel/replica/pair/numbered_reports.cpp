@@ -102,18 +102,18 @@ void numbered_reports::at_change(peer_volume& target, const state::volume_state&
         target.pair->numbered.is_source_of_new_part
             .reset(); // a new disk makes it grow without a commit
     }
-    if (loses_data(before, after) && !target.connected() && target.handshake_sent &&
+    if (loses_data(before, after) && !target.connected() && target.pair->handshake_sent &&
         target.may_be_answered()) {
         peer_.sent.connect_again("the disk that was being compared is gone");
     }
     if (lives_on_peer(after) && !lives_on_peer(before)) {
         // At once: no write may be sent before it.
         volume& own = target.own;
-        own.presented_before =
-            target.uuids ? target.uuids->current : own.pair->effective_generation;
+        own.pair->presented_before =
+            target.pair->uuids ? target.pair->uuids->current : own.pair->effective_generation;
         own.pair->effective_generation = all_.world.random_number() | state::uuid_primary_bit;
-        if (target.uuids) {
-            target.uuids->current = own.pair->effective_generation;
+        if (target.pair->uuids) {
+            target.pair->uuids->current = own.pair->effective_generation;
         }
         all_.log(log_level::info, target,
                  fmt::format("sending new current UUID: {:016X}", own.pair->effective_generation));
@@ -131,8 +131,8 @@ void numbered_reports::after_change(peer_volume& target, const state::volume_sta
         announce_disk(target.number, peer_.link.serial);
     }
     // Made while we stored the end of the resync.
-    if (is_sync_target(before.connection) && after.disk == disk::up_to_date && target.uuids) {
-        take_generation(target, target.uuids->current, 0);
+    if (is_sync_target(before.connection) && after.disk == disk::up_to_date && target.pair->uuids) {
+        take_generation(target, target.pair->uuids->current, 0);
     }
     // A target that was just created takes our bitmap identifier when it has our bitmap.
     const bool sends_bitmap =
@@ -168,7 +168,7 @@ void numbered_reports::announce_disk(volume_number number, std::uint64_t link_se
     // of a volume that was added it does not tell the size.
     const bool peer_writes_on =
         target->state.peer_role == role::primary && target->state.peer_disk >= disk::inconsistent;
-    if (all_.common.role != role::primary && (peer_writes_on || !target->sizes)) {
+    if (all_.common.role != role::primary && (peer_writes_on || !target->pair->sizes)) {
         all_.defer([this, still_untold] {
             if (still_untold() != nullptr) {
                 meet_again(all_);
@@ -220,9 +220,10 @@ void numbered_reports::amend(peer_volume& target, state::amendment what) {
         all_.pair->generations.make_new(target.own);
         break;
     case state::amendment::take_its_base:
-        store(target, state::with_role(
-                          {target.uuids->bitmap, 0, {target.uuids->bitmap, target.uuids->history1}},
-                          all_.common.role));
+        store(target, state::with_role({target.pair->uuids->bitmap,
+                                        0,
+                                        {target.pair->uuids->bitmap, target.pair->uuids->history1}},
+                                       all_.common.role));
         break;
     case state::amendment::insist:
         target.pair->numbered.insists = true;
@@ -235,7 +236,7 @@ void numbered_reports::amend(peer_volume& target, state::amendment what) {
 void numbered_reports::uuids_received(peer_volume& target, const wire::uuids110& said) {
     // Sent before it had the generation that we have made for it.
     if (lives_on_peer(target.whole_state()) && target.own.state.disk != disk::negotiating &&
-        identity(said.current) == identity(target.own.presented_before)) {
+        identity(said.current) == identity(target.own.pair->presented_before)) {
         return;
     }
     state::numbered_record& record = target.pair->numbered.record;
@@ -336,14 +337,14 @@ void numbered_reports::role_received(std::uint32_t bits) {
 
 void numbered_reports::follow_resync(peer_volume& target, connection there) {
     const connection here = target.state.connection;
-    if (!target.connected() || !target.own.has_disk() || !target.uuids) {
+    if (!target.connected() || !target.own.has_disk() || !target.pair->uuids) {
         return;
     }
     if (is_sync_source(there) && !is_sync_target(here)) {
-        all_.pair->resyncs.sync_uuid_received(target, target.uuids->bitmap);
+        all_.pair->resyncs.sync_uuid_received(target, target.pair->uuids->bitmap);
     } else if (is_sync_target(there) && is_sync_source(here)) {
-        store(target,
-              state::as_numbered_source(target.own.disk->generation(), target.uuids->current));
+        store(target, state::as_numbered_source(target.own.disk->generation(),
+                                                target.pair->uuids->current));
     } else if (there == connection::wf_bitmap_t && here == there) {
         peer_.sent.connect_again("both nodes became sync target");
     }

@@ -288,8 +288,8 @@ private:
             if (new_one && !is_open) {
                 all_.pair->generations.make_new(*each);
                 // The disk that the peer has yet to attach may be the newer one.
-                each->generation_is_idle = !forcing_ && each->state.suspended_fencing &&
-                                           !all_.peer.net.allow_two_primaries;
+                each->pair->generation_is_idle = !forcing_ && each->state.suspended_fencing &&
+                                                 !all_.peer.net.allow_two_primaries;
             } else {
                 each->pair->new_generation_due |= new_one;
                 own.set_generation(state::with_role(own.generation(), role::primary));

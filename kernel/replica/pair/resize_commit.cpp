@@ -43,12 +43,12 @@ void resize_commit::ask(volume_number about, std::uint64_t sectors, std::uint16_
         about, sectors, flags, [this, about, again](vote given, const wire::twopc_reply& reply) {
             const auto asker = std::exchange(asking_, nullptr);
             peer_volume* const found = peer_.find(about);
-            if (given != vote::yes || found == nullptr || !found->sizes) {
+            if (given != vote::yes || found == nullptr || !found->pair->sizes) {
                 all_.pair->commits.abort();
                 given == vote::retry ? again() : asker(false);
                 return;
             }
-            found->sizes->disk = reply.third < no_limit ? reply.third : 0;
+            found->pair->sizes->disk = reply.third < no_limit ? reply.third : 0;
             agreed_ = about;
             primaries_ = reply.primaries;
             asker(true);
@@ -95,7 +95,7 @@ void resize_commit::proposed(volume_number about, const wire::twopc_request& req
                             "TWOPC_COMMIT of a size that exceeds the local disk");
             return;
         }
-        wire::sizes agreed = found->sizes.value_or(wire::sizes{});
+        wire::sizes agreed = found->pair->sizes.value_or(wire::sizes{});
         agreed.disk = agreed.current = commit->second;
         agreed.user = request.first;
         agreed.flags =

@@ -134,10 +134,10 @@ void resync_control::send_sync_uuid(peer_volume& target) {
     }
     const state::generation before = target.own.disk->generation();
     auto start = state::start_sync_source(before, all_.world.random_number());
-    if (target.uuids) {
-        start.own =
-            state::remembering_target(before, start.own, target.uuids->current,
-                                      (target.uuids->flags & wire::uuid_flag::inconsistent) != 0);
+    if (target.pair->uuids) {
+        start.own = state::remembering_target(
+            before, start.own, target.pair->uuids->current,
+            (target.pair->uuids->flags & wire::uuid_flag::inconsistent) != 0);
     }
     target.own.disk->set_generation(start.own);
     target.own.disk->set_sync_unbroken(is_sync_source(target.state.connection));
@@ -246,17 +246,18 @@ void resync_control::start_target(peer_volume& target, std::uint64_t sync_uuid) 
 
 // It has said that it has all, and says it no second time; our disk is lost before our own end.
 void resync_control::believe_target(peer_volume& target) {
-    if (target.uuids && target.own.disk != nullptr &&
+    if (target.pair->uuids && target.own.disk != nullptr &&
         target.own.state.role != state::role::primary &&
-        goes_on_from(*target.uuids, state::finish_sync_source(target.own.disk->generation()))) {
-        target.own.pair->effective_generation = target.uuids->current;
+        goes_on_from(*target.pair->uuids,
+                     state::finish_sync_source(target.own.disk->generation()))) {
+        target.own.pair->effective_generation = target.pair->uuids->current;
     }
     all_.defer([this, number = target.number, serial = peer_.link.serial] {
         peer_volume* found = peer_.find(number);
         if (found != nullptr && peer_.link.serial == serial &&
             found->state.connection == connection::connected &&
             found->state.peer_disk == disk::inconsistent) {
-            found->is_behind = false;
+            found->pair->is_behind = false;
             all_.pair->states.change(*found, state::state_change{}.with_peer(disk::up_to_date),
                                      state::change_kind::hard);
         }
@@ -326,13 +327,13 @@ void resync_control::finished(peer_volume& target) {
         peer_.resync.tick(target); // a write has failed here meanwhile: its blocks are fetched, too
         return;
     }
-    const auto go_on = [this, ours = own.generation(), theirs = target.uuids,
+    const auto go_on = [this, ours = own.generation(), theirs = target.pair->uuids,
                         so_far = target.run](peer_volume& again) {
         again.own.disk->set_generation(ours);
         again.own.disk->set_flags(
             (again.own.disk->super.flags & ~flags_of_good_disk) |
             (again.own.crashed_primary ? format::md_flag::crashed_primary : 0));
-        again.uuids = theirs;
+        again.pair->uuids = theirs;
         again.run = so_far;
         peer_.resync.tick(again);
     };
@@ -345,20 +346,20 @@ void resync_control::finished(peer_volume& target) {
                             : wanted.with(disk::up_to_date).with_peer(disk::inconsistent);
     } else {
         wanted = wanted.with(disk::up_to_date).with_peer(disk::up_to_date);
-        if (was_target && target.uuids) {
-            const wire::uuids& peer = *target.uuids;
+        if (was_target && target.pair->uuids) {
+            const wire::uuids& peer = *target.pair->uuids;
             own.set_generation(state::finish_sync_target(
                 own.generation(), {peer.current, peer.bitmap, {peer.history1, peer.history2}},
                 target.own.state.role));
         } else if (!was_target) {
             own.set_generation(state::finish_sync_source(own.generation()));
         }
-        if (target.uuids && !goes_on_from(*target.uuids, own.generation())) {
+        if (target.pair->uuids && !goes_on_from(*target.pair->uuids, own.generation())) {
             const auto now_equal = own.generation();
-            target.uuids->current = now_equal.current;
-            target.uuids->bitmap = now_equal.bitmap;
-            target.uuids->history1 = now_equal.history[0];
-            target.uuids->history2 = now_equal.history[1];
+            target.pair->uuids->current = now_equal.current;
+            target.pair->uuids->bitmap = now_equal.bitmap;
+            target.pair->uuids->history1 = now_equal.history[0];
+            target.pair->uuids->history2 = now_equal.history[1];
         }
         all_.log(log_level::info, target,
                  fmt::format("updated UUIDs {}", state::text(own.generation()).view()));

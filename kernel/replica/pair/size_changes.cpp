@@ -38,7 +38,7 @@ state::size_facts facts_of(const peer_volume& target) {
         facts.own_disk = is_held(target) ? target.own.size_sectors : own.layout.data_sectors_max;
         facts.last_agreed = own.super.la_size_sectors;
     }
-    facts.peer_disk = target.sizes ? target.sizes->disk : 0;
+    facts.peer_disk = target.pair->sizes ? target.pair->sizes->disk : 0;
     facts.user = target.own.options.size_sectors;
     return facts;
 }
@@ -55,9 +55,9 @@ state::sizes_decision decision_on(const peer_volume& target, const wire::sizes& 
     at.device = target.own.size_sectors;
     at.backing_changed = backing_changed;
     at.resize_pending = target.pair->resize_pending;
-    at.has_asked = target.size_asked;
+    at.has_asked = target.pair->size_asked;
     at.last_sent = target.pair->last_size_sent;
-    at.last_received = target.sizes ? target.sizes->current : 0;
+    at.last_received = target.pair->sizes ? target.pair->sizes->current : 0;
     state::sizes_report report;
     report.disk = sizes.disk;
     report.user = sizes.user;
@@ -74,7 +74,8 @@ bool is_source_of_new_part(const peer_volume& target) {
         return target.pair->numbered.is_source_of_new_part.value_or(state::is_source_after_grow(
             target.whole_state(), target.peer.all.pair->connecting.is_initiator()));
     }
-    return (target.sizes && (target.sizes->flags & wire::size_flag::awaits_resync) != 0) ||
+    return (target.pair->sizes &&
+            (target.pair->sizes->flags & wire::size_flag::awaits_resync) != 0) ||
            state::is_source_after_grow(target.whole_state(), target.peer.link.resolve_conflicts);
 }
 
@@ -197,7 +198,7 @@ void size_changes::agree_with_peer(peer_volume& target, const wire::sizes& sizes
                                    bool grown_backing) {
     const auto decision = decision_on(target, sizes, grown_backing);
     const bool no_resync = (sizes.flags & wire::size_flag::no_resync) != 0;
-    target.sizes = sizes;
+    target.pair->sizes = sizes;
     const auto end_move = [this](volume& of) {
         if (of.move != nullptr) {
             all_.moves.end(of);
@@ -270,7 +271,7 @@ void size_changes::peer_is_refused(volume& target) {
 void size_changes::answer_peer(peer_volume& target, const state::sizes_decision& decision,
                                bool no_resync) {
     target.pair->resize_pending = false;
-    if (std::exchange(target.size_asked, false)) {
+    if (std::exchange(target.pair->size_asked, false)) {
         all_.writes.state_moved(target.own);
     }
     if (decision.reply) {
@@ -495,7 +496,7 @@ void size_changes::tell_peer(peer_volume& target, const resize_arguments& argume
         return;
     }
     target.pair->resize_pending |= grew; // or by one before, which is not answered yet
-    target.size_asked = true;
+    target.pair->size_asked = true;
     send(target, 0, flags_of(arguments));
 }
 

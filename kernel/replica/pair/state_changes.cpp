@@ -31,7 +31,7 @@ state_changes::without_peer(const volume& target) {
     state::volume_state alone = target.at_peer.whole_state();
     alone.peer_disk = disk::unknown;
     if (target.state.role == role::primary &&
-        (target.peer_is_ahead ||
+        (target.pair->peer_is_ahead ||
          !state::may_attach_generation(alone, target.pair->effective_generation, own))) {
         return std::nullopt;
     }
@@ -41,7 +41,7 @@ state_changes::without_peer(const volume& target) {
     const bool may_have_caught_up =
         state::peer_may_catch_up(alone, target.disk->generation(), target.options.fencing);
     return state::transition_context::negotiated_disks{
-        target.peer_is_ahead ? std::min(worth, disk::outdated) : worth,
+        target.pair->peer_is_ahead ? std::min(worth, disk::outdated) : worth,
         may_have_caught_up ? disk::unknown : alone.peer_disk};
 }
 
@@ -64,14 +64,14 @@ state::transition_context state_changes::context(const volume* about) const {
         facts.device_in_use = all_.world.in_use(about->number);
         facts.negotiating = without_peer(*about);
         facts.negotiates_when_connected =
-            about->at_peer.handshake_sent && !about->at_peer.lacks_it();
+            about->at_peer.pair->handshake_sent && !about->at_peer.lacks_it();
         facts.peer_lacks_volume = about->at_peer.presence == peer_presence::missing;
         facts.primary_may_refuse = about->at_peer.pair->primary_may_refuse;
         facts.own_behind = about->at_peer.pair->own_behind;
-        facts.peer_behind = about->at_peer.is_behind;
+        facts.peer_behind = about->at_peer.pair->is_behind;
         facts.was_only_consistent = about->pair->was_only_consistent;
         facts.peer_may_have_caught_up =
-            about->at_peer.handshake_sent && about->at_peer.may_catch_up();
+            about->at_peer.pair->handshake_sent && about->at_peer.may_catch_up();
         facts.target_has_all = is_sync_source(about->at_peer.state.connection) &&
                                about->disk != nullptr && about->disk->bits.weight() == 0;
     }

@@ -265,13 +265,13 @@ void state_changes::set_connection(connection value) {
 void state_changes::forget_peer_of(peer_volume& target) {
     target.peer.resync.abandon(target);
     target.peer.verify.link_lost(target);
-    target.sizes.reset();
+    target.pair->sizes.reset();
     target.pair->resize_pending = false;
-    target.size_asked = false;
+    target.pair->size_asked = false;
     target.pair->owes_comparison = false;
     target.pair->numbered.forget_connection();
     if (!target.own.state.suspended()) {
-        target.uuids.reset();
+        target.pair->uuids.reset();
     }
 }
 

@@ -19,6 +19,14 @@ struct pair_syncs final : sync_rules {
         return true;
     }
 
+    // The target has stored the generation of this resync, and has sent its last report of the old
+    // data. If it now reports a good disk, the resync has ended.
+    void block_requested(peer_volume& there) const override {
+        there.pair->lacks_completed = false;
+        there.run.was_asked = true;
+        there.pair->is_behind &= !is_sync_source(there.state.connection);
+    }
+
     void write_settled(peer_volume& there) const override {
         there.peer.all.pair->resyncs.finish_if_settled(there);
     }

@@ -80,7 +80,7 @@ void volume_handshake::send_volume(peer_volume& target) {
     peer_.handshake.send_sync_settings(target);
     all_.pair->sizes.send(target, target.own.size_sectors, 0);
     // Blocks that are marked because the device grows now are to be in our UUIDS.
-    target.pair->handshake_due = all_.pair->sizes.may_grow(target) && !target.sizes;
+    target.pair->handshake_due = all_.pair->sizes.may_grow(target) && !target.pair->sizes;
     target.pair->hears_first = peer_.is_numbered() ? all_.pair->connecting.is_open() &&
                                                          !all_.pair->connecting.is_initiator()
                                                    : peer_.link.rules.peer_is_drbd_9;
@@ -108,7 +108,7 @@ void volume_handshake::peer_has(peer_volume& target) {
     const bool was_missing =
         target.presence == peer_presence::missing || target.presence == peer_presence::silent;
     target.presence = peer_presence::there;
-    if (was_missing && target.handshake_sent &&
+    if (was_missing && target.pair->handshake_sent &&
         target.state.connection == state::connection::wf_report_params) {
         target.sequence = 0;
         target.peer_sequence = 0;
@@ -124,7 +124,7 @@ void volume_handshake::peer_removes(peer_volume& target) {
     all_.log(log_level::info, target, "the peer has removed its volume");
     target.presence = peer_presence::missing;
     target.pair->handshake_due = target.pair->hears_first = false;
-    target.handshake_sent = true;
+    target.pair->handshake_sent = true;
     all_.pair->states.change(target,
                              state::state_change{}.with(state::connection::wf_report_params),
                              state::change_kind::hard);
@@ -164,7 +164,7 @@ void volume_handshake::send_generation(peer_volume& target) {
         all_.pair->reports.send_presented(target);
     }
     all_.pair->states.send_uuids(target);
-    target.handshake_sent = true;
+    target.pair->handshake_sent = true;
     all_.pair->states.send_state(target);
     // The peer's UUIDS may be here already. If we refused them and closed before ours had left, the
     // peer would never learn of the split brain.
@@ -186,7 +186,7 @@ bool volume_handshake::tells_of_staying(const peer_volume& target) const {
 
 bool volume_handshake::state_sent() const {
     return peer_.any_volume([](const peer_volume& each) {
-        return each.handshake_sent && each.may_be_answered() &&
+        return each.pair->handshake_sent && each.may_be_answered() &&
                each.state.connection == state::connection::wf_report_params;
     });
 }

@@ -89,6 +89,12 @@ struct pair_writes final : write_rules {
         return !target.owner->pair->commands.asks_to_detach(target) && takes_requests(target);
     }
 
+    // If the other Primary has also begun a resize, each would wait for the other to read on.
+    bool awaits_size(const volume& target) const override {
+        return target.at_peer.pair->size_asked &&
+               target.at_peer.state.peer_role == state::role::primary;
+    }
+
     bool is_halted(const volume& target) const override { return target.state.suspended(); }
 
     std::uint32_t part_bytes_max(const volume& target, io_request::operation op) const override {
@@ -257,6 +263,11 @@ struct pair_writes final : write_rules {
         }
     }
 
+    // The acknowledgement shows that the peer has stored its new generation.
+    void written_without_own_disk(volume& target) const override {
+        target.pair->presented_before = 0;
+    }
+
     void covered_by_barrier(const app_request& write, peer& by) const override {
         by.all.pair->acks.note_stable(write);
     }
@@ -269,6 +280,16 @@ struct pair_writes final : write_rules {
     }
 
     bool accept(peer_request&) const override { return true; }
+
+    // A Primary without fencing may complete the write before it announces a new generation.
+    void peer_write_failed(peer_volume& there) const override {
+        there.own.pair->peer_is_ahead |=
+            there.own.state.role != state::role::primary &&
+            there.state.peer_disk == disk::up_to_date &&
+            there.own.options.fencing != options::fencing::resource_and_stonith;
+    }
+
+    void used_by_peer(volume& target) const override { target.pair->generation_is_idle = false; }
 
     void peer_wrote_alone(peer_volume& there) const override {
         if (there.peer.is_numbered()) {

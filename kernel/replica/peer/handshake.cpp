@@ -56,7 +56,7 @@ void handshake::stop() {
     integrity_.clear();
     early_settings_.reset();
     peer_.each_volume([](peer_volume& each) {
-        each.handshake_sent = false;
+        each.peer.context.plane->links.handshake_reset(each);
         each.presence = peer_presence::unknown;
         each.checkpoints = {};
     });

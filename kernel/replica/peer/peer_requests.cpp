@@ -67,8 +67,9 @@ peer_request* peer_requests::take(peer_volume& target, peer_request::kind what) 
     request->sync = target.syncs_ended;
     request->begun = context_.now();
     target.own.peer_requests.push_back(*request);
-    target.own.generation_is_idle &=
-        what != peer_request::kind::write && what != peer_request::kind::read;
+    if (what == peer_request::kind::write || what == peer_request::kind::read) {
+        context_.plane->writes.used_by_peer(target.own);
+    }
     return request;
 }
 

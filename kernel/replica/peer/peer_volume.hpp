@@ -107,25 +107,14 @@ struct peer_volume {
 
     // --- what the two have told each other ---
     peer_presence presence = peer_presence::unknown;
-    std::optional<wire::uuids> uuids;
-    std::optional<wire::sizes> sizes;
     checkpoint_facts checkpoints;
     bool has_differences = false; // found by a verify or a scrub: only a repair clears the marks
     replica::peer_changes peer_changes; // outlasts the connection
-    bool handshake_sent = false;        // our STATE of the handshake is out
-    bool size_asked = false;            // by a resize of ours, and the peer has not answered
 
-    // Of its engine that we were connected with last; 0: not known.
-    std::uint64_t incarnation = 0;
     // It has writes of an earlier connection, of the time when our disk counted, or of its own time
     // as Primary in its cache perhaps.
     bool may_cache = false;
     bool left_unflushed = false; // it had not flushed all that our disk had when it was lost
-    // A sync target by the handshake's decision, or Behind; and not in sync since.
-    bool is_behind = false;
-    // The peer lacks a write that was completed, and its generation may not show that: it has not
-    // taken part in a resync since.
-    bool lacks_completed = false;
 
     // The state of the control plane; the other one is null.
     std::unique_ptr<pair::peer_volume_facts> pair;

@@ -57,14 +57,6 @@ void peer_writes::discard_received(peer_volume& target, command code,
     received(*write);
 }
 
-// A Primary that asks nobody completes it with its own disk, maybe before it tells of a generation.
-static void note_refusal(peer_volume& target) {
-    target.own.peer_is_ahead |=
-        target.own.state.role != state::role::primary &&
-        target.state.peer_disk == state::disk::up_to_date &&
-        target.own.options.fencing != options::fencing::resource_and_stonith;
-}
-
 void peer_writes::refuse(volume_number number, std::uint64_t sector, std::uint32_t size,
                          std::uint64_t block_id) {
     context_.plane->writes.write_skipped(peer_, size / 512);
@@ -72,7 +64,7 @@ void peer_writes::refuse(volume_number number, std::uint64_t sector, std::uint32
         return; // an empty one only ends an epoch: see transfer_log::send_empty_writes()
     }
     if (peer_volume* target = peer_.find(number)) {
-        note_refusal(*target);
+        context_.plane->writes.peer_write_failed(*target);
     }
     wire::block_ack ack;
     ack.sector = sector;
@@ -379,7 +371,7 @@ void peer_writes::done(peer_request& write, int error) {
             epoch->failed = true;
         }
     } else if (error != 0) {
-        note_refusal(target);
+        context_.plane->writes.peer_write_failed(target);
         peer_.requests.send_ack(write, command::neg_ack);
     } else if (wants_ack) {
         const auto connection = target.state.connection;

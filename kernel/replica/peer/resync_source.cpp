@@ -39,11 +39,7 @@ void resync_runner::serve_request(peer_volume& target, const wire::digest_reques
         peer_.drop_link(connection::network_failure, "too many requests of the peer");
         return;
     }
-    target.lacks_completed = false; // who asks has the generation of this resync
-    target.run.was_asked = true;
-    // It has said all that it had to say of its old data: a good disk there is the end of this
-    // resync.
-    target.is_behind &= !is_sync_source(target.state.connection);
+    context_.plane->syncs.block_requested(target);
     read->op = disk_request::operation::read;
     read->sector = request.block.sector;
     read->size = request.block.size_bytes;

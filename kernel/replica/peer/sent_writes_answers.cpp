@@ -121,7 +121,7 @@ void sent_writes::acknowledged(volume& target, command code, const wire::block_a
         break;
     }
     if (write->local == local_part::none && half.net == net_part::acknowledged) {
-        target.presented_before = 0; // the peer has stored what it made
+        context_.plane->writes.written_without_own_disk(target);
     }
     write_path_.check_complete(*write);
 }
