@@ -96,6 +96,36 @@ void there_is_no_split_brain_if_only_one_side_wrote(void**) {
     }
 }
 
+// Node 0 is isolated as Primary, or is promoted while isolated, and then loses power.
+void a_crash_is_a_split_brain_only_after_a_write(void**) {
+    constexpr auto off = options::node_count::off;
+    for (const mesh_settings& given : {hosts(2, 0, off), hosts(2, 1, off), hosts(3, 0, off)}) {
+        for (const unsigned variant : {0U, 1U, 2U}) {
+            const bool is_promoted_late = variant == 1;
+            const bool writes = variant == 2;
+            mesh_story it(given);
+            assert_true(it.write(0) == fate::done);
+            if (is_promoted_late) {
+                it.demote(0);
+            }
+            it.cut_off(0, true);
+            it.calm_down();
+            assert_done(it.promote(0));
+            it.calm_down();
+            assert_true(!writes || it.write(0, 1) == fate::done);
+            it.kill(0);
+            assert_done(it.promote(it.size() - 1));
+            assert_true(it.write(it.size() - 1, 2) == fate::done);
+            it.cut_off(0, false);
+            it.adjust_all();
+            assert_int_equal(it.called(0, "split-brain") != 0, writes);
+            if (!writes) {
+                it.all_equal();
+            }
+        }
+    }
+}
+
 } // namespace
 
 int main() {
@@ -105,6 +135,7 @@ int main() {
         cmocka_unit_test(suspend_io_fails_if_io_is_resumed_first),
         cmocka_unit_test(a_primary_attaches_its_disk_again_after_it_failed_as_sync_source),
         cmocka_unit_test(there_is_no_split_brain_if_only_one_side_wrote),
+        cmocka_unit_test(a_crash_is_a_split_brain_only_after_a_write),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -95,6 +95,14 @@ void the_marks_of_busy_regions_expire_after_a_change_of_al_extents(void**) {
     assert_in_range(it.marked_kib_after_crash(), 4096, 8 * 4096);
 }
 
+void an_idle_primary_that_loses_its_peer_keeps_no_mark(void**) {
+    large_volume it(large(2));
+    it.write_scattered(4);
+    it.cut_off(0, true);
+    it.calm_down();
+    assert_int_equal(it.marked_kib_after_crash(), 0);
+}
+
 void a_demotion_leaves_no_mark(void**) {
     large_volume it(large(2));
     it.write_scattered(4);
@@ -196,6 +204,7 @@ int main() {
         cmocka_unit_test(a_crash_leaves_only_the_busy_regions_marked<2>),
         cmocka_unit_test(a_crash_leaves_only_the_busy_regions_marked<3>),
         cmocka_unit_test(the_marks_of_busy_regions_expire_after_a_change_of_al_extents),
+        cmocka_unit_test(an_idle_primary_that_loses_its_peer_keeps_no_mark),
         cmocka_unit_test(a_demotion_leaves_no_mark),
         cmocka_unit_test(sequential_writes_and_a_chosen_al_extents_mark_no_region),
         cmocka_unit_test(the_resync_after_a_crash_copies_only_what_differs<2>),

@@ -166,6 +166,18 @@ bool activity_log::end(std::uint32_t first, std::uint32_t last) {
     return some_free;
 }
 
+void activity_log::evict_idle() {
+    while (idle_.count != 0) {
+        const index at = idle_.head;
+        remove(idle_, at);
+        hash_remove(at);
+        slots_[at].extent = format::al_free;
+        slots_[at].state = slot_state::pending;
+        slots_[at].ticket = ticket_for_change();
+        push_back(pending_, at);
+    }
+}
+
 bool activity_log::transaction_needed() const {
     return !under_way_ && pending_.count != 0;
 }
@@ -210,7 +222,7 @@ activity_log::transaction activity_log::build(byte_span block, std::uint32_t cha
 
 bool activity_log::commit_transaction() {
     LOCKSTEP_CHECK(under_way_);
-    const auto idle_before = idle_.count;
+    const auto room_before = idle_.count + free_.count;
     under_way_ = false;
     context_first_ = format::al_next_context(context_first_, static_cast<std::uint16_t>(slots()));
     ++next_transaction_;
@@ -219,13 +231,18 @@ bool activity_log::commit_transaction() {
         remove(sent_, at);
         slot& it = slots_[at];
         committed_extents_[at] = it.extent;
+        if (it.extent == format::al_free) {
+            it.state = slot_state::free;
+            push_back(free_, at);
+            continue;
+        }
         it.state = it.references != 0 ? slot_state::used : slot_state::idle;
         if (it.state == slot_state::idle) {
             push_back(idle_, at);
         }
     }
     committed_ = under_way_ticket_;
-    return idle_.count > idle_before;
+    return idle_.count + free_.count > room_before;
 }
 
 bool activity_log::is_active(std::uint32_t extent) const {

@@ -74,6 +74,9 @@ public:
     // were refused may find room now.
     bool end(std::uint32_t first, std::uint32_t last);
 
+    // The next transactions evict all idle extents, and leave their slots free.
+    void evict_idle();
+
     struct transaction {
         std::uint32_t number = 0;
         std::uint64_t ring_block = 0; // block of 4 KiB within the activity log area

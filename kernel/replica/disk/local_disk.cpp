@@ -24,7 +24,7 @@ local_disk::local_disk(resource_context& context, volume& owner, const disk_prop
     : properties(given), context_(context), write_path_(writes), disks_(disks),
       checkpoints_(tracker), owner_(owner), deadline_(context.clock, [this] { check_deadline(); }),
       intent_(context.memory.write_intent),
-      intent_period_(context.clock, [this] { end_intent_period(); }) {
+      intent_period_(context.clock, [this] { expire_intent(write_intent::expiry::unwritten); }) {
     kept_.push_back({&bits, nullptr, 0});
     allocate_buffers();
 }

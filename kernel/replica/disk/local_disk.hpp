@@ -148,6 +148,9 @@ public:
     }
     // The next store of the bitmap removes all write-intent marks.
     void clear_intent();
+    // Called when a generation begins. After a crash, old log entries and write-intent marks would
+    // count as changes of that generation, and cause a false split brain with an absent peer.
+    void empty_log_if_unchanged();
     // Writes transactions while any is needed; tells the owner after each commit.
     void pump_log();
     // Writes an empty ring, before first use of a new layout. Its blocks have no numbers: left by
@@ -225,7 +228,8 @@ private:
     void finish_bitmap_job();
     bool may_mark_intent() const;
     void store_intent();
-    void end_intent_period();
+    // True: some marks remain.
+    bool expire_intent(write_intent::expiry which);
     void log_data_flushed(int error);
     void write_evicted_pages();
     void write_log_page();

@@ -70,21 +70,35 @@ void local_disk::store_intent() {
 }
 
 // As for an extent that the log forgets: open writes are marked, and the data are flushed first.
-void local_disk::end_intent_period() {
+bool local_disk::expire_intent(write_intent::expiry which) {
     if (abandoned_ || !owner_.has_disk()) {
-        return;
+        return false;
     }
     bool has_cleared = intent_is_due_;
-    const bool is_active = owner_.move != nullptr || intent_.end_period([&](std::uint64_t region) {
-        context_.plane->disks.log_forgets(owner_, region * region_sectors, region_sectors);
-        bits.mark_page_cleared(region);
-        has_cleared = true;
-    });
+    const bool is_active =
+        owner_.move != nullptr || intent_.end_period(which, [&](std::uint64_t region) {
+            context_.plane->disks.log_forgets(owner_, region * region_sectors, region_sectors);
+            bits.mark_page_cleared(region);
+            has_cleared = true;
+        });
     if (is_active) {
         intent_period_.arm(context_.now() + intent_.period());
     }
     if (has_cleared && owner_.move == nullptr) {
         store_intent();
+    }
+    return is_active;
+}
+
+void local_disk::empty_log_if_unchanged() {
+    const bool is_unchanged = std::ranges::any_of(context_.peers, [this](const peer* each) {
+        return !each->is_connected() && keeps_bitmap(each->id) && bits_for(each->id).weight() == 0;
+    });
+    if (is_unchanged && log != nullptr && !log_is_held() && owner_.move == nullptr &&
+        owner_.has_disk() && super.has(format::md_flag::primary_ind)) {
+        log->evict_idle();
+        pump_log();
+        expire_intent(write_intent::expiry::unreferenced);
     }
 }
 

@@ -44,14 +44,16 @@ public:
     void page_write_ended(std::uint64_t region, bool is_stored);
 
     instant period() const { return policy_.period; }
+    enum class expiry : std::uint8_t { unwritten, unreferenced };
     // Calls cleared(region) for each region that is no longer marked. False: no region has a state
     // that another period could change.
     template <class Cleared>
-    bool end_period(Cleared cleared) {
+    bool end_period(expiry which, Cleared cleared) {
         bool is_active = false;
         for (std::uint64_t index = 0; index < regions_.size(); ++index) {
             region& each = regions_[index];
-            if (each.now == state::marked && !each.was_written && each.references == 0) {
+            if (each.now == state::marked && each.references == 0 &&
+                (!each.was_written || which == expiry::unreferenced)) {
                 each.now = state::clear;
                 cleared(index);
             }

@@ -248,7 +248,8 @@ void update_records(volume& target) {
     flags |= target.has_disk(disk::consistent) && !leaves_outdated(*target.owner)
                  ? md_flag::was_up_to_date
                  : 0;
-    if (device.super.uuids.current != own.lineage[0]) {
+    const bool is_new_generation = device.super.uuids.current != own.lineage[0];
+    if (is_new_generation) {
         device.super.uuids = {own.lineage[0], 0, {own.lineage[1], own.lineage[2]}};
         device.store_after_peer_writes();
         device.mark_superblock();
@@ -257,6 +258,11 @@ void update_records(volume& target) {
         }
     }
     device.set_flags(flags);
+    // A majority prevents a split brain anyway.
+    if (is_new_generation &&
+        target.owner->resource_options.quorum != options::node_count::majority) {
+        device.empty_log_if_unchanged();
+    }
 
     format::superblock_v09 stored = records_of(target);
     std::copy(own.lineage.begin() + 1, own.lineage.end(), stored.past.begin());

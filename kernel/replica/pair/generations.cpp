@@ -178,6 +178,12 @@ void generations::begin(volume& target, const state::generation& next) {
     all_.log(log_level::info, target,
              fmt::format("new current UUID {}", state::text(own.generation()).view()));
     store(target, [](bool) {});
+    all_.defer([&all = all_, number = target.number] {
+        // By then the state change that began this generation has marked the unanswered writes.
+        if (const volume* found = all.find(number); found != nullptr && found->disk != nullptr) {
+            found->disk->empty_log_if_unchanged();
+        }
+    });
     if (target.at_peer.connected()) {
         all_.pair->states.send_uuids(target.at_peer);
     }
