@@ -90,6 +90,7 @@ private:
     // engine_succession.cpp
     std::string recovery_obstacle() const;
     void keep_recovery_note();
+    result<> may_restart() const;
     result<> recover(host::held_items held);
     result<> restore_resource(const control::snapshot& before);
     result<> carry_out(const control::request& what);
@@ -113,7 +114,7 @@ private:
     std::string link_obstacle(replica::peer_id id) const override;
     std::string tls_failure(replica::peer_id id) const override;
     void describe_device(control::volume_snapshot& into) const override;
-    result<> restart() override;
+    void restart(std::function<void(const error&)> refused) override;
     void leave() override;
 
     // host::port_hooks

@@ -33,8 +33,7 @@ void process::keep_recovery_note() {
     }
 }
 
-// It ends as if it were killed: that is the way which has to work anyway.
-result<> process::restart() {
+result<> process::may_restart() const {
     const auto refusal = [](const std::string& why) {
         return fail("Cannot replace the engine: " + why, {},
                     "See RECOVERY in lockstep-engine(8); else drbdadm down, then up.", 162);
@@ -48,8 +47,23 @@ result<> process::restart() {
             return refusal(needed + " is not there");
         }
     }
-    keeper_->hold(host::held_on_purpose, {});
-    ::_exit(0);
+    return {};
+}
+
+// It ends as if it were killed: that is the way which has to work anyway.
+void process::restart(std::function<void(const error&)> refused) {
+    if (const result<> allowed = may_restart(); !allowed) {
+        refused(allowed.error());
+        return;
+    }
+    resource_->prepare_restart([this, refused = std::move(refused)] {
+        if (const result<> allowed = may_restart(); !allowed) {
+            refused(allowed.error());
+            return;
+        }
+        keeper_->hold(host::held_on_purpose, {});
+        ::_exit(0);
+    });
 }
 
 result<> process::start_as_successor(owned_fd to_keeper) {

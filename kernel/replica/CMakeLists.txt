@@ -6,7 +6,7 @@ lockstep_room(kernel/replica
   SOURCES
     become_mesh.cpp buffer_pool.cpp checkpoints.cpp commands.cpp digests.cpp divergence.cpp helpers.cpp
     interval_set.cpp logical_block.cpp machinery.cpp option_checks.cpp outcome.cpp peer_handle.cpp
-    peer_set.cpp resource.cpp resource_context.cpp resync_order.cpp state_log.cpp status_view.cpp
+    peer_set.cpp resource.cpp resource_context.cpp restart_preparation.cpp resync_order.cpp state_log.cpp status_view.cpp
     suspension.cpp volume_removal.cpp
     application/read_path.cpp application/write_admission.cpp application/write_completion.cpp
     application/write_path.cpp application/write_waiting.cpp

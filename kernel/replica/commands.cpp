@@ -176,6 +176,11 @@ void resource::checkpoint(std::function<void()> done) {
     machinery_->settle();
 }
 
+void resource::prepare_restart(std::function<void()> done) {
+    machinery_->restart.begin(std::move(done));
+    machinery_->settle();
+}
+
 void resource::resume_io(on_outcome done) {
     machinery& all = *machinery_;
     // In the middle of a handshake the peer compares the generations that it has just been told:

@@ -20,7 +20,8 @@ machinery::machinery(std::string given_name, ports& out, memory_pools pools,
       peer(*this, only_peer, read_lease_ms), helpers(*this),
       disks(*this, writes, moves, helpers, checkpoints), writes(*this, reads, disks),
       reads(*this, writes), moves(*this, writes), order(*this), removal(*this), suspension(*this),
-      checkpoints(*this), scrub_runner(disks, helpers), pair(std::make_unique<pair_control>(*this)),
+      restart(*this), checkpoints(*this), scrub_runner(disks, helpers),
+      pair(std::make_unique<pair_control>(*this)),
       idle_deadline_(clock, [this] { answer_idle(false); }) {
     peers.push_back(&peer);
 }

@@ -23,6 +23,7 @@
 #include "kernel/replica/ports.hpp"
 #include "kernel/replica/resource.hpp"
 #include "kernel/replica/resource_context.hpp"
+#include "kernel/replica/restart_preparation.hpp"
 #include "kernel/replica/resync_order.hpp"
 #include "kernel/replica/scrub/runner.hpp"
 #include "kernel/replica/suspension.hpp"
@@ -55,6 +56,7 @@ public:
     resync_order order;
     volume_removal removal;
     replica::suspension suspension;
+    restart_preparation restart;
     replica::checkpoints checkpoints;
     scrub::runner scrub_runner;
 

@@ -140,6 +140,8 @@ public:
     // Why no other one could go on in the place of this one now; empty: it could. The host has to
     // know that at each ports::changed(), before it completes another request.
     std::string_view recovery_obstacle() const;
+    // See restart_preparation.hpp.
+    void prepare_restart(std::function<void()> done);
     // Of that other one, when all disks are attached, and before it connects.
     outcome recover_primary(const per_peer<recovery_facts>& before);
 

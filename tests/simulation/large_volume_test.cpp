@@ -103,6 +103,29 @@ void an_idle_primary_that_loses_its_peer_keeps_no_mark(void**) {
     assert_int_equal(it.marked_kib_after_crash(), 0);
 }
 
+template <unsigned Disks>
+void restart_engine_removes_the_marks_under_a_writer(void**) {
+    large_volume it(large(Disks));
+    it.write_scattered(4);
+    bool is_ready = false;
+    it.engine(0).prepare_restart([&] { is_ready = true; });
+    for (std::uint64_t count = 0; count < 1000 && !is_ready; ++count) {
+        it.write_at(count % 64 * 8 * mib);
+    }
+    assert_true(is_ready);
+    assert_in_range(it.marked_kib_after_crash(), 4096, 8 * 4096);
+}
+
+void restart_engine_does_not_wait_for_a_hung_disk(void**) {
+    large_volume it(large(2));
+    it.write_scattered(4);
+    it.nodes[0]->data_disk(0).faults.hung = true;
+    bool is_ready = false;
+    it.engine(0).prepare_restart([&] { is_ready = true; });
+    assert_false(it.run_until([&] { return is_ready; }, seconds(9)));
+    assert_true(it.run_until([&] { return is_ready; }, seconds(2)));
+}
+
 void a_demotion_leaves_no_mark(void**) {
     large_volume it(large(2));
     it.write_scattered(4);
@@ -205,6 +228,9 @@ int main() {
         cmocka_unit_test(a_crash_leaves_only_the_busy_regions_marked<3>),
         cmocka_unit_test(the_marks_of_busy_regions_expire_after_a_change_of_al_extents),
         cmocka_unit_test(an_idle_primary_that_loses_its_peer_keeps_no_mark),
+        cmocka_unit_test(restart_engine_removes_the_marks_under_a_writer<2>),
+        cmocka_unit_test(restart_engine_removes_the_marks_under_a_writer<3>),
+        cmocka_unit_test(restart_engine_does_not_wait_for_a_hung_disk),
         cmocka_unit_test(a_demotion_leaves_no_mark),
         cmocka_unit_test(sequential_writes_and_a_chosen_al_extents_mark_no_region),
         cmocka_unit_test(the_resync_after_a_crash_copies_only_what_differs<2>),

@@ -181,7 +181,7 @@ void resource_target::commands::dispatch(const request& what, on_reply done) {
     case command::net_options:
         return net_options(what, done);
     case command::restart_engine:
-        return done(to_reply(around_.restart().error()));
+        return around_.restart([done](const error& why) { done(to_reply(why)); });
     case command::check_peer:
         return resource_.peer(peer_of(what)).check_peer(answering(done));
     case command::outdate_peer:

@@ -71,8 +71,8 @@ public:
     virtual std::string link_obstacle(replica::peer_id id) const = 0;
     virtual std::string tls_failure(replica::peer_id /*id*/) const { return {}; }
 
-    // Ends the process for another one to take its place; returns only why that cannot be.
-    virtual result<> restart() = 0;
+    // Ends the process for another one to take its place; answers only why that cannot be.
+    virtual void restart(std::function<void(const error&)> refused) = 0;
     // The resource is gone: end the process as soon as the replies are sent.
     virtual void leave() = 0;
 };

@@ -148,6 +148,8 @@ public:
     }
     // The next store of the bitmap removes all write-intent marks.
     void clear_intent();
+    // Removes the marks that no write holds, and uses none before `until`. True: none is on disk.
+    bool drain_intent(instant until);
     // Called when a generation begins. After a crash, old log entries and write-intent marks would
     // count as changes of that generation, and cause a false split brain with an absent peer.
     void empty_log_if_unchanged();
@@ -253,6 +255,7 @@ private:
     timer deadline_;
     write_intent intent_;
     timer intent_period_;
+    instant no_intent_until_ = 0;
     bool stores_intent_ = false;
     bool intent_is_due_ = false; // since that store began
 

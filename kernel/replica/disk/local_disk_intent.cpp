@@ -21,6 +21,7 @@ std::uint64_t region_of(std::uint32_t extent) {
 bool local_disk::may_mark_intent() const {
     static const std::uint32_t default_extents = options::disk_options{}.al_extents;
     return owner_.options.al_extents == default_extents && owner_.move == nullptr &&
+           (no_intent_until_ == 0 || context_.now() >= no_intent_until_) &&
            super.has(format::md_flag::primary_ind) && says_primary() &&
            std::ranges::all_of(context_.peers, [](const peer* each) {
                return each->net.on_congestion == options::on_congestion::block;
@@ -88,6 +89,11 @@ bool local_disk::expire_intent(write_intent::expiry which) {
         store_intent();
     }
     return is_active;
+}
+
+bool local_disk::drain_intent(instant until) {
+    no_intent_until_ = until;
+    return !expire_intent(write_intent::expiry::unreferenced) && !stores_intent_;
 }
 
 void local_disk::empty_log_if_unchanged() {

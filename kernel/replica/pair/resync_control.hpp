@@ -13,6 +13,8 @@
 
 namespace lockstep::replica {
 
+class machinery;
+
 class resync_control {
 public:
     explicit resync_control(peer& with);
