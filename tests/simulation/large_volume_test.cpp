@@ -126,6 +126,17 @@ void restart_engine_does_not_wait_for_a_hung_disk(void**) {
     assert_true(it.run_until([&] { return is_ready; }, seconds(2)));
 }
 
+void a_burst_of_misses_marks_the_neighbouring_regions_too(void**) {
+    mesh_settings given = large(2);
+    given.each.write_intent->burst_misses = 2;
+    large_volume it(given);
+    it.write_scattered(2);
+    const auto before = it.log_writes();
+    it.write_scattered(regions);
+    assert_int_equal(it.log_writes(), before);
+    assert_int_equal(it.marked_kib_after_crash(), regions * region_kib);
+}
+
 void a_demotion_leaves_no_mark(void**) {
     large_volume it(large(2));
     it.write_scattered(4);
@@ -231,6 +242,7 @@ int main() {
         cmocka_unit_test(restart_engine_removes_the_marks_under_a_writer<2>),
         cmocka_unit_test(restart_engine_removes_the_marks_under_a_writer<3>),
         cmocka_unit_test(restart_engine_does_not_wait_for_a_hung_disk),
+        cmocka_unit_test(a_burst_of_misses_marks_the_neighbouring_regions_too),
         cmocka_unit_test(a_demotion_leaves_no_mark),
         cmocka_unit_test(sequential_writes_and_a_chosen_al_extents_mark_no_region),
         cmocka_unit_test(the_resync_after_a_crash_copies_only_what_differs<2>),

@@ -39,8 +39,12 @@ local_disk::log_entry local_disk::enter_log(std::uint32_t first, std::uint32_t l
     const log_entry entry{log->begin(first, last), false};
     if (is_scattered_miss && may_mark) {
         intent_period_.arm_earlier(context_.now() + intent_.period());
-        if (intent_.missed(region_of(first))) {
-            bits.mark_page_dirty(region_of(first));
+        bool is_due = false;
+        intent_.missed(region_of(first), context_.now(), [&](std::uint64_t region) {
+            bits.mark_page_dirty(region);
+            is_due = true;
+        });
+        if (is_due) {
             store_intent();
         }
     }

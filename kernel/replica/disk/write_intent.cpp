@@ -1,5 +1,7 @@
 #include "kernel/replica/disk/write_intent.hpp"
 
+#include <algorithm>
+
 #include "kernel/base/check.hpp"
 
 namespace lockstep::replica {
@@ -33,16 +35,24 @@ void write_intent::release(std::uint64_t index) {
     }
 }
 
-bool write_intent::missed(std::uint64_t index) {
-    if (policy_.misses == 0 || index >= regions_.size() || regions_[index].now != state::clear ||
-        ++regions_[index].misses < policy_.misses) {
-        return false;
+std::pair<std::uint64_t, std::uint64_t> write_intent::regions_for_miss(std::uint64_t index,
+                                                                       instant now) {
+    if (policy_.misses == 0 || index >= regions_.size() || regions_[index].now != state::clear) {
+        return {};
     }
-    region& found = regions_[index];
-    found.now = state::wanted;
-    found.misses = 0;
-    found.was_written = true;
-    return true;
+    if (now >= burst_ends_) {
+        burst_ends_ = now + seconds(1);
+        burst_misses_ = 0;
+    }
+    if (++burst_misses_ > policy_.burst_misses) {
+        const std::uint64_t first = index / group_regions * group_regions;
+        return {first, std::min<std::uint64_t>(first + group_regions, regions_.size())};
+    }
+    if (++regions_[index].misses < policy_.misses) {
+        return {};
+    }
+    regions_[index].misses = 0;
+    return {index, index + 1};
 }
 
 bool write_intent::page_write_begins(std::uint64_t index) {

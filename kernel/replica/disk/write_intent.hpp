@@ -14,6 +14,7 @@
 #pragma once
 
 #include <cstdint>
+#include <utility>
 #include <vector>
 
 #include "kernel/replica/timers.hpp"
@@ -23,6 +24,9 @@ namespace lockstep::replica {
 struct write_intent_policy {
     std::uint8_t misses = 2; // within a period, to mark a region; 0: never
     instant period = seconds(30);
+    // After so many misses within a second, the log limits the application. Each further miss then
+    // marks a whole group of regions, so that a large volume reaches its speed within seconds.
+    std::uint32_t burst_misses = 64;
 };
 
 class write_intent {
@@ -37,8 +41,18 @@ public:
     void release(std::uint64_t region);
     std::uint32_t references() const { return references_; }
 
-    // A write has evicted an extent from the log. True: the page of the region must be stored.
-    bool missed(std::uint64_t region);
+    // A write has evicted an extent from the log. Calls wanted(region) for each page to be stored.
+    template <class Wanted>
+    void missed(std::uint64_t index, instant now, Wanted wanted) {
+        const auto [first, end] = regions_for_miss(index, now);
+        for (std::uint64_t at = first; at < end; ++at) {
+            if (region& each = regions_[at]; each.now == state::clear) {
+                each.now = state::wanted;
+                each.was_written = true;
+                wanted(at);
+            }
+        }
+    }
     // True: the page is to be stored with all bits set.
     bool page_write_begins(std::uint64_t region);
     void page_write_ended(std::uint64_t region, bool is_stored);
@@ -82,7 +96,14 @@ private:
         bool was_written = false; // likewise
     };
 
+    static constexpr std::uint64_t group_regions = 8;
+
+    // The first region that is to be marked, and the one after the last.
+    std::pair<std::uint64_t, std::uint64_t> regions_for_miss(std::uint64_t index, instant now);
+
     write_intent_policy policy_;
+    instant burst_ends_ = 0;
+    std::uint32_t burst_misses_ = 0;
     std::vector<region> regions_;
     std::uint32_t references_ = 0;
 };
