@@ -9,7 +9,7 @@ lockstep_room(kernel/replica
     peer_set.cpp resource.cpp resource_context.cpp restart_preparation.cpp resync_order.cpp state_log.cpp status_view.cpp
     suspension.cpp volume_removal.cpp
     application/read_path.cpp application/write_admission.cpp application/write_completion.cpp
-    application/write_path.cpp application/write_waiting.cpp
+    application/write_path.cpp application/write_waiting.cpp application/commit_predictor.cpp
     disk/activity_log.cpp disk/attach.cpp disk/bitmap.cpp disk/disks.cpp disk/local_disk.cpp
     disk/local_disk_bitmaps.cpp disk/local_disk_intent.cpp disk/local_disk_log.cpp disk/metadata_move.cpp
     disk/volume_size.cpp disk/write_intent.cpp

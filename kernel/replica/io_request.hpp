@@ -29,6 +29,7 @@ struct io_request {
     // The replica's: parts still under way, and the first error.
     std::uint32_t parts_pending = 0;
     int first_error = 0;
+    bool is_commit = false; // see application/commit_predictor.hpp
     io_request* next = nullptr;
 };
 

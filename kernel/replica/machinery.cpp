@@ -40,7 +40,7 @@ peer::peer(machinery& resource, peer_id which, std::uint32_t read_lease_ms)
 
 volume::volume(machinery& all, volume_number which, std::uint32_t device_minor)
     : owner(&all), context(all), number(which), minor(device_minor),
-      at_peer(*this, all.peer, all.clock, which) {}
+      commits(all.memory.commit_pattern), at_peer(*this, all.peer, all.clock, which) {}
 
 template <class State>
 static void create_if(bool is_needed, std::unique_ptr<State>& state) {

@@ -12,6 +12,7 @@
 
 #include "kernel/base/bytes.hpp"
 #include "kernel/options/options.hpp"
+#include "kernel/replica/application/commit_predictor.hpp"
 #include "kernel/replica/buffer_pool.hpp"
 #include "kernel/replica/disk/write_intent.hpp"
 #include "kernel/replica/io_request.hpp"
@@ -56,6 +57,7 @@ struct memory_pools {
     write_intent_policy write_intent{};
     // So many of the 32,768 blocks of a region must be marked for range_checksums.hpp.
     std::uint32_t checksum_blocks_min = 16384;
+    std::uint8_t commit_pattern = commit_predictor::default_pattern;
 };
 
 // The longest read lease; see read_lease.hpp.

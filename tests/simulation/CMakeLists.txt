@@ -22,7 +22,7 @@ foreach(subject IN ITEMS
         mixed_busy_source mixed_meeting mixed_packets mixed_resync net_options operation oracle
         pace peer_settings read_lease received_writes recovery resent_writes resize resize_faults resize_races
         resource_options resync_order split_brain split_options sync_end two_primaries volume_added volume_removed
-        large_volume)
+        large_volume commit)
   lockstep_test(simulation_${subject} SOURCES ${subject}_test.cpp DEPENDS kernel/replica
                 LIBRARIES simulation_world LABELS simulation)
 endforeach()
@@ -90,6 +90,10 @@ lockstep_seeds(simulation_wide 100 --wide)
 lockstep_seeds(simulation_large 40 --wide --large)
 lockstep_seeds(simulation_mesh_large 300 --mesh --wide --large)
 set_tests_properties(simulation_wide simulation_large simulation_mesh_large PROPERTIES LABELS simulation TIMEOUT 300)
+
+lockstep_seeds(simulation_commits 500 --commits --swarm)
+lockstep_seeds(simulation_mesh_commits 300 --mesh --commits)
+set_tests_properties(simulation_commits simulation_mesh_commits PROPERTIES LABELS simulation TIMEOUT 300)
 
 # A Primary that is replaced while it lives reads nothing that is older than what its successor has
 # acknowledged.

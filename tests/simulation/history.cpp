@@ -139,6 +139,14 @@ void history::client_step(unsigned side) {
     }
     first = std::min(first, end - sectors);
     hot_sector_ = first;
+    if (given_.commits && choices_.percent(85)) {
+        world_.run_until([&] { return at(side).requests_open() == 0; }, 20 * millisecond);
+        if (seen_.is_primary(side)) {
+            flushes_next_ = !flushes_next_;
+            flushes_next_ ? world_.write(side, volume, first, sectors) : world_.flush(side, volume);
+        }
+        return;
+    }
     const auto kind = choices_.below(1000);
     const unsigned flushes = settings_.wide ? 5 : 100;
     if (kind < flushes) {

@@ -132,6 +132,7 @@ private:
     history_settings settings_;
     world world_;
     run_options given_;
+    bool flushes_next_ = false; // for --commits
     observer seen_;
     error_judge errors_{world_};
     run_result result_;

@@ -166,6 +166,9 @@ history_settings draw_settings(random_source& random, const run_options& given) 
     if (drawn.wide && given.swarm) {
         drawn.node.log_slots_max = 4; // so that writes wait for slots
     }
+    if (given.commits) {
+        drawn.node.commit_pattern = 0;
+    }
     if (given.large) {
         drawn.node.act_large(apart);
     }

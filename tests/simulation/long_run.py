@@ -287,6 +287,7 @@ def main() -> int:
     parser.add_argument("--partial", action="store_true", help="one part of a cluster at a time fails or hangs")
     parser.add_argument("--wide", action="store_true", help="the activity log covers a tenth")
     parser.add_argument("--large", action="store_true", help="with --wide: write-intent marks come and go")
+    parser.add_argument("--commits", action="store_true", help="clients often flush after a single write")
     parser.add_argument("--growing", action="store_true", help="the disks become larger")
     parser.add_argument("--commands", action="store_true",
                         help="administrators type one command after the other")
@@ -328,7 +329,7 @@ def main() -> int:
         signal.signal(number, lambda *_: runner.stop())
     if options.once_failed:
         return once_failed(runner, options.jobs)
-    kinds = ("indirect", "large", "cluster", "wide", "growing", "commands", "recovering", "v09", "edges", "dense", "congested",
+    kinds = ("commits", "indirect", "large", "cluster", "wide", "growing", "commands", "recovering", "v09", "edges", "dense", "congested",
              "protocols", "foreign", "numbered", "swarm", "mesh", "varied", "mixed", "maintenance", "partial", "pass-on")
     kind = [f"--{name}" for name in kinds if getattr(options, name.replace("-", "_"))]
     return run(options, kind, runner)

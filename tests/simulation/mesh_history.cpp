@@ -82,6 +82,9 @@ mesh_settings draw_settings(const run_options& options) {
     if (options.protocols && made.fencing == options::fencing::dont_care) {
         made.protocol_changes = true;
     }
+    if (options.commits) {
+        each.commit_pattern = 0;
+    }
     if (options.large) {
         each.act_large(random);
     }
@@ -227,8 +230,24 @@ private:
         make_peace();
     }
 
+    // The last request is still open when the next fault comes.
+    void commit_some(unsigned id) {
+        const volume_number volume = any_volume();
+        for (std::uint64_t at = 0, count = random.between(2, 5); at < count; ++at) {
+            run_until([&] { return nodes[id]->requests_open() == 0; }, milliseconds(20));
+            if (is_primary(id) && nodes[id]->requests_open() < 40) {
+                at % 2 == 0 ? submit(id, volume, operation::flush, 0, 0)
+                            : submit(id, volume, operation::write, 8 * random.below(25), 8);
+            }
+        }
+    }
+
     void load() {
         for (const unsigned id : primaries()) {
+            if (settings.each.commit_pattern == 0 && random.percent(80)) {
+                commit_some(id);
+                continue;
+            }
             for (auto count = random.below(6); count > 0 && nodes[id]->requests_open() < 40;
                  --count) {
                 const bool is_aligned = random.percent(70);

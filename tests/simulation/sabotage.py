@@ -263,6 +263,15 @@ RULES = [
     ("a stale disk is not attached as UpToDate",
      "kernel/replica/mesh/disk_rules.cpp", None, "simulation_mesh_resync",
      "is_stale ? std::min", "is_stale && false ? std::min"),
+    ("a write has FUA if its flush may be skipped",
+     "kernel/replica/application/write_path.cpp", 1, ["--mesh", "--commits"],
+     "from.fua || from.is_commit;", "from.fua;"),
+    ("a write whose flush is skipped counts as flushed",
+     "kernel/replica/mesh/stream.cpp", None, "simulation_commit",
+     "if (request.parent->is_commit &&", "if (false &&"),
+    ("an unchanged generation begins with an empty activity log",
+     "kernel/replica/disk/local_disk_intent.cpp", None, "simulation_administration",
+     "        log->evict_idle();\n", ""),
 ]
 
 

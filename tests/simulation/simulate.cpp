@@ -50,7 +50,7 @@ void say_seed(int signal) {
 
 // What repeats one of them.
 std::string command_of(const run_options& options, const std::string& program, bool cluster) {
-    const std::array<std::pair<bool, std::string_view>, 23> flags = {{
+    const std::array<std::pair<bool, std::string_view>, 24> flags = {{
         {options.partial, "--partial"},
         {options.maintenance, "--maintenance"},
         {options.mesh, "--mesh"},
@@ -60,6 +60,7 @@ std::string command_of(const run_options& options, const std::string& program, b
         {cluster, "--cluster"},
         {options.wide, "--wide"},
         {options.large, "--large"},
+        {options.commits, "--commits"},
         {options.growing, "--growing"},
         {options.commands, "--commands"},
         {options.recovering, "--recovering"},
@@ -138,6 +139,7 @@ int main(int argc, char** argv) try {
     app.add_flag("--large", options.large, "with --wide: write-intent marks come and go")
         ->needs("--wide")
         ->excludes("--cluster", "--maintenance", "--partial");
+    app.add_flag("--commits", options.commits, "clients often flush after a single write");
     app.add_flag("--growing", options.growing, "the disks become larger now and then");
     app.add_flag("--commands", options.commands, "administrators type one after the other");
     app.add_flag("--indirect", options.indirect,

@@ -151,6 +151,9 @@ void write_path::io_part_done(io_request& request, int error) {
     if (--request.parts_pending == 0) {
         if (volume* target = context_.find(request.volume)) {
             --target->counters.application;
+            if (request.op != io_request::operation::read) {
+                target->commits.ended(request.first_error == 0);
+            }
         }
         context_.world.io_done(request, request.first_error);
     }

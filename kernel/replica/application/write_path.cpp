@@ -17,6 +17,30 @@ namespace {
 // foreign or late answer is recognised.
 constexpr unsigned id_index_bits = 16;
 
+// DRBD, and Lockstep under protocol A or B, flush after each epoch anyway. A flush of one of two
+// Primaries also covers the writes of the other.
+bool gains_by_fua(const volume& target) {
+    return target.options.disk_flushes &&
+           std::ranges::all_of(target.context.peers, [](const peer* each) {
+               return !each->link.up ||
+                      (each->net.protocol == options::protocol::c &&
+                       each->handshake.peer_is_lockstep() && !each->net.allow_two_primaries);
+           });
+}
+
+// False: the request is a flush that has nothing to do.
+bool predict_commit(volume& target, io_request& request) {
+    request.is_commit = request.op == io_request::operation::write &&
+                        target.commits.expects_commit() && gains_by_fua(target);
+    if (request.op == io_request::operation::flush) {
+        return target.commits.flush_begins();
+    }
+    if (request.op != io_request::operation::read) {
+        target.commits.write_begins(request.is_commit);
+    }
+    return true;
+}
+
 } // namespace
 
 void app_request::reset() {
@@ -71,6 +95,10 @@ void write_path::submit(io_request& request) {
     }
     if (request.offset % 512 != 0 || request.size % 512 != 0) {
         reject(request, EINVAL);
+        return;
+    }
+    if (!predict_commit(*target, request)) {
+        context_.world.io_done(request, 0);
         return;
     }
     request.parts_pending = 0;
@@ -137,7 +165,7 @@ bool write_path::cut_part(volume& target, io_request& from) {
     part->target = &target;
     part->parent = &from;
     part->op = from.op;
-    part->fua = from.fua;
+    part->fua = from.fua || from.is_commit;
     part->may_unmap = from.may_unmap;
     part->sector = offset / 512;
     part->size = size;

@@ -24,6 +24,7 @@ void write_path::check_gate(volume& target) {
 }
 
 void write_path::state_moved(volume& target) {
+    target.commits.invalidate();
     target.retry_pump = true;
     target.retry_data = !target.waiting_data.empty();
     target.check_gate = true;

@@ -156,6 +156,10 @@ void check_complete(app_request& request) {
     } else if (request.is_void || ours.service == service::waits) {
         writes.park(request);
     } else {
+        // The flush after such a write may be skipped.
+        if (request.parent->is_commit && ours.flushed_writes == ours.completed_writes) {
+            ++ours.flushed_writes;
+        }
         ours.completed_writes += request.is_write() ? 1 : 0;
         ours.flushed_writes =
             std::max(ours.flushed_writes, request.is_write() ? 0 : request.position);

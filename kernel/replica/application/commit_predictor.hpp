@@ -1,0 +1,43 @@
+// Saves a round trip for applications that follow a single write with a flush, as database logs and
+// journals do. Such a write gets FUA, and its flush completes at once.
+//
+// A flush is skipped only if an earlier flush has covered all writes but one, and that one has
+// succeeded with FUA. A wrong prediction therefore costs one FUA and no durability.
+#pragma once
+
+#include <cstdint>
+
+namespace lockstep::replica {
+
+class commit_predictor {
+public:
+    // Bit N stands for the interval between two flushes that ended N flushes before the last one.
+    // Every second interval counts, because a journal alternates its blocks with a commit record.
+    static constexpr std::uint8_t default_pattern = 0b1010'1010;
+
+    explicit commit_predictor(std::uint8_t pattern) : pattern_(pattern) {}
+
+    // The next write is probably the only one before a flush, and all earlier writes are durable.
+    bool expects_commit() const {
+        return coverage_ == coverage::complete && writes_ == 0 && (history_ & pattern_) == pattern_;
+    }
+    void write_begins(bool as_commit);
+    // False: the flush has nothing to do, and ended() is not called for it.
+    bool flush_begins();
+    // For a write or a flush.
+    void ended(bool has_succeeded);
+    // Disks, peers or the role have changed, so the next flush must reach the disks.
+    void invalidate() { coverage_ = coverage::unknown; }
+
+private:
+    // Whether all writes are durable. `pending`: they are if the only open request succeeds.
+    enum class coverage : std::uint8_t { unknown, pending, complete };
+
+    std::uint8_t pattern_;
+    std::uint8_t history_ = 0; // a set bit is an interval with exactly one write
+    coverage coverage_ = coverage::unknown;
+    std::uint64_t writes_ = 0; // since the last flush began
+    std::uint32_t open_ = 0;
+};
+
+} // namespace lockstep::replica
