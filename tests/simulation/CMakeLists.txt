@@ -3,7 +3,7 @@
 add_library(simulation_world STATIC disk.cpp error_judge.cpp history.cpp history_commands.cpp history_faults.cpp
             history_fencing.cpp history_peace.cpp history_settings.cpp history_takeover.cpp
             metadata_tools.cpp model.cpp network.cpp node.cpp node_recovery.cpp observer.cpp world.cpp
-            mesh_constraint.cpp mesh_history.cpp mesh_world.cpp wiretap.cpp)
+            mesh_constraint.cpp mesh_history.cpp mesh_history_settings.cpp mesh_world.cpp wiretap.cpp)
 target_include_directories(simulation_world PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(simulation_world PUBLIC kernel_replica)
 # It compares and copies sectors by the million.
