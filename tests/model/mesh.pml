@@ -21,6 +21,7 @@
 #define NO_VOTE_WITHOUT_DISK 12
 #define TWO_AFTER_LOSS 13
 #define TIE_BREAKER_LAST 14
+#define SOLE_NEEDS_PRIMARY 15
 #define ON(rule) (WITHOUT != rule)
 
 #define NONE 7
@@ -218,6 +219,11 @@ end:
         granted[p] = (ON(RESTART_WAIT) -> granted[p] : NONE);
         informed = informed & ~BIT(p) | DISKS;
         stored[p].number = (IN(p, DISKS) -> stored[p].number : 0) }
+    /* DRBD 9 does this. It is safe there, because its tie-breaker never restores a lost quorum. */
+    :: d_step { !ON(SOLE_NEEDS_PRIMARY) && IN(p, FREE & current & ~sole) && sole == 0 &&
+                QUORUM(p, BIT(p) | FREE & informed & UNBOUND(NONE) & ~DISKS, stored[p]) ->
+        printf("node %d has quorum with a tie-breaker, and stops counting the other disk\n", p);
+        sole = sole | BIT(p) }
     /* With the rule, a node whose disk fails is dropped like one that is cut off. */
     :: d_step { !ON(NO_VOTE_WITHOUT_DISK) && faults < FAULTS && IN(p, DISKS & ~detached) &&
                 vote[p] != NONE && vote[p] != p ->

@@ -254,6 +254,17 @@ void a_tie_breaker_that_kept_running_restores_quorum(void**) {
     assert_true(it.write(0) == fate::done);
 }
 
+void a_secondary_loses_quorum_when_the_tie_breaker_changes_sides(void**) {
+    mesh_story it(with(2, node_count::majority, 1));
+    it.cut_off(0, true);
+    it.calm_down();
+    it.cut_off(0, false);
+    it.cut_off(1, true);
+    it.calm_down();
+    assert_true(it.write(0) == fate::done);
+    assert_true(says(it.promote(1), "quorum"));
+}
+
 // Node 0 never notices a loss of quorum: node 1 is back before the link to node 2 times out.
 void a_generation_of_an_unnoticed_rival_does_not_outrank_later_writes(void**) {
     mesh_settings given = hosts(3);
@@ -316,6 +327,7 @@ int main() {
         cmocka_unit_test(a_chain_of_hosts_has_one_primary),
         cmocka_unit_test(the_only_current_disk_needs_no_tie_breaker),
         cmocka_unit_test(a_tie_breaker_that_kept_running_restores_quorum),
+        cmocka_unit_test(a_secondary_loses_quorum_when_the_tie_breaker_changes_sides),
         cmocka_unit_test(a_generation_of_an_unnoticed_rival_does_not_outrank_later_writes),
         cmocka_unit_test(a_hung_disk_does_not_disconnect_a_healthy_peer),
     };
