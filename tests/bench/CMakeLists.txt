@@ -8,5 +8,5 @@ set_tests_properties(bench_smoke PROPERTIES LABELS bench TIMEOUT 900 RUN_SERIAL 
 
 pkg_check_modules(LIBURING REQUIRED IMPORTED_TARGET liburing)
 add_executable(bare_mirror bare_mirror/main.cpp bare_mirror/mirror.cpp bare_mirror/nbd.cpp
-                           bare_mirror/ublk.cpp)
+                           bare_mirror/loop.cpp bare_mirror/ublk.cpp)
 target_link_libraries(bare_mirror PRIVATE kernel_base kernel_device PkgConfig::LIBURING)

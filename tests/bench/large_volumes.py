@@ -1,18 +1,19 @@
 """What users run: /dev/drbdN on a sparse volume of 200 GiB, with default options."""
 
+import contextlib
 import json
+import mmap
 import os
 import signal
 import statistics
 import time
+from functools import partial
 
-from servers import Engine, run, wait_until
+from servers import BareMirror, Engine, run, wait_until
 
 VOLUME = 200 << 30
 BLOCKS = 40_000
-STRIDE = 5 << 20
 ADJACENT = ("--bs=4k", f"--size={BLOCKS * 4096}")
-SPREAD = ("--bs=4k", f"--blockalign={STRIDE}", f"--size={BLOCKS * STRIDE}")
 
 
 class DefaultEngine(Engine):
@@ -58,12 +59,30 @@ def fio(bench, path, kind, *words, seconds=None):
     return job["iops"], percentiles["50.000000"] / 1000, percentiles["99.000000"] / 1000
 
 
+def stride_of(volume):
+    """5 MiB on 200 GiB."""
+    return volume // BLOCKS >> 20 << 20
+
+
+def spread(volume=VOLUME):
+    return "--bs=4k", f"--blockalign={stride_of(volume)}", f"--size={BLOCKS * stride_of(volume)}"
+
+
+@contextlib.contextmanager
+def processors_awake():
+    """A busy engine asks for this by itself (--cpu-latency), so its references must get it too."""
+    with open("/dev/cpu_dma_latency", "wb", buffering=0) as request:
+        request.write(bytes(4))
+        yield
+
+
 def depth(count):
     return "--ioengine=io_uring", f"--iodepth={count}"
 
 
 def in_turns(bench, **measurements):
-    turns = [[each() for each in measurements.values()] for _ in range(bench.runs)]
+    with processors_awake():
+        turns = [[each() for each in measurements.values()] for _ in range(bench.runs)]
     return {name: [statistics.median(column) for column in zip(*seen)] for name, seen in zip(measurements, zip(*turns))}
 
 
@@ -73,41 +92,63 @@ def started(bench, name, count, **disk):
     return hosts
 
 
-def allocated(bench, name, count):
-    hosts = started(bench, name, count, size=VOLUME, data=1 << 20)
-    first = hosts[0]
-    first.setup("new-current-uuid", "0", "--clear-bitmap")
-    wait_until(lambda: first.all_disks_are("UpToDate"), "the skipped sync")
-    first.primary()
-    for pattern in (("--rw=write", "--bs=1M", f"--size={160 << 20}"),
-                    (f"--rw=write:{STRIDE - 4096}", "--bs=4k", f"--size={BLOCKS * STRIDE}", f"--number_ios={BLOCKS}")):
-        run("fio", "--name=x", f"--filename={first.node}", "--direct=1", *depth(32), *pattern, "--end_fsync=1")
+def in_sync(bench, name, count, volume=VOLUME):
+    hosts = started(bench, name, count, size=volume, data=1 << 20)
+    hosts[0].setup("new-current-uuid", "0", "--clear-bitmap")
+    wait_until(lambda: hosts[0].all_disks_are("UpToDate"), "the skipped sync")
+    hosts[0].primary()
     return hosts
 
 
-def warm_up(bench, device):
-    """Each region misses the activity log twice before it is marked, and an idle minute removes the mark."""
-    fio(bench, device, "randwrite", *SPREAD, *depth(32), seconds=5)
+def allocated(bench, name, count, volume=VOLUME):
+    """The blocks are allocated below the engines, which therefore begin with an empty activity log and no mark."""
+    hosts = in_sync(bench, name, count, volume)
+    block = mmap.mmap(-1, 4096)
+    block.write(os.urandom(4096))
+    for each in hosts:
+        image = os.open(each.image, os.O_WRONLY | os.O_DIRECT)
+        for stride in (4096, stride_of(volume)):
+            for index in range(BLOCKS):
+                os.pwrite(image, block, index * stride)
+        os.fsync(image)
+        os.close(image)
+    return hosts
 
 
-def spread_writes(bench, name, device, goals):
-    warm_up(bench, device)
+def warm_up(bench, device, volume=VOLUME):
+    """An idle minute removes the write-intent marks."""
+    fio(bench, device, "randwrite", *spread(volume), *depth(32), seconds=3)
+
+
+def writer(bench, device, area, count):
+    return partial(fio, bench, device, "randwrite", *area, *depth(count))
+
+
+def spread_writes(bench, name, device, goals, volume=VOLUME):
+    """Returns the measurements at depth 1."""
+    seen = {}
     for count, goal in zip((1, 32), goals):
-        seen = in_turns(bench, near=lambda count=count: fio(bench, device, "randwrite", *ADJACENT, *depth(count)),
-                        far=lambda count=count: fio(bench, device, "randwrite", *SPREAD, *depth(count)))
-        what = f"200 GiB, {name}, spread writes, depth {count}"
-        bench.row(what, seen["far"][0], "iops", "adjacent writes", seen["near"][0], goal)
-        if count == 1:
-            bench.row(f"{what}, median latency", seen["far"][1], "us", "adjacent writes", seen["near"][1], None)
-            bench.row(f"{what}, p99", seen["far"][2], "us", "adjacent writes", seen["near"][2], None)
+        warm_up(bench, device, volume)
+        seen[count] = in_turns(bench, near=writer(bench, device, ADJACENT, count), far=writer(bench, device, spread(volume), count))
+        bench.row(f"{name}, spread writes, depth {count}", seen[count]["far"][0], "iops", "adjacent writes",
+                  seen[count]["near"][0], goal)
+    return seen[1]
 
 
-def against_the_disk(bench, host):
+def against_the_bare_mirror(bench, name, host, bare):
+    single, deep = (in_turns(bench, ours=writer(bench, host.node, ADJACENT, count), bare=writer(bench, bare.node, ADJACENT, count))
+                    for count in (1, 32))
+    for count, seen in ((1, single), (32, deep)):
+        bench.row(f"{name}, adjacent writes, depth {count}", seen["ours"][0], "iops", "the bare mirror", seen["bare"][0], 0.85)
+
+
+def against_the_disk(bench, host, bare):
     for what, goal, words in (("random reads, depth 32", 0.75, ("randread", *ADJACENT, *depth(32))),
                               ("write and fdatasync", 0.6, ("randwrite", *ADJACENT, "--fdatasync=1"))):
-        seen = in_turns(bench, disk=lambda words=words: fio(bench, host.image, *words),
-                        device=lambda words=words: fio(bench, host.node, *words))
-        bench.row(f"200 GiB, pair, {what}", seen["device"][0], "iops", "the backing file", seen["disk"][0], goal)
+        seen = in_turns(bench, **{name: partial(fio, bench, path, *words)
+                                  for name, path in (("disk", host.image), ("pair", host.node), ("bare mirror", bare.node))})
+        for name, wanted in (("pair", goal), ("bare mirror", None)):
+            bench.row(f"{name}, {what}", seen[name][0], "iops", "the backing file", seen["disk"][0], wanted)
 
 
 def crash(bench, first, second):
@@ -122,23 +163,45 @@ def crash(bench, first, second):
     began = time.monotonic()
     marked = first.out_of_sync_kib()
     wait_until(lambda: first.all_disks_are("UpToDate"), "the resync after the crash", 3600)
-    bench.row("200 GiB, resync after a crash with all regions marked", time.monotonic() - began, "s",
+    bench.row("resync after a crash with all regions marked", time.monotonic() - began, "s",
               "copying them at c-max-rate", marked / 102400, None)
-    bench.row("200 GiB, data copied by that resync", (second.peer_device()["sent"] - sent) / 1024, "MiB",
+    bench.row("data copied by that resync", (second.peer_device()["sent"] - sent) / 1024, "MiB",
               "what was marked", marked / 1024, None)
 
 
 def large(bench):
     pair, three = allocated(bench, "large-pair", 2), allocated(bench, "large-three", 3)
-    spread_writes(bench, "pair", pair[0].node, (0.8, 0.8))
+    cold = writer(bench, pair[0].node, spread(), 1)(seconds=5)
+    seen = spread_writes(bench, "pair", pair[0].node, (0.8, 0.8))
+    bench.row("pair, spread writes, depth 1, the first 5 s", cold[0], "iops", "adjacent writes", seen["near"][0], None)
+    for what, column in (("median latency", 1), ("p99", 2)):
+        bench.row(f"pair, spread writes, depth 1, {what}", seen["far"][column], "us", "adjacent writes", seen["near"][column], None)
     spread_writes(bench, "three replicas", three[0].node, (0.8, 0.75))
     warm_up(bench, pair[0].node)
-    seen = in_turns(bench, pair=lambda: fio(bench, pair[0].node, "randwrite", *SPREAD, *depth(32)),
-                    three=lambda: fio(bench, three[0].node, "randwrite", *SPREAD, *depth(32)))
-    bench.row("200 GiB, three replicas, depth 32", seen["three"][0], "iops", "a pair", seen["pair"][0], 0.6)
-    against_the_disk(bench, pair[0])
+    seen = in_turns(bench, pair=writer(bench, pair[0].node, spread(), 32), three=writer(bench, three[0].node, spread(), 32))
+    bench.row("three replicas, depth 32", seen["three"][0], "iops", "a pair", seen["pair"][0], 0.6)
+    for name, hosts in (("three replicas", three), ("pair", pair)):
+        bare = BareMirror(bench, f"bare-{len(hosts)}", *(each.image for each in hosts), port=7837)
+        against_the_bare_mirror(bench, name, hosts[0], bare)
+        if hosts is pair:
+            against_the_disk(bench, pair[0], bare)
+        bare.stop()
+    memory(bench, "three replicas", three, VOLUME)
     for each in pair + three:
         each.stop()
+    pair = allocated(bench, "huge-pair", 2, 2 << 40)
+    spread_writes(bench, "pair of 2 TiB", pair[0].node, (0.8, 0.8), 2 << 40)
+    memory(bench, "pair of 2 TiB", pair, 2 << 40)
+    for each in pair:
+        each.stop()
+
+
+def memory(bench, name, hosts, volume):
+    if not hosts[0].all_disks_are("UpToDate"):
+        raise SystemExit("a replica was lost while it was measured")
+    bitmaps_mib = (len(hosts) - 1) * volume / 4096 / 8 / (1 << 20)
+    bench.row(f"{name}, memory of an engine", max(each.memory_mib() for each in hosts), "MiB", "its bitmaps plus 32 MiB",
+              bitmaps_mib + 32, 1.0, below=True)
 
 
 def large_crash(bench):

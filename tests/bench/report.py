@@ -23,7 +23,7 @@ def machine():
     with open("/proc/meminfo", encoding="ascii") as file:
         memory_gib = int(re.search(r"MemTotal:\s+(\d+)", file.read()).group(1)) / (1 << 20)
     kernel = re.match(r"[0-9.]+[0-9]", os.uname().release).group(0)
-    qemu = re.search(r"[0-9]+(\.[0-9]+)+", first_line("qemu-storage-daemon", "--version"))
+    qemu = re.search(r"[0-9]+(\.[0-9]+)+", first_line("qemu-img", "--version"))
     return (f"{os.cpu_count()} processors ({model.group(1) if model else os.uname().machine}), "
             f"{memory_gib:.0f} GiB, Linux {kernel}, "
             f"QEMU {qemu.group(0) if qemu else '?'}, {first_line('fio', '--version')}")

@@ -1,4 +1,4 @@
-"""What is compared: engines on plain files, reached by NBD, QEMU's storage daemon, and the bare mirror."""
+"""What is compared: engines on plain files, and the bare mirror."""
 
 import contextlib
 import os
@@ -23,13 +23,6 @@ def wait_until(condition, what, seconds=60):
         if time.monotonic() > deadline:
             sys.exit(f"not within {seconds} s: {what}")
         time.sleep(0.02)
-
-
-def listens(port):
-    """Without connecting: a server that negotiates would complain."""
-    with open("/proc/net/tcp", encoding="ascii") as file:
-        sockets = [line.split() for line in file.readlines()[1:]]
-    return any(each[1].endswith(f":{port:04X}") and each[3] == "0A" for each in sockets)
 
 
 def fill(path, size):
@@ -177,12 +170,12 @@ class BareMirror:
     """bare_mirror/main.cpp on one file, or on more with its peers on the loopback, from `port` on."""
 
     def __init__(self, bench, name, *images, port=None):
-        self.socket = f"{bench.directory}/{name}.sock"
+        self.node = f"{bench.directory}/{name}"
         self.processes = []
         bench.cleanup.callback(self.stop)
         peers = {image: ["127.0.0.1", str(port + at)] for at, image in enumerate(images[1:])}
         for words in [*([image, "peer", *address] for image, address in peers.items()),
-                      [images[0], "nbd", self.socket, *(word for address in peers.values() for word in address)]]:
+                      [images[0], "loop", self.node, *(word for address in peers.values() for word in address)]]:
             self.processes.append(subprocess.Popen([built(bench, "bench/bare_mirror"), *words],
                                                    stdout=subprocess.PIPE, start_new_session=True))
             if not self.processes[-1].stdout.readline():
@@ -193,33 +186,3 @@ class BareMirror:
             each.terminate()
             each.communicate()
         self.processes = []
-
-    def uri(self):
-        return f"nbd+unix:///?socket={self.socket}"
-
-
-class Daemon:
-    """qemu-storage-daemon with an NBD export, in a session of its own as an engine is."""
-
-    def __init__(self, bench, name, *blockdevs, node, listen=None):
-        self.socket = f"{bench.directory}/{name}.sock"
-        server = (f"addr.type=inet,addr.host=127.0.0.1,addr.port={listen}" if listen
-                  else f"addr.type=unix,addr.path={self.socket}")
-        command = ["qemu-storage-daemon"]
-        for each in blockdevs:
-            command += ["--blockdev", each]
-        command += ["--nbd-server", server,
-                    "--export", f"type=nbd,id=e,node-name={node},name=,writable=on"]
-        self.process = subprocess.Popen(command, start_new_session=True)
-        bench.cleanup.callback(self.stop)
-        if listen is None:
-            wait_until(lambda: os.path.exists(self.socket), "qemu-storage-daemon")
-        else:
-            wait_until(lambda: listens(listen), "qemu-storage-daemon")
-
-    def stop(self):
-        self.process.terminate()
-        self.process.wait()
-
-    def uri(self):
-        return f"nbd+unix:///?socket={self.socket}"

@@ -15,14 +15,9 @@ RUN = os.path.join(os.path.dirname(os.path.abspath(__file__)), "run")
 KEYS = ["name", "value", "unit", "against", "ratio", "goal", "holds"]
 # The start of a row's name, and what it is compared with.
 ROWS = {
-    ("StandAlone, randwrite 4k depth 32", "qemu's plain NBD export"): ">= 1.8",
-    ("protocol C, randwrite 4k depth 32", "qemu's quorum mirror"): ">= 10",
-    ("protocol C, randwrite 4k depth 32", "our own StandAlone"): ">= 0.6",
-    ("protocol C, latency of randwrite 4k depth 1", "our own StandAlone"): "<= 1.5",
-    ("protocol C, latency of randwrite 4k depth 1", "qemu's quorum mirror"): "<= 1.0",
-    ("protocol B, randwrite 4k depth 32", "our own StandAlone"): None,
-    ("protocol A, randwrite 4k depth 32", "our own StandAlone"): None,
-    ("the pair of engines, write 1M depth 8", "the bare pair"): None,
+    ("pair, spread writes, depth 32", "adjacent writes"): ">= 0.8",
+    ("three replicas, adjacent writes, depth 1", "the bare mirror"): ">= 0.85",
+    ("bare mirror, write and fdatasync", "the backing file"): None,
     ("first sync over loopback", "dd with O_DIRECT at 4 MiB"): ">= 0.7",
     ("memory under load, 1 TiB attached", "its bitmap plus 24 MiB"): "<= 1.0",
     ("memory, protocol A, peer stalled", "the same before"): "<= 1.05",
@@ -40,7 +35,7 @@ def bench(*arguments):
 def every_group_runs(stage, directory, page):
     done = bench("--stage", stage, "--directory", directory, "--json", f"{directory}/rows",
                  "--page", page, "--runs", "1", "--seconds", "0.05", "--size", "16",
-                 "standalone", "pair", "bare", "resync", "memory", "scale", "histories")
+                 "large", "resync", "memory", "scale", "histories")
     if done.returncode != 0:
         return f"exit {done.returncode}\n{done.stdout}"
     return ""
@@ -68,7 +63,7 @@ def page_has_the_table(page):
     if (before, after) != ("# before\n\n", "\n\nbehind\n"):
         return f"what is around the table has changed:\n{text}"
     wanted = (" processors (", "| what | value | ratio | of | goal | |",
-              "| StandAlone, randwrite 4k depth 32 |", "| <= 1.5 |")
+              "| pair, spread writes, depth 32 |", "| <= 1.5 |")
     missing = [each for each in wanted if each not in table]
     return f"not in the table: {missing}\n{text}" if missing or "last year" in table else ""
 

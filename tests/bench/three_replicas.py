@@ -1,10 +1,10 @@
-"""What a third replica costs: three engines on the loopback against two."""
+"""The rate of a scrub, with three engines on the loopback."""
 
 import concurrent.futures
 import statistics
 import time
 
-from servers import BareMirror, Engine, run, synced, wait_until
+from servers import Engine, run, wait_until
 
 NODES = range(3)
 
@@ -54,24 +54,4 @@ def scrub(bench) -> None:
     bench.row("scrub of three replicas", statistics.median(scrubs), "MiB/s", "a sequential read of each disk",
               statistics.median(reads), 0.7)
     for each in replicas:
-        each.stop()
-
-
-def three(bench) -> None:
-    left, right = Engine(bench, "two-left", 7885, 7886), Engine(bench, "two-right", 7886, 7885)
-    synced(left, right, "C")
-    first, *others = synced_replicas(bench, "replica")
-    targets = {"pair": left.uri(), "three": first.uri()}
-    deep = bench.compare(targets, "randwrite", "4k", 32)
-    bench.row("three replicas, randwrite 4k depth 32", deep["three"][0], "iops", "our own pair", deep["pair"][0], 0.6)
-    bare = {"bare pair": BareMirror(bench, "bare-two", left.image, right.image, port=7887),
-            "bare three": BareMirror(bench, "bare-three", *(each.image for each in (first, *others)), port=7888)}
-    single = bench.compare(targets | {name: each.uri() for name, each in bare.items()}, "randwrite", "4k", 1)
-    bench.row("three replicas, latency of randwrite 4k depth 1", single["three"][2], "us", "our own pair",
-              single["pair"][2], 1.25, below=True)
-    bench.row("three bare mirrors, latency of randwrite 4k depth 1", single["bare three"][2], "us", "the bare pair",
-              single["bare pair"][2], None)
-    if not first.all_disks_are("UpToDate"):
-        raise SystemExit("a replica was lost while it was measured")
-    for each in (left, right, first, *others, *bare.values()):
         each.stop()

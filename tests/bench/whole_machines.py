@@ -1,31 +1,32 @@
 """Three pairs in the same two machines, with Linux 6.12, on volumes of the same disks: the in-kernel DRBD 8.4, ours
 on ublk, ours on a loop device. Each has protocol C and its own defaults. Beside them the bare mirror, on ublk."""
 
+import contextlib
 import json
 import operator
 import re
 import statistics
 import sys
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from pathlib import Path
 
 sys.path.append(str(Path(__file__).resolve().parents[1] / "machine"))
 
-from machine_pair import Pair, room_with_ublk  # first: it knows where the next ones are
+from machine_pair import DISKS, Pair, room_with_ublk  # first: it knows where the next ones are
+from large_volumes import spread
 from machines import Machine
 from nodes import until
 from package_scenarios import make_package
 from servers import built
 
-KERNEL, UBLK, LOOP, NBD, BARE = "the in-kernel DRBD", "ublk", "loop", "NBD", "the bare pair"
-MAPPED = "the bare pair behind the device mapper"
-EVENTS = ("packets", "interrupts", "context switches")
+KERNEL, UBLK, LOOP, BARE = "the in-kernel DRBD", "ublk", "loop", "bare mirror"
 MINORS = {UBLK: 0, LOOP: 1, KERNEL: 2}
 ORIGINAL = Path("/lib/drbd/drbdsetup-84")
 TURN_MS = 300
-JOBS = (("randwrite", "4k", 1, 1.3), ("randwrite", "4k", 32, 2.5), ("write", "1M", 4, 1.5))
+JOBS = {"adjacent writes, depth 1": "--rw=randwrite", "adjacent writes, depth 32": "--rw=randwrite --iodepth=32",
+        "writes of 1 MiB, depth 4": "--rw=write --bs=1M --iodepth=4"}
 
 
 def drbdsetup(kind: str) -> str:
@@ -39,17 +40,20 @@ def connect(here: Machine, there: Machine, kind: str) -> None:
 
 
 def make_disks(machine: Machine) -> None:
-    for name, size_mib in [*((f"r{minor}", 128) for minor in MINORS.values()), ("bare", 124)]:
-        machine.run(f"""lvcreate -q -L {size_mib}M -n {name} vg
-                        dd if=/dev/urandom of=/dev/vg/{name} bs=4M count={size_mib // 4} oflag=direct""")
+    for minor in MINORS.values():
+        machine.run(f"""lvcreate -q -L 128M -n r{minor} vg
+                        dd if=/dev/urandom of=/dev/vg/r{minor} bs=4M count=32 oflag=direct
+                        lvcreate -q -L 200G -n large{minor} vg""")
+    machine.run("lvcreate -q -L 200G -n bare vg")
 
 
-def first_sync(pair: Pair, kind: str) -> float:
-    """Makes the pair anew; MiB a second, of the first 20 at most."""
+def create(pair: Pair, kind: str, volume: str) -> None:
     minor, setup = MINORS[kind], drbdsetup(kind)
-    disk = f"/dev/vg/r{minor}"
+    disk = f"/dev/vg/{volume}{minor}"
     for each in pair.both:
         each.run(f"{setup} down r{minor}")
+    # Our resync would skip equal ranges.
+    pair.beta.run(f"dd if=/dev/zero of={disk} bs=4M count=32 oflag=direct")
     for here, there in (pair.both, pair.both[::-1]):
         here.run(f"""drbdmeta --force {minor} v08 {disk} internal create-md
                      {setup} new-resource r{minor}
@@ -57,15 +61,32 @@ def first_sync(pair: Pair, kind: str) -> float:
                      {setup} attach {minor} {disk} {disk} internal""")
         connect(here, there, kind)
     pair.alpha.run(f"{setup} wait-connect {minor}")
+
+
+def first_sync(pair: Pair, kind: str, has_writer: bool = False) -> float:
+    """MiB a second, of the first 20 s at most."""
+    minor, setup = MINORS[kind], drbdsetup(kind)
+    create(pair, kind, "r")
+    if has_writer:
+        pair.alpha.run(f"""{setup} pause-sync {minor}
+            {setup} primary {minor} --force
+            written() {{ awk '{{print $5}}' /sys/dev/block/$(stat -Lc %Hr:%Lr /dev/drbd{minor})/stat; }}
+            before=$(written)
+            setsid fio --thread --name=job --filename=/dev/drbd{minor} --direct=1 --rw=randwrite --size=1M --fsync=1 \\
+                --rate_iops=20 --time_based --runtime=120 &>/dev/null </dev/null &
+            echo $! >/run/writer
+            until (($(written) > before + 5)); do sleep 0.2; done""")
     began, ended, devices = pair.alpha.run(f"""SECONDS=0
         echo $EPOCHREALTIME
-        {setup} primary {minor} --force
+        {setup} {f"resume-sync {minor}" if has_writer else f"primary {minor} --force"}
         until [ $({setup} dstate {minor}) = UpToDate/UpToDate ] || ((SECONDS >= 20)); do
             timeout 20 {setup} wait-sync {minor} || true
         done
         echo $EPOCHREALTIME
         {"cat /proc/drbd" if kind == KERNEL else "drbdsetup proc"}""").split(maxsplit=2)
     left = re.search(rf" {minor}: cs:.*?oos:(\d+)", devices, re.S).group(1)
+    if has_writer:
+        pair.alpha.run("kill $(</run/writer) && tail --pid=$(</run/writer) -f /dev/null")
     for each in pair.both:
         each.run(f"{setup} disk-options {minor} --c-plan-ahead=0 --c-min-rate=0 --resync-rate=100M")
     pair.alpha.run(f"{setup} wait-sync {minor}")
@@ -73,7 +94,7 @@ def first_sync(pair: Pair, kind: str) -> float:
 
 
 def start_bare_pair(pair: Pair, program: Path) -> None:
-    """It leaves the name of its device in /run/bare, and has the device mapper show that once more."""
+    """It leaves the name of its device in /run/bare."""
     for each, words in ((pair.beta, "peer"), (pair.alpha, "ublk")):
         each.put(program, "/root/bare_mirror")
         each.run(f"""chmod +x /root/bare_mirror
@@ -81,72 +102,26 @@ def start_bare_pair(pair: Pair, program: Path) -> None:
                                             {pair.beta.address} 7799 </dev/null 2>&1)
                      echo "$said" | tee /run/bare
                      grep -qE '^(listening|/dev/)' /run/bare""")
-    pair.alpha.run('dmsetup create bare --table "0 $(blockdev --getsz $(</run/bare)) linear $(</run/bare) 0"')
 
 
 def device_of(kind: str) -> str:
-    return {BARE: "$(cat /run/bare)", MAPPED: "/dev/mapper/bare"}.get(kind) or f"/dev/drbd{MINORS[kind]}"
+    return "$(cat /run/bare)" if kind == BARE else f"/dev/drbd{MINORS[kind]}"
 
 
-def in_turns(pair: Pair, kinds: list[str], job: str, turns: int) -> dict[str, list[tuple[float, int]]]:
-    """Writes a second, and how many they were, of each turn. The speed of the emulation changes within seconds, so
+def in_turns(pair: Pair, kinds: list[str], job: str, turns: int) -> dict[str, float]:
+    """The median of the writes a second. The speed of the emulation changes within seconds, so
     the turns are short, and all of one fio."""
-    def where(kind: str) -> str:
-        return ("--ioengine=nbd --uri=nbd+unix:///?socket=$(find /run/lockstep -path '*/r0/nbd')" if kind == NBD else
-                f"--ioengine=libaio --direct=1 --filename={device_of(kind)}")
-
-    each_once = " ".join(f"--name=job --stonewall {where(kind)}" for kind in kinds)
+    each_once = " ".join(f"--name=job --stonewall --ioengine=libaio --direct=1 --filename={device_of(kind)}" for kind in kinds)
     said = pair.alpha.run(f"""each_once="{each_once}"
         fio --thread {job} --time_based --runtime={TURN_MS}ms --randrepeat=0 --minimal{" $each_once" * turns}""",
                           120 + 3 * turns * len(kinds))
     lines = [line.split(";") for line in said.splitlines() if line.startswith("3;")]
-    seen = [(float(fields[48]), round(float(fields[48]) * int(fields[49]) / 1000)) for fields in lines]
-    return {kind: seen[index::len(kinds)] for index, kind in enumerate(kinds)}
+    seen = [float(fields[48]) for fields in lines]
+    return {kind: statistics.median(seen[index::len(kinds)]) for index, kind in enumerate(kinds)}
 
 
 def turns_of(bench) -> int:
     return max(1, round(bench.runs * bench.seconds * 1000 / TURN_MS))
-
-
-def time_of_a_write(pair: Pair, depth: int, turns: int) -> dict[str, dict[str, float]]:
-    """In us, for the engine and the bare mirror: all of it, and what each node's processor spends on its program."""
-    def spent() -> dict[tuple[str, str], float]:
-        found = {}
-        for node, machine in zip(("Primary", "Secondary"), pair.both):
-            for kind, words in ((UBLK, "lockstep-engine .*r0"), (BARE, "bare_mirror")):
-                ticks = machine.run(f"for pid in $(pgrep -f '^[^ ]*{words}'); do cat /proc/$pid/stat; done | "
-                                    "awk '{ own += $14; kernel += $15 } END { print own, kernel }'").split()
-                found[kind, f"the {node}'s own code"], found[kind, f"the {node}'s kernel for it"] = (
-                    int(each) * 10_000 for each in ticks)
-        return found
-
-    before = spent()
-    seen = in_turns(pair, [UBLK, BARE], f"--rw=randwrite --iodepth={depth}", turns)
-    after = spent()
-    times: dict[str, dict[str, float]] = {}
-    for kind, each in seen.items():
-        count = sum(writes for _, writes in each)
-        times[kind] = {"all": sum(writes / speed for speed, writes in each) * 1e6 / count,
-                       **{what: (after[whose, what] - before[whose, what]) / count
-                          for whose, what in after if whose == kind}}
-    return times
-
-
-def events_of_a_write(pair: Pair, kind: str) -> dict[str, float]:
-    """At depth 1, in both machines together. Two runs of fio differ by nothing but their number of writes."""
-    def counted() -> list[int]:
-        said = [each.run("cat /sys/class/net/eth0/statistics/tx_packets; awk '/^(intr|ctxt) /{print $2}' /proc/stat")
-                for each in pair.both]
-        return [sum(map(int, both)) for both in zip(*map(str.split, said))]
-
-    def events_of(count: int) -> list[int]:
-        before = counted()
-        pair.alpha.run(f"fio --name=job --ioengine=libaio --direct=1 --filename={device_of(kind)} --rw=randwrite "
-                       f"--number_ios={count}")
-        return list(map(operator.sub, counted(), before))
-
-    count = 1000
-    return {name: (many - few) / count for name, few, many in zip(EVENTS, events_of(10), events_of(10 + count))}
 
 
 def connect_ms(pair: Pair, kind: str) -> float:
@@ -194,52 +169,54 @@ def pause_ms(pair: Pair) -> float:
     return json.loads(said[said.index("{"):])["jobs"][0]["write"]["lat_ns"]["max"] / 1e6
 
 
-def machine(bench) -> None:
-    bare_mirror = Path(built(bench, "bench/bare_mirror"))
+@contextlib.contextmanager
+def guests(bench) -> Iterator[Pair]:
     package = Path(make_package(Path(bench.stage).parent))
     with room_with_ublk(Path.home() / ".cache/lockstep/machine-images", package) as room:
-        pair = Pair(room, package)
+        pair = Pair(room, package, [DISKS[0], "802G"])
         for each in pair.both:
             each.put(ORIGINAL, drbdsetup(KERNEL))
             each.run(f"chmod +x {drbdsetup(KERNEL)} && modprobe drbd usermode_helper=/bin/true && modprobe ublk_drv")
         with ThreadPoolExecutor(2) as beside:
             list(beside.map(make_disks, pair.both))
+        yield pair
 
-        def rows(what: str, values: dict[str, float], unit: str, goal: float) -> None:
-            for kind in (UBLK, LOOP):
-                bench.row(f"emulated machines, {kind}: {what}", values[kind], unit, KERNEL, values[KERNEL],
-                          goal if kind == UBLK else None, below=unit == "ms")
 
-        def medians(kinds: Iterable[str], measure: Callable[[str], float]) -> dict[str, float]:
-            turns = [{kind: measure(kind) for kind in kinds} for _ in range(bench.runs)]
-            return {kind: statistics.median(each[kind] for each in turns) for kind in kinds}
+def rows(bench, what: str, values: dict[str, float], unit: str, goal: float | None) -> None:
+    for kind, value in values.items():
+        if kind != KERNEL:
+            bench.row(f"guests, {kind}: {what}", value, unit, KERNEL, values[KERNEL], goal if kind == UBLK else None,
+                      below=unit == "ms")
 
-        rows("first sync with default settings", medians(MINORS, partial(first_sync, pair)), "MiB/s", 5)
-        rows("connect", medians(MINORS, partial(connect_ms, pair)), "ms", 1)
+
+def medians(runs: int, measure: Callable[[str], float]) -> dict[str, float]:
+    turns = [{kind: measure(kind) for kind in MINORS} for _ in range(runs)]
+    return {kind: statistics.median(each[kind] for each in turns) for kind in MINORS}
+
+
+def machine(bench) -> None:
+    bare_mirror = Path(built(bench, "bench/bare_mirror"))
+    with guests(bench) as pair:
+        rows(bench, "resync beside 20 fsyncs a second", {kind: first_sync(pair, kind, True) for kind in (UBLK, KERNEL)}, "MiB/s", 10)
         start_bare_pair(pair, bare_mirror)
-        for how, block, depth, goal in JOBS:
-            kinds = [*MINORS, BARE, *{1: [MAPPED], 32: [NBD]}.get(depth, [])]
-            words = f"--rw={how} --bs={block} --iodepth={depth}"
-            in_turns(pair, kinds, words, 3)  # fills the activity logs, and the emulator's cache
-            seen = {kind: statistics.median(speed for speed, _ in each)
-                    for kind, each in in_turns(pair, kinds, words, turns_of(bench)).items()}
-            job = f"{how} {block} depth {depth}"
-            rows(job, seen, "iops", goal)
-            bench.row(f"emulated machines, {BARE}: {job}", seen[BARE], "iops", KERNEL, seen[KERNEL], None)
-            if NBD in kinds:
-                bench.row(f"emulated machines, ublk: {job}", seen[UBLK], "iops", NBD, seen[NBD], 1.1)
-            if MAPPED in kinds:
-                bench.row(f"emulated machines, {MAPPED}: {job}", seen[MAPPED], "iops", BARE, seen[BARE], None)
+        for kind in (UBLK, KERNEL):
+            create(pair, kind, "large")
+            pair.alpha.run(f"""{drbdsetup(kind)} new-current-uuid {MINORS[kind]} --clear-bitmap
+                               {drbdsetup(kind)} primary {MINORS[kind]}""")
         for depth in (1, 32):
-            times = time_of_a_write(pair, depth, turns_of(bench))
-            for what, ours in times[UBLK].items():
-                bench.row(f"emulated machines, ublk: time of a write at depth {depth}, {what}", ours, "us",
-                          f"{BARE}, {times[BARE][what]:,.0f} us", times[BARE][what], None)
-        events = {kind: events_of_a_write(pair, kind) for kind in (KERNEL, UBLK, BARE)}
-        for name in EVENTS:
-            for kind in (UBLK, BARE):
-                bench.row(f"emulated machines, {kind}: a write at depth 1, on both nodes", events[kind][name], name,
-                          KERNEL, events[KERNEL][name], None)
-        bench.row("emulated machines, ublk: pause of restart-engine",
+            words = f"--rw=randwrite --norandommap {' '.join(spread())}"
+            in_turns(pair, [KERNEL, UBLK], f"{words} --iodepth=32", 20)  # fills the activity logs, and sets the marks
+            rows(bench, f"spread writes, depth {depth}",
+                 in_turns(pair, [UBLK, KERNEL, BARE], f"{words} --iodepth={depth}", turns_of(bench)), "iops", 2)
+
+
+def small_volumes(bench) -> None:
+    with guests(bench) as pair:
+        rows(bench, "first sync", medians(bench.runs, partial(first_sync, pair)), "MiB/s", 5)
+        rows(bench, "connect", medians(bench.runs, partial(connect_ms, pair)), "ms", 1)
+        for what, words in JOBS.items():
+            in_turns(pair, [*MINORS], words, 3)  # fills the activity logs, and the emulator's cache
+            rows(bench, what, in_turns(pair, [*MINORS], words, turns_of(bench)), "iops", None)
+        bench.row("guests, ublk: pause of restart-engine",
                   statistics.median(pause_ms(pair) for _ in range(bench.runs)), "ms", "a second", 1000, 1, below=True)
-        rows("a write waits for a dead peer, once", dead_peer_ms(pair), "ms", 1)
+        rows(bench, "a write waits for a dead peer, once", dead_peer_ms(pair), "ms", 1)

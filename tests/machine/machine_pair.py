@@ -39,8 +39,8 @@ def install(machine: Machine, package: Path, for_volumes: str) -> None:
 class Pair:
     """Disk 0 is for r0, volumes lie on disk 1."""
 
-    def __init__(self, room: Room, package: Path) -> None:
-        self.alpha, self.beta = [room.boot(name, DISKS) for name in ("alpha", "beta")]
+    def __init__(self, room: Room, package: Path, disks: list[str] | None = None) -> None:
+        self.alpha, self.beta = [room.boot(name, disks or DISKS) for name in ("alpha", "beta")]
         self.disks = [disk.path for disk in self.alpha.disks]
         with ThreadPoolExecutor(2) as beside:
             list(beside.map(lambda each: install(each, package, self.disks[1]), self.both))

@@ -1,9 +1,8 @@
 // A yardstick: what a mirror in user space costs that does nothing but the system calls and copies
-// of a write. No activity log, no order, no flush, no reads, no way back from an error.
+// of a request. No activity log, no order, no way back from an error.
 #include <arpa/inet.h>
 #include <fcntl.h>
 #include <netinet/tcp.h>
-#include <sys/un.h>
 
 #include <cstdio>
 #include <stdexcept>
@@ -17,7 +16,7 @@ using namespace lockstep;
 using namespace lockstep::bench;
 
 constexpr const char* usage = R"(usage: bare_mirror DISK peer ADDRESS PORT
-       bare_mirror DISK nbd SOCKET [ADDRESS PORT]...
+       bare_mirror DISK loop NODE [ADDRESS PORT]...
        bare_mirror DISK ublk [ADDRESS PORT]...
 It prints a line when it is ready, and overwrites DISK.
 )";
@@ -32,37 +31,31 @@ sockaddr_in address_of(const std::string& host, const std::string& port) {
     return address;
 }
 
-owned_fd socket_of(int family) {
-    owned_fd made(succeeded(socket(family, SOCK_STREAM, 0), "socket"));
+owned_fd tcp_socket() {
+    owned_fd made(succeeded(socket(AF_INET, SOCK_STREAM, 0), "socket"));
     const int on = 1;
-    if (family == AF_INET) {
-        succeeded(setsockopt(made.get(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof on), "TCP_NODELAY");
-        succeeded(setsockopt(made.get(), SOL_SOCKET, SO_REUSEADDR, &on, sizeof on), "SO_REUSEADDR");
-    }
+    succeeded(setsockopt(made.get(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof on), "TCP_NODELAY");
+    succeeded(setsockopt(made.get(), SOL_SOCKET, SO_REUSEADDR, &on, sizeof on), "SO_REUSEADDR");
     return made;
 }
 
 owned_fd connected_to(const sockaddr_in& address) {
-    owned_fd made = socket_of(AF_INET);
+    owned_fd made = tcp_socket();
     succeeded(connect(made.get(), reinterpret_cast<const sockaddr*>(&address), sizeof address),
               "connect");
     return made;
 }
 
 // One client after the other.
-template <class Address>
-[[noreturn]] void serve_at(const Address& address, ring& events, mirror& to) {
+[[noreturn]] void serve_at(const sockaddr_in& address, ring& events, mirror& to) {
     const auto* const general = reinterpret_cast<const sockaddr*>(&address);
-    const owned_fd listener = socket_of(general->sa_family);
+    const owned_fd listener = tcp_socket();
     succeeded(bind(listener.get(), general, sizeof address), "bind");
     succeeded(listen(listener.get(), 1), "listen");
     std::puts("listening");
     std::fflush(stdout);
     while (true) {
         const owned_fd client(succeeded(accept(listener.get(), nullptr, nullptr), "accept"));
-        if (general->sa_family == AF_UNIX) {
-            negotiate_nbd(client.get(), to.size_bytes());
-        }
         serve_nbd(events, to, client.get());
     }
 }
@@ -72,7 +65,7 @@ template <class Address>
 int main(int argc, char** argv) try {
     const std::vector<std::string> words(argv + 1, argv + argc);
     const std::string kind = words.size() >= 2 ? words[1] : "";
-    const std::size_t own = kind == "peer" ? 4 : kind == "nbd" ? 3 : kind == "ublk" ? 2 : 0;
+    const std::size_t own = kind == "peer" ? 4 : kind == "loop" ? 3 : kind == "ublk" ? 2 : 0;
     const bool has_peer = kind != "peer" && words.size() > own && (words.size() - own) % 2 == 0;
     if (own == 0 || (words.size() != own && !has_peer)) {
         std::fputs(usage, stderr);
@@ -91,12 +84,7 @@ int main(int argc, char** argv) try {
     if (kind == "peer") {
         serve_at(address_of(words[2], words[3]), events, to);
     }
-    sockaddr_un address = {};
-    address.sun_family = AF_UNIX;
-    if (words[2].copy(address.sun_path, sizeof address.sun_path - 1) != words[2].size()) {
-        throw std::runtime_error(words[2] + " is too long for a socket");
-    }
-    serve_at(address, events, to);
+    serve_loop(events, to, words[2]);
 } catch (const std::exception& problem) {
     std::fprintf(stderr, "bare_mirror: %s\n", problem.what());
     return 1;

@@ -51,15 +51,34 @@ std::uint64_t mirror::size_bytes() const {
     return static_cast<std::uint64_t>(succeeded(lseek(disk_.get(), 0, SEEK_END), "lseek"));
 }
 
+void mirror::read(std::size_t slot, std::uint64_t offset, std::uint32_t size) {
+    requests_.at(slot).size = size;
+    requests_.at(slot).awaited = 1;
+    events_.start(requests_.at(slot), [&](io_uring_sqe* entry) {
+        io_uring_prep_read_fixed(entry, disk_.get(), memory(slot), size, offset, 0);
+    });
+}
+
 void mirror::write(std::size_t slot, std::uint64_t offset, std::uint32_t size) {
+    events_.start(requests_.at(slot), [&](io_uring_sqe* entry) {
+        io_uring_prep_write_fixed(entry, disk_.get(), memory(slot), size, offset, 0);
+    });
+    replicate(nbd_write, slot, offset, size);
+}
+
+void mirror::flush(std::size_t slot) {
+    events_.start(requests_.at(slot), [&](io_uring_sqe* entry) {
+        io_uring_prep_fsync(entry, disk_.get(), IORING_FSYNC_DATASYNC);
+    });
+    replicate(nbd_flush, slot, 0, 0);
+}
+
+void mirror::replicate(std::uint16_t command, std::size_t slot, std::uint64_t offset,
+                       std::uint32_t size) {
     request& write = requests_.at(slot);
     write.size = size;
     write.awaited = 1 + peers_.size();
-    events_.start(write, [&](io_uring_sqe* entry) {
-        io_uring_prep_write_fixed(entry, disk_.get(), memory(slot), size, offset, 0);
-    });
-
-    store_big<std::uint16_t>(&write.header[6], 1); // NBD_CMD_WRITE
+    store_big(&write.header[6], command);
     store_big<std::uint64_t>(&write.header[8], slot);
     store_big(&write.header[16], offset);
     store_big(&write.header[24], size);
@@ -84,7 +103,7 @@ void mirror::request::done(int result) {
 
 void mirror::one_has_it(request& write) {
     if (--write.awaited == 0) {
-        on_written(static_cast<std::size_t>(&write - requests_.data()), write.size);
+        on_done(static_cast<std::size_t>(&write - requests_.data()), write.size);
     }
 }
 

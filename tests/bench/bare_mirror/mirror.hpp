@@ -16,6 +16,8 @@ namespace lockstep::bench {
 
 constexpr std::size_t nbd_request_bytes = 28;
 constexpr std::size_t nbd_reply_bytes = 16;
+constexpr std::uint16_t nbd_write = 1;
+constexpr std::uint16_t nbd_flush = 3;
 
 // Blocks until the socket has taken all; empties `parts`.
 void send_all(int socket, std::vector<iovec>& parts);
@@ -33,10 +35,12 @@ public:
     std::uint64_t size_bytes() const;
     std::byte* memory(std::size_t slot) const { return memory_ + slot * slot_bytes; }
     void write(std::size_t slot, std::uint64_t offset, std::uint32_t size);
+    void read(std::size_t slot, std::uint64_t offset, std::uint32_t size);
+    void flush(std::size_t slot);
     // At the end of a pass: what it has brought leaves together.
     void send();
 
-    std::function<void(std::size_t slot, std::uint32_t size)> on_written;
+    std::function<void(std::size_t slot, std::uint32_t size)> on_done;
 
 private:
     struct request : operation {
@@ -59,6 +63,8 @@ private:
         void done(int received) override;
     };
 
+    void replicate(std::uint16_t command, std::size_t slot, std::uint64_t offset,
+                   std::uint32_t size);
     void one_has_it(request& write);
 
     ring& events_;

@@ -31,21 +31,13 @@ private:
     std::vector<iovec> parts_;
 };
 
-std::vector<std::byte> receive_all(int socket, std::size_t size) {
-    std::vector<std::byte> bytes(size);
-    if (size != 0 && recv(socket, bytes.data(), size, MSG_WAITALL) != static_cast<ssize_t>(size)) {
-        throw std::runtime_error("the client has left during the negotiation");
-    }
-    return bytes;
-}
-
 // Small writes come many at a time, and are copied to where O_DIRECT can take them. The rest of a
 // large one is received in place.
 class session : operation {
 public:
     session(ring& events, mirror& to, int client) : events_(events), to_(to), client_(client) {
         std::iota(free_.rbegin(), free_.rend(), 0);
-        to_.on_written = [this](std::size_t slot, std::uint32_t) {
+        to_.on_done = [this](std::size_t slot, std::uint32_t) {
             replies_.add(0x67446698U).add(0U).add(handles_.at(slot));
             free_.push_back(slot);
         };
@@ -113,13 +105,18 @@ private:
         }
         offset_ = load_big<std::uint64_t>(header + 16);
         size_ = load_big<std::uint32_t>(header + 24);
-        if (command != 1 || size_ == 0 || size_ > mirror::slot_bytes || free_.empty()) {
-            throw std::runtime_error("it takes only writes: of 1 MiB at most, and 64 at a time");
+        if (command != (size_ == 0 ? nbd_flush : nbd_write) || size_ > mirror::slot_bytes ||
+            free_.empty()) {
+            throw std::runtime_error(
+                "it takes only flushes and writes of up to 1 MiB, 64 at a time");
         }
         slot_ = free_.back();
         free_.pop_back();
         handles_.at(slot_) = load_big<std::uint64_t>(header + 8);
         missing_ = {to_.memory(slot_), size_};
+        if (command == nbd_flush) {
+            to_.flush(slot_);
+        }
     }
 
     void filled(std::size_t count) {
@@ -146,33 +143,6 @@ private:
 };
 
 } // namespace
-
-void negotiate_nbd(int client, std::uint64_t size_bytes) {
-    constexpr std::uint64_t server_magic = 0x4e42444d41474943;
-    constexpr std::uint64_t option_magic = 0x49484156454f5054;
-    constexpr std::uint64_t reply_magic = 0x3e889045565a9;
-    constexpr std::uint16_t fixed_newstyle = 1;
-    constexpr std::uint32_t option_go = 7;
-    constexpr std::uint32_t reply_ack = 1;
-    constexpr std::uint32_t reply_info = 3;
-    constexpr std::uint32_t reply_unsupported = 0x80000001;
-    constexpr std::uint16_t info_export = 0;
-    constexpr std::uint16_t has_flags = 1;
-    message out;
-    out.add(server_magic).add(option_magic).add(fixed_newstyle).send(client);
-    receive_all(client, 4);
-    for (std::uint32_t option = 0; option != option_go;) {
-        const auto header = receive_all(client, 16);
-        option = load_big<std::uint32_t>(&header[8]);
-        receive_all(client, load_big<std::uint32_t>(&header[12]));
-        if (option == option_go) {
-            out.add(reply_magic).add(option).add(reply_info).add(12U);
-            out.add(info_export).add(size_bytes).add(has_flags);
-        }
-        out.add(reply_magic).add(option).add(option == option_go ? reply_ack : reply_unsupported);
-        out.add(0U).send(client);
-    }
-}
 
 void serve_nbd(ring& events, mirror& to, int client) {
     session(events, to, client).run();

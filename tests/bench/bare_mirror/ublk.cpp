@@ -70,7 +70,7 @@ public:
                                   MAP_SHARED, device_.get(), UBLKSRV_CMD_BUF_OFFSET);
         succeeded(mapped == MAP_FAILED ? -1 : 0, "mmap");
         asked_ = static_cast<const ublksrv_io_desc*>(mapped);
-        to_.on_written = [this](std::size_t slot, std::uint32_t size) {
+        to_.on_done = [this](std::size_t slot, std::uint32_t size) {
             fetch(slot, ublk::commit_and_fetch, size);
         };
         for (std::size_t slot = 0; slot < mirror::slots; ++slot) {
