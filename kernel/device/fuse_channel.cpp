@@ -12,8 +12,8 @@ namespace lockstep::device {
 
 namespace {
 
-// Messages taken before others get their turn.
-constexpr int messages_per_turn = 64;
+// Disks and peers get the requests only after a turn. Short turns keep them busy meanwhile.
+constexpr int messages_per_turn = 8;
 
 } // namespace
 
@@ -71,14 +71,14 @@ void fuse_channel::take_turn() {
         }
         return;
     }
-    for (int i = 0; readable_ && i < messages_per_turn; ++i) {
+    const int limit = session_.idle() ? 1 : messages_per_turn;
+    for (int i = 0; readable_ && i < limit; ++i) {
         if (!read_message()) {
             return;
         }
     }
-    if (readable_) {
-        loop_.defer(turn_);
-    } else if (!poll_.pending) {
+    readable_ = false; // the poll ends at once if more messages wait
+    if (!poll_.pending) {
         loop_.poll(poll_, fuse_.get(), POLLIN);
     }
 }
