@@ -7,6 +7,7 @@ add_test(NAME bench_smoke
 set_tests_properties(bench_smoke PROPERTIES LABELS bench TIMEOUT 900 RUN_SERIAL TRUE)
 
 pkg_check_modules(LIBURING REQUIRED IMPORTED_TARGET liburing)
+find_package(OpenSSL REQUIRED)
 add_executable(bare_mirror bare_mirror/main.cpp bare_mirror/mirror.cpp bare_mirror/nbd.cpp
-                           bare_mirror/loop.cpp bare_mirror/ublk.cpp)
-target_link_libraries(bare_mirror PRIVATE kernel_base kernel_device PkgConfig::LIBURING)
+                           bare_mirror/link.cpp bare_mirror/loop.cpp bare_mirror/ublk.cpp)
+target_link_libraries(bare_mirror PRIVATE kernel_base kernel_device OpenSSL::SSL PkgConfig::LIBURING)

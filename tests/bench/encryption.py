@@ -1,14 +1,18 @@
-"""The cost of TLS: one pair, connected in turns with and without it."""
+"""The cost of TLS: two pairs in turns, one with it and one without."""
 
 import copy
 import functools
 import os
 
-from servers import Engine, run, synced, wait_until
+from large_volumes import median_latencies
+from servers import BareMirror, Engine, run, synced, wait_until
 
 
 class CertifiedEngine(Engine):
     """It sees its certificate in a private overlay of /etc."""
+
+    def connect(self, protocol):
+        self.setup("connect", "r0", *self.addresses, f"--protocol={protocol}", "--max-buffers=8192", "--tls=yes")
 
     def setup(self, *words, check=True):
         if words[0] != "new-resource":
@@ -25,27 +29,21 @@ def cipher_mib_per_second():
 def tls(bench):
     run(f"{bench.stage}/usr/sbin/lockstep", "certificates", "--directory", f"{bench.directory}/etc", "127.0.0.1")
     os.rename(f"{bench.directory}/etc/127.0.0.1", f"{bench.directory}/etc/tlshd.d")
-    left, right = both = (CertifiedEngine(bench, "left-tls", 7891, 7892, device_nodes=True),
-                          CertifiedEngine(bench, "right-tls", 7892, 7891))
-    synced(left, right, "C")
-
-    def connected(setting, path):
-        for each in both:
-            each.setup("disconnect", "r0")
-        for each in both:
-            each.setup("connect", "r0", *each.addresses, "--max-buffers=8192", f"--tls={setting}")
-        wait_until(lambda: left.connected() and ("tls:yes" in left.setup("status")) == (setting == "yes"), "the new link")
-        return path
-
-    for name, path in (("TLS, /dev/drbdN", left.node), ("TLS", left.uri())):
-        targets = {setting: functools.partial(connected, setting, path) for setting in ("no", "yes")}
-        single = bench.compare(targets, "randwrite", "4k", 1)
-        bench.row(f"{name}, latency of randwrite 4k depth 1", single["yes"][2], "us", "clear text", single["no"][2], 1.2,
-                  below=True)
+    clear = Engine(bench, "left-plain", 7895, 7896, device_nodes=True), Engine(bench, "right-plain", 7896, 7895)
+    secured = CertifiedEngine(bench, "left-tls", 7891, 7892, device_nodes=True), CertifiedEngine(bench, "right-tls", 7892, 7891)
+    for pair in (clear, secured):
+        synced(*pair, "C")
+    wait_until(lambda: "tls:yes" in secured[0].setup("status"), "a link with TLS")
+    targets = {"no": clear[0].node, "yes": secured[0].node}
+    bare = {name: BareMirror(bench, name, *(each.image for each in pair), port=port, options=options)
+            for name, pair, port, options in (("bare-no", clear, 7897, []), ("bare-yes", secured, 7898, ["--tls"]))}
+    single = median_latencies(bench, **targets, **{name: each.node for name, each in bare.items()})
+    bench.row("TLS, median latency of a write", single["yes"], "us", "clear text", single["no"], 1.2, below=True)
+    bench.row("bare mirror, TLS, median latency of a write", single["bare-yes"], "us", "clear text", single["bare-no"], None)
     large = bench.compare(targets, "write", "1M", 8)
     bench.row("TLS, write 1M depth 8", large["yes"][1], "MiB/s", "clear text", large["no"][1], None)
     bench.row("TLS, write 1M depth 8", large["yes"][1], "MiB/s", "openssl speed of AES-128-GCM", cipher_mib_per_second(), None)
-    for each in both:
+    for each in (*bare.values(), *clear, *secured):
         each.stop()
     if bench.released_stage:
         clear_text(bench)

@@ -4,6 +4,7 @@ import contextlib
 import json
 import mmap
 import os
+import random
 import signal
 import statistics
 import time
@@ -80,9 +81,15 @@ def depth(count):
     return "--ioengine=io_uring", f"--iodepth={count}"
 
 
+def after_a_flush(bench, measurement):
+    """Otherwise one candidate would flush what the previous one has left in the disk's cache."""
+    run("sync", "--file-system", bench.directory)
+    return measurement()
+
+
 def in_turns(bench, **measurements):
     with processors_awake():
-        turns = [[each() for each in measurements.values()] for _ in range(bench.runs)]
+        turns = [[after_a_flush(bench, each) for each in measurements.values()] for _ in range(bench.runs)]
     return {name: [statistics.median(column) for column in zip(*seen)] for name, seen in zip(measurements, zip(*turns))}
 
 
@@ -135,11 +142,33 @@ def spread_writes(bench, name, device, goals, volume=VOLUME):
     return seen[1]
 
 
-def against_the_bare_mirror(bench, name, host, bare):
-    single, deep = (in_turns(bench, ours=writer(bench, host.node, ADJACENT, count), bare=writer(bench, bare.node, ADJACENT, count))
-                    for count in (1, 32))
-    for count, seen in ((1, single), (32, deep)):
-        bench.row(f"{name}, adjacent writes, depth {count}", seen["ours"][0], "iops", "the bare mirror", seen["bare"][0], 0.85)
+def median_latencies(bench, **devices):
+    """Of single writes, in us. A host's latency drifts within the time that fio needs to start, so these turns are shorter."""
+    block = mmap.mmap(-1, 4096)
+    block.write(os.urandom(4096))
+    seen = {name: [] for name in devices}
+    with contextlib.ExitStack() as cleanup, processors_awake():
+        opened = {name: cleanup.enter_context(os.fdopen(os.open(path, os.O_WRONLY | os.O_DIRECT), "wb")).fileno()
+                  for name, path in devices.items()}
+        end = time.monotonic() + bench.runs * bench.seconds * len(devices)
+        while time.monotonic() < end:
+            for name, device in opened.items():
+                for index in random.choices(range(min(BLOCKS, os.lseek(device, 0, os.SEEK_END) // 4096)), k=150):
+                    began = time.perf_counter()
+                    os.pwrite(device, block, index * 4096)
+                    seen[name].append((time.perf_counter() - began) * 1e6)
+    return {name: statistics.median(each) for name, each in seen.items()}
+
+
+def against_the_bare_mirror(bench, name, hosts, bare):
+    seen = median_latencies(bench, ours=hosts[0].node, bare=bare.node)
+    bench.row(f"{name}, adjacent writes, median latency", seen["ours"], "us", "the bare mirror", seen["bare"], 1.176, below=True)
+    flushing = BareMirror(bench, f"flushing-{len(hosts)}", *(each.image for each in hosts), port=7847, flush_interval=1024)
+    seen = in_turns(bench, **{key: writer(bench, each.node, ADJACENT, 32)
+                              for key, each in (("ours", hosts[0]), ("bare", bare), ("flushing", flushing))})
+    flushing.stop()
+    for against, key in (("the bare mirror", "bare"), ("the flushing mirror", "flushing")):
+        bench.row(f"{name}, adjacent writes, depth 32", seen["ours"][0], "iops", against, seen[key][0], 0.85)
 
 
 def against_the_disk(bench, host, bare):
@@ -182,7 +211,7 @@ def large(bench):
     bench.row("three replicas, depth 32", seen["three"][0], "iops", "a pair", seen["pair"][0], 0.6)
     for name, hosts in (("three replicas", three), ("pair", pair)):
         bare = BareMirror(bench, f"bare-{len(hosts)}", *(each.image for each in hosts), port=7837)
-        against_the_bare_mirror(bench, name, hosts[0], bare)
+        against_the_bare_mirror(bench, name, hosts, bare)
         if hosts is pair:
             against_the_disk(bench, pair[0], bare)
         bare.stop()

@@ -169,14 +169,14 @@ def built(bench, path):
 class BareMirror:
     """bare_mirror/main.cpp on one file, or on more with its peers on the loopback, from `port` on."""
 
-    def __init__(self, bench, name, *images, port=None):
+    def __init__(self, bench, name, *images, port, flush_interval=0, options=()):
         self.node = f"{bench.directory}/{name}"
         self.processes = []
         bench.cleanup.callback(self.stop)
         peers = {image: ["127.0.0.1", str(port + at)] for at, image in enumerate(images[1:])}
-        for words in [*([image, "peer", *address] for image, address in peers.items()),
+        for words in [*([image, "peer", *address, str(flush_interval)] for image, address in peers.items()),
                       [images[0], "loop", self.node, *(word for address in peers.values() for word in address)]]:
-            self.processes.append(subprocess.Popen([built(bench, "bench/bare_mirror"), *words],
+            self.processes.append(subprocess.Popen([built(bench, "bench/bare_mirror"), *words, *options],
                                                    stdout=subprocess.PIPE, start_new_session=True))
             if not self.processes[-1].stdout.readline():
                 sys.exit("the bare mirror has not started")

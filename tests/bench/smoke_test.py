@@ -16,7 +16,7 @@ KEYS = ["name", "value", "unit", "against", "ratio", "goal", "holds"]
 # The start of a row's name, and what it is compared with.
 ROWS = {
     ("pair, spread writes, depth 32", "adjacent writes"): ">= 0.8",
-    ("three replicas, adjacent writes, depth 1", "the bare mirror"): ">= 0.85",
+    ("three replicas, adjacent writes, depth 32", "the bare mirror"): ">= 0.85",
     ("bare mirror, write and fdatasync", "the backing file"): None,
     ("first sync over loopback", "dd with O_DIRECT at 4 MiB"): ">= 0.7",
     ("memory under load, 1 TiB attached", "its bitmap plus 24 MiB"): "<= 1.0",

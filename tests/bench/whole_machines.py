@@ -95,11 +95,10 @@ def first_sync(pair: Pair, kind: str, has_writer: bool = False) -> float:
 
 def start_bare_pair(pair: Pair, program: Path) -> None:
     """It leaves the name of its device in /run/bare."""
-    for each, words in ((pair.beta, "peer"), (pair.alpha, "ublk")):
+    for each, words in ((pair.beta, f"peer {pair.beta.address} 7799 0"), (pair.alpha, f"ublk {pair.beta.address} 7799")):
         each.put(program, "/root/bare_mirror")
         each.run(f"""chmod +x /root/bare_mirror
-                     read -r -t 60 said < <(exec setsid /root/bare_mirror /dev/vg/bare {words} \\
-                                            {pair.beta.address} 7799 </dev/null 2>&1)
+                     read -r -t 60 said < <(exec setsid /root/bare_mirror /dev/vg/bare {words} </dev/null 2>&1)
                      echo "$said" | tee /run/bare
                      grep -qE '^(listening|/dev/)' /run/bare""")
 

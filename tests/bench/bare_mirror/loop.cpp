@@ -49,7 +49,8 @@ private:
     }
 
     void done(int /*result*/) override {
-        while (!free_.empty()) {
+        // The batches are those of the engine.
+        for (int left = free_.size() == mirror::slots ? 1 : 8; left > 0 && !free_.empty(); --left) {
             const std::size_t slot = free_.back();
             const std::array<iovec, 2> parts{
                 {{&asked_.at(slot), sizeof(message)}, {to_.memory(slot), mirror::slot_bytes}}};

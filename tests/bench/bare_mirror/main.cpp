@@ -15,9 +15,10 @@ namespace {
 using namespace lockstep;
 using namespace lockstep::bench;
 
-constexpr const char* usage = R"(usage: bare_mirror DISK peer ADDRESS PORT
+constexpr const char* usage = R"(usage: bare_mirror DISK peer ADDRESS PORT WRITES-PER-FLUSH
        bare_mirror DISK loop NODE [ADDRESS PORT]...
        bare_mirror DISK ublk [ADDRESS PORT]...
+A last word --tls encrypts the connections.
 It prints a line when it is ready, and overwrites DISK.
 )";
 
@@ -47,7 +48,7 @@ owned_fd connected_to(const sockaddr_in& address) {
 }
 
 // One client after the other.
-[[noreturn]] void serve_at(const sockaddr_in& address, ring& events, mirror& to) {
+[[noreturn]] void serve_at(const sockaddr_in& address, ring& events, mirror& to, bool has_tls) {
     const auto* const general = reinterpret_cast<const sockaddr*>(&address);
     const owned_fd listener = tcp_socket();
     succeeded(bind(listener.get(), general, sizeof address), "bind");
@@ -55,25 +56,33 @@ owned_fd connected_to(const sockaddr_in& address) {
     std::puts("listening");
     std::fflush(stdout);
     while (true) {
-        const owned_fd client(succeeded(accept(listener.get(), nullptr, nullptr), "accept"));
-        serve_nbd(events, to, client.get());
+        peer_link client;
+        client.socket.reset(succeeded(accept(listener.get(), nullptr, nullptr), "accept"));
+        if (has_tls) {
+            client.start_tls(false);
+        }
+        serve_nbd(events, to, client);
     }
 }
 
 } // namespace
 
 int main(int argc, char** argv) try {
-    const std::vector<std::string> words(argv + 1, argv + argc);
+    const bool has_tls = std::string(argv[argc - 1]) == "--tls";
+    const std::vector<std::string> words(argv + 1, argv + argc - (has_tls ? 1 : 0));
     const std::string kind = words.size() >= 2 ? words[1] : "";
-    const std::size_t own = kind == "peer" ? 4 : kind == "loop" ? 3 : kind == "ublk" ? 2 : 0;
+    const std::size_t own = kind == "peer" ? 5 : kind == "loop" ? 3 : kind == "ublk" ? 2 : 0;
     const bool has_peer = kind != "peer" && words.size() > own && (words.size() - own) % 2 == 0;
     if (own == 0 || (words.size() != own && !has_peer)) {
         std::fputs(usage, stderr);
         return 2;
     }
-    std::vector<owned_fd> peers;
+    std::vector<peer_link> peers;
     for (std::size_t at = own; at < words.size(); at += 2) {
-        peers.push_back(connected_to(address_of(words[at], words[at + 1])));
+        peers.emplace_back().socket = connected_to(address_of(words[at], words[at + 1]));
+        if (has_tls) {
+            peers.back().start_tls(true);
+        }
     }
     ring events(IORING_SETUP_SINGLE_ISSUER | IORING_SETUP_DEFER_TASKRUN);
     mirror to(events, owned_fd(succeeded(open(argv[1], O_RDWR | O_DIRECT), argv[1])),
@@ -82,7 +91,8 @@ int main(int argc, char** argv) try {
         serve_ublk(events, to);
     }
     if (kind == "peer") {
-        serve_at(address_of(words[2], words[3]), events, to);
+        to.flush_interval = static_cast<unsigned>(std::stoul(words[4]));
+        serve_at(address_of(words[2], words[3]), events, to, has_tls);
     }
     serve_loop(events, to, words[2]);
 } catch (const std::exception& problem) {

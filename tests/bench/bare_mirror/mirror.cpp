@@ -10,25 +10,7 @@
 
 namespace lockstep::bench {
 
-void send_all(int socket, std::vector<iovec>& parts) {
-    for (std::span left(parts); !left.empty();) {
-        msghdr message = {};
-        message.msg_iov = left.data();
-        message.msg_iovlen = left.size();
-        auto sent =
-            static_cast<std::size_t>(succeeded(sendmsg(socket, &message, MSG_NOSIGNAL), "sendmsg"));
-        for (; !left.empty() && sent >= left.front().iov_len; left = left.subspan(1)) {
-            sent -= left.front().iov_len;
-        }
-        if (!left.empty()) {
-            left.front() = {static_cast<std::byte*>(left.front().iov_base) + sent,
-                            left.front().iov_len - sent};
-        }
-    }
-    parts.clear();
-}
-
-mirror::mirror(ring& events, owned_fd disk, std::vector<owned_fd> peers)
+mirror::mirror(ring& events, owned_fd disk, std::vector<peer_link> peers)
     : events_(events), disk_(std::move(disk)), peers_(peers.size()),
       memory_(static_cast<std::byte*>(std::aligned_alloc(2U << 20U, slots * slot_bytes))) {
     madvise(memory_, slots * slot_bytes, MADV_HUGEPAGE); // where the kernel has them
@@ -38,7 +20,7 @@ mirror::mirror(ring& events, owned_fd disk, std::vector<owned_fd> peers)
     }
     for (std::size_t at = 0; at < peers.size(); ++at) {
         peers_[at].of = this;
-        peers_[at].socket = std::move(peers[at]);
+        peers_[at].connection = std::move(peers[at]);
         peers_[at].receive_replies();
     }
 }
@@ -64,6 +46,11 @@ void mirror::write(std::size_t slot, std::uint64_t offset, std::uint32_t size) {
         io_uring_prep_write_fixed(entry, disk_.get(), memory(slot), size, offset, 0);
     });
     replicate(nbd_write, slot, offset, size);
+    if (flush_interval != 0 && ++writes_ % flush_interval == 0) {
+        events_.start(flush_, [this](io_uring_sqe* entry) {
+            io_uring_prep_fsync(entry, disk_.get(), IORING_FSYNC_DATASYNC);
+        });
+    }
 }
 
 void mirror::flush(std::size_t slot) {
@@ -90,7 +77,7 @@ void mirror::replicate(std::uint16_t command, std::size_t slot, std::uint64_t of
 
 void mirror::send() {
     for (peer& each : peers_) {
-        send_all(each.socket.get(), each.unsent);
+        each.connection.send(each.unsent);
     }
 }
 
@@ -109,7 +96,7 @@ void mirror::one_has_it(request& write) {
 
 void mirror::peer::receive_replies() {
     of->events_.start(*this, [this](io_uring_sqe* entry) {
-        io_uring_prep_recv(entry, socket.get(), &replies[replies_bytes],
+        io_uring_prep_recv(entry, connection.socket.get(), &replies[replies_bytes],
                            replies.size() - replies_bytes, 0);
     });
 }
@@ -118,7 +105,9 @@ void mirror::peer::done(int received) {
     if (succeeded(received, "recv") == 0) {
         throw std::runtime_error("the peer is gone");
     }
-    auto left = std::span(replies).first(replies_bytes + static_cast<std::size_t>(received));
+    auto left = std::span(replies).first(
+        replies_bytes + connection.decrypt(byte_span(replies).subspan(replies_bytes),
+                                           static_cast<std::size_t>(received)));
     for (; left.size() >= nbd_reply_bytes; left = left.subspan(nbd_reply_bytes)) {
         of->one_has_it(of->requests_.at(load_big<std::uint64_t>(&left[8])));
     }

@@ -10,6 +10,7 @@
 
 #include "kernel/base/bytes.hpp"
 #include "kernel/base/owned_fd.hpp"
+#include "link.hpp"
 #include "ring.hpp"
 
 namespace lockstep::bench {
@@ -19,15 +20,12 @@ constexpr std::size_t nbd_reply_bytes = 16;
 constexpr std::uint16_t nbd_write = 1;
 constexpr std::uint16_t nbd_flush = 3;
 
-// Blocks until the socket has taken all; empties `parts`.
-void send_all(int socket, std::vector<iovec>& parts);
-
 class mirror {
 public:
     static constexpr std::size_t slots = 64;
     static constexpr std::size_t slot_bytes = 1U << 20U;
 
-    mirror(ring& events, owned_fd disk, std::vector<owned_fd> peers);
+    mirror(ring& events, owned_fd disk, std::vector<peer_link> peers);
     ~mirror();
     mirror(const mirror&) = delete;
     mirror& operator=(const mirror&) = delete;
@@ -40,6 +38,8 @@ public:
     // At the end of a pass: what it has brought leaves together.
     void send();
 
+    // After so many writes a flush begins, for which nobody waits; 0: never.
+    unsigned flush_interval = 0;
     std::function<void(std::size_t slot, std::uint32_t size)> on_done;
 
 private:
@@ -54,13 +54,17 @@ private:
 
     struct peer : operation {
         mirror* of = nullptr;
-        owned_fd socket;
+        peer_link connection;
         std::vector<iovec> unsent;
         std::array<std::byte, slots * nbd_reply_bytes> replies{};
         std::size_t replies_bytes = 0;
 
         void receive_replies();
         void done(int received) override;
+    };
+
+    struct background_flush : operation {
+        void done(int result) override { succeeded(result, "fdatasync"); }
     };
 
     void replicate(std::uint16_t command, std::size_t slot, std::uint64_t offset,
@@ -72,6 +76,8 @@ private:
     std::vector<peer> peers_;
     std::byte* memory_;
     std::array<request, slots> requests_;
+    background_flush flush_;
+    std::uint64_t writes_ = 0;
 };
 
 } // namespace lockstep::bench

@@ -18,10 +18,10 @@ public:
         store_big(&bytes_[bytes_.size() - sizeof value], value);
         return *this;
     }
-    void send(int socket) {
+    void send(peer_link& to) {
         if (!bytes_.empty()) {
             parts_.push_back({bytes_.data(), bytes_.size()});
-            send_all(socket, parts_);
+            to.send(parts_);
             bytes_.clear();
         }
     }
@@ -35,7 +35,8 @@ private:
 // large one is received in place.
 class session : operation {
 public:
-    session(ring& events, mirror& to, int client) : events_(events), to_(to), client_(client) {
+    session(ring& events, mirror& to, peer_link& client)
+        : events_(events), to_(to), client_(client) {
         std::iota(free_.rbegin(), free_.rend(), 0);
         to_.on_done = [this](std::size_t slot, std::uint32_t) {
             replies_.add(0x67446698U).add(0U).add(handles_.at(slot));
@@ -64,7 +65,7 @@ private:
                                      : input_.size() - kept_;
         const byte_span into = is_in_place() ? missing_ : byte_span(input_).subspan(kept_, room);
         events_.start(*this, [&](io_uring_sqe* entry) {
-            io_uring_prep_recv(entry, client_, into.data(), into.size(), 0);
+            io_uring_prep_recv(entry, client_.socket.get(), into.data(), into.size(), 0);
         });
     }
 
@@ -74,7 +75,8 @@ private:
         if (is_in_place()) {
             filled(count);
         } else {
-            take(byte_span(input_).first(kept_ + count));
+            take(byte_span(input_).first(kept_ +
+                                         client_.decrypt(byte_span(input_).subspan(kept_), count)));
         }
         if (!has_left_) {
             receive();
@@ -128,7 +130,7 @@ private:
 
     ring& events_;
     mirror& to_;
-    int client_;
+    peer_link& client_;
     bool has_left_ = false;
     std::vector<std::size_t> free_ = std::vector<std::size_t>(mirror::slots);
     std::array<std::uint64_t, mirror::slots> handles_{};
@@ -144,7 +146,7 @@ private:
 
 } // namespace
 
-void serve_nbd(ring& events, mirror& to, int client) {
+void serve_nbd(ring& events, mirror& to, peer_link& client) {
     session(events, to, client).run();
 }
 
