@@ -43,6 +43,36 @@ def a_killed_or_replaced_engine_is_a_pause(hosts):
     hosts.all_equal()
 
 
+def a_replaced_engine_resyncs_only_the_activity_log(hosts):
+    hosts.take_down(hosts=hosts.count)
+    hosts.each("sh", "-c", "sed -i 's/sdb1/sdd1/; /resync-rate/d' /etc/drbd.conf && drbdadm --force create-md r0 && drbdadm up r0")
+    hosts.each("drbdadm", "wait-connect", "r0")
+    hosts.alpha.run("drbdadm", "new-current-uuid", "--clear-bitmap", "r0")
+    hosts.in_sync()
+    hosts.alpha.run("drbdadm", "primary", "r0")
+    hosts.beta.run("drbdadm", "pause-sync", "r0")
+    hosts.alpha.run("fio", "--name=x", "--filename=/dev/drbd0", "--direct=1", "--rw=randwrite", "--number_ios=3000",
+                    "--ioengine=libaio", "--iodepth=32")
+    hosts.alpha.run("drbdsetup", "restart-engine", "r0")
+    marked_kib = status(hosts.alpha)["connections"][0]["peer_devices"][0]["out-of-sync"]
+    expect(0 < marked_kib <= 1237 * 4096, f"{marked_kib} KiB are marked")
+
+
+def an_idle_primary_that_crashes_in_isolation_causes_no_split_brain(hosts):
+    write = "dd if=/dev/urandom of=/dev/drbd0 bs=4k count=1 oflag=direct conv=fsync"
+    hosts.begin(options="")
+    hosts.alpha.shell(write)
+    log_writes = status(hosts.alpha)["devices"][0]["al-writes"]
+    hosts.each("drbdadm", "disconnect", "--force", "r0")
+    until(lambda: status(hosts.alpha)["devices"][0]["al-writes"] > log_writes, "alpha has emptied its activity log")
+    hosts.alpha.power_off()
+    hosts.each("drbdadm", "connect", "r0")
+    hosts.beta.shell(f"drbdadm primary r0 && {write}")
+    hosts.alpha.start()
+    hosts.alpha.run("drbdadm", "up", "r0")
+    hosts.all_equal()
+
+
 def a_resource_is_renamed_under_load(hosts):
     def rename(old, new):
         alpha.shell(f"sed -i 's/resource {old} /resource {new} /' /etc/drbd.conf && drbdsetup rename-resource {old} {new}")
@@ -165,10 +195,12 @@ def program():
             node.add_disk("sdb1", DISK // 2)
         for node in cluster.nodes:
             node.add_disk("sdc1", 8 << 20)
+            node.add_disk("sdd1", 32 << 30)
             node.start()
         return 1 if run_scenarios([
             a_killed_or_replaced_engine_is_a_pause, a_resource_is_renamed_under_load, pass_on_hides_the_errors_of_one_disk,
             the_primary_pulls_ahead_of_a_slow_peer, invalidate_remote_repairs_a_peer_by_checksums,
+            a_replaced_engine_resyncs_only_the_activity_log, an_idle_primary_that_crashes_in_isolation_causes_no_split_brain,
             retry_connect_works_or_is_named, a_connection_fails_over_between_paths], hosts) else 0
 
 
