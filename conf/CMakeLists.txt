@@ -7,6 +7,7 @@ install(DIRECTORY corosync monitoring pacemaker DESTINATION ${CMAKE_INSTALL_DOCD
 install(DIRECTORY systemd/ DESTINATION lib/systemd/system)
 install(DIRECTORY scripts/ DESTINATION lib/drbd/scripts USE_SOURCE_PERMISSIONS)
 install(PROGRAMS linstor/cat DESTINATION lib/drbd/linstor)
+install(FILES ganeti/lockstep_ganeti.pth ganeti/lockstep_ganeti.py DESTINATION lib/drbd/ganeti)
 install(DIRECTORY handlers/ DESTINATION lib/drbd USE_SOURCE_PERMISSIONS)
 install(CODE "file(CREATE_LINK snapshot-resync-target-lvm.sh
   \"\$ENV{DESTDIR}\${CMAKE_INSTALL_PREFIX}/lib/drbd/unsnapshot-resync-target-lvm.sh\" SYMBOLIC)")
