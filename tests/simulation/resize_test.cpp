@@ -78,6 +78,9 @@ void only_the_new_part_is_synced(void**) {
     const std::uint64_t before = it.size_of(0);
     const std::uint64_t sent = it.nodes[0]->status().volumes[0].at[only_peer].sent_kib;
     it.grow_devices(far_sectors);
+    // Zeroes would cross the link as ranges.
+    it.nodes[0]->data_disk(0).write_now(
+        old_sectors * 512, std::vector((far_sectors - old_sectors) * 512, std::byte{7}));
     it.expect(it.resize(0).ok, "resize");
     const std::uint64_t size = it.nodes[0]->data_sectors(0);
     it.expect_within([&] { return it.both_have(size); }, "grown");
