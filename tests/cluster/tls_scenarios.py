@@ -31,9 +31,10 @@ print(b"known plaintext" in seen, end="")
 GARBAGE = """
 import contextlib, ctypes, os, re, subprocess
 PIDFD_GETFD = 438
-for pid, number in re.findall(r'engine",pid=(\\d+),fd=(\\d+)', subprocess.getoutput("ss -tpn state established")):
+sockets = re.findall(r'engine",pid=(\\d+),fd=(\\d+)', subprocess.getoutput("ss -tpn state established"))
+# All copies come first: after a write, the engine's next connection may get the same descriptor numbers.
+for copy in [ctypes.CDLL(None).syscall(PIDFD_GETFD, os.pidfd_open(int(pid)), int(number), 0) for pid, number in sockets]:
     with contextlib.suppress(OSError):
-        copy = ctypes.CDLL(None).syscall(PIDFD_GETFD, os.pidfd_open(int(pid)), int(number), 0)
         os.write(copy, bytes.fromhex("17 0303 0020") + bytes(32))
 """
 
