@@ -11,7 +11,7 @@ import time
 
 from manual_scenarios import blocks
 from mesh import Mesh
-from nodes import Cluster, main, run, run_scenarios, until
+from nodes import Cluster, create_loop_devices, main, run, run_scenarios, until
 from pair import Pair, ended, expect, same
 from replacement_scenarios import configure_pair, content, fresh_mesh, fresh_pair, pair_is_in_sync
 
@@ -176,6 +176,7 @@ def a_discarded_xfs_is_mounted_beside_the_surviving_one(mesh):
 
 
 def run_all():
+    create_loop_devices()
     with Cluster("divergence", sys.argv[1]) as cluster:
         return run_scenarios([
             a_pair_describes_its_split_brain_and_keeps_the_discarded_side,

@@ -16,6 +16,7 @@ a guard (leftovers.py) clears up after them.
 
 import contextlib
 import ctypes
+import fcntl
 import hashlib
 import os
 import shlex
@@ -467,6 +468,16 @@ def data_checksum(path, size):
             digest.update(piece)
             left -= len(piece)
     return digest.hexdigest()
+
+
+def create_loop_devices():
+    """For `mount -o loop` in a node. The kernel offers the lowest free device, which could otherwise be one that an engine
+    has just left, and for which the node's /dev has no file."""
+    loop_ctl_add = 0x4C80
+    with open("/dev/loop-control", "wb") as control:
+        for number in range(LOOP_NODES):
+            with contextlib.suppress(FileExistsError):
+                fcntl.ioctl(control, loop_ctl_add, number)
 
 
 def after(*others):
