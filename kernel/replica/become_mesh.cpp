@@ -14,7 +14,7 @@ static outcome may_become_mesh(const volume& target) {
     const machinery& all = *target.owner;
     const bool is_changing = (target.disk != nullptr && !target.has_disk()) ||
                              target.move != nullptr || target.resizing || target.removing ||
-                             target.leaving;
+                             target.pair->leaving;
     if (is_changing || all.pair->commands.waiting() || all.demoting() || all.pair->promotions > 0) {
         return refused(mesh::code_invalid, "another command is under way",
                        "try again when it has ended");

@@ -259,7 +259,8 @@ void resource::change_activity_log(volume_number number, const options::disk_opt
             done({});
             return;
         }
-        const bool busy = target.move != nullptr || target.resizing || target.leaving ||
+        const bool busy = target.move != nullptr || target.resizing ||
+                          target.context.plane->disks.prepares_detach(target) ||
                           std::ranges::any_of(target.at, [](const peer_volume* each) {
                               return each->state.connection > connection::connected;
                           });

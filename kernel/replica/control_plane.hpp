@@ -60,6 +60,16 @@ struct write_rules {
     virtual void epoch_acknowledged(peer&) const {}
     virtual void confirmed_stable(const app_request& youngest, peer& by) const = 0;
 
+    // The connection has ended before the peer had flushed a completed write.
+    virtual void left_unflushed(peer_volume&) const {}
+    virtual void completed_write_lost(volume&) const {}
+    virtual void flush_reports_loss(volume&) const {}
+    // The peer's cache may hold writes that no open epoch covers. The second call clears the note.
+    virtual void note_cached_writes(peer_volume&) const {}
+    virtual bool take_cached_writes(peer_volume&) const { return false; }
+
+    // The store of a new generation waits for this write, so the write must not wait for the store.
+    virtual bool generation_covers(const peer_request&) const { return false; }
     // False: the peer's write is refused.
     virtual bool accept(peer_request& write) const = 0;
     virtual void peer_write_failed(peer_volume&) const {}
@@ -111,11 +121,15 @@ struct disk_rules {
                                std::uint64_t sector) const = 0;
     // Without --force. Unless the outcome is a refusal, the disk is Failed or gone by then.
     virtual void detach(volume& target, const on_outcome& done) const = 0;
+    // A detach waits until the peer's disk has all writes.
+    virtual bool prepares_detach(const volume&) const { return false; }
     virtual void before_release(volume&) const {}
+    virtual void released(volume&) const {}
 
     // The activity log is about to drop this range.
     virtual void log_forgets(volume&, std::uint64_t /*sector*/, std::uint64_t /*sectors*/) const {}
     virtual void store_generation(volume&) const {}
+    virtual bool is_storing_generation(const volume&) const { return false; }
     // While the metadata wait to move, the peers' data channels must still be read.
     virtual bool move_needs_links(const volume& target) const = 0;
     virtual void move_ended(volume&, const metadata_move_job&) const {}
@@ -175,6 +189,7 @@ struct sync_rules {
     virtual void write_settled(peer_volume&) const {}
     virtual void all_copied(peer_volume& there) const = 0;
     virtual void run_abandoned(peer_volume&) const {}
+    virtual void run_reset(peer_volume&) const {}
 
     virtual void difference_found(peer_volume&) const {}
     // The marks for this peer may stand for blocks that a comparison found different.

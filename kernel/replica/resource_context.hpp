@@ -108,6 +108,10 @@ bool peer::any_volume(Holds holds) const {
 }
 
 // Those of a pair are the volume's, which the peer may change.
+inline bool volume::counts_here() const {
+    return has_disk(state::disk::up_to_date) && !context.plane->disks.prepares_detach(*this);
+}
+
 inline const options::disk_options& peer_volume::sync_options() const {
     return own_sync_options && peer.context.plane->identifies_peers ? *own_sync_options
                                                                     : own.options;

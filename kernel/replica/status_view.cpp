@@ -91,7 +91,7 @@ std::string waiting_for(const machinery& all, const volume& target) {
     if (!target.waiting_written.empty()) {
         return "waiting for the local disk to complete the peer's writes";
     }
-    if (target.leaving) {
+    if (all.plane->disks.prepares_detach(target)) {
         return "a detach waits for the peer's disk to complete all writes";
     }
     if (!all.mesh && all.pair->commands.waiting()) {

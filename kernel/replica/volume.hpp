@@ -57,16 +57,11 @@ struct volume {
     bool log_suspended = false; // every bit is set: nothing to protect
     bool io_error_seen = false; // Failed because of an I/O error, not by command
     bool detach_forced = false;
-    bool leaving = false;         // a Primary's disk is to be detached: it counts no more
     bool failing_handler = false; // local-io-error runs
     bool storing_last = false;    // metadata is stored once more before the disk goes
     bool flushed_last = false;    // and what was written is made durable
     std::vector<std::function<void(bool)>> waiting_detached;
-    // Writes that one of the disks lacks are not completed before this store is done.
-    std::uint32_t generation_stores = 0;
 
-    // It stands for the peer's writes up to this arrival, and is stored after them.
-    std::uint64_t generation_covers = 0;
     // Whoever waits for the peer's writes up to some arrival; ascending.
     struct wait_for_writes {
         std::uint64_t through;
@@ -79,9 +74,6 @@ struct volume {
     bool removing = false;   // by a command: nothing new begins
     bool resizing = false;   // by a command that has not ended
     bool shown_busy = false; // to the other resources of this node; see resync_order
-
-    // Some of what was completed may be in no copy any more: the next flush says so.
-    bool writes_lost = false;
 
     // --- under way ---
     intrusive_list<app_request, in_volume> application_requests;
@@ -126,14 +118,8 @@ struct volume {
         return disk != nullptr && state.disk >= least;
     }
     // Is what a Primary's own disk has safe? Not if the peer's is to take its place.
-    bool counts_here() const { return has_disk(state::disk::up_to_date) && !leaving; }
+    bool counts_here() const;
 };
-
-inline bool peer_volume::may_catch_up() const {
-    return state.connection == state::connection::wf_report_params && !lacks_it() &&
-           own.has_disk() &&
-           state::peer_may_catch_up(whole_state(), own.disk->generation(), own.options.fencing);
-}
 
 inline state::volume_state peer_volume::whole_state() const {
     return {own.state, state};

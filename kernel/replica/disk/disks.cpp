@@ -216,7 +216,7 @@ void disk_management::maybe_release(volume& target) {
     }
     context_.bury(std::move(target.disk));
     target.log_suspended = false;
-    target.leaving = false;
+    context_.plane->disks.released(target);
     context_.plane->states.change(target, state::state_change{}.with(disk::diskless),
                                   state::change_kind::hard);
     report_detached(target);

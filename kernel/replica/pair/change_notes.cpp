@@ -91,13 +91,14 @@ void note_who_is_behind(peer_volume& target, const state::volume_state& before,
                                before.peer_role == role::primary && before.disk == disk::up_to_date;
     const bool asks_no_more =
         after.connection >= connection::connected && after.role != role::primary;
-    target.left_unflushed &= !in_sync && !asks_no_more;
-    target.own.writes_lost &= before.role == role::primary; // the next user has lost nothing
+    target.pair->left_unflushed &= !in_sync && !asks_no_more;
+    target.own.pair->writes_lost &= before.role == role::primary; // the next user has lost nothing
     target.pair->lost_writes &= !in_sync && !asks_no_more;
     target.pair->lacks_completed &= !in_sync && !asks_no_more;
-    target.left_unflushed |= loses_primary;
+    target.pair->left_unflushed |= loses_primary;
     target.pair->has_refused &= after.peer_disk == disk::up_to_date;
-    target.may_cache |= before.peer_role == role::primary && after.peer_role == role::secondary;
+    target.pair->may_cache |=
+        before.peer_role == role::primary && after.peer_role == role::secondary;
     target.pair->own_behind |=
         after.connection == connection::wf_bitmap_t || after.connection == connection::behind;
     target.pair->is_behind |=

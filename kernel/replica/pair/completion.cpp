@@ -43,7 +43,7 @@ bool gate_closed(const app_request& request) {
     // What our disk has failed, not before that says that it is Inconsistent: after a crash it
     // would be the source.
     const bool failed_here = !is_read && request.local == local_part::failed && target.has_disk();
-    return ((only_here || failed_here) && target.generation_stores > 0) ||
+    return ((only_here || failed_here) && target.pair->generation_stores > 0) ||
            (only_here && target.pair->new_generation_due) ||
            ((peer_lacks || we_lack) && target.state.suspended_fencing);
 }

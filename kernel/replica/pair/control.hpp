@@ -24,6 +24,15 @@ inline bool has_no_own_changes(const peer_volume& there) {
     return there.own.pair->generation_is_idle || there.pair->marked_by_command;
 }
 
+// The nodes are connecting, and the peer's Outdated disk may become UpToDate when it gets our
+// UUIDS.
+inline bool may_catch_up(const peer_volume& there) {
+    return there.state.connection == state::connection::wf_report_params && !there.lacks_it() &&
+           there.own.has_disk() &&
+           state::peer_may_catch_up(there.whole_state(), there.own.disk->generation(),
+                                    there.own.options.fencing);
+}
+
 struct pair_control {
     explicit pair_control(machinery& resource) : all(resource) {}
 

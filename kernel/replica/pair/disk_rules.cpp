@@ -37,7 +37,7 @@ void lean_on_peer(volume& target, std::function<void()> then) {
         then();
         return;
     }
-    target.leaving = true; // what ends from now on waits for the peer itself
+    target.pair->leaving = true; // what ends from now on waits for the peer itself
     all.peer.transfers.when_acknowledged(std::move(then));
 }
 
@@ -213,7 +213,7 @@ struct pair_disks final : disk_rules {
     bool pass_error_on(volume& target, disk_management::failed_operation what,
                        std::uint64_t) const override {
         machinery& all = *target.owner;
-        target.at_peer.run.own_error |= target.at_peer.run.ended_there;
+        target.at_peer.pair->run.own_error |= target.at_peer.pair->run.ended_there;
         target.at_peer.run.distrusts_checksums |= what != disk_management::failed_operation::read;
         if (is_newest_copy(target, what)) {
             all.log(log_level::warning, target,
@@ -238,7 +238,7 @@ struct pair_disks final : disk_rules {
         machinery& all = *target.owner;
         const auto judged = [&all, number = target.number, done](const outcome& result) {
             if (volume* const found = all.find(number); found != nullptr && !result.ok) {
-                found->leaving = false;
+                found->pair->leaving = false;
                 all.writes.gate_moved();
             }
             done(result);
@@ -254,11 +254,19 @@ struct pair_disks final : disk_rules {
         });
     }
 
+    bool prepares_detach(const volume& target) const override { return target.pair->leaving; }
+
     void before_release(volume& target) const override {
         machinery& all = *target.owner;
         all.pair->states.send_state(target.at_peer);
-        target.at_peer.may_cache |= all.peer.link.up && sends_data(target.at_peer.state);
+        target.at_peer.pair->may_cache |= all.peer.link.up && sends_data(target.at_peer.state);
         all.peer.resync.abandon(target.at_peer);
+    }
+
+    void released(volume& target) const override { target.pair->leaving = false; }
+
+    bool is_storing_generation(const volume& target) const override {
+        return target.pair->generation_stores > 0;
     }
 
     void store_generation(volume& target) const override {

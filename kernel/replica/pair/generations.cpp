@@ -90,7 +90,7 @@ void generations::set_flags(volume& target, const state::volume_state& after) co
     auto flags = state::flags_to_store(after, state::unpack_flags(target.disk->super.flags),
                                        target.crashed_primary, fences_disks(target));
     flags.was_up_to_date &= all_.leaving_outdated == 0;
-    flags.peer_outdated &= !target.at_peer.may_catch_up();
+    flags.peer_outdated &= !may_catch_up(target.at_peer);
     const bool may_differ = target.disk->bits.weight() != 0;
     target.disk->set_flags(
         state::pack(flags) |
@@ -172,7 +172,8 @@ void generations::begin(volume& target, const state::generation& next) {
     }
     own.set_generation(next);
     own.store_after_peer_writes();
-    all_.peer.writes.generation_made(target);
+    target.pair->generation_covers = all_.arrivals;
+    peer_writes::retry_log(target);
     target.pair->effective_generation = own.super.uuids.current;
     target.pair->unstored.current = own.super.uuids.current;
     all_.log(log_level::info, target,
@@ -198,13 +199,14 @@ void generations::make_due() {
 }
 
 void generations::store(volume& target, std::function<void(bool)> done) {
-    ++target.generation_stores;
+    ++target.pair->generation_stores;
     const volume_number number = target.number;
     target.disk->store_superblock([this, number, done = std::move(done)](bool stored) {
         if (volume* found = all_.find(number)) {
-            --found->generation_stores;
+            --found->pair->generation_stores;
             found->retry_overlaps |= !found->peer_waiting_overlap.empty(); // a generation_probe
-            if (stored && found->generation_stores == 0 && found->pair->unstored.current != 0) {
+            if (stored && found->pair->generation_stores == 0 &&
+                found->pair->unstored.current != 0) {
                 if (state::identity(found->pair->effective_generation) ==
                     state::identity(found->pair->unstored.before.current)) {
                     found->pair->effective_generation =

@@ -163,7 +163,7 @@ bool volume_handshake::peer_was_restarted(const peer_volume& target) const {
 // The resync of a new part begins without a word of its target. Until that has taken a block of it,
 // "Connected" is not the end: it was said before the growth was known there.
 static bool is_older_than_resync(const peer_volume& target, const state::peer_state_facts& facts) {
-    return target.run.unannounced && facts.reported.connection == connection::connected &&
+    return target.pair->run.unannounced && facts.reported.connection == connection::connected &&
            facts.reported.disk == disk::up_to_date && target.run.total_bits > 0 &&
            facts.bits_left >= target.run.total_bits && !target.peer.sent.is_settling(target.own);
 }
@@ -210,9 +210,9 @@ void volume_handshake::state_received(peer_volume& target, const wire::state_wor
         return;
     }
     note_missing(facts.reported);
-    if (target.run.ended_there && facts.reported.disk == disk::inconsistent) {
+    if (target.pair->run.ended_there && facts.reported.disk == disk::inconsistent) {
         // It has had an error since, and our end of the resync must not call it UpToDate.
-        target.run.ended_there = false;
+        target.pair->run.ended_there = false;
         ++target.run.failed_bits;
         peer_.resync.finish(target);
     }
@@ -239,7 +239,7 @@ void volume_handshake::state_received(peer_volume& target, const wire::state_wor
         }
         return;
     case state::peer_state_meaning::resync_ended:
-        target.run.ended_there = true;
+        target.pair->run.ended_there = true;
         if (view.all_synced) {
             peer_.resync.finish(target);
         } else {
@@ -479,7 +479,7 @@ void volume_handshake::call_handlers(peer_volume& target,
 bool volume_handshake::has_all_that_was_sent(const peer_volume& target) const {
     return peer_.handshake.peer_is_lockstep() && target.own.state.suspended_fencing &&
            peer_.transfers.epochs_open() == 0 &&
-           (!target.may_cache || target.own.has_disk(disk::up_to_date));
+           (!target.pair->may_cache || target.own.has_disk(disk::up_to_date));
 }
 
 void volume_handshake::finish_state(peer_volume& target, const state::peer_state_facts& facts,

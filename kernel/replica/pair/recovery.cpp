@@ -51,7 +51,7 @@ std::string_view recovery_obstacle(const machinery& all) {
     }
     // What only the peer's cache has is kept in the memory of this engine.
     const bool has_all = std::ranges::all_of(all.volumes, [](const auto& entry) {
-        return entry.second->has_disk(disk::up_to_date) && !entry.second->writes_lost;
+        return entry.second->has_disk(disk::up_to_date) && !entry.second->pair->writes_lost;
     });
     return has_all && !all.common.suspended_no_data ? "" : "a local disk is not UpToDate";
 }

@@ -74,7 +74,7 @@ void resync_control::start_source(peer_volume& target) {
     if (target.run.helper_running || is_resync_running(target.state.connection)) {
         return;
     }
-    target.run = {};
+    target.reset_run();
     target.run.helper_running = true;
     const run_id run = peer_.resync.this_run(target);
     hold_requests(target, target.state.connection != connection::ahead);
@@ -117,7 +117,7 @@ void resync_control::begin_source(const run_id& run, int code) {
     }
     all_.checkpoints.note_full_resync(*found);
     peer_.resync.started(*found);
-    found->run.unannounced = unannounced;
+    found->pair->run.unannounced = unannounced;
     hold_requests(*found, false);
     if (local_disk& own = *found->own.disk; peer_.is_numbered() && own.generation().bitmap == 0) {
         own.set_generation(state::ahead_of_peer(own.generation(), all_.world.random_number()));
@@ -191,7 +191,7 @@ void resync_control::sync_uuid_received(peer_volume& target, std::uint64_t sync_
     if (target.run.helper_running) {
         return;
     }
-    target.run = {};
+    target.reset_run();
     target.run.helper_running = true;
     const run_id run = peer_.resync.this_run(target);
     all_.helpers.call_for_volume(
@@ -268,7 +268,7 @@ void resync_control::believe_target(peer_volume& target) {
 // before it had its disk, and we heard of that when the bitmaps were exchanged. The next handshake
 // finds it.
 void resync_control::finish_if_settled(peer_volume& target) {
-    if (!target.run.ended_there || target.own.disk == nullptr) {
+    if (!target.pair->run.ended_there || target.own.disk == nullptr) {
         return;
     }
     if (target.bits().weight() <= target.run.failed_bits) {
@@ -289,7 +289,7 @@ void resync_control::finish_if_settled(peer_volume& target) {
 void resync_control::target_gave_up(peer_volume& target) {
     if (target.run.failed_bits > 0) {
         peer_.resync.finish(target); // it has all the blocks that could be copied
-    } else if (target.run.was_asked) {
+    } else if (target.pair->run.was_asked) {
         connect_anew(target);
     }
 }
@@ -313,12 +313,12 @@ void resync_control::finished(peer_volume& target) {
     if (target.own.disk == nullptr) {
         return;
     }
-    if (target.run.ended_there && target.bits().weight() == 0) {
+    if (target.pair->run.ended_there && target.bits().weight() == 0) {
         // Both have all: a refusal that came late was of the disk that the peer had before.
         target.run.failed_bits = 0;
     }
     local_disk& own = *target.own.disk;
-    if (target.run.ended_there && own.bits.bits() > target.run.device_bits &&
+    if (target.pair->run.ended_there && own.bits.bits() > target.run.device_bits &&
         own.bits.weight() > target.run.failed_bits) {
         finish_if_settled(target); // the device has grown since, and the peer waits for that part
         return;
@@ -328,13 +328,14 @@ void resync_control::finished(peer_volume& target) {
         return;
     }
     const auto go_on = [this, ours = own.generation(), theirs = target.pair->uuids,
-                        so_far = target.run](peer_volume& again) {
+                        so_far = target.run, pair_so_far = target.pair->run](peer_volume& again) {
         again.own.disk->set_generation(ours);
         again.own.disk->set_flags(
             (again.own.disk->super.flags & ~flags_of_good_disk) |
             (again.own.crashed_primary ? format::md_flag::crashed_primary : 0));
         again.pair->uuids = theirs;
         again.run = so_far;
+        again.pair->run = pair_so_far;
         peer_.resync.tick(again);
     };
     peer_.resync.log_end(target);
@@ -366,8 +367,8 @@ void resync_control::finished(peer_volume& target) {
     }
     const bool complete = target.run.failed_bits == 0;
     // As a source it has stayed UpToDate; now another disk has all.
-    const bool is_spoiled = complete && target.run.own_error && own.bits.weight() > 0;
-    target.run = {};
+    const bool is_spoiled = complete && target.pair->run.own_error && own.bits.weight() > 0;
+    target.reset_run();
     target.run.finishing = was_target; // until it is stored
     const run_id run = peer_.resync.this_run(target);
     const auto take = [this, run, wanted, was_target, complete, is_spoiled, go_on] {
@@ -379,7 +380,7 @@ void resync_control::finished(peer_volume& target) {
             go_on(*found); // likewise
             return;
         }
-        found->run = {};
+        found->reset_run();
         all_.pair->states.change(*found, wanted, state::change_kind::hard);
         if (was_target) {
             all_.helpers.call_for_volume("after-resync-target", found->own, {});
@@ -431,7 +432,7 @@ void resync_control::all_copied(peer_volume& target) {
 void resync_control::at_change(peer_volume& target, const state::volume_state& before,
                                const state::volume_state& after) {
     const bool ends = is_syncing(before.connection) && !is_syncing(after.connection);
-    if (ends && target.run.ended_there && after.disk < disk::inconsistent) {
+    if (ends && target.pair->run.ended_there && after.disk < disk::inconsistent) {
         believe_target(target);
     }
     peer_.resync.at_change(target, before, after);

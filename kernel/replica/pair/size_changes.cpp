@@ -228,7 +228,7 @@ void size_changes::agree_with_peer(peer_volume& target, const wire::sizes& sizes
         return;
     }
     // The target may have ended this resync already, and would wait for one of the new part.
-    if (is_sync_source(target.state.connection) && target.run.was_asked &&
+    if (is_sync_source(target.state.connection) && target.pair->run.was_asked &&
         target.state.peer_role != role::primary) {
         end_move(target.own);
         all_.pair->states.drop_link(connection::network_failure,

@@ -71,7 +71,7 @@ state::transition_context state_changes::context(const volume* about) const {
         facts.peer_behind = about->at_peer.pair->is_behind;
         facts.was_only_consistent = about->pair->was_only_consistent;
         facts.peer_may_have_caught_up =
-            about->at_peer.pair->handshake_sent && about->at_peer.may_catch_up();
+            about->at_peer.pair->handshake_sent && may_catch_up(about->at_peer);
         facts.target_has_all = is_sync_source(about->at_peer.state.connection) &&
                                about->disk != nullptr && about->disk->bits.weight() == 0;
     }

@@ -23,7 +23,7 @@ struct pair_syncs final : sync_rules {
     // data. If it now reports a good disk, the resync has ended.
     void block_requested(peer_volume& there) const override {
         there.pair->lacks_completed = false;
-        there.run.was_asked = true;
+        there.pair->run.was_asked = true;
         there.pair->is_behind &= !is_sync_source(there.state.connection);
     }
 
@@ -39,6 +39,8 @@ struct pair_syncs final : sync_rules {
         there.peer.all.pair->resyncs.hold_requests(there, false);
         there.pair->early_sync_uuid.reset();
     }
+
+    void run_reset(peer_volume& there) const override { there.pair->run = {}; }
 
     void difference_found(peer_volume& there) const override {
         local_disk& own = *there.own.disk;

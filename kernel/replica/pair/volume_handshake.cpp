@@ -56,7 +56,7 @@ void volume_handshake::enter_parameters(const std::function<void()>& before_volu
     }
     peer_.transfers.mark_what_peer_lacks();
     peer_.each_volume([this](peer_volume& each) {
-        each.pair->lost_writes |= each.left_unflushed && peer_was_restarted(each);
+        each.pair->lost_writes |= each.pair->left_unflushed && peer_was_restarted(each);
         if (needs_generation_for_marks(each)) {
             all_.pair->generations.make_new(each.own);
         }
@@ -84,7 +84,7 @@ void volume_handshake::send_volume(peer_volume& target) {
     target.pair->hears_first = peer_.is_numbered() ? all_.pair->connecting.is_open() &&
                                                          !all_.pair->connecting.is_initiator()
                                                    : peer_.link.rules.peer_is_drbd_9;
-    if (target.may_catch_up()) {
+    if (may_catch_up(target)) {
         store_before_generation(target);
     }
     if (!target.pair->handshake_due) {

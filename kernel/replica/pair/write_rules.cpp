@@ -129,7 +129,7 @@ struct pair_writes final : write_rules {
             return;
         }
         flush.started = true;
-        if (std::exchange(target.writes_lost, false)) {
+        if (std::exchange(target.pair->writes_lost, false)) {
             all.writes.complete(flush, EIO);
             all.writes.retire(flush);
             return;
@@ -277,6 +277,22 @@ struct pair_writes final : write_rules {
     void confirmed_stable(const app_request& youngest, peer& by) const override {
         by.all.pair->acks.note_stable(youngest);
         by.all.pair->acks.send_noted();
+    }
+
+    void left_unflushed(peer_volume& there) const override { there.pair->left_unflushed = true; }
+
+    void completed_write_lost(volume& target) const override { target.pair->writes_lost = true; }
+
+    void flush_reports_loss(volume& target) const override { target.pair->writes_lost = false; }
+
+    void note_cached_writes(peer_volume& there) const override { there.pair->may_cache = true; }
+
+    bool take_cached_writes(peer_volume& there) const override {
+        return std::exchange(there.pair->may_cache, false);
+    }
+
+    bool generation_covers(const peer_request& write) const override {
+        return write.arrival <= write.target->own.pair->generation_covers;
     }
 
     bool accept(peer_request&) const override { return true; }

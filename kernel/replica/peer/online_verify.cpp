@@ -63,7 +63,7 @@ void online_verify::interrupted(peer_volume& target) {
 }
 
 void online_verify::begun(peer_volume& target) {
-    target.run = {};
+    target.reset_run();
     const std::uint64_t blocks = blocks_of(target);
     target.run.start_sector = unknown; // VerifyT: known with the first request
     target.run.left_bits = blocks;
@@ -354,7 +354,7 @@ void online_verify::end(peer_volume& target) {
     if (found > 0 && target.own.has_disk()) {
         target.own.disk->store_bitmap([](bool) {});
     }
-    target.run = {};
+    target.reset_run();
     context_.plane->states.change(target, state::state_change{}.with(connection::connected),
                                   state::change_kind::hard);
     if (found > 0) {

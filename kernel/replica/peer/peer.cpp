@@ -37,6 +37,11 @@ void peer_volume::clear_marks(std::uint64_t sector, std::uint64_t sectors) {
     }
 }
 
+void peer_volume::reset_run() {
+    run = {};
+    own.context.plane->syncs.run_reset(*this);
+}
+
 void peer_volume::tick() {
     peer.resync.tick(*this);
     peer.verify.tick(*this);

@@ -56,10 +56,12 @@ void peer_reads::begin(peer_request& read) {
         return;
     }
     const bool is_probe = read.block_id == generation_probe::block_id;
-    if (is_probe && target.own.generation_stores == 0 && target.own.disk->superblock_dirty()) {
-        context_.plane->disks.store_generation(target.own);
+    const disk_rules& rules = context_.plane->disks;
+    if (is_probe && !rules.is_storing_generation(target.own) &&
+        target.own.disk->superblock_dirty()) {
+        rules.store_generation(target.own);
     }
-    if ((is_probe && target.own.generation_stores > 0) || write_on_its_way(read)) {
+    if ((is_probe && rules.is_storing_generation(target.own)) || write_on_its_way(read)) {
         target.own.peer_waiting_overlap.push_back(read);
         return;
     }

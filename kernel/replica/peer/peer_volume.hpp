@@ -51,7 +51,6 @@ struct sync_run {
     std::uint64_t in_flight_sectors = 0;
     std::uint64_t stored_sets = 0; // target: bitmap::sets() when its marks were last stored
     bool stores_marks = false;
-    bool unannounced = false; // begun while Connected, after a growth: nothing was exchanged for it
     bool use_checksums = false; // by csums-alg
     range_checksums ranges;
     std::optional<resync_gate> gate; // unless c-min-rate is set
@@ -60,9 +59,6 @@ struct sync_run {
     bool clears_at_request = false;
     bool helper_running = false; // before-resync-*: the run begins when it has ended
     bool finishing = false;      // the last PING is under way
-    bool own_error = false;      // of a source with pass_on, when the target had finished
-    bool was_asked = false;      // source: the target has taken up this run
-    bool ended_there = false;    // says the target; here some block may not be settled yet
     // Our disk has failed a write, which the target may have got after it made a checksum. That
     // checksum still fits our block, and no longer the target's.
     bool distrusts_checksums = false;
@@ -111,11 +107,6 @@ struct peer_volume {
     bool has_differences = false; // found by a verify or a scrub: only a repair clears the marks
     replica::peer_changes peer_changes; // outlasts the connection
 
-    // It has writes of an earlier connection, of the time when our disk counted, or of its own time
-    // as Primary in its cache perhaps.
-    bool may_cache = false;
-    bool left_unflushed = false; // it had not flushed all that our disk had when it was lost
-
     // The state of the control plane; the other one is null.
     std::unique_ptr<pair::peer_volume_facts> pair;
     std::unique_ptr<mesh::peer_volume_facts> mesh;
@@ -147,6 +138,7 @@ struct peer_volume {
     void clear_marks(std::uint64_t sector, std::uint64_t sectors);
     const options::disk_options& sync_options() const;
     void tick();
+    void reset_run();
 
     // The connection stands, and the peer does not have the volume: we go on alone.
     bool lacks_it() const {
@@ -164,9 +156,6 @@ struct peer_volume {
                (presence == peer_presence::silent &&
                 state.connection == state::connection::wf_report_params);
     }
-    // The two connect, and its Outdated disk may be UpToDate once it has our UUIDS: see
-    // state::peer_may_catch_up().
-    bool may_catch_up() const;
     // Both sides in one, as the rules and STATE packets have it.
     state::volume_state whole_state() const;
 };

@@ -234,9 +234,10 @@ void peer_writes::submit_behind_mark(peer_request& write) {
 
 // After a crash nobody would ask the log, or know of the generation.
 bool peer_writes::awaits_generation(const peer_request& write) {
-    const peer_volume& target = *write.target;
-    return write.arrival > target.own.generation_covers &&
-           (!target.own.disk->says_primary() || target.own.generation_stores > 0);
+    const volume& target = write.target->own;
+    const control_plane& plane = *target.context.plane;
+    return !plane.writes.generation_covers(write) &&
+           (!target.disk->says_primary() || plane.disks.is_storing_generation(target));
 }
 
 void peer_writes::wait_for_metadata(peer_request& write) {
@@ -255,7 +256,7 @@ void peer_writes::enter_log(peer_request& write) {
         return;
     }
     note_for_diskless_primary(write);
-    if (write.arrival <= target.own.generation_covers) {
+    if (context_.plane->writes.generation_covers(write)) {
         submit_behind_mark(write); // the generation waits for it
         return;
     }
@@ -430,11 +431,6 @@ void peer_writes::when_written(volume& target, std::function<void()> then) {
     } else {
         then();
     }
-}
-
-void peer_writes::generation_made(volume& target) {
-    target.generation_covers = context_.arrivals;
-    retry_log(target);
 }
 
 void peer_writes::retry_log(volume& target) {

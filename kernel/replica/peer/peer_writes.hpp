@@ -46,8 +46,6 @@ public:
     // till now: the disk has it, or has failed it.
     static void when_written(volume& target, std::function<void()> then);
     static void end_waits(volume& target);
-    // A generation of ours stands for all that has come till now: that does not wait for its store.
-    void generation_made(volume& target);
     // Those that wait for the metadata try again at the end of the event.
     static void retry_log(volume& target);
 

@@ -87,7 +87,7 @@ bool resync_runner::gate_is_open(peer_volume& target) const {
 }
 
 void resync_runner::started(peer_volume& target) {
-    target.run = {};
+    target.reset_run();
     target.run.total_bits = target.bits().weight();
     target.run.device_bits = target.bits().bits();
     target.run.use_checksums = !peer_.net.csums_alg.empty() &&
@@ -192,7 +192,7 @@ void resync_runner::abandon(peer_volume& target) {
     context_.plane->syncs.run_abandoned(target);
     cancel(target);
     peer_.exchange.stop(target);
-    target.run = {};
+    target.reset_run();
 }
 
 } // namespace lockstep::replica

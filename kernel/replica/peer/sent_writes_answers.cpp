@@ -168,7 +168,9 @@ void sent_writes::peer_lost(app_request& write) {
     } else if (only_received) {
         half.net = net_part::failed; // it may be lost with the peer
     }
-    write.target->writes_lost |= write_path::may_be_lost(write);
+    if (write_path::may_be_lost(write)) {
+        context_.plane->writes.completed_write_lost(*write.target);
+    }
     mark_out_of_sync(write);
     if (write.completed) {
         write_path_.retire(write);

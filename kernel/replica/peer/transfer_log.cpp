@@ -219,11 +219,15 @@ void transfer_log::note_unflushed(epoch& which) {
     for (app_request* write = which.requests.front(); write != nullptr;
          write = which.requests.after(*write)) {
         volume& target = *write->target;
-        peer_.of(target).left_unflushed |= write->completed && !write->kept && counts(target);
+        if (write->completed && !write->kept && counts(target)) {
+            context_.plane->writes.left_unflushed(peer_.of(target));
+        }
     }
     if (which.covers_earlier) {
         for (auto& [number, each] : context_.volumes) {
-            peer_.of(*each).left_unflushed |= counts(*each);
+            if (counts(*each)) {
+                context_.plane->writes.left_unflushed(peer_.of(*each));
+            }
         }
     }
 }
@@ -359,10 +363,10 @@ void transfer_log::send_again() {
             write->at[peer_.id].of = nullptr;
             if (write_path::may_be_lost(*write)) {
                 some_lost = true;
-                write->target->writes_lost = true;
+                context_.plane->writes.completed_write_lost(*write->target);
             }
             if (peer_.sent.peer_has(*write)) {
-                peer_.of(*write->target).may_cache = true;
+                context_.plane->writes.note_cached_writes(peer_.of(*write->target));
                 received.push_back(*write);
             } else {
                 some_completed |= write->completed && write->kept;
@@ -375,7 +379,7 @@ void transfer_log::send_again() {
                 continue;
             }
             if (some_lost) {
-                flush->target->writes_lost = false; // this one tells
+                context_.plane->writes.flush_reports_loss(*flush->target);
                 peer_.sent.flush_reached_peer(*flush, false);
             } else if (peer_.of(*flush->target).state.peer_disk < state::disk::inconsistent) {
                 // Nothing flushes the disk that it had, which counts until somebody says otherwise.
@@ -411,7 +415,7 @@ void transfer_log::send_empty_writes() {
 
 void transfer_log::send_empty_writes(request_list& received) {
     for (auto& [number, each] : context_.volumes) {
-        if (!std::exchange(peer_.of(*each).may_cache, false) || !peer_.link.up ||
+        if (!context_.plane->writes.take_cached_writes(peer_.of(*each)) || !peer_.link.up ||
             !sends_data(peer_.of(*each).state) || !peer_.handshake.peer_is_lockstep()) {
             continue;
         }
