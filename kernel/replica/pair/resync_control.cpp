@@ -118,6 +118,8 @@ void resync_control::begin_source(const run_id& run, int code) {
     all_.checkpoints.note_full_resync(*found);
     peer_.resync.started(*found);
     found->pair->run.unannounced = unannounced;
+    // Our STATE makes the peer Inconsistent, even if our disk fails before the peer has read it.
+    found->pair->is_behind |= unannounced && peer_.is_numbered();
     hold_requests(*found, false);
     if (local_disk& own = *found->own.disk; peer_.is_numbered() && own.generation().bitmap == 0) {
         own.set_generation(state::ahead_of_peer(own.generation(), all_.world.random_number()));
