@@ -29,6 +29,8 @@ void when_committed(peer_volume& there, transaction& open, Then then) {
 }
 
 void begin_verify(peer_volume& there, connection own) {
+    // The peer must hear of the end, even if no STATE has told of the start.
+    facts_of(there).told_state.reset();
     mesh::may_verify(there).ok ? mesh::set_replication(there, own)
                                : connect_anew(there.peer, "the verify is not possible any more");
 }
