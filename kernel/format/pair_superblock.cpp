@@ -11,9 +11,9 @@ namespace lockstep::format {
 
 namespace {
 
-constexpr std::uint32_t flags_of_node = md_flag::consistent | md_flag::primary_ind |
-                                        md_flag::was_up_to_date | md_flag::crashed_primary |
-                                        md_flag::al_clean | md_flag::al_disabled;
+constexpr std::uint32_t flags_of_node =
+    md_flag_v09::unconfirmed | md_flag::consistent | md_flag::primary_ind |
+    md_flag::was_up_to_date | md_flag::crashed_primary | md_flag::al_clean | md_flag::al_disabled;
 
 // In v08, and in a record.
 constexpr std::array<std::pair<std::uint32_t, std::uint32_t>, 4> flags_of_peer = {{

@@ -30,6 +30,8 @@ namespace lockstep::format {
 namespace md_flag_v09 {
 inline constexpr std::uint32_t primary_lost_quorum = 1U << 9U;
 inline constexpr std::uint32_t have_quorum = 1U << 10U;
+// Ours, in a mesh with DRBD 9: no write has completed in the current generation.
+inline constexpr std::uint32_t unconfirmed = 1U << 29U;
 } // namespace md_flag_v09
 
 namespace peer_flag {

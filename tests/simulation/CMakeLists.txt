@@ -19,7 +19,7 @@ foreach(subject IN ITEMS
         leaning_primary locked_areas mesh_commands mesh_fencing mesh_handlers mesh_hosts mesh_indirect_resync
         mesh_mixed mesh_protocols
         mesh_quorum mesh_reconfiguration mesh_resize mesh_resync mesh_split_brain mesh_stream metadata_v09
-        mixed_busy_source mixed_meeting mixed_packets mixed_resync net_options operation oracle
+        mixed_busy_source mixed_meeting mixed_packets mixed_recovery mixed_resync net_options operation oracle
         pace peer_settings read_lease received_writes recovery resent_writes resize resize_faults resize_races
         resource_options resync_order split_brain split_options sync_end two_primaries volume_added volume_removed
         large_volume commit)

@@ -108,6 +108,9 @@ void load_records(volume& target) {
     volume_facts& own = *target.mesh;
     own.lineage = state::stored_lineage(target.disk->super.uuids.current, stored.past);
     own.left_outdated = 0;
+    const bool is_unconfirmed = stored.position == state::position_mixed &&
+                                target.disk->super.has(format::md_flag_v09::unconfirmed);
+    own.mixed.unconfirmed = is_unconfirmed ? own.lineage[0] : 0;
     own.voters = {static_cast<std::uint32_t>(stored.voters >> 32U),
                   static_cast<std::uint32_t>(stored.voters)};
     target.is_client = own.is_witness = false;
@@ -248,6 +251,7 @@ void update_records(volume& target) {
     flags |= target.has_disk(disk::consistent) && !leaves_outdated(*target.owner)
                  ? md_flag::was_up_to_date
                  : 0;
+    flags |= own.mixed.unconfirmed == own.lineage[0] ? format::md_flag_v09::unconfirmed : 0;
     const bool is_new_generation = device.super.uuids.current != own.lineage[0];
     if (is_new_generation) {
         device.super.uuids = {own.lineage[0], 0, {own.lineage[1], own.lineage[2]}};

@@ -39,16 +39,32 @@ bool is_even_by_third(const peer_volume& there) {
     });
 }
 
+bool peer_equals_lower_node(const peer_volume& there) {
+    return std::ranges::any_of(there.own.at, [&there](const peer_volume* third) {
+        return third != &there && third->peer.is_configured &&
+               bit_of(*third) < own_bit(there.own) && calls_equal(there, *third);
+    });
+}
+
+bool has_even_neighbour(const volume& target) {
+    return any_neighbour(
+        target, [](const peer_volume& there, const report&) { return facts_of(there).is_even; });
+}
+
 // Who has been restarted may have lost its cache; a Primary that has not has the most.
 bool has_better_claim(const peer_volume& there) {
     const bool has_stayed = has_kept_cache(there);
     if (has_stayed == there.own.crashed_primary) {
         return !has_stayed;
     }
+    // A node between two disks that cannot reach each other would be resynced by both in turn.
+    if (is_lockstep(there) && peer_equals_lower_node(there)) {
+        return false;
+    }
     // Both disks have all completed writes. The target is Inconsistent for a while, so a node that
     // has stayed up must not come to depend on one that has just restarted.
     if (has_stayed && is_lockstep(there)) {
-        return there.own.mesh->was_in_step;
+        return there.own.mesh->was_in_step || has_even_neighbour(there.own);
     }
     return !says(there, uuid_flag::lost_quorum) && there.bits().weight() != 0;
 }
@@ -71,6 +87,19 @@ plan within_generation(const peer_volume& there, const report& said) {
                                                   : source_if(has_better_claim(there))};
 }
 
+// No write has completed in an unconfirmed generation, so its disk counts as one of the parent.
+sync_role by_unconfirmed_generation(const peer_volume& there, const report& said) {
+    const mesh::volume_facts& own = *there.own.mesh;
+    const bool yields_here = own.mixed.unconfirmed == own.lineage[0] && is_good(said) &&
+                             state::remembers({said.lineage, said.bases}, own.lineage[1]);
+    const bool yields_there = says(there, uuid_flag::idle) && is_good(there.own) &&
+                              state::remembers({own.lineage, own.bases}, said.lineage[1]);
+    if (!is_lockstep(there) || (!yields_here && !yields_there)) {
+        return sync_role::none;
+    }
+    return source_if(yields_here && yields_there ? has_better_claim(there) : yields_there);
+}
+
 // A generation that a dying Primary has told only some nodes of looks the same.
 plan after_split(const peer_volume& there, const report& said) {
     const volume& target = there.own;
@@ -87,6 +116,10 @@ plan after_split(const peer_volume& there, const report& said) {
             is_good(said) && has_changes != (said.marked != 0)) {
             return {source_if(has_changes)};
         }
+        if (const sync_role found = by_unconfirmed_generation(there, said);
+            !counts_here && !counts_there && found != sync_role::none) {
+            return {found};
+        }
         return counts_here != counts_there
                    ? plan{source_if(counts_here)}
                    : waits("their data have diverged, and no quorum decides. Start the other "
@@ -95,6 +128,10 @@ plan after_split(const peer_volume& there, const report& said) {
     }
     if (!target.has_disk(disk::outdated) || !mesh::is_complete(said)) {
         return {source_if(target.has_disk(disk::outdated))};
+    }
+    // The split brain is resolved already, and its resync has not changed the disk yet.
+    if (is_target(target) || (primaries_here(*target.owner) & primaries_there(there)) != 0) {
+        return waits("another resync has to end first");
     }
     const mesh::victim chosen = mesh::victim_by_policy(there, said, primaries_there(there) != 0);
     return chosen == mesh::victim::nobody ? plan{sync_role::none, obstacle::split_brain}

@@ -101,6 +101,8 @@ struct retry_facts {
 
 struct volume_facts {
     node_mask unanswered = 0; // the PING before a new generation
+    // A generation that this node has made, until it may complete writes in it. 0: none.
+    std::uint64_t unconfirmed = 0;
 };
 
 struct resource_facts {
@@ -109,6 +111,10 @@ struct resource_facts {
     // The Primary has lost a link, or its role: an empty transaction tells all nodes how they
     // stand.
     bool owes_round = false;
+    // A new Primary outdates nobody before it has stored its first generation. An absent disk may
+    // have a newer generation without any write. If that disk were Outdated and the Primary died,
+    // no disk could be the source.
+    bool defers_outdating = false;
     instant leader_leaves_at = never; // it is demoted, and its last PEER_ACK may be on its way
     std::optional<wire::peer_dagtag> lost_primary; // how much of its writes we have
     bool is_dispensable = false; // all nodes were Lockstep's and at rest, and no Primary came since

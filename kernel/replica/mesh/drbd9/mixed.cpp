@@ -28,8 +28,20 @@ namespace lockstep::replica::mixed {
 
 namespace {
 
+bool owes_generation(const volume& target) {
+    return target.mesh->office.generations_owed > 0;
+}
+
 void drive_round(machinery& all) {
-    if (facts_of(all).owes_round && may_propose(all)) {
+    resource_facts& own = facts_of(all);
+    if (own.defers_outdating && is_primary(all) && !any_volume(all, owes_generation)) {
+        own.owes_round = true;
+        if (!is_stored(all) || !may_propose(all)) {
+            return;
+        }
+        own.defers_outdating = false;
+    }
+    if (own.owes_round && may_propose(all)) {
         transaction made;
         made.ended = [&all](vote result) { facts_of(all).owes_round = result == vote::retry; };
         propose(all, nullptr, {}, std::move(made));

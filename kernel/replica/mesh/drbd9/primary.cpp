@@ -95,7 +95,14 @@ void force_disks(machinery& all) {
     }
 }
 
+bool has_absent_disk(const volume& target) {
+    return std::ranges::any_of(target.at, [](const peer_volume* each) {
+        return each->peer.is_configured && !each->is_client && !each->connected();
+    });
+}
+
 void propose_promotion(machinery& all) {
+    facts_of(all).defers_outdating = any_volume(all, has_absent_disk);
     transaction made;
     made.judge = [&all](const transaction& open) {
         if (std::popcount(open.sum.primaries) > 1) {
@@ -186,9 +193,11 @@ void make_generation(volume& target) {
     mesh::office& ours = target.mesh->office;
     ours.roster.lineage = state::continued(ours.roster.lineage, all.world.random_number());
     ours.generations_owed = 0;
+    facts_of(all).owes_round |= facts_of(all).defers_outdating;
     ours.asked_at = all.now();
     if (target.has_disk()) {
         target.mesh->lineage = ours.roster.lineage;
+        target.mesh->mixed.unconfirmed = ours.roster.lineage[0];
     }
     all.log(log_level::info, target,
             fmt::format("new current UUID: {:016X}", ours.roster.lineage[0]));
@@ -230,13 +239,17 @@ void drive_candidacy(machinery& all) {
     }
 }
 
-bool is_confirmed(const volume& target) {
+static bool is_acknowledged(const volume& target) {
     const mesh::office& ours = target.mesh->office;
     // Through a node without a disk the lost one has to learn that it is Outdated.
     const bool awaits_round = ours.roster.witnesses != 0 && facts_of(*target.owner).owes_round;
     return ours.roster.in_step != 0 && ours.dropped == 0 && target.mesh->told_is_current &&
            target.mesh->mixed.unanswered == 0 && !awaits_round &&
            !any_neighbour(target, lacks_generation) && mesh::may_vote_for(*target.owner, 0);
+}
+
+bool is_confirmed(const volume& target) {
+    return target.mesh->mixed.unconfirmed == 0 && is_acknowledged(target);
 }
 
 void lead(volume& target) {
@@ -247,10 +260,13 @@ void lead(volume& target) {
     }
     if (const wire::roster next = next_roster(target); next != ours.roster || ours.dropped != 0) {
         take_roster(target, next);
-    } else if (ours.generations_owed > 0 && !all.mesh->is_due && is_confirmed(target) &&
-               target.mesh->has_quorum && mesh::members_have_quorum(target) &&
-               !mesh::awaits_fencing(target)) {
-        make_generation(target);
+    } else if (!all.mesh->is_due && is_acknowledged(target) && target.mesh->has_quorum &&
+               mesh::members_have_quorum(target) && !mesh::awaits_fencing(target)) {
+        if (ours.generations_owed > 0) {
+            make_generation(target);
+        } else if (std::exchange(target.mesh->mixed.unconfirmed, 0) != 0) {
+            look_again(all);
+        }
     }
     target.mesh->roster = target.has_disk() ? ours.roster : wire::roster{};
     each_neighbour(target, [&](peer_volume& there, const report& said) {

@@ -98,7 +98,8 @@ std::optional<vote> judge_promotion(machinery& all, const transaction& open) {
 
 bool is_in_doubt(const volume& target) {
     const resource_facts& own = facts_of(*target.owner);
-    return own.lost_primary && !is_syncing(target) && (own.owes_round || has_odd_neighbour(target));
+    return !is_syncing(target) &&
+           ((own.lost_primary && own.owes_round) || has_odd_neighbour(target));
 }
 
 bool can_be_reconciled(const peer_volume& there, sync_role own) {
@@ -202,6 +203,9 @@ void judge_standing(volume& target) {
         target.mesh->position =
             state::position_origin; // what a crash has taken was never completed
         target.mesh->was_in_step = true;
+    }
+    if (all.mesh->leader != nullptr && is_good(target)) {
+        target.mesh->mixed.unconfirmed = 0; // another Primary may write in that generation
     }
     if (!is_primary(all)) {
         update_roster(target);

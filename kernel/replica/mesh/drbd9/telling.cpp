@@ -127,6 +127,8 @@ void tell_uuids(peer_volume& there) {
 void introduce(peer_volume& there) {
     wire::uuids110 said = own_uuids(there);
     said.flags |= there.peer.handshake.discard_my_data() ? uuid_flag::discard_my_data : 0;
+    const bool is_unconfirmed = there.own.mesh->mixed.unconfirmed == said.current;
+    said.flags |= is_unconfirmed && is_lockstep(there) ? uuid_flag::idle : 0;
     there.peer.handshake.send_sync_settings(there);
     send_sizes(there);
     send_uuids(there, said);
