@@ -7,6 +7,7 @@
 #include <cerrno>
 #include <cstring>
 #include <new>
+#include <utility>
 
 #include "kernel/base/check.hpp"
 
@@ -16,6 +17,7 @@ namespace {
 
 // Completions that belong to nobody: those of cancel requests and of liburing's own time-out.
 constexpr std::uint64_t nobody = 0;
+constexpr std::uint64_t alarm_id = 1;
 
 // The flags worth having, best first. Older kernels refuse those that they do not know.
 constexpr unsigned flag_choices[] = {
@@ -39,6 +41,8 @@ struct event_loop::ring {
     io_uring uring = {};
     bool open = false;
     bool in_pass = false;
+    instant alarm_at = never;
+    __kernel_timespec alarm_time = {};
 
     ~ring() {
         if (open) {
@@ -56,6 +60,25 @@ struct event_loop::ring {
             sqe = io_uring_get_sqe(&uring);
         }
         return sqe;
+    }
+
+    // A time limit on each wait would start and cancel a timer of the kernel each time. This one
+    // stays, and may wake the loop too early.
+    void wake_by(instant when) {
+        if (when >= alarm_at) {
+            return;
+        }
+        // An absolute time would be wrong in a time namespace.
+        const instant left = when - std::min(when, clock());
+        alarm_time = {static_cast<long long>(left / second), static_cast<long long>(left % second)};
+        io_uring_sqe* const sqe = entry();
+        if (std::exchange(alarm_at, when) == never) {
+            io_uring_prep_timeout(sqe, &alarm_time, 0, 0);
+            io_uring_sqe_set_data64(sqe, alarm_id);
+        } else {
+            io_uring_prep_timeout_update(sqe, &alarm_time, alarm_id, 0);
+            io_uring_sqe_set_data64(sqe, nobody);
+        }
     }
 };
 
@@ -333,6 +356,10 @@ void event_loop::reap() {
             const int result = batch[i]->res;
             const unsigned flags = batch[i]->flags;
             io_uring_cqe_seen(&ring_->uring, batch[i]);
+            if (data == alarm_id) {
+                ring_->alarm_at = never;
+                continue;
+            }
             if (data == nobody || data == LIBURING_UDATA_TIMEOUT) {
                 continue;
             }
@@ -375,7 +402,9 @@ void event_loop::run_deferred() {
 void event_loop::run_once(instant timeout) {
     const instant wakeup = next_wakeup();
     instant wait = timeout;
-    if (wakeup != never) {
+    if (timeout == never && busy_wait_ == 0 && wakeup > now_) {
+        ring_->wake_by(wakeup);
+    } else if (wakeup != never) {
         const instant current = clock();
         wait = std::min(timeout, wakeup > current ? wakeup - current : 0);
     }

@@ -277,6 +277,29 @@ struct stopper : deferred {
     event_loop& loop;
 };
 
+void a_wait_without_limit_ends_for_a_timer_that_was_moved_forward(void**) {
+    auto loop = make_loop();
+    const owned_fd ready(::eventfd(1, 0));
+    timer moved;
+    moved.fired = [](timer&) {};
+    for (int round = 0; round < 2; ++round) {
+        const instant far = event_loop::clock() + 30 * second;
+        loop->set_timer(moved, far);
+        recorder polled;
+        loop->poll(polled, ready.get(), POLLIN);
+        while (polled.pending) {
+            loop->run_once(never);
+        }
+        loop->set_timer(moved, event_loop::clock() + 20 * millisecond);
+        int passes = 0;
+        for (; moved.set; ++passes) {
+            loop->run_once(never);
+        }
+        assert_true(event_loop::clock() < far);
+        assert_in_range(passes, 1, 3);
+    }
+}
+
 void run_ends_with_stop(void**) {
     auto loop = make_loop();
     stopper one(*loop);
@@ -378,6 +401,7 @@ int main() {
         cmocka_unit_test(a_call_that_defers_itself_lets_the_ring_have_its_turn),
         cmocka_unit_test(what_a_call_defers_is_done_in_the_same_pass),
         cmocka_unit_test(the_deadline_source_is_called_when_its_time_has_come),
+        cmocka_unit_test(a_wait_without_limit_ends_for_a_timer_that_was_moved_forward),
         cmocka_unit_test(run_ends_with_stop),
         cmocka_unit_test(socket_messages_pass_through_the_loop),
         cmocka_unit_test(a_busy_wait_hears_of_an_event_without_sleep),
