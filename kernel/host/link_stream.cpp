@@ -18,7 +18,7 @@ constexpr int reads_in_a_row = 8;
 } // namespace
 
 link_stream::link_stream(event_loop& loop, link_user& user, replica::channel which)
-    : loop_(loop), user_(user), which_(which), staging_(staging_bytes) {}
+    : loop_(loop), user_(user), which_(which), staging_(staging_bytes), acks_(loop) {}
 
 link_stream::~link_stream() {
     stop();
@@ -44,6 +44,7 @@ void link_stream::stop() {
     running_ = false;
     loop_.remove(send_later_);
     loop_.remove(offer_later_);
+    acks_.stop();
     // Before any memory is given back: a send that waits for room fails from now on instead of
     // sending what the memory holds by then.
     ::shutdown(socket_.get(), SHUT_RDWR);
@@ -144,6 +145,7 @@ void link_stream::came(int result) {
         lost(-result);
         return;
     }
+    const std::size_t size = polling_ ? staging_bytes : static_cast<std::size_t>(result);
     if (!polling_) {
         begin_ = 0;
         end_ = static_cast<std::size_t>(result);
@@ -154,6 +156,9 @@ void link_stream::came(int result) {
         offer();
     }
     for (int i = 0; i < reads_in_a_row && read_in_place(); ++i) {
+    }
+    if (running_ && which_ == replica::channel::meta) {
+        acks_.received(socket_.get(), size);
     }
     wait_for_bytes();
 }

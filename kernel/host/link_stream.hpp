@@ -12,6 +12,7 @@
 #include "kernel/base/bytes.hpp"
 #include "kernel/base/owned_fd.hpp"
 #include "kernel/host/event_loop.hpp"
+#include "kernel/host/late_acks.hpp"
 #include "kernel/replica/resource.hpp"
 
 namespace lockstep::host {
@@ -97,6 +98,7 @@ private:
     std::size_t end_ = 0;
     bool polling_ = false; // the operation is a poll, not a read
     bool stalled_ = false; // until want_receive()
+    late_acks acks_;
 
     operation sending_{*this, sent};
     later send_later_{*this, send_deferred};
