@@ -15,6 +15,7 @@ endif()
 set(LOCKSTEP_SANITIZE "" CACHE STRING "Sanitizers to build with, as -fsanitize= takes them")
 option(LOCKSTEP_FUZZ "Build the libFuzzer targets (needs clang)" OFF)
 option(LOCKSTEP_UNITY "Compile the sources of a room together: faster, but hides missing includes" OFF)
+option(LOCKSTEP_LTO "Optimise the engine at link time, for a lower write latency (needs GCC)" OFF)
 option(LOCKSTEP_CORE "Build only what replicates and fails over: `demo` shows it on a fresh machine" OFF)
 option(LOCKSTEP_TESTS "Build the tests" ON)
 
@@ -30,6 +31,11 @@ if(LOCKSTEP_SANITIZE)
   add_link_options(-fsanitize=${LOCKSTEP_SANITIZE})
   # With sanitizers GCC 12 takes parts of std::regex and std::function for uninitialised.
   add_compile_options($<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
+endif()
+
+if(LOCKSTEP_LTO)
+  # All other programs link the ordinary code of the same objects, which is much quicker.
+  add_link_options($<IF:$<STREQUAL:$<TARGET_PROPERTY:NAME>,lockstep-engine>,-flto=auto,-fno-lto>)
 endif()
 
 list(APPEND CMAKE_MODULE_PATH ${CMAKE_CURRENT_SOURCE_DIR}/cmake)

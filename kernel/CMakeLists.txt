@@ -16,6 +16,11 @@ target_link_libraries(lockstep-engine PRIVATE kernel_base kernel_options kernel_
 # Its keeper forks for each job: the children would look up the same symbols over and over.
 target_link_options(lockstep-engine PRIVATE -Wl,-z,now)
 lockstep_room_options(lockstep-engine)
+if(LOCKSTEP_LTO)
+  foreach(target lockstep-engine kernel_replica kernel_wire kernel_host kernel_device)
+    target_compile_options(${target} PRIVATE -flto -ffat-lto-objects -fno-plt -fno-semantic-interposition)
+  endforeach()
+endif()
 install(TARGETS lockstep-engine RUNTIME DESTINATION lib/lockstep)
 
 pkg_check_modules(LIBSYSTEMD REQUIRED IMPORTED_TARGET libsystemd)
