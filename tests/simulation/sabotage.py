@@ -349,7 +349,7 @@ def try_out(root, build, lines, sabotage, work):
         file.write(re.sub(f'"[^"]*{re.escape(path)}"', f'"{source}"', together))
     patched = os.path.join(work, "patched.o")
     program = os.path.join(work, "simulate")
-    hurry = ["-Wno-error", "-O0", "-g0"]
+    hurry = ["-Wno-error", "-O0", "-g0", "-fno-lto"]
     for words in (with_output(words, compiled, patched) + hurry,
                   link_command(lines, patched, program)):
         built = subprocess.run(words, cwd=build, capture_output=True, text=True)
