@@ -11,7 +11,7 @@ install(FILES ganeti/lockstep_ganeti.pth ganeti/lockstep_ganeti.py DESTINATION l
 install(DIRECTORY handlers/ DESTINATION lib/drbd USE_SOURCE_PERMISSIONS)
 install(CODE "file(CREATE_LINK snapshot-resync-target-lvm.sh
   \"\$ENV{DESTDIR}\${CMAKE_INSTALL_PREFIX}/lib/drbd/unsnapshot-resync-target-lvm.sh\" SYMBOLIC)")
-install(FILES udev/65-drbd.rules udev/70-drbd.rules DESTINATION lib/udev/rules.d)
+install(FILES udev/59-drbd.rules udev/65-drbd.rules udev/70-drbd.rules DESTINATION lib/udev/rules.d)
 install(FILES tmpfiles/lockstep.conf DESTINATION lib/tmpfiles.d)
 install(DIRECTORY completion/ DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions)
 install(PROGRAMS cman/drbd.sh DESTINATION ${CMAKE_INSTALL_DATADIR}/cluster)

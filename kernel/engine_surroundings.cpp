@@ -71,6 +71,7 @@ device::volume_names process::names_of(replica::volume_number volume) const {
     names.volume = volume;
     names.minor = device.minor;
     names.by_res_has_volume = device.has_volume_in_name;
+    names.is_permanent = replica_target_->look().is_drbd_9_mode;
     names.resource = settings_.resource;
     names.backing_disk = device.backing_device;
     return names;

@@ -55,11 +55,16 @@ void target::execute(const request& what, on_reply done) {
     case command::down:
         if (what.force) {
             force_down(std::move(done));
-            break;
+        } else {
+            begin([this, what, done = std::move(done)] { demote(what, done); });
         }
-        [[fallthrough]];
+        break;
     case command::secondary:
-        begin([this, what, done = std::move(done)] { demote(what, done); });
+        begin([this, what, done = after_placeholders(std::move(done))] { demote(what, done); });
+        break;
+    case command::new_minor:
+    case command::attach:
+        inner_.execute(what, after_placeholders(std::move(done)));
         break;
     case command::resize:
         inner_.execute(what, [this, minor = what.minor, done = std::move(done)](const reply& end) {
@@ -89,6 +94,15 @@ void target::execute(const request& what, on_reply done) {
     default:
         inner_.execute(what, std::move(done));
     }
+}
+
+target::on_reply target::after_placeholders(on_reply done) {
+    if (!inner_.look().is_drbd_9_mode) {
+        return done;
+    }
+    return [this, done = std::move(done)](const reply& end) {
+        volumes_.follow([done, end](const result<>&) { done(end); });
+    };
 }
 
 void target::force_down(on_reply done) {

@@ -12,6 +12,8 @@
 //   rename-resource          the process alone: see engine_runtime.cpp
 //   resource-options         the replica, then the CPU mask
 //
+// With permanent devices, the answers to new-minor, attach and secondary wait for the placeholders.
+//
 // A promotion, demotion, down or rename runs alone: the next waits for the answer of the one
 // before.
 #pragma once
@@ -70,6 +72,7 @@ private:
 
     void begin(std::function<void()> step);
     void ended();
+    on_reply after_placeholders(on_reply done);
     void promote(const control::request& what, const on_reply& done);
     void take_back(const error& why, const on_reply& done);
     void demote(const control::request& what, const on_reply& done);

@@ -85,7 +85,13 @@ bool volumes::step_volume(const replica::volume_status& volume, bool primary) {
     }
     if (known == published_.end()) {
         if (!primary || size == 0) {
-            return false;
+            busy_ = front_ends_.update_placeholder(number, size, [this](const result<>& how) {
+                if (!how) {
+                    complain_(how.error());
+                }
+                step_ended({}); // no promotion or resize fails for that
+            });
+            return busy_;
         }
         device::volume_properties properties;
         properties.volume = number;

@@ -58,9 +58,11 @@ result<> make_directories(const std::string& below, const std::string& name) {
 
 } // namespace
 
-std::uint32_t random_device_number(std::uint32_t first, std::uint32_t last) {
-    std::random_device source;
-    return std::uniform_int_distribution(first, last)(source);
+device_numbers::device_numbers(std::uint64_t seed)
+    : source_(seed != 0 ? seed : std::random_device{}()) {}
+
+std::uint32_t device_numbers::next(std::uint32_t first, std::uint32_t last) {
+    return std::uniform_int_distribution(first, last)(source_);
 }
 
 std::string node_path(const std::string& directory, std::uint32_t minor) {

@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <random>
 #include <string>
 
 #include "kernel/base/error.hpp"
@@ -17,7 +18,15 @@ constexpr unsigned drbd_major = 147;
 
 // A bind mount or a container keeps a device's number after a demotion. The kernel hands out the
 // lowest free number, which would soon lead to another resource; so ours are drawn at random.
-std::uint32_t random_device_number(std::uint32_t first, std::uint32_t last);
+class device_numbers {
+public:
+    // Equal seeds give equal numbers, which keeps those of a permanent device. 0: a fresh seed.
+    explicit device_numbers(std::uint64_t seed);
+    std::uint32_t next(std::uint32_t first, std::uint32_t last);
+
+private:
+    std::mt19937_64 source_;
+};
 
 std::string node_path(const std::string& directory, std::uint32_t minor);
 

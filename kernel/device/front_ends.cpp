@@ -32,6 +32,7 @@ public:
     void withdraw(volume_number volume, bool force, on_withdrawn done) override;
     void grow(volume_number volume, std::uint64_t size_bytes, on_done done) override;
     void remove(volume_number volume, on_done done) override;
+    bool update_placeholder(volume_number volume, std::uint64_t size_bytes, on_done done) override;
     bool in_use(volume_number volume) override;
     block_device_facts block_device(volume_number volume) override;
     unsigned clients(volume_number volume) override { return nbd_.clients(volume); }
@@ -259,6 +260,13 @@ void front_ends_of_resource::remove(volume_number volume, on_done done) {
         done(removed);
     });
     removed_.push_back(std::move(device));
+}
+
+bool front_ends_of_resource::update_placeholder(volume_number volume, std::uint64_t size_bytes,
+                                                on_done done) {
+    const front* found = find(volume);
+    return found != nullptr && !found->published && found->device != nullptr &&
+           found->device->update_placeholder(size_bytes, std::move(done));
 }
 
 bool front_ends_of_resource::in_use(volume_number volume) {

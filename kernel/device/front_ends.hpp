@@ -58,7 +58,8 @@ struct volume_names {
     std::uint32_t minor = 0;
     bool by_res_has_volume = false; // by-res/RES/VOL instead of by-res/RES
     std::string resource;
-    std::string backing_disk; // "/dev/sdb1" gives by-disk/sdb1; empty: no such link
+    std::string backing_disk;  // "/dev/sdb1" gives by-disk/sdb1; empty: no such link
+    bool is_permanent = false; // a block device with one number in every role
 };
 
 struct block_device_facts {
@@ -97,6 +98,10 @@ public:
     virtual void withdraw(volume_number volume, bool force, on_withdrawn done) = 0;
     virtual void grow(volume_number volume, std::uint64_t size_bytes, on_done done) = 0;
     virtual void remove(volume_number volume, on_done done) = 0;
+    // For a volume that is not published: see placeholder.hpp. False: nothing has to be done, and
+    // `done` is not called.
+    virtual bool update_placeholder(volume_number volume, std::uint64_t size_bytes,
+                                    on_done done) = 0;
 
     // For replica::ports::in_use(). What can be told without asking the kernel: false once
     // withdraw() has succeeded; while a device node is published somebody may use it, so true.

@@ -51,7 +51,12 @@ std::vector<std::string> arguments_from(const keeper_job& job, std::size_t first
 void clear_leftovers(const keeper_job& job) {
     for (const int loop : loops_in_use()) {
         const std::string label = loop_label(loop);
-        if (is_label_of_the_dead(label) || (is_loop_label(label) && is_unserved(loop))) {
+        // is_unserved() takes 10 ms, which is too long for the placeholders of hundreds of
+        // resources.
+        const bool may_be_unserved =
+            is_loop_label(label) &&
+            !(is_local_label(label) && label.starts_with("lockstep:placeholder"));
+        if (is_label_of_the_dead(label) || (may_be_unserved && is_unserved(loop))) {
             release_loop(loop, label, true);
             retire_loop(loop);
             job.log(host::log_severity::notice,
@@ -112,6 +117,7 @@ result<> attach_and_show(const keeper_job& job) {
     wanted.read_only = job.argument(4) == "1";
     wanted.can_discard = job.argument(5) == "1";
     wanted.is_rotational = topology_of(job.argument(6)).is_rotational;
+    wanted.number_seed = job.number(7);
     const owned_fd backing{::openat(job.fd(0), file.c_str(),
                                     (wanted.read_only ? O_RDONLY : O_RDWR) | O_DIRECT | O_CLOEXEC)};
     if (!backing.valid()) {

@@ -6,7 +6,7 @@
 //   device-link DIR MINOR OLD NEW LINK...      replaces a link, either may be empty; LINK... are
 //                                              all that there are afterwards
 //   device-open-fuse                           -> descriptors: /dev/fuse, the mount
-//   device-attach DIR MINOR LABEL BLOCK RO DISCARD
+//   device-attach DIR MINOR LABEL BLOCK RO DISCARD DISK SEED
 //                                              + descriptor of the mount: a loop device on the
 //                                              file LABEL there, and the node made its own
 //   device-find DIR MINOR LABEL                for the next engine: that is still so

@@ -151,9 +151,12 @@ result<loop_device> attach_loop(const loop_request& wanted) {
     if (wanted.read_only) {
         config.info.lo_flags |= LO_FLAGS_READ_ONLY;
     }
+    device_numbers numbers(wanted.number_seed);
     for (int attempt = 0; attempt < attempts_max; ++attempt) {
-        const int number =
-            static_cast<int>(random_device_number(first_loop_number(), last_loop_number()));
+        const int number = static_cast<int>(numbers.next(first_loop_number(), last_loop_number()));
+        if (wanted.number_seed != 0) {
+            retire_loop(number); // a forced demotion leaves it behind
+        }
         if (::ioctl(control.get(), LOOP_CTL_ADD, number) < 0) {
             if (errno == EEXIST) {
                 continue;

@@ -24,6 +24,7 @@ struct loop_request {
     bool read_only = false;
     bool can_discard = true;
     bool is_rotational = false;
+    std::uint64_t number_seed = 0;
 };
 
 struct loop_device {

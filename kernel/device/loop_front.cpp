@@ -26,7 +26,8 @@ public:
                                  : result_of(answer, "cannot make a FUSE mount"));
                 return;
             }
-            serve(make_loop_label(properties_.minor, is_to_outlive()), std::move(answer.fds));
+            serve(make_loop_label(properties_.minor, is_to_outlive(), properties_.is_placeholder),
+                  std::move(answer.fds));
             attach(done);
         });
     }
@@ -90,7 +91,7 @@ private:
                      {around_.settings.device_directory, minor_, label_,
                       std::to_string(properties_.logical_block_bytes),
                       properties_.read_only ? "1" : "0", properties_.can_discard ? "1" : "0",
-                      properties_.backing_disk},
+                      properties_.backing_disk, std::to_string(properties_.number_seed)},
                      [this, done](const auto& answer) {
                          channel_->skip_flushes(false);
                          done(result_of(answer, "cannot make the loop device"));

@@ -48,12 +48,15 @@ std::vector<std::string> split(const std::string& text) {
 
 } // namespace
 
-std::string make_loop_label(std::uint32_t minor, bool outlives_process) {
+std::string process_identity(int pid) {
+    return pid_namespace() + ':' + std::to_string(pid) + ':' + start_time(std::to_string(pid));
+}
+
+std::string make_loop_label(std::uint32_t minor, bool outlives_process, bool is_placeholder) {
     static unsigned count = 0;
-    const std::string pid = std::to_string(::getpid());
-    return std::string(prefix) + ":drbd" + std::to_string(minor) + ':' +
-           (outlives_process ? "kept-" : "") + pid_namespace() + ':' + pid + ':' + start_time(pid) +
-           ':' + std::to_string(++count);
+    return std::string(prefix) + (is_placeholder ? ":placeholder" : ":drbd") +
+           std::to_string(minor) + ':' + (outlives_process ? "kept-" : "") +
+           process_identity(::getpid()) + ':' + std::to_string(++count);
 }
 
 bool is_loop_label(const std::string& label) {
@@ -61,9 +64,13 @@ bool is_loop_label(const std::string& label) {
     return parts.size() == 6 && parts[0] == prefix;
 }
 
+bool is_local_label(const std::string& label) {
+    return is_loop_label(label) && split(label)[2] == pid_namespace();
+}
+
 bool is_label_of_the_dead(const std::string& label) {
     const std::vector<std::string> parts = split(label);
-    return is_loop_label(label) && parts[2] == pid_namespace() && start_time(parts[3]) != parts[4];
+    return is_local_label(label) && start_time(parts[3]) != parts[4];
 }
 
 } // namespace lockstep::device

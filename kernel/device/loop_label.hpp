@@ -3,6 +3,8 @@
 // taken for dead ones.
 //
 //   lockstep:drbdMINOR:PID-NAMESPACE:PID:START-TIME:COUNT
+//
+// A placeholder has that word instead of "drbd", for udev's rules.
 #pragma once
 
 #include <cstdint>
@@ -12,8 +14,13 @@ namespace lockstep::device {
 
 // A label for a new device of the process that calls this; no two are the same. One that is to
 // outlive it has "kept-" before its namespace, so that nobody judges it by that process.
-std::string make_loop_label(std::uint32_t minor, bool outlives_process = false);
+std::string make_loop_label(std::uint32_t minor, bool outlives_process = false,
+                            bool is_placeholder = false);
+// PID-NAMESPACE:PID:START-TIME, which no other process of this machine has.
+std::string process_identity(int pid);
 bool is_loop_label(const std::string& label);
+// The label names a process of this PID namespace, so that is_label_of_the_dead() can tell.
+bool is_local_label(const std::string& label);
 // Whether it is a label of ours whose process is known to be gone. Processes of other containers
 // are not judged.
 bool is_label_of_the_dead(const std::string& label);

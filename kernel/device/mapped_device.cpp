@@ -70,8 +70,9 @@ result<std::uint64_t> find_mapping(const std::string& name) {
 }
 
 result<> map_range(const std::string& name, const std::string& below, std::uint64_t offset_bytes,
-                   std::uint64_t size_bytes) {
+                   std::uint64_t size_bytes, bool is_read_only) {
     mapper_message table;
+    table.head.flags = is_read_only ? DM_READONLY_FLAG : 0;
     table.head.target_count = 1;
     table.target.length = size_bytes / 512;
     std::string_view("linear").copy(table.target.target_type, sizeof table.target.target_type - 1);

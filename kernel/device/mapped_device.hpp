@@ -21,7 +21,7 @@ result<std::uint64_t> create_mapping(const std::string& name, const std::string&
 result<std::uint64_t> find_mapping(const std::string& name);
 // Also while it is in use: then it waits for the requests that are under way.
 result<> map_range(const std::string& name, const std::string& below, std::uint64_t offset_bytes,
-                   std::uint64_t size_bytes);
+                   std::uint64_t size_bytes, bool is_read_only);
 // EBUSY while it is open; unless `deferred`, with which it goes with the last close.
 result<> remove_mapping(const std::string& name, bool deferred);
 

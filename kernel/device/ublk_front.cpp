@@ -98,7 +98,9 @@ private:
         }
         around_.call(
             begin,
-            arguments({id_, std::to_string(::getpid()), std::to_string(properties_.size_bytes)}),
+            arguments({id_, std::to_string(::getpid()), std::to_string(properties_.size_bytes),
+                       std::to_string(properties_.number_seed),
+                       properties_.is_placeholder ? "1" : "0"}),
             [this, done](const auto& answer) { begun(answer, done); });
     }
 

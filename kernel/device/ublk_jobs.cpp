@@ -52,10 +52,11 @@ std::string mapping_in_sysfs(const ublk_node& node, ublk_id id) {
                        ::gnu_dev_minor(find_mapping(node.mapping(id)).value_or(0)));
 }
 
-result<std::uint64_t> create_at_free_minor(const std::string& name, const std::string& uuid) {
+result<std::uint64_t> create_at_free_minor(const std::string& name, const std::string& uuid,
+                                           std::uint64_t seed) {
+    device_numbers numbers(seed);
     for (unsigned attempt = 0;; ++attempt) {
-        auto made =
-            create_mapping(name, uuid, random_device_number(first_mapping_minor, (1U << 20U) - 1));
+        auto made = create_mapping(name, uuid, numbers.next(first_mapping_minor, (1U << 20U) - 1));
         if (made || made.error().code != EBUSY || attempt == 8) {
             return made;
         }
@@ -71,8 +72,10 @@ void answer_with(keeper_job& job, const result<>& how, std::string value = {}) {
 }
 
 result<> map_volume(const ublk_node& node, ublk_id id, std::uint64_t size_bytes) {
+    bool is_read_only = false;
+    std::ifstream(fmt::format("/sys/block/ublkb{}/ro", id)) >> is_read_only;
     return map_range(node.mapping(id), fmt::format("/dev/ublkb{}", id), ublk::volume_offset_bytes,
-                     size_bytes);
+                     size_bytes, is_read_only);
 }
 
 void ublk_add(keeper_job& job) {
@@ -94,10 +97,11 @@ void ublk_add(keeper_job& job) {
 void ublk_start(keeper_job& job) {
     const ublk_node node(job);
     const ublk_id id = id_in(job);
-    const std::string uuid = fmt::format("lockstep:drbd{}:{}", node.minor, id);
+    const std::string uuid = fmt::format(
+        "lockstep:{}{}:{}", job.number(6) != 0 ? "placeholder" : "drbd", node.minor, id);
     const auto started =
         start_ublk(id, static_cast<pid_t>(job.number(3)))
-            .and_then([&] { return create_at_free_minor(node.mapping(id), uuid); })
+            .and_then([&] { return create_at_free_minor(node.mapping(id), uuid, job.number(5)); })
             .and_then([&](std::uint64_t device) { return put_node(node.path(), device); })
             .and_then([&] { return map_volume(node, id, job.number(4)); });
     answer_with(job, started, mapping_in_sysfs(node, id));

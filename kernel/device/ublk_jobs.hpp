@@ -1,7 +1,8 @@
 // What ublk_front has done by the keeper. All begin with DIR MINOR, which name the node.
 //
 //   ublk-add BLOCK RO DISCARD OUTLIVES   -> ID
-//   ublk-start ID PID BYTES              -> the mapping's place in sysfs; the node is its own
+//   ublk-start ID PID BYTES SEED PLACEHOLDER
+//                                        -> the mapping's place in sysfs; the node is its own
 //   ublk-recover ID                      -> ID; in place of ublk-add, for the next engine
 //   ublk-resume ID PID BYTES             as ublk-start, for that one
 //   ublk-resize ID BYTES

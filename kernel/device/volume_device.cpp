@@ -7,6 +7,7 @@
 #include "kernel/base/check.hpp"
 #include "kernel/device/device_node.hpp"
 #include "kernel/device/loop_front.hpp"
+#include "kernel/device/loop_label.hpp"
 #include "kernel/device/ublk_front.hpp"
 
 namespace lockstep::device {
@@ -21,11 +22,20 @@ std::string by_disk_link(const std::string& disk) {
     return name.empty() ? std::string{} : "by-disk/" + name;
 }
 
+// The keeper belongs to one resource, and outlives its engines.
+std::uint64_t number_seed_of(const host::keeper& keeper, const volume_names& names) {
+    return names.is_permanent
+               ? std::hash<std::string>{}(process_identity(keeper.pid())) + names.minor
+               : 0;
+}
+
 } // namespace
 
 volume_device::volume_device(device_surroundings surroundings, const volume_names& names,
                              on_lost lost)
-    : around_(surroundings), names_(names), lost_(std::move(lost)) {
+    : around_(surroundings), names_(names), lost_(std::move(lost)),
+      number_seed_(number_seed_of(around_.keeper, names)),
+      placeholder_(around_, names, number_seed_) {
     turn_.device = this;
     turn_.run = [](host::deferred& self) { static_cast<turn&>(self).device->take_turn(); };
 }
@@ -35,7 +45,7 @@ volume_device::~volume_device() {
 }
 
 bool volume_device::idle() const {
-    return steps_.empty() && front_ == nullptr && closing_.empty();
+    return steps_.empty() && front_ == nullptr && closing_.empty() && placeholder_.idle();
 }
 
 block_device_facts volume_device::facts() const {
@@ -50,6 +60,10 @@ void volume_device::inherit(host::held_item from) {
 void volume_device::enqueue(step what) {
     steps_.push_back(std::move(what));
     around_.loop.defer(turn_);
+}
+
+void volume_device::enqueue_without_placeholder(step what) {
+    enqueue([this, what = std::move(what)] { placeholder_.remove(what); });
 }
 
 void volume_device::take_turn() {
@@ -104,7 +118,7 @@ void volume_device::configure(on_done done) {
 }
 
 void volume_device::remove(on_done done) {
-    enqueue([this, done = std::move(done)] {
+    enqueue_without_placeholder([this, done = std::move(done)] {
         std::vector<std::string> arguments{around_.settings.device_directory,
                                            std::to_string(names_.minor)};
         const auto all = links();
@@ -123,6 +137,20 @@ void volume_device::remove(on_done done) {
                                         : result_of(answer, "cannot remove the device node"));
         });
     });
+}
+
+bool volume_device::update_placeholder(std::uint64_t size_bytes, on_done done) {
+    if (!names_.is_permanent || inherited_ || state_ != state::resting ||
+        placeholder_.was_shown_with(size_bytes)) {
+        return false;
+    }
+    enqueue([this, size_bytes, done = std::move(done)] {
+        placeholder_.show(size_bytes, [this, done](const result<>& how) {
+            step_ended();
+            done(how);
+        });
+    });
+    return true;
 }
 
 void volume_device::set_backing_disk(const std::string& disk) {
@@ -172,7 +200,7 @@ void volume_device::move_link_by_res(std::function<void()> change_names, on_done
 }
 
 void volume_device::show(const volume_properties& properties, on_done done) {
-    enqueue([this, properties, done = std::move(done)] {
+    enqueue_without_placeholder([this, properties, done = std::move(done)] {
         if (state_ != state::resting) {
             step_ended();
             done(fail("the volume's device node is still being created or removed",
@@ -189,6 +217,7 @@ void volume_device::show(const volume_properties& properties, on_done done) {
 
 void volume_device::make_front(bool by_ublk, const volume_properties& properties) {
     volume_properties with_disk = properties;
+    with_disk.number_seed = number_seed_;
     with_disk.backing_disk = names_.backing_disk;
     front_ = (by_ublk ? make_ublk_front : make_loop_front)(around_, with_disk, *this);
     is_aborted_ = false;

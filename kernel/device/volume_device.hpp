@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "kernel/device/block_front.hpp"
+#include "kernel/device/placeholder.hpp"
 
 namespace lockstep::device {
 
@@ -17,6 +18,8 @@ namespace lockstep::device {
 //   absent     none       resting by configure()
 //   resting    147:N      shown by show(); absent by remove()
 //   shown      its own    resting by hide(), or when the device is taken from it
+//
+// The node of a permanent device has a placeholder while it is resting.
 class volume_device : private block_front_owner {
 public:
     using on_done = front_ends::on_done;
@@ -43,6 +46,7 @@ public:
     void hide(bool force, on_hidden done);
     void grow(std::uint64_t size_bytes, on_done done);
     void remove(on_done done);
+    bool update_placeholder(std::uint64_t size_bytes, on_done done);
 
     bool shown() const { return state_ == state::shown; }
     // Nothing is under way, in the keeper or in the engine.
@@ -57,6 +61,7 @@ private:
     };
 
     void enqueue(step what);
+    void enqueue_without_placeholder(step what);
     void step_ended();
     void take_turn();
     void make_front(bool by_ublk, const volume_properties& properties);
@@ -74,6 +79,8 @@ private:
     device_surroundings around_;
     volume_names names_;
     on_lost lost_;
+    std::uint64_t number_seed_;
+    placeholder placeholder_;
     state state_ = state::absent;
     std::deque<step> steps_; // the first one is under way
     bool step_running_ = false;

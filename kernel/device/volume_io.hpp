@@ -46,6 +46,8 @@ struct volume_properties {
     // told that there is no such operation, and write zeros themselves where they need them.
     bool can_discard = false;
     std::string backing_disk = {}; // its path; empty without a disk
+    std::uint64_t number_seed = 0; // see device_numbers
+    bool is_placeholder = false;
 };
 
 class volume_io {
