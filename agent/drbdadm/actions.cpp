@@ -220,7 +220,9 @@ int call(const session& run, const config::resource& owner, command_words words,
 int make_resource(const session& run, const config::resource& owner) {
     run_request made =
         plain_request(owner, run.backend.new_resource(owner, scope::create), patience::brief);
-    if (run.doc.global.udev_always_use_vnr) {
+    const bool names_volume = run.doc.is_drbd_9_mode && owner.me != nullptr &&
+                              !std::ranges::all_of(owner.me->volumes, &config::volume::implicit);
+    if (run.doc.global.udev_always_use_vnr || names_volume) {
         const char* const given = std::getenv("LOCKSTEP_ENGINE_OPTIONS");
         made.environment.push_back(fmt::format("LOCKSTEP_ENGINE_OPTIONS={} --always-use-vnr",
                                                given == nullptr ? "" : given));

@@ -133,11 +133,35 @@ def a_loop_device_can_be_chosen(pair: Pair) -> None:
     nothing_is_left(pair)
 
 
+def drbd_9_mode_keeps_one_device_that_scanners_leave_alone(pair: Pair) -> None:
+    alpha = pair.alpha
+    alpha.run("""drbdadm down all && lvcreate -q -y -L 16M -n nine vg
+        echo 'resource nine { on alpha { node-id 0; volume 0 { device minor 9; disk /dev/vg/nine; meta-disk internal; } } }' \\
+            >/etc/drbd.d/nine.res
+        echo 9 >/etc/drbd.d/mode && drbdadm --force create-md nine""")
+    describe = "udevadm settle && lsblk -dnbro MAJ:MIN,SIZE /dev/drbd/by-res/nine/0"
+    for kind in ("ublk", "loop"):
+        alpha.run(f"dmesg --clear && LOCKSTEP_ENGINE_OPTIONS=--device={kind} drbdadm up nine")
+        first = alpha.run(describe)
+        for command, is_ready in (("primary --force nine && mkfs.ext4 -qF /dev/drbd9", True), ("secondary nine", False)):
+            alpha.run(f"drbdadm {command}")
+            expect(alpha.run(describe) == first, f"{kind} was {first}, and has changed by {command}")
+            known = alpha.run("udevadm info /dev/drbd9")
+            expect(("SYSTEMD_READY=0" not in known) == is_ready, known)
+        expect("I/O error" not in alpha.run("dmesg"), alpha.run("dmesg"))
+        said = alpha.run("pvs 2>&1 && drbdadm role nine && dmesg")
+        expect("Secondary" in said and said.count("rror") < 5, said)
+        for refused in ("head -c1 /dev/drbd9", "blockdev --setrw /dev/drbd9; dd if=/dev/zero of=/dev/drbd9 bs=4k count=1"):
+            expect(alpha.try_run(refused)[0] == 1, f"{kind} on a Secondary: {refused}")
+        alpha.run("drbdadm down nine")
+        nothing_is_left(pair)
+
+
 SCENARIOS = first_of([the_device_is_ublk_and_says_what_it_can, kills_under_a_file_system_are_pauses,
                       the_package_is_replaced_and_the_device_grows_under_a_file_system,
                       nobody_waits_for_an_engine_that_will_not_come, a_device_that_somebody_removes_is_given_back,
                       the_device_has_the_topology_of_its_disk, the_scrub_works_in_its_sandbox,
-                      a_loop_device_can_be_chosen])
+                      a_loop_device_can_be_chosen, drbd_9_mode_keeps_one_device_that_scanners_leave_alone])
 
 
 def scenarios() -> int:
