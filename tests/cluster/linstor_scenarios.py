@@ -1,0 +1,176 @@
+"""The life of a LINSTOR resource, replayed with the files and commands of its satellite 1.34.
+
+    linstor_scenarios.py STAGE     prints TAP
+"""
+
+import contextlib
+import re
+import subprocess
+import sys
+from pathlib import Path
+
+from daemon_nodes import LOG
+from growth_scenarios import WRITER
+from mesh import DISK, NAMES, Mesh, peer_devices
+from nodes import SLOWNESS, Cluster, main, run, run_scenarios, until
+from pair import ended, expect, same
+
+DEVICE = "/dev/drbd/by-res/r0/0"
+DAY0 = "1111222233334444"
+
+
+class Satellites(Mesh):
+    def file_of(self, own):
+        """Each node's file has only its own connections, and none between two diskless nodes."""
+        def disk(node):
+            return "none" if node in self.clients else "/dev/sdb1" if node is own else "/dev/drbd/this/is/not/used"
+
+        def end(node):
+            return f'host "{node.name}" address ipv4 {node.address}:7000;'
+        quorum = "majority" if len(self.hosts) >= 3 and len(self.disks()) >= 2 else "off"
+        return "\n".join([
+            f'resource "r0" {{ options {{ on-no-quorum io-error; quorum {quorum}; }}',
+            'net { cram-hmac-alg sha1; shared-secret "replayed"; verify-alg "crct10dif"; ping-timeout 100; }',
+            *(f'on "{each.name}" {{ volume 0 {{ disk {disk(each)}; '
+              "disk { discard-zeroes-if-aligned yes; rs-discard-granularity 65536; } "
+              f"meta-disk internal; device minor 1000; }} node-id {self.nodes.index(each)}; }}" for each in self.hosts),
+            *(f"connection {{ {end(own)} {end(each)} }}" for each in self.hosts
+              if each is not own and not {own, each} <= set(self.clients)), "}", ""])
+
+    def apply(self, *nodes):
+        for node in nodes:
+            node.write("/etc/drbd.conf", self.file_of(node))
+            node.run("drbdadm", "-vvv", "adjust", "r0")
+            ended(node.try_run("lsblk", "-P", "-b", "--paths", "-o", "NAME,SIZE,DISC-GRAN", "/dev/drbd1000"), 0, "SIZE=")
+
+    def new_disk(self, node, own=None, others=None):
+        node.write("/etc/drbd.conf", self.file_of(node))
+        node.shell("blkdiscard -f /dev/sdb1 && drbdadm -vvv --max-peers 7 -- --force create-md r0/0")
+        if own:
+            node.shell(" && ".join(f"drbdmeta --force --node-id {each} 1000 v09 /dev/sdb1 internal set-gi "
+                                   f"{own if each == self.nodes.index(node) else others}" for each in range(32)))
+        self.apply(node)
+
+    def remove(self, node):
+        node.run("drbdsetup", "down", "r0")
+        rest = [each for each in self.hosts if each is not node]
+        for self.hosts in (self.hosts, rest):
+            for each in rest:
+                each.run("drbdsetup", "del-peer", "r0", str(self.nodes.index(node)))
+                each.run("drbdsetup", "forget-peer", "r0", str(self.nodes.index(node)))
+                self.apply(each)
+
+
+@contextlib.contextmanager
+def in_use(it, node):
+    """No write fails, and the disks are equal afterwards."""
+    node.shell(f"drbdadm primary r0 && blockdev --setrw {DEVICE} && fsck.ext4 -p {DEVICE} && mount -w {DEVICE} /srv")
+    with subprocess.Popen(node.command("python3", "-c", WRITER), stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                          stderr=subprocess.STDOUT, text=True) as writer:
+        same(writer.stdout.readline(), "started\n")
+        yield
+        it.in_sync()
+        said = writer.communicate(timeout=30 * SLOWNESS)[0]
+        expect(writer.returncode == 0, said)
+    node.shell("umount /srv && drbdadm secondary r0")
+    it.all_equal()
+
+
+def the_satellite_finds_drbd_9(it):
+    ended(it.alpha.try_run("drbdadm", "--version"), 0, "DRBD_KERNEL_VERSION=9.1.7", "DRBDADM_VERSION=9.29.0")
+    for command, option in (("resource-options", "on-no-quorum"), ("new-peer", "shared-secret"), ("net-options", "verify-alg"),
+                            ("disk-options", "rs-discard-granularity"), ("peer-device-options", "c-max-rate")):
+        ended(it.alpha.try_run("drbdsetup", "xml-help", command), 0, f'"{option}"')
+
+
+def the_first_replica_needs_no_force(it):
+    it.hosts = [it.alpha]
+    it.new_disk(it.alpha, f"5555666677778888:{DAY0}:::1:1", f":{DAY0}::::")
+    it.alpha.shell(f"drbdadm primary r0 && mkfs.ext4 -q -E nodiscard {DEVICE} && drbdadm secondary r0")
+
+
+def a_diskless_primary_gets_a_second_diskless_node_and_then_a_thin_replica(it):
+    it.hosts, it.clients = [it.alpha, it.gamma], [it.gamma]
+    it.apply(it.gamma, it.alpha)
+    it.in_sync()
+    with in_use(it, it.gamma):
+        it.hosts, it.clients = it.nodes[:3], [it.beta, it.gamma]
+        it.apply(*it.hosts)
+        it.beta.run("drbdadm", "wait-connect", "r0")
+        it.clients = [it.gamma]
+        it.apply(it.gamma, it.alpha)
+        it.new_disk(it.beta, f"{DAY0}::::1:1", f"{DAY0}:::::")
+    received = peer_devices(it.beta)["alpha"]["received"]
+    expect(0 < received < DISK / 1024 / 2, f"the thin replica got {received} KiB")
+
+
+def a_thick_replica_joins(it):
+    with in_use(it, it.alpha):
+        it.hosts = it.nodes[:]
+        it.new_disk(it.nodes[3])
+        it.apply(it.beta, it.alpha, it.gamma)
+
+
+def the_primary_toggles_its_disk(it):
+    with in_use(it, it.alpha):
+        it.clients = [it.alpha, it.gamma]
+        it.alpha.run("drbdsetup", "detach", "1000", "--diskless")
+        it.apply(*it.hosts)
+        it.clients = [it.gamma]
+        it.apply(*it.hosts[1:])
+        it.new_disk(it.alpha, f"{DAY0}::::1:1", f"{DAY0}:::::")
+
+
+def a_snapshot_is_rolled_back(it):
+    with in_use(it, it.alpha):
+        it.alpha.shell("echo before >/srv/word && sync -f /srv")
+        it.each("drbdadm", "suspend-io", "r0")
+        for node in it.disks():
+            ended(node.try_run("drbdsetup", "events2", "--now", "all"), 0, "suspended:user")
+            node.run("dd", "if=/dev/sdb1", "of=/tmp/snapshot", "bs=1M", "iflag=direct")
+        it.each("drbdadm", "resume-io", "r0")
+        it.alpha.shell("echo after >/srv/word")
+    it.each("drbdsetup", "down", "r0")
+    for node in it.disks():
+        node.run("dd", "if=/tmp/snapshot", "of=/dev/sdb1", "bs=1M", "oflag=direct")
+    it.apply(*it.hosts)
+    it.all_equal()
+    with in_use(it, it.beta):
+        same(it.beta.run("cat", "/srv/word"), "before\n")
+
+
+def the_device_grows_on_all_nodes(it):
+    with in_use(it, it.beta):
+        for node in it.disks():
+            image, loop = node.disks["sdb1"]
+            run("truncate", "--size=+16M", image)
+            run("losetup", "--set-capacity", loop)
+        it.alpha.run("drbdadm", "-vvv", "--", "--assume-clean", "resize", "r0/0")
+        for node in it.hosts:
+            until(lambda: int(node.run("blockdev", "--getsize64", DEVICE)) > DISK, f"it has grown on {node.name}")
+
+
+def the_nodes_are_removed(it):
+    with in_use(it, it.alpha):
+        for node in it.nodes[:0:-1]:
+            it.remove(node)
+            it.in_sync()
+    it.alpha.shell("drbdsetup down r0 && ! ls /dev/drbd*")
+
+
+def program():
+    drop_in = Path(sys.argv[1], "usr/lib/systemd/system/linstor-satellite.service.d/lockstep.conf").read_text()
+    environment = [*re.findall("^Environment=(.*)", drop_in, re.M), f"LOCKSTEP_ENGINE_OPTIONS=--log={LOG}"]
+    with Cluster("linstor", sys.argv[1], environment=environment) as cluster:
+        failed = run_scenarios([
+            the_satellite_finds_drbd_9, the_first_replica_needs_no_force,
+            a_diskless_primary_gets_a_second_diskless_node_and_then_a_thin_replica, a_thick_replica_joins,
+            the_primary_toggles_its_disk, a_snapshot_is_rolled_back, the_device_grows_on_all_nodes, the_nodes_are_removed],
+            Satellites.started(cluster, (*NAMES, "delta")), is_story=True)
+        for node in cluster.nodes if failed else ():
+            print(f"# {node.name}:\n{node.try_run('tail', '-n25', LOG).stdout}")
+        return 1 if failed else 0
+
+
+if __name__ == "__main__":
+    main(program)
