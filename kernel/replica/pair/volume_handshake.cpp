@@ -56,7 +56,11 @@ void volume_handshake::enter_parameters(const std::function<void()>& before_volu
     }
     peer_.transfers.mark_what_peer_lacks();
     peer_.each_volume([this](peer_volume& each) {
-        each.pair->lost_writes |= each.pair->left_unflushed && peer_was_restarted(each);
+        // DRBD does not tell of a restart. Under protocol B that could cost flushed writes.
+        const bool may_hide_restart =
+            peer_.net.protocol == options::protocol::b && !peer_.handshake.peer_is_lockstep();
+        each.pair->lost_writes |=
+            each.pair->left_unflushed && (peer_was_restarted(each) || may_hide_restart);
         if (needs_generation_for_marks(each)) {
             all_.pair->generations.make_new(each.own);
         }

@@ -209,11 +209,11 @@ void transfer_log::link_lost() {
     }
 }
 
-// On our disk, or on one that is gone since: only what is kept can be sent again. (Under the
-// protocols A and B the Primary goes on then, and its next flush says that some may be lost.)
+// On our disk, or on one that is gone since: only what is kept can be sent again. (Under
+// protocol A the Primary goes on then, and its next flush says that some may be lost.)
 void transfer_log::note_unflushed(epoch& which) {
     const auto counts = [this](const volume& target) {
-        return peer_.net.protocol == options::protocol::c ||
+        return peer_.net.protocol != options::protocol::a ||
                target.has_disk(state::disk::up_to_date);
     };
     for (app_request* write = which.requests.front(); write != nullptr;
