@@ -228,7 +228,9 @@ void size_changes::agree_with_peer(peer_volume& target, const wire::sizes& sizes
         return;
     }
     // The target may have ended this resync already, and would wait for one of the new part.
-    if (is_sync_source(target.state.connection) && target.pair->run.was_asked &&
+    // With DRBD 9's protocol it may also end the resync while it grows, and become a source too.
+    if (is_sync_source(target.state.connection) &&
+        (target.pair->run.was_asked || target.peer.is_numbered()) &&
         target.state.peer_role != role::primary) {
         end_move(target.own);
         all_.pair->states.drop_link(connection::network_failure,
