@@ -159,6 +159,12 @@ void generations::make_new(volume& target) {
         target.state.disk == disk::failed) {
         return;
     }
+    // Such a disk completes no write alone, and DRBD 9's rules never make a newer disk the target.
+    const bool was_numbered = all_.peer.link.rules.has_node_ids(); // the last connection
+    if (was_numbered && target.state.disk == disk::inconsistent && !target.at_peer.connected()) {
+        target.pair->new_generation_due = false;
+        return;
+    }
     begin(target, state::new_current(target.disk->generation(), all_.world.random_number(),
                                      target.state.role));
 }

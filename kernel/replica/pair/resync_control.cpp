@@ -88,6 +88,16 @@ void resync_control::begin_source(const run_id& run, int code) {
     if (found == nullptr || !found->run.helper_running) {
         return;
     }
+    // The target takes our generation. If we lost that, its Inconsistent disk would be the newer
+    // one.
+    if (peer_.is_numbered() && found->own.pair->unstored.current != 0) {
+        all_.pair->generations.store(found->own, [this, run, code](bool stored) {
+            if (stored) {
+                all_.pair->commands.when_answered([this, run, code] { begin_source(run, code); });
+            }
+        });
+        return;
+    }
     found->run.helper_running = false;
     if (!handler_allows_resync(code, true)) {
         peer_.disconnect_at_once(fmt::format("before-resync-source handler returned {}", code));
