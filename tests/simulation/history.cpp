@@ -188,10 +188,12 @@ void history::promote_someone() {
         }
         // Where fencing freezes whoever loses its peer, it alone has to see to it that nobody is
         // promoted who lacks something. Else the observer does.
-        // A promotion waits for a handshake, and may then get the disk of a stale peer.
+        // A promotion waits for a handshake or an attach, and may then get the disk of a stale
+        // peer.
         const bool meets_old_data =
             !seen_.own_disks_good(side) && !seen_.has_all(1 - side) &&
-            at(side).state().connection == state::connection::wf_report_params;
+            (at(side).state().connection == state::connection::wf_report_params ||
+             (up(1 - side) && at(1 - side).state().disk == state::disk::negotiating));
         const bool safe =
             settings_.freezes() ||
             (seen_.has_all(side) && !seen_.would_use_old_data(side) && !meets_old_data) ||
