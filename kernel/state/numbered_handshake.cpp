@@ -224,7 +224,10 @@ void check_source_and_target(numbered_decision& decision, const handshake_input&
 amendment amend_missed_finish(const handshake_input& input, bool was_source) {
     const disk source = disk_of(input, was_source);
     const disk target = disk_of(input, !was_source);
-    if (input.self.bits == 0 && input.peer.bits == 0) {
+    // Such a target takes the base as its generation, so the source must not retire it.
+    const bool needs_base =
+        target <= disk::outdated && (source == disk::consistent || source == disk::outdated);
+    if (input.self.bits == 0 && input.peer.bits == 0 && !needs_base) {
         // The disks are equal, and no resync is worth a refusal.
         if (was_source) {
             return amendment::retire_base;
