@@ -113,39 +113,57 @@ void a_stored_generation_holds_without_the_other_disk(void**) {
     }
 }
 
-// The Primary's disk is lost all at once, and then the peer's power before it has everything. The
-// Primary goes on with what is left, and its next flush says that this may not be all.
+// The Primary's disk is lost all at once, and then the peer's power before it has everything. Under
+// protocol A the Primary goes on with what is left, and its next flush says that this may not be
+// all.
 void what_may_be_lost_is_told(void**) {
     using options::on_no_data;
     for (const auto policy : {on_no_data::suspend_io, on_no_data::io_error}) {
-        for (const auto wanted : {protocol::a, protocol::b}) {
-            for (unsigned time = 0; time < 20; ++time) {
-                auto settings = settings_with(wanted);
-                settings.resource.on_no_data_accessible = policy;
-                slow_peer it(settings, 40 * millisecond);
-                it.durable_writes();
-                it.detach(it.a, true);
-                it.run_for(time * millisecond);
-                it.nodes[it.b]->crash(true);
-                it.models[0].forget_durable();
-                it.models[0].forget_unflushed();
-                it.run_for(second);
-                it.restart(it.b);
-                it.connect_both();
-                it.wait([&] { return it.peer_disk_of(it.a) == disk::up_to_date; }, "B is back");
-                const auto failed = it.flushes_failed;
-                it.flush(it.a, 0);
-                it.wait_quiet();
-                if (it.flushes_failed == failed) {
-                    it.disk_has_all_writes(it.b, 512);
-                }
-                it.flush(it.a, 0);
-                it.wait_quiet();
-                it.expect(it.flushes_failed <= failed + 1, "it is told once");
-                it.expect(it.attach(it.a), "A has its disk again");
-                it.converge();
+        for (unsigned time = 0; time < 20; ++time) {
+            auto settings = settings_with(protocol::a);
+            settings.resource.on_no_data_accessible = policy;
+            slow_peer it(settings, 40 * millisecond);
+            it.durable_writes();
+            it.detach(it.a, true);
+            it.run_for(time * millisecond);
+            it.nodes[it.b]->crash(true);
+            it.models[0].forget_durable();
+            it.models[0].forget_unflushed();
+            it.run_for(second);
+            it.restart(it.b);
+            it.connect_both();
+            it.wait([&] { return it.peer_disk_of(it.a) == disk::up_to_date; }, "B is back");
+            const auto failed = it.flushes_failed;
+            it.flush(it.a, 0);
+            it.wait_quiet();
+            if (it.flushes_failed == failed) {
+                it.disk_has_all_writes(it.b, 512);
             }
+            it.flush(it.a, 0);
+            it.wait_quiet();
+            it.expect(it.flushes_failed <= failed + 1, "it is told once");
+            it.expect(it.attach(it.a), "A has its disk again");
+            it.converge();
         }
+    }
+}
+
+void under_protocol_b_a_peer_that_has_lost_writes_is_refused(void**) {
+    for (unsigned time = 0; time < 5; ++time) {
+        slow_peer it(protocol::b, 400 * millisecond);
+        it.durable_writes();
+        it.detach(it.a, true);
+        it.run_for(time * millisecond);
+        it.nodes[it.b]->crash(true);
+        it.run_for(second);
+        it.restart(it.b);
+        it.connect_both();
+        it.wait([&] { return it.nodes[it.a]->state().connection == state::connection::standalone; },
+                "B is refused");
+        it.expect(it.attach(it.a), "A has its disk again");
+        it.connect_both();
+        it.converge();
+        it.disk_has_all_writes(it.b, 512);
     }
 }
 
@@ -535,6 +553,7 @@ int main() {
         cmocka_unit_test(a_generation_is_not_older_than_what_it_stands_for),
         cmocka_unit_test(a_stored_generation_holds_without_the_other_disk),
         cmocka_unit_test(what_may_be_lost_is_told),
+        cmocka_unit_test(under_protocol_b_a_peer_that_has_lost_writes_is_refused),
         cmocka_unit_test(a_detach_waits_for_the_peers_disk),
         cmocka_unit_test(a_detach_that_can_not_be_is_refused),
         cmocka_unit_test(a_flush_of_a_disk_that_fails_meanwhile_is_the_peers),
