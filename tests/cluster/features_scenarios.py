@@ -67,6 +67,9 @@ def an_idle_primary_that_crashes_in_isolation_causes_no_split_brain(hosts):
     until(lambda: status(hosts.alpha)["devices"][0]["al-writes"] > log_writes, "alpha has emptied its activity log")
     hosts.alpha.power_off()
     hosts.each("drbdadm", "connect", "r0")
+    # A third host may have followed alpha a moment longer, and resyncs beta first.
+    if hosts.count > 2:
+        hosts.in_sync()
     hosts.beta.shell(f"drbdadm primary r0 && {write}")
     hosts.alpha.start()
     hosts.alpha.run("drbdadm", "up", "r0")
