@@ -77,7 +77,7 @@ RULES = [
      "kernel/replica/disk/local_disk.cpp", 1374, ["--story", "detach"],
      "peer_waits_ > 0 || storing", "storing"),
     ("a polite detach waits for the peer's disk",
-     "kernel/replica/pair/disk_rules.cpp", 2735, ["--wide", "--story", "detach"],
+     "kernel/replica/pair/disk_rules.cpp", None, "simulation_received_writes",
      "    if (!counted || !all.peer.link.up || !sends_data(target.at_peer.state)) {\n",
      "    if (true) {\n"),
     ("who connects with one good disk asks whether the other one counts",
