@@ -7,7 +7,7 @@
 namespace lockstep::options {
 
 constexpr std::array restriction_rows{
-    restriction{"allow-two-primaries", topology::mesh, "no"},
+    restriction{"allow-two-primaries", topology::mesh_with_drbd_9, "no"},
     restriction{"after-sb-0pri", topology::mesh, "disconnect, discard-zero-changes"},
     restriction{"after-sb-1pri", topology::mesh,
                 "disconnect, discard-secondary, consensus, call-pri-lost-after-sb"},

@@ -14,7 +14,8 @@ lockstep_room(kernel/replica
     disk/local_disk_bitmaps.cpp disk/local_disk_intent.cpp disk/local_disk_log.cpp disk/metadata_move.cpp
     disk/volume_size.cpp disk/write_intent.cpp
     mesh/command_rules.cpp mesh/disk_commands.cpp mesh/disk_rules.cpp mesh/dry_run.cpp mesh/election.cpp
-    mesh/engine_restart.cpp mesh/follower.cpp mesh/indirect_resync.cpp mesh/leader.cpp mesh/link_rules.cpp mesh/links.cpp
+    mesh/engine_restart.cpp mesh/follower.cpp
+    mesh/forwarded_io.cpp mesh/forwarding.cpp mesh/second_primary.cpp mesh/indirect_resync.cpp mesh/leader.cpp mesh/link_rules.cpp mesh/links.cpp
     mesh/membership.cpp mesh/mesh.cpp mesh/open_writes.cpp mesh/pass_on.cpp mesh/peer_fencing.cpp
     mesh/plane.cpp mesh/primary_path.cpp mesh/pull_ahead.cpp mesh/quorum_lease.cpp mesh/read_rules.cpp
     mesh/reconciliation.cpp mesh/records.cpp mesh/reported_state.cpp mesh/reports.cpp mesh/resize.cpp

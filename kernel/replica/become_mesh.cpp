@@ -24,6 +24,11 @@ static outcome may_become_mesh(const volume& target) {
                        "the change needs a reconnect, and this Primary depends on its peer",
                        "demote it, or wait until it runs on a disk of its own that is UpToDate");
     }
+    if (mesh::is_primary(all) && all.peer.common.peer_role == state::role::primary) {
+        return refused(mesh::code_invalid,
+                       "the change needs a reconnect, and both nodes are Primary",
+                       "demote one of them first");
+    }
     const bool peer_is_fenced =
         !all.peer.link.up && target.at_peer.state.peer_disk <= disk::outdated;
     if (mesh::is_primary(all) && target.options.fencing != options::fencing::dont_care &&

@@ -99,7 +99,7 @@ void resource::primary(bool force, on_outcome done) {
 
 std::string_view resource::recovery_obstacle() const {
     const machinery& all = *machinery_;
-    return all.common.role != role::primary || all.volumes.empty()
+    return !all.acts_as_primary() || all.volumes.empty()
                ? "this node is not Primary"
                : all.plane->commands.restart_obstacle(all);
 }
@@ -133,7 +133,7 @@ void resource::secondary_with_errors(on_outcome done) {
 }
 
 void resource::outdate(volume_number number, on_outcome done) {
-    if (machinery_->common.role == role::primary) {
+    if (machinery_->acts_as_primary()) {
         // What is written here is the newest by definition.
         outcome primary = outcome_of(verdict::no_up_to_date_disk);
         primary.remedy = "a Primary's data can't be Outdated: demote it first";

@@ -18,6 +18,7 @@
 #include "kernel/state/attach_state.hpp"
 #include "kernel/state/size_agreement.hpp"
 #include "kernel/state/transition.hpp"
+#include "kernel/wire/io_payloads.hpp"
 #include "kernel/wire/payloads.hpp"
 
 namespace lockstep::replica {
@@ -36,6 +37,8 @@ struct write_rules {
     virtual bool fails_all(const volume& target) const = 0;
     virtual bool takes_requests(const volume& target) const = 0;
     virtual bool takes_new_requests(const volume& target) const = 0;
+    // This node does not write itself. True: another Primary carries the request out.
+    virtual bool forward(volume&, io_request&) const { return false; }
     // A resize keeps new requests back, although the metadata do not move.
     virtual bool awaits_size(const volume&) const { return false; }
     // No write can complete now, so no slot of the activity log comes free.
@@ -147,6 +150,8 @@ struct link_rules {
     // False: the packet is not one of this control plane.
     virtual bool packet_received(peer& from, channel which, const wire::header& head,
                                  const_byte_span payload) const = 0;
+    virtual void forwarded_data_received(peer_volume&, const wire::data_header&,
+                                         const buffer_ref&) const {}
     // True: the end of the connection was expected, and has been handled.
     virtual bool closed_by_peer(peer&) const { return false; }
     // Connects again afterwards.

@@ -8,6 +8,14 @@
 
 namespace lockstep::replica {
 
+struct io_request;
+
+// A part of the replica that hears of a request's end, in place of ports::io_done().
+struct io_sink {
+    virtual ~io_sink() = default;
+    virtual void io_done(io_request& request, int error) = 0;
+};
+
 // Owned by the front end, which keeps it unmoved from resource::submit() until ports::io_done()
 // reports the end, exactly once. Offset and size are multiples of the volume's logical block;
 // size is at most max_io_bytes for operations with data, any size for discard and write_zeroes,
@@ -31,6 +39,7 @@ struct io_request {
     int first_error = 0;
     bool is_commit = false; // see application/commit_predictor.hpp
     io_request* next = nullptr;
+    io_sink* sink = nullptr;
 };
 
 constexpr std::uint32_t max_io_bytes = 1U << 20;

@@ -146,6 +146,9 @@ void machinery::settle() {
         suspension.settle();
         writes.serve_waiting();
         peer_reads::serve_waiting(*this);
+        if (mesh) {
+            mesh::settle_forwarding(*this);
+        }
         for (replica::peer* each : peers) {
             each->link.resume_receiving();
         }

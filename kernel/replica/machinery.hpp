@@ -66,6 +66,9 @@ public:
     // Null in a mesh, once the handlers and stores that the pair began have ended.
     std::unique_ptr<pair_control> pair;
     std::unique_ptr<mesh::resource_facts> mesh; // null in a pair
+    // A further Primary of a mesh is a Secondary in `common`: see mesh/forwarding.hpp.
+    bool forwards() const { return mesh && mesh->forwarding.is_primary; }
+    bool acts_as_primary() const { return common.role == state::role::primary || forwards(); }
     bool is_mixed() const { return mesh && mesh->mixed; }
     // Gives the volume a peer volume for each of them that has none.
     void introduce_peers(volume& target);

@@ -128,7 +128,11 @@ outcome check_net_change(const peer& with, const options::net_options& wanted) {
                        "release",
                        "disconnect this peer, then on both nodes: drbdadm adjust");
     }
-    if (!wanted.allow_two_primaries && with.all.common.role == role::primary &&
+    if (talks && with.all.mesh && wanted.allow_two_primaries && with.link.rules.mesh_version < 3) {
+        return refused(163, "this peer does not support allow-two-primaries in a mesh",
+                       "upgrade it first");
+    }
+    if (!wanted.allow_two_primaries && with.all.acts_as_primary() &&
         with.common.peer_role == role::primary) {
         return refused(164, "allow-two-primaries can't be taken away while both are Primary",
                        "demote one of the nodes first");

@@ -11,7 +11,6 @@
 namespace lockstep::replica {
 
 using state::connection;
-using state::role;
 using state::verdict;
 
 // --- events of the link ---
@@ -76,7 +75,7 @@ outcome peer_handle::connect(const connect_arguments& arguments) {
     if (auto refused = check_net_options(all, arguments.net); !refused.ok) {
         return refused;
     }
-    if (arguments.discard_my_data && all.common.role == role::primary) {
+    if (arguments.discard_my_data && all.acts_as_primary()) {
         return refused(123, "--discard-my-data not allowed when primary", "demote first");
     }
     peer_.handshake.set_discard_my_data(arguments.discard_my_data);

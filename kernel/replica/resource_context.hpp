@@ -58,6 +58,11 @@ public:
         return target.move != nullptr || plane->writes.awaits_size(target);
     }
 
+    void end_io(io_request& request, int error) const {
+        request.sink == nullptr ? world.io_done(request, error)
+                                : std::exchange(request.sink, nullptr)->io_done(request, error);
+    }
+
     // Runs `action` at the end of the event.
     void defer(std::function<void()> action) { deferred_.push_back(std::move(action)); }
     void run_deferred();

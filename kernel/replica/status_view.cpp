@@ -23,6 +23,10 @@ bool has_progress(state::connection value) {
 }
 
 bool lacks_quorum(const volume& target) {
+    if (target.owner->forwards()) {
+        return target.owner->mesh->forwarding.is_blocked &&
+               target.owner->resource_options.quorum != options::node_count::off;
+    }
     return target.state.role == state::role::primary && target.mesh && !target.mesh->has_quorum;
 }
 
@@ -31,6 +35,13 @@ std::string waiting_for(const machinery& all, const volume& target) {
                  : target.state.suspended_fencing && all.pair->fencing.superseded()) {
         return "frozen: another node has newer data; stop the users of the device and demote this "
                "node";
+    }
+    if (all.forwards() && all.mesh->forwarding.has_lost_data) {
+        return "the other Primary lacks writes of this node; stop the users of the device and "
+               "demote this node";
+    }
+    if (all.forwards() && all.mesh->candidacy) {
+        return "the other Primary is gone; waiting for its return, or for quorum and fencing";
     }
     if (lacks_quorum(target)) {
         return "no quorum: too few of the other nodes are connected";
@@ -195,10 +206,11 @@ volume_status view_volume(const machinery& all, const volume& target) {
     out.volume = target.number;
     out.minor = target.minor;
     out.state = all.mesh ? mesh::reported_state(target) : target.state;
-    out.lacks_data = all.mesh && (target.mesh->office.lacks_data ||
-                                  target.mesh->office.is_unreadable || all.mesh->is_superseded);
+    out.lacks_data =
+        all.mesh && (target.mesh->office.lacks_data || target.mesh->office.is_unreadable ||
+                     all.mesh->is_superseded || all.mesh->forwarding.has_lost_data);
     out.is_detaching = target.state.disk == state::disk::failed && !target.io_error_seen;
-    out.has_quorum = !all.mesh || target.mesh->has_quorum;
+    out.has_quorum = !all.mesh || (target.mesh->has_quorum && !lacks_quorum(target));
 
     out.at.values.resize(target.at.size());
     for (const peer_volume* each : target.at) {

@@ -8,7 +8,6 @@
 namespace lockstep::replica {
 
 using state::disk;
-using state::role;
 
 namespace {
 
@@ -17,7 +16,7 @@ outcome still_configured(std::string remedy) {
 }
 
 outcome may_leave(const machinery& all, const volume& target) {
-    if (all.common.role == role::primary) {
+    if (all.acts_as_primary()) {
         return still_configured("a Primary keeps its volumes: drbdadm secondary first, or let the "
                                 "other node take over");
     }

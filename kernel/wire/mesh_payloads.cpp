@@ -44,6 +44,27 @@ auto fields_of(resize_reply& of) {
     return std::tie(of.id, of.capacity_sectors, of.has_succeeded);
 }
 
+auto fields_of(forward_grant& of) {
+    return std::tie(of.claim, of.served, of.lineage);
+}
+
+auto fields_of(forward_request& of) {
+    return std::tie(of.id, of.sector, of.bytes, of.op, of.may_unmap);
+}
+
+auto fields_of(forward_reply& of) {
+    return std::tie(of.id, of.has_succeeded);
+}
+
+template <class X>
+auto fields_of_version_3(X& of) {
+    if constexpr (requires { of.forwards; }) {
+        return std::tie(of.forwards);
+    } else {
+        return std::tie();
+    }
+}
+
 // The fields that version 2 appends.
 template <class X>
 auto added_fields_of(X& of) {
@@ -65,6 +86,9 @@ void put_fields(byte_writer& to, X value, const protocol& rules) {
     std::apply(put, fields_of(value));
     if (rules.mesh_version >= 2) {
         std::apply(put, added_fields_of(value));
+    }
+    if (rules.mesh_version >= 3) {
+        std::apply(put, fields_of_version_3(value));
     }
 }
 
@@ -92,6 +116,22 @@ bool makes_sense(const resize_request& said) {
     return said.size_sectors < sectors_max;
 }
 
+bool makes_sense(const forward_grant& said) {
+    return said.claim != 0;
+}
+
+bool makes_sense(const forward_request& said) {
+    const bool size_fits = said.op == 2
+                               ? said.bytes == 0
+                               : said.bytes != 0 && (said.op != 0 || said.bytes <= data_bytes_max);
+    return said.op <= 4 && said.op != 1 && size_fits && said.bytes % 512 == 0 &&
+           said.sector < sectors_max;
+}
+
+bool makes_sense(const forward_reply& said) {
+    return said.id != 0;
+}
+
 bool makes_sense(const resize_reply& said) {
     return said.capacity_sectors < sectors_max;
 }
@@ -106,6 +146,7 @@ result<X> take_fields(command code, const_byte_span payload, const protocol& rul
     const auto take = [&from](auto&... each) { return (take_field(from, each) && ...); };
     if (!std::apply(take, fields_of(value)) ||
         (rules.mesh_version >= 2 && !std::apply(take, added_fields_of(value))) ||
+        (rules.mesh_version >= 3 && !std::apply(take, fields_of_version_3(value))) ||
         !makes_sense(value)) {
         return fail(fmt::format("{}: a field has a value that it can't have", name(code)));
     }
@@ -190,6 +231,45 @@ void encode(byte_writer& to, const resize_reply& value, const protocol& rules) {
 template <>
 result<resize_reply> decode(command code, const_byte_span payload, const protocol& rules) {
     return take_fields<resize_reply>(code, payload, rules);
+}
+
+std::size_t encoded_bytes(const forward_grant&, const protocol& rules) {
+    return fixed_bytes(command::forward_grant, rules);
+}
+
+void encode(byte_writer& to, const forward_grant& value, const protocol& rules) {
+    put_fields(to, value, rules);
+}
+
+template <>
+result<forward_grant> decode(command code, const_byte_span payload, const protocol& rules) {
+    return take_fields<forward_grant>(code, payload, rules);
+}
+
+std::size_t encoded_bytes(const forward_request&, const protocol& rules) {
+    return fixed_bytes(command::forward_request, rules);
+}
+
+void encode(byte_writer& to, const forward_request& value, const protocol& rules) {
+    put_fields(to, value, rules);
+}
+
+template <>
+result<forward_request> decode(command code, const_byte_span payload, const protocol& rules) {
+    return take_fields<forward_request>(code, payload, rules);
+}
+
+std::size_t encoded_bytes(const forward_reply&, const protocol& rules) {
+    return fixed_bytes(command::forward_reply, rules);
+}
+
+void encode(byte_writer& to, const forward_reply& value, const protocol& rules) {
+    put_fields(to, value, rules);
+}
+
+template <>
+result<forward_reply> decode(command code, const_byte_span payload, const protocol& rules) {
+    return take_fields<forward_reply>(code, payload, rules);
 }
 
 } // namespace lockstep::wire

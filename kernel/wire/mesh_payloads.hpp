@@ -27,6 +27,7 @@ struct node_report {
     bool leaves_outdated = false; // with that: its disks say so
     // From version 2: the nodes on a path from the sender to a Primary, with both ends; or 0.
     node_mask primary_path = 0;
+    bool forwards = false; // from version 3: it is a further Primary, not the leader
 
     bool operator==(const node_report&) const = default;
 };
@@ -107,6 +108,36 @@ struct resize_reply {
     bool operator==(const resize_reply&) const = default;
 };
 
+// The leader accepts forwarded requests for a volume.
+struct forward_grant {
+    std::uint64_t claim = 0;
+    std::uint64_t served = 0; // the generation of all later replies; 0: it has served nothing yet
+    std::array<std::uint64_t, 33> lineage{};
+
+    bool operator==(const forward_grant&) const = default;
+};
+
+// Any request but a write, which is a FORWARD_DATA.
+struct forward_request {
+    std::uint64_t id = 0;
+    std::uint64_t sector = 0;
+    std::uint32_t bytes = 0;
+    std::uint8_t op = 0; // 0: read, 2: flush, 3: discard, 4: write zeroes
+    bool may_unmap = false;
+
+    bool operator==(const forward_request&) const = default;
+};
+
+// In the flags of FORWARD_DATA: it answers a read.
+inline constexpr std::uint32_t forward_flag_reply = 1;
+
+struct forward_reply {
+    std::uint64_t id = 0;
+    bool has_succeeded = false;
+
+    bool operator==(const forward_reply&) const = default;
+};
+
 std::size_t encoded_bytes(const node_report& value, const protocol& rules);
 void encode(byte_writer& to, const node_report& value, const protocol& rules);
 template <>
@@ -136,5 +167,20 @@ std::size_t encoded_bytes(const resize_reply& value, const protocol& rules);
 void encode(byte_writer& to, const resize_reply& value, const protocol& rules);
 template <>
 result<resize_reply> decode(command code, const_byte_span payload, const protocol& rules);
+
+std::size_t encoded_bytes(const forward_grant& value, const protocol& rules);
+void encode(byte_writer& to, const forward_grant& value, const protocol& rules);
+template <>
+result<forward_grant> decode(command code, const_byte_span payload, const protocol& rules);
+
+std::size_t encoded_bytes(const forward_request& value, const protocol& rules);
+void encode(byte_writer& to, const forward_request& value, const protocol& rules);
+template <>
+result<forward_request> decode(command code, const_byte_span payload, const protocol& rules);
+
+std::size_t encoded_bytes(const forward_reply& value, const protocol& rules);
+void encode(byte_writer& to, const forward_reply& value, const protocol& rules);
+template <>
+result<forward_reply> decode(command code, const_byte_span payload, const protocol& rules);
 
 } // namespace lockstep::wire

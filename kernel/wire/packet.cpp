@@ -25,7 +25,7 @@ enum class tail : std::uint8_t {
     verify,       // algorithm name with NUL in version 88
     queue_limits, // 24 bytes with feature::write_same
     controller,   // 16 bytes from version 95 on
-    mesh_2,       // what mesh version 2 appends
+    mesh_2,       // what mesh versions 2 and 3 append
     identifiers,  // u64 each, up to 32 of records and 32 of history
     unused,       // never sent by 8.4, refused
 };
@@ -42,6 +42,7 @@ struct row {
 
 constexpr std::uint8_t no_version = 255;
 constexpr std::uint8_t with_integrity = 254;
+constexpr std::uint8_t with_mesh_3 = 253;
 
 using c = command;
 
@@ -127,6 +128,10 @@ constexpr std::array rows{
     row{c::in_step_notice, "IN_STEP_NOTICE", place::meta, 8, tail::none, no_version},
     row{c::resize_request, "RESIZE_REQUEST", place::data, 18, tail::none, no_version},
     row{c::resize_reply, "RESIZE_REPLY", place::data, 17, tail::none, no_version},
+    row{c::forward_grant, "FORWARD_GRANT", place::data, 280, tail::none, with_mesh_3},
+    row{c::forward_request, "FORWARD_REQUEST", place::data, 22, tail::none, with_mesh_3},
+    row{c::forward_data, "FORWARD_DATA", place::data, 24, tail::data, with_mesh_3},
+    row{c::forward_reply, "FORWARD_REPLY", place::data, 9, tail::none, with_mesh_3},
     row{c::checkpoint, "CHECKPOINT", place::data, 33, tail::none, with_integrity},
     row{c::scrub_request, "SCRUB_REQUEST", place::data, 30, tail::none, with_integrity},
     row{c::scrub_reply, "SCRUB_REPLY", place::data, 522, tail::none, with_integrity},
@@ -216,7 +221,8 @@ length_range tail_lengths(const row& r, const protocol& rules) {
     }
     case tail::mesh_2: {
         const std::uint32_t added = r.code == c::replica_report ? 12 : 8;
-        const std::uint32_t extra = rules.mesh_version >= 2 ? added : 0;
+        const std::uint32_t extra = (rules.mesh_version >= 2 ? added : 0) +
+                                    (rules.mesh_version >= 3 && r.code == c::node_report ? 1 : 0);
         return {extra, extra};
     }
     case tail::controller: {
@@ -274,7 +280,7 @@ bool belongs_on(command code, socket_kind socket) {
 
 bool carries_data(command code) {
     return code == command::data || code == command::data_reply || code == command::rs_data_reply ||
-           code == command::scrub_data;
+           code == command::scrub_data || code == command::forward_data;
 }
 
 std::uint32_t fixed_bytes(command code, const protocol& rules) {
@@ -303,7 +309,8 @@ result<> check_command(command code, socket_kind socket, const protocol& rules) 
         return fail(
             fmt::format("{}: command does not belong on the {} socket", r->name, name(socket)));
     }
-    if (r->since == with_integrity && rules.checks_integrity) {
+    if ((r->since == with_integrity && rules.checks_integrity) ||
+        (r->since == with_mesh_3 && rules.mesh_version >= 3)) {
         return {};
     }
     if (rules.is_mesh) {

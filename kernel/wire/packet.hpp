@@ -96,6 +96,11 @@ enum class command : std::uint16_t {
     in_step_notice = 0x4c04,
     resize_request = 0x4c05,
     resize_reply = 0x4c06,
+    // From mesh version 3.
+    forward_grant = 0x4c07,
+    forward_request = 0x4c08,
+    forward_data = 0x4c09,
+    forward_reply = 0x4c0a,
     // Ours, with protocol::checks_integrity.
     checkpoint = 0x4c10,
     scrub_request = 0x4c11,
@@ -120,7 +125,8 @@ bool is_known(command code);
 bool belongs_on(command code, socket_kind socket);
 
 // True for packets whose payload is application or resync data, which a receiver reads into
-// aligned buffers apart from the fixed part: DATA, DATA_REPLY, RS_DATA_REPLY, SCRUB_DATA.
+// aligned buffers apart from the fixed part: DATA, DATA_REPLY, RS_DATA_REPLY, SCRUB_DATA,
+// FORWARD_DATA.
 bool carries_data(command code);
 
 // The least and the greatest length that the header may announce, digests included.

@@ -16,7 +16,7 @@ inline constexpr std::uint32_t numbered_version_min = 118;
 inline constexpr std::uint32_t numbered_version_max = 122;
 
 // The latest version of the mesh protocol (doc/mesh-formats.md). All earlier ones are spoken too.
-inline constexpr std::uint32_t mesh_version_max = 2;
+inline constexpr std::uint32_t mesh_version_max = 3;
 
 // Before CONNECTION_FEATURES have crossed, packets have the form of the oldest version.
 inline constexpr std::uint32_t version_unagreed = 80;

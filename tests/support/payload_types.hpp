@@ -133,6 +133,13 @@ auto with_payload_type(wire::command code, Visitor&& visit) {
         return visit(payload_type<wire::scrub_request>{});
     case scrub_reply:
         return visit(payload_type<wire::scrub_reply>{});
+    case forward_grant:
+        return visit(payload_type<wire::forward_grant>{});
+    case forward_request:
+        return visit(payload_type<wire::forward_request>{});
+    case forward_reply:
+        return visit(payload_type<wire::forward_reply>{});
+    case forward_data:
     case scrub_data:
     case security_notice:
         return visit(payload_type<wire::data_header>{});

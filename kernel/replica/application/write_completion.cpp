@@ -155,7 +155,7 @@ void write_path::io_part_done(io_request& request, int error) {
                 target->commits.ended(request.first_error == 0);
             }
         }
-        context_.world.io_done(request, request.first_error);
+        context_.end_io(request, request.first_error);
     }
 }
 

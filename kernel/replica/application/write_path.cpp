@@ -74,7 +74,7 @@ void app_request::reset() {
 // --- entry ---
 
 void write_path::reject(io_request& request, int error) {
-    context_.world.io_done(request, error);
+    context_.end_io(request, error);
 }
 
 void write_path::submit(io_request& request) {
@@ -84,7 +84,9 @@ void write_path::submit(io_request& request) {
         return;
     }
     if (context_.common.role != role::primary || context_.demoting()) {
-        reject(request, request.op == io_request::operation::read ? EMEDIUMTYPE : EROFS);
+        if (!context_.plane->writes.forward(*target, request)) {
+            reject(request, request.op == io_request::operation::read ? EMEDIUMTYPE : EROFS);
+        }
         return;
     }
     const std::uint64_t end = request.offset + request.size;
@@ -98,7 +100,7 @@ void write_path::submit(io_request& request) {
         return;
     }
     if (!predict_commit(*target, request)) {
-        context_.world.io_done(request, 0);
+        context_.end_io(request, 0);
         return;
     }
     request.parts_pending = 0;

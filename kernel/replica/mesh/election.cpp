@@ -2,10 +2,12 @@
 
 #include "kernel/replica/mesh/drbd9/mixed.hpp"
 #include "kernel/replica/mesh/follower.hpp"
+#include "kernel/replica/mesh/forwarding.hpp"
 #include "kernel/replica/mesh/mesh.hpp"
 #include "kernel/replica/mesh/peer_fencing.hpp"
 #include "kernel/replica/mesh/primary_path.hpp"
 #include "kernel/replica/mesh/quorum_lease.hpp"
+#include "kernel/replica/mesh/second_primary.hpp"
 #include "kernel/replica/mesh/standing.hpp"
 #include "kernel/replica/mesh/terms.hpp"
 
@@ -13,7 +15,7 @@ namespace lockstep::replica::mesh {
 
 using state::verdict;
 
-static void back_nobody(machinery& all) {
+void back_nobody(machinery& all) {
     for (auto& [number, each] : all.volumes) {
         leave_roster(*each);
     }
@@ -73,6 +75,13 @@ static void force_disks(machinery& all) {
 }
 
 void promote(machinery& all, bool force, on_outcome done) {
+    if (all.forwards()) {
+        if (all.mesh->candidacy) {
+            all.mesh->candidacy->force |= force;
+        }
+        finish_when_stored(all, std::move(done));
+        return;
+    }
     if (is_primary(all)) {
         // A volume that was added has no data yet.
         if (force && !all.mesh->is_superseded && !all.is_mixed()) {
@@ -86,12 +95,16 @@ void promote(machinery& all, bool force, on_outcome done) {
         done(mixed::not_with_drbd_9("a Primary without a disk", "promote a host that has one"));
         return;
     }
-    if (!all.mesh->candidacy) {
-        all.mesh->candidacy = {force, all.now(), {}};
-        begin_term(all);
-    }
+    begin_candidacy(all);
     all.mesh->candidacy->force |= force;
     all.mesh->candidacy->waiting.push_back(std::move(done));
+}
+
+void begin_candidacy(machinery& all) {
+    if (!all.mesh->candidacy) {
+        all.mesh->candidacy = {false, all.now(), {}};
+        begin_term(all);
+    }
     for (peer* each : all.peers) {
         each->keepalive.probe();
     }
@@ -99,7 +112,15 @@ void promote(machinery& all, bool force, on_outcome done) {
 }
 
 static verdict judge_backing(const machinery& all) {
-    if (has_distant_primary(all)) {
+    if (const peer* const leader = sharing_leader(all)) {
+        return leader->mesh->heard->primary_path == 0 ? verdict::no_quorum
+                                                      : verdict::in_transient_state;
+    }
+    const auto is_sole_primary = [](const peer* each) {
+        return each->mesh->heard && each->mesh->heard->forwards && !each->net.allow_two_primaries;
+    };
+    if (has_distant_primary(all) ||
+        (!all.forwards() && std::ranges::any_of(all.peers, is_sole_primary))) {
         return verdict::two_primaries;
     }
     verdict found = all.mesh->claim != 0 ? verdict::success : verdict::two_primaries;
@@ -157,8 +178,12 @@ static void set_role(machinery& all, state::role role) {
     all.mesh->is_superseded = false;
     for (auto& [number, each] : all.volumes) {
         each->mesh->office = {};
+        each->mesh->forwarded_generation = all.forwards() ? each->mesh->forwarded_generation : 0;
     }
     set_common(all, next);
+    if (all.forwards()) {
+        take_over_as_leader(all);
+    }
 }
 
 void drive_candidacy(machinery& all) {
@@ -187,7 +212,8 @@ void drive_candidacy(machinery& all) {
         own.alarm.arm_earlier(end);
         return;
     }
-    end_candidacy(all, found);
+    all.forwards() && found != verdict::success ? note_blocked(all, found)
+                                                : end_candidacy(all, found);
 }
 
 void end_candidacy(machinery& all, verdict found) {
@@ -230,18 +256,29 @@ static bool step_down(machinery& all, const on_outcome& done) {
     } else {
         back_nobody(all);
         set_role(all, state::role::secondary);
-        finish_when_stored(all, done);
+        finish_when_stored(all, after_handover(all, done));
     }
     return true;
 }
 
+outcome requests_under_way() {
+    outcome busy = outcome_of(verdict::device_in_use);
+    busy.remedy = "requests are still under way: drbdadm secondary --force fails those "
+                  "that are frozen";
+    return busy;
+}
+
 void demote(machinery& all, bool force, on_outcome done) {
-    if (!is_primary(all)) {
+    if (!all.acts_as_primary()) {
         done(outcome_of(verdict::nothing_to_do));
         return;
     }
     if (any_volume(all, [&all](const volume& each) { return all.world.in_use(each.number); })) {
         done(outcome_of(verdict::device_in_use));
+        return;
+    }
+    if (all.forwards()) {
+        demote_second_primary(all, force, std::move(done));
         return;
     }
     all.demotion_is_forced = force || (all.demoting() && all.demotion_is_forced);
@@ -251,10 +288,7 @@ void demote(machinery& all, bool force, on_outcome done) {
         look_again(all);
         if (!is_idle) {
             --all.demotions;
-            outcome busy = outcome_of(verdict::device_in_use);
-            busy.remedy = "requests are still under way: drbdadm secondary --force fails those "
-                          "that are frozen";
-            done(std::move(busy));
+            done(requests_under_way());
         } else if (!step_down(all, done)) {
             all.mesh->commands.emplace_back([&all, done] { return step_down(all, done); });
         }

@@ -4,6 +4,7 @@
 #include "kernel/replica/mesh/leader.hpp"
 #include "kernel/replica/mesh/mesh.hpp"
 #include "kernel/replica/mesh/peer_fencing.hpp"
+#include "kernel/replica/mesh/second_primary.hpp"
 #include "kernel/replica/mesh/stream.hpp"
 #include "kernel/replica/mesh/voters.hpp"
 
@@ -31,6 +32,9 @@ static void resume_replica_set(volume& target, std::uint64_t last_generation) {
 std::string_view restart_obstacle(const machinery& all) {
     if (all.is_mixed()) {
         return "that is not supported in a mesh with DRBD 9";
+    }
+    if (has_other_primary(all)) {
+        return "another node is Primary too";
     }
     if (all.mesh->is_superseded) {
         return "another node has newer data";

@@ -1,9 +1,11 @@
 // What a mesh keeps in the resource, a volume, a peer and a peer volume.
 #pragma once
 
+#include <list>
 #include <optional>
 #include <vector>
 
+#include "kernel/replica/io_queue.hpp"
 #include "kernel/replica/mesh/drbd9/facts.hpp"
 #include "kernel/replica/object_pool.hpp"
 #include "kernel/replica/outcome.hpp"
@@ -74,6 +76,7 @@ struct volume_facts {
     bool grows_by_option = false;
     instant resync_not_before = 0; // see pass_on.hpp
     instant resync_delay = 0;
+    std::uint64_t forwarded_generation = 0; // has all writes of this further Primary
     mesh::office office;
     mixed::volume_facts mixed;
 };
@@ -114,6 +117,8 @@ struct peer_volume_facts {
     bool may_be_dead = false;     // it has answered no PING since
     bool is_marked_fully = false; // because the bitmap does not cover its disk
     bool is_dry_run_done = false;
+    std::optional<wire::forward_grant> grant_sent;
+    std::optional<wire::forward_grant> grant_received;
     indirect_facts indirect;
     mixed::peer_volume_facts mixed;
 };
@@ -155,6 +160,42 @@ struct candidacy {
     bool has_lost_peer = false; // which in a mixed mesh may only connect anew
 };
 
+// A node forwards at most so many requests at a time.
+constexpr std::size_t forward_window = 32;
+
+// See forwarding.hpp.
+struct forwarding_facts {
+    struct sent_request {
+        io_request* request = nullptr;
+        std::uint64_t id = 0;
+    };
+
+    bool is_primary = false;
+    bool is_blocked = false;    // it has no leader, and cannot become one
+    bool has_lost_data = false; // the leader lacks writes of this node
+    io_queue waiting;
+    std::vector<sent_request> sent;
+    std::uint64_t last_id = 0;
+    // The leader's claim and the connection by which those were sent.
+    std::pair<std::uint64_t, std::uint64_t> sent_to;
+
+    bool is_idle() const { return waiting.empty() && sent.empty(); }
+};
+
+// A peer's request at the leader; see forwarded_io.hpp.
+struct forwarded_request final : io_sink {
+    enum class stage : std::uint8_t { waiting, submitted, succeeded, failed };
+
+    io_request request;
+    peer* from = nullptr;
+    std::uint64_t id = 0;
+    std::uint64_t claim = 0;
+    std::uint64_t link = 0;
+    stage now = stage::waiting;
+
+    void io_done(io_request& ended, int error) override;
+};
+
 struct fence_facts {
     bool handler_runs = false;
     bool is_unfencing = false; // that handler is unfence-peer
@@ -183,6 +224,9 @@ struct resource_facts {
     node_mask awaited_peers = 0;    // after an engine restart
     instant restarted_at = 0;
     fence_facts fence;
+    forwarding_facts forwarding;
+    std::list<forwarded_request> forwarded;
+    std::list<forwarded_request> spare_forwarded;
     std::optional<mixed::resource_facts> mixed; // it speaks the language of DRBD 9
     // Each is tried after every change, until it says that it has ended.
     std::vector<std::function<bool()>> commands;

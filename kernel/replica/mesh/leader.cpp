@@ -5,6 +5,7 @@
 #include "kernel/replica/mesh/drbd9/links.hpp"
 #include "kernel/replica/mesh/drbd9/primary.hpp"
 #include "kernel/replica/mesh/follower.hpp"
+#include "kernel/replica/mesh/forwarding.hpp"
 #include "kernel/replica/mesh/links.hpp"
 #include "kernel/replica/mesh/membership.hpp"
 #include "kernel/replica/mesh/mesh.hpp"
@@ -107,7 +108,11 @@ void invite(const volume& target, wire::roster& next) {
 }
 
 // The users of the device must find what they were told is written.
-bool has_all_that_was_served(const office& ours, const report& said) {
+bool has_all_that_was_served(const volume& target, const report& said) {
+    const office& ours = target.mesh->office;
+    if (ours.served != 0 && ours.roster.lineage[0] == 0) { // by the leader before this one
+        return has_forwarded_writes(target, said.lineage) && !state::is_trailing(said.position);
+    }
     const bool is_current =
         said.lineage[0] == ours.served
             ? !state::is_trailing(said.position)
@@ -127,7 +132,7 @@ void find_data(volume& target, wire::roster& next) {
     each_backer(target, [&](const backer& each) {
         is_open |= !each.has_answered || each.said.roster != 0;
         if (!each.is_client && disk_of(each.said) >= disk::consistent &&
-            !is_overtaken(target, each.said) && has_all_that_was_served(ours, each.said) &&
+            !is_overtaken(target, each.said) && has_all_that_was_served(target, each.said) &&
             (best == nullptr || is_ahead(each.said, *best))) {
             best = &each.said;
         }

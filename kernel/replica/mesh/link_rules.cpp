@@ -6,6 +6,8 @@
 #include "kernel/replica/mesh/drbd9/mixed.hpp"
 #include "kernel/replica/mesh/dry_run.hpp"
 #include "kernel/replica/mesh/follower.hpp"
+#include "kernel/replica/mesh/forwarded_io.hpp"
+#include "kernel/replica/mesh/forwarding.hpp"
 #include "kernel/replica/mesh/leader.hpp"
 #include "kernel/replica/mesh/links.hpp"
 #include "kernel/replica/mesh/open_writes.hpp"
@@ -42,6 +44,12 @@ bool mesh_packet_received(const arrival& packet) {
         return packet.for_volume(resize_requested);
     case command::resize_reply:
         return packet.for_volume(resize_answered);
+    case command::forward_grant:
+        return packet.for_volume(grant_received);
+    case command::forward_request:
+        return packet.for_volume(forward_request_received);
+    case command::forward_reply:
+        return packet.for_volume(forward_reply_received);
     case command::dagtag:
         return packet.as<wire::dagtag>(
             [&](const auto& said) { from.mesh->received_through = said.position; });
@@ -90,7 +98,16 @@ struct mesh_links final : link_rules {
         }
     }
 
-    void net_options_changed(peer& with) const override { announce_protocol(with); }
+    void net_options_changed(peer& with) const override {
+        announce_protocol(with);
+        with.all.mesh->is_due |= with.net.allow_two_primaries; // a grant may be due
+    }
+
+    void forwarded_data_received(peer_volume& from, const wire::data_header& head,
+                                 const buffer_ref& data) const override {
+        head.flags == wire::forward_flag_reply ? read_data_received(from, head.block_id, data)
+                                               : forwarded_write_received(from, head, data);
+    }
 
     bool packet_received(peer& from, channel, const wire::header& head,
                          const_byte_span payload) const override {

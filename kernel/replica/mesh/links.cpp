@@ -186,8 +186,16 @@ void disconnect(peer& from, on_outcome done) {
         return from.all.mesh->leader == &from ? each.own.mesh->roster.in_step == own_bit(each.own)
                                               : in_step != 0 && (in_step & ~leaving) == 0;
     });
+    const bool carries_requests = from.all.forwards() ? from.all.mesh->leader == &from
+                                                      : is_primary(from.all) && backs_same(from) &&
+                                                            from.mesh->heard->forwards;
     if (!from.has_net) {
         done(outcome_of(state::verdict::nothing_to_do));
+    } else if (carries_requests) {
+        outcome refusal = outcome_of(state::verdict::no_up_to_date_disk);
+        refusal.remedy =
+            "both nodes are Primary, and need this connection: demote one of them first";
+        done(refusal);
     } else if (carries_only_copy) {
         done(outcome_of(state::verdict::no_up_to_date_disk));
     } else {

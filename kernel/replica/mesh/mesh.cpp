@@ -5,6 +5,8 @@
 #include "kernel/replica/mesh/drbd9/mixed.hpp"
 #include "kernel/replica/mesh/election.hpp"
 #include "kernel/replica/mesh/follower.hpp"
+#include "kernel/replica/mesh/forwarded_io.hpp"
+#include "kernel/replica/mesh/forwarding.hpp"
 #include "kernel/replica/mesh/leader.hpp"
 #include "kernel/replica/mesh/links.hpp"
 #include "kernel/replica/mesh/membership.hpp"
@@ -14,6 +16,7 @@
 #include "kernel/replica/mesh/reports.hpp"
 #include "kernel/replica/mesh/resize.hpp"
 #include "kernel/replica/mesh/resyncs.hpp"
+#include "kernel/replica/mesh/second_primary.hpp"
 #include "kernel/replica/mesh/sizes.hpp"
 #include "kernel/replica/mesh/split_brain.hpp"
 #include "kernel/replica/mesh/standing.hpp"
@@ -74,6 +77,7 @@ static void look(machinery& all) {
         judge_quorum(*each);
     }
     drive_fencing(all);
+    drive_second_primary(all);
     // What was concluded is looked at again before anything is said, or done for the application.
     if (all.mesh->is_due) {
         return;
@@ -93,6 +97,9 @@ static void look(machinery& all) {
     }
     if (!all.mesh->is_due) {
         decide_service(all);
+        for (auto& [number, each] : all.volumes) {
+            send_grants(*each);
+        }
     }
 }
 
@@ -109,6 +116,15 @@ bool settle(machinery& all, bool is_first_round) {
     acknowledge_stream(all);
     retry_held_reads(all);
     return looks || all.mesh->is_due;
+}
+
+void settle_forwarding(machinery& all) {
+    if (!all.mesh->forwarding.is_idle()) {
+        drive_forwarding(all);
+    }
+    if (!all.mesh->forwarded.empty()) {
+        drive_forwarded(all);
+    }
 }
 
 static void note_disk_lost(volume& target) {
@@ -187,7 +203,7 @@ void set_common(machinery& all, const state::own_part& next) {
         each->state = next;
         each->state.disk = own;
     }
-    if (before.role != next.role) {
+    if (before.role != next.role && !all.forwards()) {
         all.log(log_level::info,
                 fmt::format("role( {} -> {} )", state::name(before.role), state::name(next.role)));
         all.world.role_changed(next.role);

@@ -69,6 +69,7 @@ state::peer_part reported_state(const peer_volume& there) {
 
 state::own_part reported_state(const volume& target) {
     state::own_part shown = target.state;
+    shown.role = target.owner->forwards() ? state::role::primary : shown.role;
     if (target.owner->reports_as_drbd_9 && shown.disk == disk::consistent &&
         has_distant_primary(*target.owner)) {
         shown.disk = disk::outdated;
@@ -77,8 +78,9 @@ state::own_part reported_state(const volume& target) {
 }
 
 state::role reported_role(const machinery& all) {
-    return all.reports_as_drbd_9 && all.mesh->is_being_promoted ? state::role::primary
-                                                                : all.common.role;
+    return all.forwards() || (all.reports_as_drbd_9 && all.mesh->is_being_promoted)
+               ? state::role::primary
+               : all.common.role;
 }
 
 bool reports_fencing(const machinery& all) {

@@ -110,6 +110,7 @@ void send_reports(peer& to) {
     wire::node_report said{all.mesh->claim, all.mesh->backed, is_primary(all),
                            to.handshake.discard_my_data()};
     said.primary_path = path_to_primary(all);
+    said.forwards = all.forwards();
     const auto tell = [&to, &said] {
         if (std::exchange(to.mesh->told, said) != said) {
             to.link.send(channel::data, wire::whole_resource, command::node_report, said);
@@ -148,7 +149,8 @@ void tell_of_removal(volume& target) {
 void node_report_received(peer& from, const wire::node_report& said) {
     const wire::node_report before =
         std::exchange(from.mesh->heard, said).value_or(wire::node_report{});
-    const state::role role = said.is_primary ? state::role::primary : state::role::secondary;
+    const state::role role =
+        said.is_primary || said.forwards ? state::role::primary : state::role::secondary;
     from.common.peer_role = role;
     from.each_volume([role](peer_volume& each) {
         state::peer_part next = each.state;

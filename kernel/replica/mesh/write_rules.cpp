@@ -1,4 +1,5 @@
 #include "kernel/replica/mesh/follower.hpp"
+#include "kernel/replica/mesh/forwarding.hpp"
 #include "kernel/replica/mesh/leader.hpp"
 #include "kernel/replica/mesh/open_writes.hpp"
 #include "kernel/replica/mesh/plane.hpp"
@@ -19,6 +20,13 @@ struct mesh_writes final : write_rules {
     }
 
     bool takes_new_requests(const volume& target) const override { return takes_requests(target); }
+
+    bool forward(volume& target, io_request& request) const override {
+        if (target.owner->forwards()) {
+            mesh::forward(*target.owner, request);
+        }
+        return target.owner->forwards();
+    }
 
     bool is_halted(const volume& target) const override {
         return target.state.suspended() || target.mesh->office.service == service::waits;

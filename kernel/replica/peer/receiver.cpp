@@ -119,6 +119,9 @@ void receiver::dispatch_data(wire::packet_stream& stream) {
     case command::data:
         peer_.writes.write_received(*target, *fixed, size, std::move(data));
         break;
+    case command::forward_data:
+        context_.plane->links.forwarded_data_received(*target, *fixed, data);
+        break;
     case command::scrub_data:
         scrub::data_received(*target, *fixed, std::move(data));
         break;
