@@ -120,6 +120,8 @@ private:
     // host::port_hooks
     void io_done(replica::io_request& request, int error) override;
     bool in_use(replica::volume_number volume) override;
+    void probe_device(replica::volume_number volume, std::uint64_t offset) override;
+    void drop_cache(replica::volume_number volume) override { front_ends_->drop_cache(volume); }
     void size_changed(replica::volume_number volume) override;
     void role_changed() override;
     void demote_by_force() override { target_->demote_by_force(); }

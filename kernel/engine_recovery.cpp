@@ -89,6 +89,7 @@ control::request request_for_peer(const control::snapshot& before) {
 replica::recovery_facts facts_towards(const control::snapshot& before) {
     replica::recovery_facts facts;
     facts.link = before.link;
+    facts.is_auto_promoted = before.is_auto_promoted;
     facts.parted = before.gave_up == "yes"           ? replica::parting::refused
                    : before.gave_up == "split-brain" ? replica::parting::split_brain
                                                      : replica::parting::by_command;

@@ -98,6 +98,8 @@ result<> process::recover(host::held_items held) {
         .and_then([&] { return start_rooms(); })
         .and_then([&] {
             watch_signals();
+            volumes_->hold(); // the open requests must not come before the role is restored
+
             for (const control::volume_snapshot& each : before->volumes) {
                 if (auto inherited = front_ends_->inherit(each.minor, held); !inherited) {
                     return inherited;
@@ -105,7 +107,12 @@ result<> process::recover(host::held_items held) {
             }
             return restore_resource(*before);
         })
-        .and_then([&] { return await([this](auto done) { volumes_->follow(done); }); })
+        .and_then([&] {
+            return await([this](auto done) {
+                volumes_->release();
+                volumes_->follow(done);
+            });
+        })
         .map([&] { start_server(std::move(listening), true); });
 }
 

@@ -194,6 +194,12 @@ bool process::in_use(replica::volume_number volume) {
     return front_ends_ != nullptr && front_ends_->in_use(volume);
 }
 
+void process::probe_device(replica::volume_number volume, std::uint64_t offset) {
+    front_ends_->probe(volume, offset, [this, volume](device::probe_result found) {
+        resource_->device_probed(volume, found.is_closed, found.bytes_read);
+    });
+}
+
 void process::size_changed(replica::volume_number /*volume*/) {
     if (volumes_ != nullptr) {
         volumes_->follow();

@@ -1,5 +1,6 @@
 #include "kernel/engine_target.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include "kernel/control/binding/commands.hpp"
@@ -47,7 +48,21 @@ control::snapshot target::look() const {
     return seen;
 }
 
+// A command that follows the last close must find the node Secondary, as it does with DRBD.
 void target::execute(const request& what, on_reply done) {
+    const replica::resource_status now = resource_.status();
+    // After a migration, allow-two-primaries can be cleared only once the source is Secondary.
+    const bool asks_peers = what.what == command::net_options && now.resource.auto_promote;
+    if ((what.force && what.what != command::disconnect) || what.what == command::check_peer ||
+        !(now.is_auto_promoted || asks_peers)) {
+        dispatch(what, std::move(done));
+        return;
+    }
+    resource_.check_openers([this, what, done = std::move(done)] { dispatch(what, done); },
+                            asks_peers);
+}
+
+void target::dispatch(const request& what, on_reply done) {
     switch (what.what) {
     case command::primary:
         begin([this, what, done = std::move(done)] { promote(what, done); });
@@ -62,6 +77,15 @@ void target::execute(const request& what, on_reply done) {
     case command::secondary:
         begin([this, what, done = after_placeholders(std::move(done))] { demote(what, done); });
         break;
+    case command::del_minor:
+        if (const auto now = resource_.status();
+            now.resource.auto_promote && now.role != state::role::primary) {
+            begin([this, what, done = std::move(done)] { run_without_devices(what, done); });
+        } else {
+            inner_.execute(what, std::move(done));
+        }
+        break;
+    case command::set_node_id:
     case command::new_minor:
     case command::attach:
         inner_.execute(what, after_placeholders(std::move(done)));
@@ -84,11 +108,16 @@ void target::execute(const request& what, on_reply done) {
         done({});
         break;
     case command::resource_options:
-        inner_.execute(what, [this, done = std::move(done)](reply end) {
+        inner_.execute(what, [this, had_it = resource_.status().resource.auto_promote,
+                              done = std::move(done)](const reply& end) {
             if (end.ok) {
                 calls_.options_changed();
             }
-            done(std::move(end));
+            if (had_it == resource_.status().resource.auto_promote) {
+                done(end);
+            } else {
+                volumes_.follow([done, end](const result<>&) { done(end); });
+            }
         });
         break;
     default:
@@ -97,7 +126,8 @@ void target::execute(const request& what, on_reply done) {
 }
 
 target::on_reply target::after_placeholders(on_reply done) {
-    if (!inner_.look().is_drbd_9_mode) {
+    if (const control::snapshot now = inner_.look();
+        !now.is_drbd_9_mode && !now.options.auto_promote) {
         return done;
     }
     return [this, done = std::move(done)](const reply& end) {
@@ -110,7 +140,7 @@ void target::force_down(on_reply done) {
     if (waiting_forced_.size() > 1) {
         return;
     }
-    volumes_.withdraw_all(true, [this](const std::string&) {
+    volumes_.withdraw(true, [this](const std::string&) {
         loop_.set_timer(patience_, loop_.now() + polite_down_max);
         request what;
         what.what = command::down;
@@ -179,6 +209,7 @@ void target::promote(const request& what, const on_reply& done) {
             ended();
             return;
         }
+        volumes_.replace_stale();
         volumes_.follow([this, done, end](const result<>& published) {
             if (!published && !volumes_.any_published()) {
                 take_back(published.error(), done);
@@ -213,19 +244,38 @@ void target::take_back(const error& why, const on_reply& done) {
 }
 
 void target::demote(const request& what, const on_reply& done) {
-    volumes_.withdraw_all(what.force, [this, what, done](const std::string& user) {
-        if (!user.empty()) {
-            done(in_use(user));
-            volumes_.release();
-            ended();
-            return;
-        }
+    const replica::resource_status now = resource_.status();
+    const auto keeping_devices = [this, what, done] {
         inner_.execute(what, [this, done](const reply& end) {
             done(end);
-            volumes_.release();
             ended();
         });
-    });
+    };
+    if (what.what == command::down || !now.resource.auto_promote) {
+        run_without_devices(what, done);
+    } else if (what.force || now.role != state::role::primary) {
+        keeping_devices();
+    } else {
+        resource_.check_openers([this, what, done, keeping_devices] {
+            std::ranges::any_of(resource_.status().volumes, &replica::volume_status::may_be_open)
+                ? run_without_devices(what, done)
+                : keeping_devices();
+        });
+    }
+}
+
+void target::run_without_devices(const request& what, const on_reply& done) {
+    const on_reply finish = [this, done](const reply& end) {
+        done(end);
+        volumes_.release();
+        ended();
+    };
+    volumes_.withdraw(
+        what.force,
+        [this, what, finish](const std::string& user) {
+            user.empty() ? inner_.execute(what, finish) : finish(in_use(user));
+        },
+        what.what == command::del_minor ? std::optional(what.minor) : std::nullopt);
 }
 
 } // namespace lockstep::engine

@@ -13,6 +13,7 @@
 //   resource-options         the replica, then the CPU mask
 //
 // With permanent devices, the answers to new-minor, attach and secondary wait for the placeholders.
+// Under auto-promote, secondary withdraws the volumes only if a probe finds a device open.
 //
 // A promotion, demotion, down or rename runs alone: the next waits for the answer of the one
 // before.
@@ -38,11 +39,12 @@ public:
         std::function<void(const std::string&, std::function<void(result<>)>)> rename;
     };
 
-    target(host::event_loop& loop, control::target& inner, const replica::resource& resource,
+    target(host::event_loop& loop, control::target& inner, replica::resource& resource,
            volumes& volumes, const host::recent_log& log, host::helper_calls& helpers,
            host::keeper& keeper, hooks calls)
-        : loop_(loop), inner_(inner), volumes_(volumes), resizes_(loop, resource, volumes),
-          log_(log), helpers_(helpers), keeper_(keeper), calls_(std::move(calls)) {}
+        : loop_(loop), inner_(inner), resource_(resource), volumes_(volumes),
+          resizes_(loop, resource, volumes), log_(log), helpers_(helpers), keeper_(keeper),
+          calls_(std::move(calls)) {}
     ~target() override {
         loop_.clear_timer(patience_);
         loop_.remove(demotion_);
@@ -70,17 +72,20 @@ private:
         target& of;
     };
 
+    void dispatch(const control::request& what, on_reply done);
     void begin(std::function<void()> step);
     void ended();
     on_reply after_placeholders(on_reply done);
     void promote(const control::request& what, const on_reply& done);
     void take_back(const error& why, const on_reply& done);
     void demote(const control::request& what, const on_reply& done);
+    void run_without_devices(const control::request& what, const on_reply& done);
     void tear_down();
     void torn_down(const control::reply& end);
 
     host::event_loop& loop_;
     control::target& inner_;
+    replica::resource& resource_;
     volumes& volumes_;
     resizes resizes_;
     const host::recent_log& log_;

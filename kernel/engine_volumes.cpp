@@ -1,10 +1,11 @@
 #include "kernel/engine_volumes.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace lockstep::engine {
 
-volumes::volumes(host::event_loop& loop, const replica::resource& resource,
+volumes::volumes(host::event_loop& loop, replica::resource& resource,
                  device::front_ends& front_ends, on_error complain)
     : loop_(loop), resource_(resource), front_ends_(front_ends), complain_(std::move(complain)) {}
 
@@ -23,14 +24,7 @@ void volumes::publish_anew(replica::volume_number volume) {
             loop_.defer(later_);
             return;
         }
-        busy_ = true;
-        front_ends_.withdraw(volume, false,
-                             [this, volume](device::withdrawal how, const std::string&) {
-                                 if (how == device::withdrawal::done) {
-                                     published_.erase(volume);
-                                 }
-                                 step_ended({});
-                             });
+        replace(volume, false);
     });
     loop_.defer(later_);
 }
@@ -63,75 +57,115 @@ void volumes::step() {
         return;
     }
     const replica::resource_status status = resource_.status();
-    const bool primary = status.role == state::role::primary;
+
     for (const replica::volume_status& volume : status.volumes) {
-        if (step_volume(volume, primary)) {
+        if (step_volume(volume, status)) {
             return;
         }
     }
+    replaces_stale_ = false;
     const result<> failure = std::exchange(first_failure_, {});
     for (const on_done& done : std::exchange(waiting_, {})) {
         done(failure);
     }
 }
 
+static device::volume_properties properties_of(const replica::volume_status& volume,
+                                               bool has_auto_promote) {
+    // Device-mapper has no empty devices.
+    return {.volume = volume.volume,
+            .minor = volume.minor,
+            .size_bytes =
+                std::max<std::uint64_t>(volume.size_sectors * 512, volume.logical_block_bytes),
+            .logical_block_bytes = volume.logical_block_bytes,
+            .can_discard = volume.can_discard,
+            .kind = has_auto_promote ? device::device_kind::auto_promoting
+                                     : device::device_kind::of_primary};
+}
+
+// These are fixed when a device is created, which may be before the attach.
+static bool needs_new_device(const device::volume_properties& has,
+                             const device::volume_properties& wanted) {
+    return has.kind != wanted.kind || has.logical_block_bytes != wanted.logical_block_bytes ||
+           (wanted.can_discard && !has.can_discard);
+}
+
 // True if something was asked.
-bool volumes::step_volume(const replica::volume_status& volume, bool primary) {
+bool volumes::step_volume(const replica::volume_status& volume,
+                          const replica::resource_status& status) {
     const replica::volume_number number = volume.volume;
-    const std::uint64_t size = volume.size_sectors * 512;
+    const bool primary = status.role == state::role::primary;
+    const bool has_auto_promote = status.resource.auto_promote;
+    const device::volume_properties wanted = properties_of(volume, has_auto_promote);
     const auto known = published_.find(number);
     if (failed_.count(number) != 0) {
         return false;
     }
     if (known == published_.end()) {
-        if (!primary || size == 0) {
-            busy_ = front_ends_.update_placeholder(number, size, [this](const result<>& how) {
+        if (has_auto_promote || (primary && volume.size_sectors != 0)) {
+            publish(wanted);
+            return true;
+        }
+        busy_ = front_ends_.update_placeholder(
+            number, volume.size_sectors * 512, [this](const result<>& how) {
                 if (!how) {
                     complain_(how.error());
                 }
                 step_ended({}); // no promotion or resize fails for that
             });
-            return busy_;
-        }
-        device::volume_properties properties;
-        properties.volume = number;
-        properties.minor = volume.minor;
-        properties.size_bytes = size;
-        properties.logical_block_bytes = volume.logical_block_bytes;
-        properties.can_discard = volume.can_discard;
+        return busy_;
+    }
+    if (has_auto_promote ? volume.is_stale && replaces_stale_ : volume.is_stale || !primary) {
+        replace(number, true); // whoever uses it gets errors
+        return true;
+    }
+    if (wanted.size_bytes != known->second.size_bytes && volume.size_sectors != 0) {
         busy_ = true;
-        front_ends_.publish(properties, [this, number, size](const result<>& how) {
+        front_ends_.grow(number, wanted.size_bytes, [this, wanted](const result<>& how) {
             if (how) {
-                published_[number] = size;
+                published_[wanted.volume].size_bytes = wanted.size_bytes;
             } else {
-                failed_[number] = true;
+                failed_[wanted.volume] = true;
             }
             step_ended(how);
         });
         return true;
     }
-    if (!primary) {
-        // Demoted from outside, without anybody having been asked: whoever uses it gets errors.
-        busy_ = true;
-        front_ends_.withdraw(number, true, [this, number](device::withdrawal, const std::string&) {
-            published_.erase(number);
-            step_ended({});
-        });
-        return true;
-    }
-    if (size != known->second && size != 0) {
-        busy_ = true;
-        front_ends_.grow(number, size, [this, number, size](const result<>& how) {
-            if (how) {
-                published_[number] = size;
-            } else {
-                failed_[number] = true;
-            }
-            step_ended(how);
-        });
+    if (!primary && !volume.may_be_open && needs_new_device(known->second, wanted)) {
+        replace(number, false);
         return true;
     }
     return false;
+}
+
+void volumes::publish(const device::volume_properties& properties) {
+    busy_ = true;
+    front_ends_.publish(properties, [this, properties](const result<>& how) {
+        if (how) {
+            published_[properties.volume] = properties;
+        } else {
+            failed_[properties.volume] = true;
+        }
+        step_ended(how);
+    });
+}
+
+// The next step makes the device that is due.
+void volumes::replace(replica::volume_number volume, bool force) {
+    busy_ = true;
+    front_ends_.withdraw(volume, force, [this, volume](device::withdrawal how, const std::string&) {
+        if (how == device::withdrawal::done) {
+            note_withdrawn(volume);
+        } else {
+            failed_[volume] = true;
+        }
+        step_ended({});
+    });
+}
+
+void volumes::note_withdrawn(replica::volume_number volume) {
+    published_.erase(volume);
+    resource_.device_removed(volume);
 }
 
 void volumes::step_ended(const result<>& how) {
@@ -145,25 +179,31 @@ void volumes::step_ended(const result<>& how) {
     loop_.defer(later_);
 }
 
-void volumes::withdraw_all(bool force, on_withdrawn done) {
+void volumes::withdraw(bool force, on_withdrawn done, std::optional<std::uint32_t> only_minor) {
     held_ = true;
     if (busy_) {
-        when_free_.emplace_back(
-            [this, force, done = std::move(done)] { withdraw_next(force, done); });
+        when_free_.emplace_back([this, force, only_minor, done = std::move(done)] {
+            withdraw_next(force, done, only_minor);
+        });
         return;
     }
-    withdraw_next(force, done);
+    withdraw_next(force, done, only_minor);
 }
 
-void volumes::withdraw_next(bool force, const on_withdrawn& done) {
-    if (published_.empty()) {
+void volumes::withdraw_next(bool force, const on_withdrawn& done,
+                            std::optional<std::uint32_t> only_minor) {
+    const auto next = std::ranges::find_if(published_, [only_minor](const auto& each) {
+        return !only_minor || each.second.minor == only_minor;
+    });
+    if (next == published_.end()) {
         done({});
         return;
     }
-    const replica::volume_number number = published_.begin()->first;
+    const replica::volume_number number = next->first;
     busy_ = true;
     front_ends_.withdraw(
-        number, force, [this, number, force, done](device::withdrawal how, const std::string& who) {
+        number, force,
+        [this, number, force, done, only_minor](device::withdrawal how, const std::string& who) {
             busy_ = false;
             if (!when_free_.empty()) {
                 loop_.defer(later_);
@@ -172,8 +212,8 @@ void volumes::withdraw_next(bool force, const on_withdrawn& done) {
                 done(who.empty() ? "somebody" : who);
                 return;
             }
-            published_.erase(number);
-            withdraw_next(force, done);
+            note_withdrawn(number);
+            withdraw_next(force, done, only_minor);
         });
 }
 

@@ -1,4 +1,5 @@
 // Which volumes can be reached from outside: all of them while Primary, none while Secondary.
+// Under auto-promote, all of them in every role.
 #pragma once
 
 #include <cstdint>
@@ -21,8 +22,8 @@ public:
     using on_withdrawn = std::function<void(std::string user)>;
     using on_error = std::function<void(const error&)>;
 
-    volumes(host::event_loop& loop, const replica::resource& resource,
-            device::front_ends& front_ends, on_error complain);
+    volumes(host::event_loop& loop, replica::resource& resource, device::front_ends& front_ends,
+            on_error complain);
     ~volumes();
     volumes(const volumes&) = delete;
     volumes& operator=(const volumes&) = delete;
@@ -35,8 +36,11 @@ public:
     // first thing that failed.
     void follow(on_done done = {});
     // Before a demotion. From here until release() nothing is published again by itself.
-    void withdraw_all(bool force, on_withdrawn done);
+    void withdraw(bool force, on_withdrawn done, std::optional<std::uint32_t> only_minor = {});
+    void hold() { held_ = true; }
     void release();
+    // After a promotion by command, which the users of a stale device must not make useless.
+    void replace_stale() { replaces_stale_ = true; }
 
     bool any_published() const { return !published_.empty(); }
 
@@ -48,18 +52,23 @@ private:
     };
 
     void step();
-    bool step_volume(const replica::volume_status& volume, bool primary);
+    bool step_volume(const replica::volume_status& volume, const replica::resource_status& status);
+    void publish(const device::volume_properties& properties);
+    void replace(replica::volume_number volume, bool force);
+    void note_withdrawn(replica::volume_number volume);
     void step_ended(const result<>& how);
-    void withdraw_next(bool force, const on_withdrawn& done);
+    void withdraw_next(bool force, const on_withdrawn& done,
+                       std::optional<std::uint32_t> only_minor);
 
     host::event_loop& loop_;
-    const replica::resource& resource_;
+    replica::resource& resource_;
     device::front_ends& front_ends_;
     on_error complain_;
-    std::map<replica::volume_number, std::uint64_t> published_; // size in bytes
+    std::map<replica::volume_number, device::volume_properties> published_;
+    bool replaces_stale_ = false;
     std::map<replica::volume_number, bool> failed_; // not tried again until the next follow()
     bool busy_ = false;                             // a front end has been asked something
-    bool held_ = false;                             // between withdraw_all() and release()
+    bool held_ = false;                             // between withdraw() and release()
     result<> first_failure_;
     std::vector<on_done> waiting_;
     std::deque<std::function<void()>> when_free_; // withdrawals that wait for busy_

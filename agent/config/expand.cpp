@@ -76,6 +76,9 @@ void expand_common(document& doc) {
             inherit_common(*common, *owner);
         }
         apply_host_options(*owner);
+        if (doc.is_drbd_9_mode && owner->is_mesh()) {
+            inherit({{"auto-promote", "yes", {}}}, owner->resource_options);
+        }
         for (const auto& host : owner->hosts) {
             inherit_volume_options(*owner, *host);
             if (host->proxy) {

@@ -303,7 +303,12 @@ bool parser::parse_word_of_9(const option_section& section, option_list& into) {
         expected(value ? ";" : "a value | ;");
         return true;
     }
-    if (row.name == "tls" && row.value != "yes" && row.value != "no") {
+    const options::option_row* const checked = options::find(options::section::resource, row.name);
+    if (const auto normal =
+            checked != nullptr ? options::normalise(*checked, *row.value) : result<std::string>{};
+        !normal) {
+        state_.diag.error(row.at, normal.error().what);
+    } else if (row.name == "tls" && row.value != "yes" && row.value != "no") {
         state_.diag.error(row.at, fmt::format("tls {}: the value must be yes or no", *row.value));
     } else if (!known->only_value.empty() && *row.value != known->only_value) {
         state_.diag.error(row.at, fmt::format("{} {} is not possible here: {}", row.name,

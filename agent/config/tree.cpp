@@ -19,6 +19,11 @@ const option* find_last_option(const option_list& list, std::string_view name) {
     return found == list.rend() ? nullptr : &*found;
 }
 
+bool has_auto_promote(const option_list& resource_options) {
+    const option* const found = find_last_option(resource_options, "auto-promote");
+    return found != nullptr && found->value == "yes";
+}
+
 bool has_tls(const option_list& net) {
     const option* const found = find_last_option(net, "tls");
     return found != nullptr && found->value == "yes";

@@ -31,6 +31,7 @@ const option* find_option(const option_list& list, std::string_view name);
 // The last one: the one that counts for drbdsetup, which is given them all.
 const option* find_last_option(const option_list& list, std::string_view name);
 bool has_tls(const option_list& net);
+bool has_auto_promote(const option_list& resource_options);
 
 struct socket_address {
     std::string family; // ipv4, ipv6, ssocks or sdp

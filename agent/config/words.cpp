@@ -151,12 +151,10 @@ constexpr std::string_view quorum =
 
 constexpr std::string_view other_driver = "it tunes a driver that is not used here";
 constexpr std::string_view no_keyring = "certificates and keys are read from the files of tlshd";
-constexpr std::string_view no_auto_promote =
-    "opening a device does not promote it; drbdadm, lockstepd or Pacemaker do";
 
 constexpr std::array resource_words{
-    word_of_9{"auto-promote", no_auto_promote, {}, "no"},
-    word_of_9{"auto-promote-timeout", no_auto_promote},
+    word_of_9{"auto-promote", {}},
+    word_of_9{"auto-promote-timeout", {}},
     word_of_9{"drbd8-compat-mode", "the engine negotiates the protocol with each peer", {}, "yes"},
     word_of_9{"max-io-depth", other_driver},
     word_of_9{"on-no-quorum",

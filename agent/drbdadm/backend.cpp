@@ -14,7 +14,10 @@ std::string minor_text(const config::volume& row) {
 void add_options(command_words& words, options::section where, const config::option_list& list,
                  bool at_run_time) {
     for (const config::option& row : list) {
-        if (!goes_to_engine(where, row) || row.name == "tls") {
+        // The drbdsetup of 8.4 does not know these options.
+        const bool is_implied = row.name == "tls" || (row.name.starts_with("auto-promote") &&
+                                                      !config::has_auto_promote(list));
+        if (!goes_to_engine(where, row) || is_implied) {
             continue;
         }
         const options::option_row* known = options::find(where, row.name);

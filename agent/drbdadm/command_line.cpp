@@ -76,6 +76,8 @@ std::vector<std::pair<std::string, int>> setup_options() {
                              "on-suspended-primary-outdated", "initial-current-uuid"}) {
         out.emplace_back(each, required_argument);
     }
+    out.emplace_back("auto-promote", optional_argument);
+    out.emplace_back("auto-promote-timeout", required_argument);
     out.emplace_back("consistent", no_argument);
     out.emplace_back("uptodate", no_argument);
     return out;

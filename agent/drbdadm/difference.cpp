@@ -172,6 +172,13 @@ resource_difference compare(const config::resource& wanted, const config::resour
     }
     out.resource_options = !same_options(options::section::resource, wanted.resource_options,
                                          running->resource_options);
+    if (config::has_auto_promote(wanted.resource_options) ||
+        config::has_auto_promote(running->resource_options)) {
+        for (const option_row& row : options::auto_promote_rows()) {
+            out.resource_options |=
+                !same_option(wanted.resource_options, running->resource_options, row);
+        }
+    }
     out.connect = running->me == nullptr || !same_endpoints(wanted, *running);
     out.disconnect = out.connect && running->me != nullptr && running->peer != nullptr;
     out.net_options =

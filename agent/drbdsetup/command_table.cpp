@@ -399,6 +399,10 @@ std::vector<options::option_row> accepted_settings(const command_row& row) {
     if (row.section && !row.section->object && row.section->section == options::section::net) {
         all.insert(all.end(), options::tls_rows().begin(), options::tls_rows().end());
     }
+    if (row.section && !row.section->object && row.section->section == options::section::resource) {
+        all.insert(all.end(), options::auto_promote_rows().begin(),
+                   options::auto_promote_rows().end());
+    }
     return all;
 }
 

@@ -210,7 +210,7 @@ json shown_volume(const control::volume_snapshot& from) {
 // without one of them.
 json shown_resource_options(const control::snapshot& from) {
     json object = options_json(from.options);
-    object["auto-promote"] = false;
+    object["auto-promote"] = from.options.auto_promote;
     object["quorum"] = "off";
     object["on-no-quorum"] = "suspend-io";
     object["on-suspended-primary-outdated"] = "disconnect";

@@ -7,6 +7,7 @@ export PATH
 label=${1:?usage: drbd-device-names.sh LABEL}
 
 minor=${label##*lockstep:drbd}
+minor=${minor#-auto}
 minor=${minor%%:*}
 case $minor in
     '' | *[!0-9]*) exit 1 ;;

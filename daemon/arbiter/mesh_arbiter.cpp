@@ -27,7 +27,8 @@ void mesh_arbiter::engine(const engine_facts& now) {
     if (!is_same || engine_->primary != now.primary) {
         // One without a quorum may have demoted itself; and the daemon before this one may have
         // told it to.
-        const bool is_unexplained = is_same && !commanded_ && !may_have_given_way(*engine_, now) &&
+        const bool is_unexplained = is_same && !commanded_ && !engine_->is_auto_promoted &&
+                                    !may_have_given_way(*engine_, now) &&
                                     !is_before(demoting_until_) &&
                                     !is_before(now.started + 2 * mesh_command_again_after);
         const bool was_asked = std::exchange(asked_to_step_down_, false);

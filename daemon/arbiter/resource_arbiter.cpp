@@ -26,7 +26,7 @@ void resource_arbiter::engine(const engine_facts& now) {
         demoted_by_hand_ = false;
     } else if (engine_->primary && !demoting_) {
         // An engine that cannot create its device ends the promotion by demoting itself.
-        demoted_by_hand_ = settings_.automatic && !commanded_;
+        demoted_by_hand_ = settings_.automatic && !commanded_ && !engine_->is_auto_promoted;
     }
     if (!engine_ || engine_->primary != now.primary || engine_->started != now.started ||
         !now.running) {

@@ -56,10 +56,11 @@ struct engine_facts {
     // has got them back.
     bool consistent = false;
     bool connected = false;
-    bool stands_alone = false;    // it does not try to connect
-    bool peer_up_to_date = false; // those of the peer
-    bool peer_primary = false;    // as the link shows it
-    std::string suspended;        // why all I/O waits, in DRBD's words; empty: it does not
+    bool stands_alone = false;     // it does not try to connect
+    bool peer_up_to_date = false;  // those of the peer
+    bool peer_primary = false;     // as the link shows it
+    std::string suspended;         // why all I/O waits, in DRBD's words; empty: it does not
+    bool is_auto_promoted = false; // it demotes itself after the last close
     // A split brain was found: who connects the two again says whose changes are lost.
     bool split_brain = false;
     std::uint64_t connection = 0; // counts the losses of the link

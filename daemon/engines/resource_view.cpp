@@ -136,6 +136,7 @@ void resource_view::set(engine& of, const event_line& event) {
     switch (event.object) {
     case event_object::resource:
         set_if_told(of.primary, event, "role", "Primary");
+        set_if_told(of.is_auto_promoted, event, "auto-promoted", "yes");
         if (const auto score = number_of(event, "promotion_score")) {
             of.promotion_score = score;
         }
@@ -265,6 +266,7 @@ engine_facts resource_view::state_of(const engine& known_engine) {
     now.running = true;
     now.primary = known_engine.primary;
     now.suspended = known_engine.suspended;
+    now.is_auto_promoted = known_engine.is_auto_promoted;
     now.up_to_date =
         some_and_all(known_engine.disks, [](const auto& each) { return each.second.up_to_date; });
     now.maybe_up_to_date =

@@ -71,6 +71,7 @@ private:
         bool primary = false;
         std::optional<std::uint32_t> promotion_score;
         std::string suspended;
+        bool is_auto_promoted = false;
         std::map<std::uint32_t, volume_disk> disks;    // by volume
         std::map<std::uint32_t, std::uint32_t> minors; // the same
         std::map<std::uint32_t, peer> peers;

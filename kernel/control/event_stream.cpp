@@ -67,6 +67,9 @@ event resource_event(const snapshot& from, with_statistics wanted) {
     }
     fields.info("may_promote", yes_no(chance.possible));
     fields.info("promotion_score", fmt::to_string(chance.score));
+    if (from.is_auto_promoted) {
+        fields.info("auto-promoted", "yes");
+    }
     const char ordering = from.volumes.empty() ? 'f' : from.volumes.front().write_ordering;
     fields.quiet("write-ordering", write_ordering_word(ordering));
     event made;
@@ -179,11 +182,13 @@ std::string whole_percent(const std::string& done) {
 // Marks what differs from the event before, and says whether that is worth an event. A field that
 // is not reported keeps the value it was last reported with, so that small steps add up.
 bool compare(const event& before, event& now) {
-    // DRBD has no such field, so it appears only from the first difference on.
-    if (now.object == event_object::peer_device &&
-        find_field(before, "differences", 0) != nullptr &&
-        find_field(now, "differences", 0) == nullptr) {
-        now.fields.push_back({"differences", "no"});
+    // DRBD has no such fields, so they appear only from their first "yes" on.
+    const char* const added = now.object == event_object::resource      ? "auto-promoted"
+                              : now.object == event_object::peer_device ? "differences"
+                                                                        : nullptr;
+    if (added != nullptr && find_field(before, added, 0) != nullptr &&
+        find_field(now, added, 0) == nullptr) {
+        now.fields.push_back({added, "no"});
     }
     bool notable = now.minor != before.minor;
     std::size_t place = 0;

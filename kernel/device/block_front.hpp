@@ -52,6 +52,8 @@ public:
     // Has the keeper hold what take_over() needs, name() first. False: it can't be taken over.
     virtual bool hold_for_successor(const std::string& key) = 0;
     virtual void resize(std::uint64_t size_bytes, on_done done) = 0;
+    // The answer: "open" or "closed", and the bytes that the probe has read at that offset.
+    virtual void probe(std::uint64_t offset, host::on_answer done) = 0;
     // Takes it away and puts the node to rest. The answer: "done", or "in-use" and by whom.
     virtual void remove(bool force, host::on_answer done) = 0;
     // Requests under way, and later ones, fail for those who have made them.

@@ -33,6 +33,8 @@ public:
     void grow(volume_number volume, std::uint64_t size_bytes, on_done done) override;
     void remove(volume_number volume, on_done done) override;
     bool update_placeholder(volume_number volume, std::uint64_t size_bytes, on_done done) override;
+    void probe(volume_number volume, std::uint64_t offset, on_probed done) override;
+    void drop_cache(volume_number volume) override;
     bool in_use(volume_number volume) override;
     block_device_facts block_device(volume_number volume) override;
     unsigned clients(volume_number volume) override { return nbd_.clients(volume); }
@@ -267,6 +269,22 @@ bool front_ends_of_resource::update_placeholder(volume_number volume, std::uint6
     const front* found = find(volume);
     return found != nullptr && !found->published && found->device != nullptr &&
            found->device->update_placeholder(size_bytes, std::move(done));
+}
+
+void front_ends_of_resource::probe(volume_number volume, std::uint64_t offset, on_probed done) {
+    const front* found = find(volume);
+    const bool has_clients = nbd_.clients(volume) > 0;
+    if (has_clients || found == nullptr || found->device == nullptr) {
+        later([has_clients, done = std::move(done)] { done({.is_closed = !has_clients}); });
+        return;
+    }
+    found->device->probe(offset, std::move(done));
+}
+
+void front_ends_of_resource::drop_cache(volume_number volume) {
+    if (const front* found = find(volume); found != nullptr && found->device != nullptr) {
+        found->device->drop_cache();
+    }
 }
 
 bool front_ends_of_resource::in_use(volume_number volume) {

@@ -11,8 +11,9 @@
 //   withdraw()   before demotion: refused if somebody uses the volume, unless forced
 //   remove()     del-minor: no node, no links
 //
-// Demotion is therefore: withdraw() all volumes; if one is in use, publish() those again that went,
-// and report -12; if all went, replica::resource::secondary(). If that is refused, publish() again.
+// Under auto-promote a volume is published in every role. Otherwise demotion is: withdraw() all
+// volumes; if one is in use, publish() those again that went, and report -12; if all went,
+// replica::resource::secondary(). If that is refused, publish() again.
 #pragma once
 
 #include <cstdint>
@@ -21,6 +22,7 @@
 #include <string>
 
 #include "kernel/base/error.hpp"
+#include "kernel/device/open_probe.hpp"
 #include "kernel/device/volume_io.hpp"
 #include "kernel/host/event_loop.hpp"
 #include "kernel/host/succession.hpp"
@@ -72,6 +74,7 @@ enum class withdrawal : std::uint8_t { done, in_use };
 class front_ends {
 public:
     using on_done = std::function<void(result<>)>;
+    using on_probed = std::function<void(probe_result)>;
     using on_withdrawn = std::function<void(withdrawal, std::string who)>;
 
     static result<std::unique_ptr<front_ends>> create(host::event_loop& loop, host::keeper& keeper,
@@ -102,6 +105,10 @@ public:
     // `done` is not called.
     virtual bool update_placeholder(volume_number volume, std::uint64_t size_bytes,
                                     on_done done) = 0;
+
+    // For auto-promote. An NBD client counts as an opener.
+    virtual void probe(volume_number volume, std::uint64_t offset, on_probed done) = 0;
+    virtual void drop_cache(volume_number volume) = 0;
 
     // For replica::ports::in_use(). What can be told without asking the kernel: false once
     // withdraw() has succeeded; while a device node is published somebody may use it, so true.

@@ -17,6 +17,7 @@
 #include "kernel/device/fuse_mount.hpp"
 #include "kernel/device/loop_device.hpp"
 #include "kernel/device/loop_label.hpp"
+#include "kernel/device/open_probe.hpp"
 #include "kernel/device/ublk_jobs.hpp"
 
 namespace lockstep::device {
@@ -55,7 +56,8 @@ void clear_leftovers(const keeper_job& job) {
         // resources.
         const bool may_be_unserved =
             is_loop_label(label) &&
-            !(is_local_label(label) && label.starts_with("lockstep:placeholder"));
+            !(is_local_label(label) && (label.starts_with("lockstep:placeholder") ||
+                                        label.starts_with("lockstep:drbd-auto")));
         if (is_label_of_the_dead(label) || (may_be_unserved && is_unserved(loop))) {
             release_loop(loop, label, true);
             retire_loop(loop);
@@ -251,7 +253,23 @@ void link(keeper_job& job) {
     }
 }
 
-constexpr std::array<host::keeper_operation, 8> operations = {{
+void probe(keeper_job& job) {
+    const probe_result found =
+        probe_by_page_cache(node_path(job.argument(0), number(job.argument(1))), job.number(2));
+    job.add_value(found.is_closed ? "closed" : "open");
+    job.add_value(std::to_string(found.bytes_read));
+}
+
+void drop_cache(keeper_job& job) {
+    if (const auto dropped = drop_page_cache(node_path(job.argument(0), number(job.argument(1))));
+        !dropped) {
+        tell(job, dropped.error());
+    }
+}
+
+constexpr std::array<host::keeper_operation, 10> operations = {{
+    {"device-probe", probe},
+    {"device-drop-cache", drop_cache},
     {"device-configure", configure},
     {"device-remove", remove},
     {"device-link", link},

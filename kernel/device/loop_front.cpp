@@ -26,7 +26,7 @@ public:
                                  : result_of(answer, "cannot make a FUSE mount"));
                 return;
             }
-            serve(make_loop_label(properties_.minor, is_to_outlive(), properties_.is_placeholder),
+            serve(make_loop_label(properties_.minor, is_to_outlive(), properties_.kind),
                   std::move(answer.fds));
             attach(done);
         });
@@ -57,6 +57,12 @@ public:
                          done(result_of(answer, "the loop device did not take the new size"));
                      },
                      {mount_.get()});
+    }
+
+    void probe(std::uint64_t offset, host::on_answer done) override {
+        around_.call("device-probe",
+                     {around_.settings.device_directory, minor_, std::to_string(offset)},
+                     std::move(done));
     }
 
     void remove(bool force, host::on_answer done) override {

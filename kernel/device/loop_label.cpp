@@ -52,11 +52,11 @@ std::string process_identity(int pid) {
     return pid_namespace() + ':' + std::to_string(pid) + ':' + start_time(std::to_string(pid));
 }
 
-std::string make_loop_label(std::uint32_t minor, bool outlives_process, bool is_placeholder) {
+std::string make_loop_label(std::uint32_t minor, bool outlives_process, device_kind kind) {
     static unsigned count = 0;
-    return std::string(prefix) + (is_placeholder ? ":placeholder" : ":drbd") +
-           std::to_string(minor) + ':' + (outlives_process ? "kept-" : "") +
-           process_identity(::getpid()) + ':' + std::to_string(++count);
+    return std::string(prefix) + ':' + label_word(kind) + std::to_string(minor) + ':' +
+           (outlives_process ? "kept-" : "") + process_identity(::getpid()) + ':' +
+           std::to_string(++count);
 }
 
 bool is_loop_label(const std::string& label) {

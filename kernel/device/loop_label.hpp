@@ -4,18 +4,20 @@
 //
 //   lockstep:drbdMINOR:PID-NAMESPACE:PID:START-TIME:COUNT
 //
-// A placeholder has that word instead of "drbd", for udev's rules.
+// The word "drbd" varies with the kind of device (device_kind.hpp).
 #pragma once
 
 #include <cstdint>
 #include <string>
+
+#include "kernel/device/device_kind.hpp"
 
 namespace lockstep::device {
 
 // A label for a new device of the process that calls this; no two are the same. One that is to
 // outlive it has "kept-" before its namespace, so that nobody judges it by that process.
 std::string make_loop_label(std::uint32_t minor, bool outlives_process = false,
-                            bool is_placeholder = false);
+                            device_kind kind = device_kind::of_primary);
 // PID-NAMESPACE:PID:START-TIME, which no other process of this machine has.
 std::string process_identity(int pid);
 bool is_loop_label(const std::string& label);

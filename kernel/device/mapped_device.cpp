@@ -69,6 +69,13 @@ result<std::uint64_t> find_mapping(const std::string& name) {
     });
 }
 
+result<int> open_count(const std::string& name) {
+    mapper_message message;
+    return tell_mapper(DM_DEV_STATUS, name, message, "the device is gone").map([&] {
+        return int{message.head.open_count};
+    });
+}
+
 result<> map_range(const std::string& name, const std::string& below, std::uint64_t offset_bytes,
                    std::uint64_t size_bytes, bool is_read_only) {
     mapper_message table;

@@ -19,6 +19,7 @@ result<> prepare_device_mapper();
 result<std::uint64_t> create_mapping(const std::string& name, const std::string& uuid,
                                      std::uint32_t minor);
 result<std::uint64_t> find_mapping(const std::string& name);
+result<int> open_count(const std::string& name);
 // Also while it is in use: then it waits for the requests that are under way.
 result<> map_range(const std::string& name, const std::string& below, std::uint64_t offset_bytes,
                    std::uint64_t size_bytes, bool is_read_only);

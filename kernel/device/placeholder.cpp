@@ -20,7 +20,7 @@ placeholder::placeholder(const device_surroundings& around, const volume_names& 
                   .read_only = true,
                   .can_discard = true,
                   .number_seed = number_seed,
-                  .is_placeholder = true} {
+                  .kind = device_kind::placeholder} {
     settings_.recovery = recovery_choice::no;
 }
 

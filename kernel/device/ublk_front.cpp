@@ -54,6 +54,10 @@ public:
                      });
     }
 
+    void probe(std::uint64_t /*offset*/, host::on_answer done) override {
+        around_.call("ublk-probe", arguments({id_}), std::move(done));
+    }
+
     void remove(bool force, host::on_answer done) override {
         around_.call("ublk-remove", arguments({force ? "1" : "0"}), std::move(done));
     }
@@ -100,7 +104,7 @@ private:
             begin,
             arguments({id_, std::to_string(::getpid()), std::to_string(properties_.size_bytes),
                        std::to_string(properties_.number_seed),
-                       properties_.is_placeholder ? "1" : "0"}),
+                       std::to_string(static_cast<int>(properties_.kind))}),
             [this, done](const auto& answer) { begun(answer, done); });
     }
 

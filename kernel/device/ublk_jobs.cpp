@@ -12,6 +12,7 @@
 
 #include "kernel/base/crc32c.hpp"
 #include "kernel/device/device_holders.hpp"
+#include "kernel/device/device_kind.hpp"
 #include "kernel/device/device_node.hpp"
 #include "kernel/device/mapped_device.hpp"
 #include "kernel/device/ublk_control.hpp"
@@ -98,7 +99,7 @@ void ublk_start(keeper_job& job) {
     const ublk_node node(job);
     const ublk_id id = id_in(job);
     const std::string uuid = fmt::format(
-        "lockstep:{}{}:{}", job.number(6) != 0 ? "placeholder" : "drbd", node.minor, id);
+        "lockstep:{}{}:{}", label_word(static_cast<device_kind>(job.number(6))), node.minor, id);
     const auto started =
         start_ublk(id, static_cast<pid_t>(job.number(3)))
             .and_then([&] { return create_at_free_minor(node.mapping(id), uuid, job.number(5)); })
@@ -171,7 +172,13 @@ void ublk_remove(keeper_job& job) {
     answer_with(job, rested ? removed : rested, "done");
 }
 
-constexpr std::array<host::keeper_operation, 6> ublk_table = {{
+void ublk_probe(keeper_job& job) {
+    job.add_value(open_count(ublk_node(job).mapping(id_in(job))) == 0 ? "closed" : "open");
+    job.add_value("0");
+}
+
+constexpr std::array<host::keeper_operation, 7> ublk_table = {{
+    {"ublk-probe", ublk_probe},
     {"ublk-add", ublk_add},
     {"ublk-start", ublk_start},
     {"ublk-recover", ublk_recover},

@@ -24,9 +24,7 @@ std::string by_disk_link(const std::string& disk) {
 
 // The keeper belongs to one resource, and outlives its engines.
 std::uint64_t number_seed_of(const host::keeper& keeper, const volume_names& names) {
-    return names.is_permanent
-               ? std::hash<std::string>{}(process_identity(keeper.pid())) + names.minor
-               : 0;
+    return std::hash<std::string>{}(process_identity(keeper.pid())) + names.minor;
 }
 
 } // namespace
@@ -217,7 +215,8 @@ void volume_device::show(const volume_properties& properties, on_done done) {
 
 void volume_device::make_front(bool by_ublk, const volume_properties& properties) {
     volume_properties with_disk = properties;
-    with_disk.number_seed = number_seed_;
+    with_disk.number_seed =
+        names_.is_permanent || properties.kind == device_kind::auto_promoting ? number_seed_ : 0;
     with_disk.backing_disk = names_.backing_disk;
     front_ = (by_ublk ? make_ublk_front : make_loop_front)(around_, with_disk, *this);
     is_aborted_ = false;
@@ -335,6 +334,40 @@ void volume_device::grow(std::uint64_t size_bytes, on_done done) {
             step_ended();
             done(how);
         });
+    });
+}
+
+void volume_device::probe(std::uint64_t offset, front_ends::on_probed done) {
+    enqueue([this, offset, done = std::move(done)] {
+        if (state_ != state::shown) {
+            step_ended();
+            done({.is_closed = !inherited_});
+            return;
+        }
+        front_->probe(offset, [this, done](const host::keeper_answer& answer) {
+            step_ended();
+            done(answer.ok() ? probe_result{answer.values.at(0) == "closed",
+                                            std::stoull(answer.values.at(1))}
+                             : probe_result{});
+        });
+    });
+}
+
+void volume_device::drop_cache() {
+    enqueue([this] {
+        if (state_ != state::shown) {
+            step_ended();
+            return;
+        }
+        around_.call(
+            "device-drop-cache", {around_.settings.device_directory, std::to_string(names_.minor)},
+            [this](const host::keeper_answer& answer) {
+                if (const result<> dropped = result_of(answer, "cannot drop the page cache");
+                    !dropped) {
+                    around_.settings.warn(dropped.error().text());
+                }
+                step_ended();
+            });
     });
 }
 

@@ -46,6 +46,8 @@ public:
     void hide(bool force, on_hidden done);
     void grow(std::uint64_t size_bytes, on_done done);
     void remove(on_done done);
+    void probe(std::uint64_t offset, front_ends::on_probed done);
+    void drop_cache();
     bool update_placeholder(std::uint64_t size_bytes, on_done done);
 
     bool shown() const { return state_ == state::shown; }

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <string>
 
+#include "kernel/device/device_kind.hpp"
 #include "kernel/replica/buffer_pool.hpp"
 #include "kernel/replica/io_request.hpp"
 
@@ -47,7 +48,7 @@ struct volume_properties {
     bool can_discard = false;
     std::string backing_disk = {}; // its path; empty without a disk
     std::uint64_t number_seed = 0; // see device_numbers
-    bool is_placeholder = false;
+    device_kind kind = device_kind::of_primary;
 };
 
 class volume_io {

@@ -28,6 +28,8 @@ public:
     virtual ~port_hooks() = default;
     virtual void io_done(replica::io_request& request, int error) = 0;
     virtual bool in_use(replica::volume_number volume) = 0;
+    virtual void probe_device(replica::volume_number volume, std::uint64_t offset) = 0;
+    virtual void drop_cache(replica::volume_number volume) = 0;
     virtual void size_changed(replica::volume_number volume) = 0;
     virtual void role_changed() = 0;
     virtual void demote_by_force() = 0;
@@ -82,6 +84,10 @@ public:
     bool in_use(replica::volume_number volume) override { return hooks_.in_use(volume); }
     void size_changed(replica::volume_number volume, std::uint64_t sectors) override;
     void role_changed(state::role role) override;
+    void probe_device(replica::volume_number volume, std::uint64_t offset) override {
+        hooks_.probe_device(volume, offset);
+    }
+    void drop_cache(replica::volume_number volume) override { hooks_.drop_cache(volume); }
     void demote_by_force() override { hooks_.demote_by_force(); }
     bool minor_is_busy(std::uint32_t minor) override { return marks_.is_busy(minor); }
     void show_minor_busy(std::uint32_t minor, bool busy) override;

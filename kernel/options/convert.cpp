@@ -110,7 +110,8 @@ constexpr std::array resource_bindings{
     bind<&resource_options::quorum_minimum_redundancy>("quorum-minimum-redundancy"),
     bind<&resource_options::on_no_quorum>("on-no-quorum"),
     bind<&resource_options::on_suspended_primary_outdated>("on-suspended-primary-outdated"),
-
+    bind<&resource_options::auto_promote>("auto-promote"),
+    bind<&resource_options::auto_promote_timeout_ds>("auto-promote-timeout"),
 };
 
 // Numbers, booleans and words all become a number in the struct.
@@ -244,7 +245,13 @@ std::vector<setting> settings(const net_options& from) {
 }
 
 std::vector<setting> settings(const resource_options& from) {
-    return settings_of(section::resource, from);
+    std::vector<setting> all = settings_of(section::resource, from);
+    for (const option_row& row : auto_promote_rows()) {
+        if (const std::string text = get(from, row.name); from.auto_promote) {
+            all.push_back({&row, text, text == row.default_text});
+        }
+    }
+    return all;
 }
 
 std::vector<setting> changed(const disk_options& from) {

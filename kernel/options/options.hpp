@@ -124,6 +124,8 @@ struct resource_options {
     node_count quorum_minimum_redundancy = node_count::off;
     on_no_data on_no_quorum = on_no_data::suspend_io;
     on_outdated_primary on_suspended_primary_outdated = on_outdated_primary::disconnect;
+    bool auto_promote = false;
+    std::uint32_t auto_promote_timeout_ds = 20;
 
     bool operator==(const resource_options&) const = default;
 };

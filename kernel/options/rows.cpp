@@ -274,15 +274,19 @@ constexpr std::array on_outdated_primary_words{
     w("force-secondary", on_outdated_primary::force_secondary),
 };
 
-constexpr std::string_view no_auto_promote =
-    "opening a device promotes nobody; drbdadm primary does";
 constexpr std::string_view acks_at_once = "a peer ack follows each epoch at once";
 constexpr std::string_view no_vote_limit =
     "a pair waits for a vote as long as the peer answers pings";
 
+constexpr std::array resource_rows_for_auto_promote{
+    boolean_row(R, "auto-promote", "no",
+                "Become Primary at the first write, and Secondary after the last close."),
+    number_row(R, "auto-promote-timeout", "20", 0, 600, '1', tenths,
+               "How long a request waits for a promotion, or for current data."),
+};
+
 constexpr std::array resource_rows_of_9{
-    only_default(boolean_row(R, "auto-promote", {}, "Become Primary when a device is opened."),
-                 "no", no_auto_promote),
+    resource_rows_for_auto_promote[0],
     meaningless(number_row(R, "peer-ack-window", "4096s", 2048, 204800, 's', "bytes",
                            "Data between two peer acks."),
                 acks_at_once),
@@ -295,9 +299,7 @@ constexpr std::array resource_rows_of_9{
     meaningless(number_row(R, "twopc-retry-timeout", "1", 1, 50, '1', tenths,
                            "Pause before a two-phase commit is retried."),
                 "that is a random time of up to 0.2 seconds"),
-    meaningless(number_row(R, "auto-promote-timeout", "20", 0, 600, '1', tenths,
-                           "How long an open waits for auto-promote."),
-                no_auto_promote),
+    resource_rows_for_auto_promote[1],
     meaningless(number_row(R, "max-io-depth", "8000", 4, 4294967295, '1', "",
                            "Maximum number of requests in flight."),
                 "the memory of the engine limits them"),
@@ -379,6 +381,10 @@ std::string for_engine(const option_row& row, const std::string& text) {
     const std::int64_t value = number_of(row, text);
     const bool is_unlimited = row.name == "c-max-rate" && value == 0;
     return std::to_string(is_unlimited ? there->max : std::clamp(value, there->min, there->max));
+}
+
+std::span<const option_row> auto_promote_rows() {
+    return resource_rows_for_auto_promote;
 }
 
 std::span<const option_row> tls_rows() {

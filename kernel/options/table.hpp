@@ -59,6 +59,8 @@ std::span<const option_row> rows(section where);
 // Net options that 8.4 lacks. find() knows them, rows() does not, and settings() lists them only
 // while TLS is on. So programs for 8.4 never see them.
 std::span<const option_row> tls_rows();
+// The same for options {}, while auto-promote is on.
+std::span<const option_row> auto_promote_rows();
 
 // Null if there is no such option in the section. Knows 8.4 names only; see legacy.hpp for 8.3's.
 const option_row* find(section where, std::string_view name);

@@ -8,6 +8,7 @@ lockstep_room(kernel/replica
     interval_set.cpp logical_block.cpp machinery.cpp option_checks.cpp outcome.cpp peer_handle.cpp
     peer_set.cpp resource.cpp resource_context.cpp restart_preparation.cpp resync_order.cpp state_log.cpp status_view.cpp
     suspension.cpp volume_removal.cpp
+    access/auto_promote.cpp access/open_tracker.cpp access/use_exchange.cpp
     application/read_path.cpp application/write_admission.cpp application/write_completion.cpp
     application/write_path.cpp application/write_waiting.cpp application/commit_predictor.cpp
     disk/activity_log.cpp disk/attach.cpp disk/bitmap.cpp disk/disks.cpp disk/local_disk.cpp

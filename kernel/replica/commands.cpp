@@ -93,7 +93,7 @@ void resource::become_client(volume_number number) {
 }
 
 void resource::primary(bool force, on_outcome done) {
-    machinery_->plane->commands.promote(*machinery_, force, std::move(done));
+    machinery_->access.promote(force, std::move(done));
     machinery_->settle();
 }
 
@@ -118,17 +118,18 @@ outcome resource::recover_primary(const per_peer<recovery_facts>& before) {
     }
     all.log(log_level::notice, "continuing as Primary after the previous engine");
     all.plane->commands.continue_as_primary(all, before);
+    all.access.continue_as_primary(before[only_peer].is_auto_promoted);
     all.settle();
     return {};
 }
 
 void resource::secondary(on_outcome done) {
-    machinery_->plane->commands.demote(*machinery_, false, std::move(done));
+    machinery_->access.demote(false, std::move(done));
     machinery_->settle();
 }
 
 void resource::secondary_with_errors(on_outcome done) {
-    machinery_->plane->commands.demote(*machinery_, true, std::move(done));
+    machinery_->access.demote(true, std::move(done));
     machinery_->settle();
 }
 
@@ -287,7 +288,8 @@ outcome resource::change_resource_options(const options::resource_options& optio
         return begun;
     }
     machinery_->plane->states.reconsider(*machinery_);
-    machinery_->resource_options = options;
+    machinery_->access.options_changed(
+        std::exchange(machinery_->resource_options, options).auto_promote);
     machinery_->world.changed();
     machinery_->settle();
     return {};

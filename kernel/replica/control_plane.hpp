@@ -101,6 +101,27 @@ struct read_rules {
     virtual void peer_failed(app_request& read, peer_volume& there) const = 0;
 };
 
+struct secondary_view {
+    static constexpr std::uint64_t local = 0;
+
+    bool has_writer = false;  // another node is Primary
+    bool is_readable = false; // current data are reachable, with a quorum if that is configured
+    // Identifies the data of a peer. The local disk needs none: it is not UpToDate while a resync
+    // changes it.
+    std::uint64_t version = local;
+};
+
+// Reads of a Secondary, under auto-promote.
+struct secondary_rules {
+    virtual ~secondary_rules() = default;
+
+    virtual secondary_view view(const volume& target) const = 0;
+    // Null: no peer has current data.
+    virtual peer_volume* source(const volume& target) const = 0;
+    // Under allow-two-primaries. False: the read has not begun.
+    virtual bool read_beside_primary(volume& target, io_request& read) const = 0;
+};
+
 // The local disk. The steps of an attach are in the order of their calls.
 struct disk_rules {
     virtual ~disk_rules() = default;
@@ -247,6 +268,7 @@ struct control_plane {
     const state_rules& states;
     const sync_rules& syncs;
     const command_rules& commands;
+    const secondary_rules& secondary;
 
     // Each peer has a name in the log, and a bitmap and resync options of its own.
     bool identifies_peers = false;

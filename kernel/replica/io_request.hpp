@@ -38,6 +38,7 @@ struct io_request {
     std::uint32_t parts_pending = 0;
     int first_error = 0;
     bool is_commit = false; // see application/commit_predictor.hpp
+    bool is_direct = false; // see write_path::read_directly()
     io_request* next = nullptr;
     io_sink* sink = nullptr;
 };

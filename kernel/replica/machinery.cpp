@@ -125,6 +125,7 @@ void machinery::settle() {
     bool is_first_round = true;
     while (again) {
         run_deferred();
+        access.watch_caches();
         const bool mesh_has_moved =
             mesh && mesh::settle(*this, std::exchange(is_first_round, false));
         if (pair) {
@@ -146,6 +147,7 @@ void machinery::settle() {
         suspension.settle();
         writes.serve_waiting();
         peer_reads::serve_waiting(*this);
+        access.settle();
         if (mesh) {
             mesh::settle_forwarding(*this);
         }

@@ -12,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include "kernel/replica/access/auto_promote.hpp"
 #include "kernel/replica/application/read_path.hpp"
 #include "kernel/replica/application/write_path.hpp"
 #include "kernel/replica/checkpoints.hpp"
@@ -59,6 +60,7 @@ public:
     restart_preparation restart;
     replica::checkpoints checkpoints;
     scrub::runner scrub_runner;
+    auto_promote access{*this};
 
     std::optional<std::uint32_t> node_id;
     bool reports_as_drbd_9 = false; // see mesh/reported_state.hpp

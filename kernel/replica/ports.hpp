@@ -149,6 +149,9 @@ public:
     virtual void io_done(io_request& request, int error) = 0;
     // Does somebody use the volume's block device (mounted, opened, an NBD client)?
     virtual bool in_use(volume_number volume) = 0;
+    // Under auto-promote. Ends in resource::device_probed(), and may read the page at that offset.
+    virtual void probe_device(volume_number volume, std::uint64_t offset) = 0;
+    virtual void drop_cache(volume_number volume) = 0;
     virtual void size_changed(volume_number volume, std::uint64_t sectors) = 0;
     virtual void role_changed(state::role role) = 0;
     // Takes the devices from their users, and demotes: on-suspended-primary-outdated.

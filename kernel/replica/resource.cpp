@@ -42,7 +42,27 @@ void resource::expire() {
 }
 
 void resource::submit(io_request& request) {
-    machinery_->writes.submit(request);
+    machinery_->resource_options.auto_promote ? machinery_->access.submit(request)
+                                              : machinery_->writes.submit(request);
+    machinery_->settle();
+}
+
+void resource::device_probed(volume_number number, bool is_closed, std::uint64_t bytes_read) {
+    if (volume* const target = machinery_->find(number)) {
+        machinery_->access.openers().probe_ended(*target, is_closed, bytes_read);
+    }
+    machinery_->settle();
+}
+
+void resource::device_removed(volume_number number) {
+    if (volume* const target = machinery_->find(number)) {
+        machinery_->access.device_removed(*target);
+    }
+    machinery_->settle();
+}
+
+void resource::check_openers(std::function<void()> done, bool asks_peers) {
+    machinery_->access.check_openers(std::move(done), asks_peers);
     machinery_->settle();
 }
 

@@ -42,6 +42,7 @@ struct recovery_facts {
         bool had_quorum = true;
     };
     std::map<volume_number, own_volume> volumes{};
+    bool is_auto_promoted = false;
 };
 
 // Memory that the host provides, fixed for the life of the resource.
@@ -98,6 +99,10 @@ public:
     // --- front ends ---
     // See io_request. Refused requests (not Primary, out of range) end through io_done() as well.
     void submit(io_request& request);
+    // For auto-promote: see access/auto_promote.hpp.
+    void device_probed(volume_number volume, bool is_closed, std::uint64_t bytes_read);
+    void device_removed(volume_number volume);
+    void check_openers(std::function<void()> done, bool asks_peers = false);
 
     // --- commands (drbdsetup's) ---
     // is_client: it is to have no disk.

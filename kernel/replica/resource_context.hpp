@@ -100,9 +100,9 @@ private:
 };
 
 template <class Use>
-void peer::each_volume(Use use) const {
+void peer::each_volume(Use visit) const {
     for (auto& [number, each] : context.volumes) {
-        use(of(*each));
+        visit(of(*each));
     }
 }
 

@@ -56,6 +56,8 @@ struct volume_status {
     bool is_detaching = false; // Failed by a command, not by an error
     bool has_quorum = true;
     bool lacks_data = false;   // a Primary of a mesh reaches none that its users could go on with
+    bool may_be_open = false;  // under auto-promote
+    bool is_stale = false;     // likewise: its users get errors until the last close
     bool was_degraded = false; // degr-wfc-timeout is the one that counts
     std::uint64_t size_sectors = 0;
     std::uint32_t logical_block_bytes = 512;
@@ -122,6 +124,7 @@ struct resource_status {
     bool suspended_fencing = false;
     bool suspended_quorum = false;
     bool fails_io = false; // a Primary that has met newer data, until it is demoted
+    bool is_auto_promoted = false;
     bool is_mesh = false;
     bool knows_primary = false; // in a mesh, also one that only other nodes reach
     options::resource_options resource;

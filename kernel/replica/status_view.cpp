@@ -31,6 +31,9 @@ bool lacks_quorum(const volume& target) {
 }
 
 std::string waiting_for(const machinery& all, const volume& target) {
+    if (target.use.is_stale) {
+        return "I/O fails until all users have closed the device; the log says why";
+    }
     if (all.mesh ? all.mesh->is_superseded
                  : target.state.suspended_fencing && all.pair->fencing.superseded()) {
         return "frozen: another node has newer data; stop the users of the device and demote this "
@@ -216,6 +219,8 @@ volume_status view_volume(const machinery& all, const volume& target) {
     for (const peer_volume* each : target.at) {
         out.at[each->peer.id] = view_peer_volume(*each);
     }
+    out.may_be_open = target.use.may_be_open;
+    out.is_stale = target.use.is_stale;
     out.disk_options = target.options;
     out.was_degraded = target.was_degraded;
     out.attached = target.disk != nullptr && target.attaching == nullptr;
@@ -258,6 +263,7 @@ resource_status view_status(const machinery& all) {
     out.suspended_fencing =
         all.common.suspended_fencing || (all.mesh && mesh::reports_fencing(all));
     out.suspended |= out.suspended_fencing;
+    out.is_auto_promoted = all.access.is_automatic_primary();
     out.is_mesh = all.mesh != nullptr;
     out.knows_primary = all.mesh && mesh::knows_primary(all);
     out.fails_io = all.mesh && all.mesh->is_superseded &&
@@ -270,6 +276,7 @@ resource_status view_status(const machinery& all) {
     out.resource = all.resource_options;
     for (const auto& [number, each] : all.volumes) {
         out.volumes.push_back(view_volume(all, *each));
+        out.fails_io |= each->use.is_revoked;
         out.suspended_quorum |=
             lacks_quorum(*each) && !out.fails_io &&
             all.resource_options.on_no_quorum == options::on_no_data::suspend_io;

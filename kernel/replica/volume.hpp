@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "kernel/options/options.hpp"
+#include "kernel/replica/access/device_use.hpp"
 #include "kernel/replica/application/commit_predictor.hpp"
 #include "kernel/replica/disk/attach_job.hpp"
 #include "kernel/replica/disk/local_disk.hpp"
@@ -95,6 +96,7 @@ struct volume {
     intrusive_list<peer_request, in_waiting> reads_waiting; // the peer's, without a buffer
     volume_counters counters;
     commit_predictor commits;
+    device_use use;
 
     // Work noted during an event, done at its end: machinery::settle().
     bool check_gate = false;      // completions that were held back may go

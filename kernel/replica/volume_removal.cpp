@@ -24,7 +24,8 @@ outcome may_leave(const machinery& all, const volume& target) {
         return still_configured("drbdadm detach it first, or drbdadm down");
     }
     // Requests of a disk that was detached by force may still come back.
-    if (!target.application_requests.empty() || all.is_buried(target.number)) {
+    if (!target.application_requests.empty() || target.use.pending != 0 ||
+        all.is_buried(target.number)) {
         return still_configured(
             "requests of the disk that was dropped are still under way: look at "
             "the kernel's log for that disk");

@@ -101,4 +101,21 @@ result<scrub_reply> decode(command code, const_byte_span payload, const protocol
         .map([&value] { return value; });
 }
 
+std::size_t encoded_bytes(const use_notice&, const protocol& rules) {
+    return fixed_bytes(command::use_notice, rules);
+}
+
+void encode(byte_writer& to, const use_notice& value, const protocol&) {
+    put_each(to, value.query, value.answered, value.has_auto_promote, value.is_reading,
+             value.is_promoting);
+}
+
+template <>
+result<use_notice> decode(command code, const_byte_span payload, const protocol& rules) {
+    use_notice value;
+    return take_each(code, payload, rules, value.query, value.answered, value.has_auto_promote,
+                     value.is_reading, value.is_promoting)
+        .map([&value] { return value; });
+}
+
 } // namespace lockstep::wire

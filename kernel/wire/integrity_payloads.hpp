@@ -79,4 +79,20 @@ void encode(byte_writer& to, const scrub_reply& value, const protocol& rules);
 template <>
 result<scrub_reply> decode(command code, const_byte_span payload, const protocol& rules);
 
+// How the sender uses its devices; see kernel/replica/access/use_exchange.hpp.
+struct use_notice {
+    std::uint64_t query = 0;    // a new number asks the receiver to check its openers
+    std::uint64_t answered = 0; // the receiver's last query that the sender has done that for
+    bool has_auto_promote = false;
+    bool is_reading = false; // as Secondary, so it objects to a promotion
+    bool is_promoting = false;
+
+    bool operator==(const use_notice&) const = default;
+};
+
+std::size_t encoded_bytes(const use_notice& value, const protocol& rules);
+void encode(byte_writer& to, const use_notice& value, const protocol& rules);
+template <>
+result<use_notice> decode(command code, const_byte_span payload, const protocol& rules);
+
 } // namespace lockstep::wire

@@ -137,6 +137,7 @@ constexpr std::array rows{
     row{c::scrub_reply, "SCRUB_REPLY", place::data, 522, tail::none, with_integrity},
     row{c::scrub_data, "SCRUB_DATA", place::data, 24, tail::data, with_integrity},
     row{c::security_notice, "SECURITY_NOTICE", place::data, 17, tail::none, with_integrity},
+    row{c::use_notice, "USE_NOTICE", place::data, 19, tail::none, with_integrity},
     row{c::initial_meta, "INITIAL_META", place::fresh, 0},
     row{c::initial_data, "INITIAL_DATA", place::fresh, 0},
     row{c::connection_features, "CONNECTION_FEATURES", place::data, 72},

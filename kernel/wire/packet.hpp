@@ -107,6 +107,7 @@ enum class command : std::uint16_t {
     scrub_reply = 0x4c12,
     scrub_data = 0x4c13,
     security_notice = 0x4c14,
+    use_notice = 0x4c15,
     initial_meta = 0xfff1,
     initial_data = 0xfff2,
     connection_features = 0xfffe,

@@ -96,6 +96,16 @@ replica::outcome node::add_peer(unsigned node_id, network& by) {
     return added;
 }
 
+void node::probe_device(volume_number volume, std::uint64_t /*offset*/) {
+    const replica_scope scope(false);
+    events_.after(random_.below(3'000'000),
+                  [this, volume, is_closed = !device_in_use, life = incarnation_] {
+                      if (life == incarnation_ && !probes_hang) {
+                          resource_->device_probed(volume, is_closed, 0);
+                      }
+                  });
+}
+
 void node::demote_by_force() {
     const replica_scope scope(false);
     events_.after(1'000'000, [this, life = incarnation_] {

@@ -184,6 +184,8 @@ public:
     // The time limit of handlers.
     instant helper_limit = 300'000'000'000;
     bool device_in_use = false;
+    bool probes_hang = false;
+    unsigned caches_dropped = 0;
     unsigned disks_released = 0;
     state::role told_role = state::role::secondary;
     // Minors that sync: of other resources of this machine, and our own.
@@ -249,6 +251,8 @@ public:
     void size_changed(volume_number volume, std::uint64_t sectors) override {
         sizes_[volume] = sectors;
     }
+    void probe_device(volume_number volume, std::uint64_t offset) override;
+    void drop_cache(volume_number) override { ++caches_dropped; }
     void role_changed(state::role now) override { told_role = now; }
     void demote_by_force() override;
     bool minor_is_busy(std::uint32_t minor) override { return busy_elsewhere.contains(minor); }

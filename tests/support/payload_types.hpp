@@ -139,6 +139,8 @@ auto with_payload_type(wire::command code, Visitor&& visit) {
         return visit(payload_type<wire::forward_request>{});
     case forward_reply:
         return visit(payload_type<wire::forward_reply>{});
+    case use_notice:
+        return visit(payload_type<wire::use_notice>{});
     case forward_data:
     case scrub_data:
     case security_notice:

@@ -328,7 +328,11 @@ result<numbered_target::plan> numbered_target::plan_for_peer(const request& what
 
 result<numbered_target::plan> numbered_target::resource_options(const request& what) {
     return merged(object::resource, node_ ? node_->settings : setting_list{}, what)
-        .map([&](const setting_list& kept) {
+        .map([&](setting_list kept) {
+            if ((node_ ? is_drbd_9_mode_ : what.is_drbd_9_mode) &&
+                std::ranges::count(kept, "auto-promote", &option_setting::name) == 0) {
+                kept.push_back({"auto-promote", "yes"});
+            }
             request change = step(command::resource_options);
             add_settings(change, options::section::resource, object::resource, kept);
             return plan{node_ ? std::deque{change} : std::deque{what, change},

@@ -93,6 +93,7 @@ snapshot to_snapshot(const replica::resource_status& status,
     made.fails_io = status.fails_io;
     made.knows_primary = status.knows_primary;
     made.is_mesh = status.is_mesh;
+    made.is_auto_promoted = status.is_auto_promoted;
     made.has_net = peer.has_net;
     made.link = peer.link;
     if (peer.connection == state::connection::standalone) {

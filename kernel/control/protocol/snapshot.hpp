@@ -142,6 +142,7 @@ struct snapshot {
     bool knows_primary = false; // in a mesh, also one that only other nodes reach
     bool is_mesh = false;       // it has, or had, more than one peer or a quorum
     bool is_drbd_9_mode = false;
+    bool is_auto_promoted = false;
     bool has_net = false;   // connect was given; the addresses and `net` mean something
     std::uint64_t link = 0; // counts the connections that were made
     // StandAlone: no, yes (it can't work with the peer), split-brain, superseded (the peer's data

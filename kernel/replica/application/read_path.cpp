@@ -61,13 +61,32 @@ bool read_path::prefer_peer(volume& target, const app_request& read) {
     return false;
 }
 
+void read_path::start_directly(app_request& read) {
+    volume& target = *read.target;
+    const bool has_failed = read.local == local_part::failed;
+    read.started = true;
+    if (target.has_disk(state::disk::up_to_date) && !has_failed) {
+        read.local = local_part::pending;
+        target.counters.read_sectors += read.sectors();
+        write_path_.submit_local(read);
+    } else if (peer_volume* const there = context_.plane->secondary.source(target)) {
+        from_peer(read, *there);
+    } else {
+        finish(read, has_failed ? EIO : EAGAIN);
+    }
+}
+
 void read_path::start(app_request& read) {
+    if (read.parent->is_direct) {
+        start_directly(read);
+        return;
+    }
     volume& target = *read.target;
     context_.plane->reads.read_begins(read);
     if (good_here(target, read) && !prefer_peer(target, read)) {
         from_disk(read);
     } else if (good_peer(target) != nullptr) {
-        from_peer(read);
+        from_peer(read, *good_peer(target));
     } else {
         context_.plane->reads.no_source(read);
     }
@@ -81,8 +100,7 @@ void read_path::from_disk(app_request& read) {
     write_path_.submit_local(read);
 }
 
-void read_path::from_peer(app_request& read) {
-    peer_volume& there = *good_peer(*read.target);
+void read_path::from_peer(app_request& read, peer_volume& there) {
     read.started = true;
     read.at[there.peer.id].net = net_part::sent;
     write_path_.assign_block_id(read);
@@ -93,6 +111,10 @@ void read_path::from_peer(app_request& read) {
 }
 
 void read_path::local_done(app_request& read) {
+    if (read.parent->is_direct) {
+        read.local == local_part::done ? finish(read, 0) : start_directly(read);
+        return;
+    }
     if (read.local == local_part::done) {
         context_.plane->reads.read_locally(read);
         return;
@@ -100,7 +122,7 @@ void read_path::local_done(app_request& read) {
     // Whatever the policy did with the disk: the peer may have the data.
     volume& target = *read.target;
     if (good_peer(target) != nullptr) {
-        from_peer(read);
+        from_peer(read, *good_peer(target));
     } else {
         context_.plane->reads.last_source_failed(read);
     }
@@ -159,7 +181,7 @@ void read_path::reply_received(peer_volume& there, const wire::data_header& head
     --there.counters.net_pending;
     --there.counters.pending_reads;
     read->at[there.peer.id].net = net_part::acknowledged;
-    context_.plane->reads.read_remotely(*read);
+    read->parent->is_direct ? finish(*read, 0) : context_.plane->reads.read_remotely(*read);
 }
 
 void read_path::refused(peer_volume& there, const wire::block_ack& ack) {
@@ -173,7 +195,7 @@ void read_path::refused(peer_volume& there, const wire::block_ack& ack) {
     --there.counters.net_pending;
     --there.counters.pending_reads;
     read->at[there.peer.id].net = net_part::failed;
-    context_.plane->reads.peer_failed(*read, there);
+    read->parent->is_direct ? finish(*read, EIO) : context_.plane->reads.peer_failed(*read, there);
 }
 
 void read_path::peer_lost(peer_volume& there) {
@@ -186,7 +208,7 @@ void read_path::peer_lost(peer_volume& there) {
 
             --there.counters.net_pending;
             --there.counters.pending_reads;
-            begin_again(*each);
+            each->parent->is_direct ? finish(*each, EAGAIN) : begin_again(*each);
         }
         each = following;
     }

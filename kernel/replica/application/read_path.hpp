@@ -39,7 +39,8 @@ private:
     // Null: no peer has the data.
     peer_volume* good_peer(const volume& target) const;
     bool leave_memory_to_disk(app_request& read);
-    void from_peer(app_request& read);
+    void from_peer(app_request& read, peer_volume& there);
+    void start_directly(app_request& read);
 
     resource_context& context_;
     write_path& write_path_;

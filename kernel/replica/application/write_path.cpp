@@ -119,6 +119,20 @@ void write_path::submit(io_request& request) {
     pump(*target);
 }
 
+void write_path::read_directly(volume& target, io_request& request) {
+    request.is_direct = true;
+    request.first_error = 0;
+    request.parts_pending = 1;
+    ++target.counters.application;
+    const std::uint32_t of_queue = std::exchange(target.io_cut_bytes, 0);
+    bool can_start = !context_.pauses_for_size(target);
+    while (can_start && target.io_cut_bytes < request.size) {
+        can_start = cut_part(target, request);
+    }
+    target.io_cut_bytes = of_queue;
+    io_part_done(request, can_start ? 0 : EAGAIN);
+}
+
 void write_path::pump(volume& target) {
     while (io_request* request = target.io_first) {
         if (context_.fails_all(target)) {

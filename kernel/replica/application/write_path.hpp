@@ -25,6 +25,9 @@ public:
         : context_(context), read_path_(reads), disks_(disks) {}
 
     void submit(io_request& request);
+    // Reads from any UpToDate disk, in any role and without a lease. It never waits for a state,
+    // but ends with EAGAIN.
+    void read_directly(volume& target, io_request& request);
 
     // --- what may let something go on ---
     void log_committed(volume& target);

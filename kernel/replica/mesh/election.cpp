@@ -273,7 +273,7 @@ void demote(machinery& all, bool force, on_outcome done) {
         done(outcome_of(verdict::nothing_to_do));
         return;
     }
-    if (any_volume(all, [&all](const volume& each) { return all.world.in_use(each.number); })) {
+    if (any_volume(all, [&all](const volume& each) { return all.access.in_use(each); })) {
         done(outcome_of(verdict::device_in_use));
         return;
     }

@@ -10,6 +10,7 @@ const control_plane& plane() {
                                      .states = rules_for_states(),
                                      .syncs = rules_for_syncs(),
                                      .commands = rules_for_commands(),
+                                     .secondary = rules_for_secondary(),
                                      .identifies_peers = true,
                                      .secondary_logs_writes = true,
                                      .ends_runs_online = true,

@@ -9,6 +9,7 @@ const control_plane& plane();
 
 const write_rules& rules_for_writes();
 const read_rules& rules_for_reads();
+const secondary_rules& rules_for_secondary();
 const disk_rules& rules_for_disks();
 const link_rules& rules_for_links();
 const state_rules& rules_for_states();

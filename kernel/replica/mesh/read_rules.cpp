@@ -1,6 +1,8 @@
+#include "kernel/replica/mesh/forwarding.hpp"
 #include "kernel/replica/mesh/leader.hpp"
 #include "kernel/replica/mesh/pass_on.hpp"
 #include "kernel/replica/mesh/plane.hpp"
+#include "kernel/replica/mesh/primary_path.hpp"
 #include "kernel/replica/mesh/quorum_lease.hpp"
 #include "kernel/replica/mesh/stream.hpp"
 #include "kernel/replica/mesh/terms.hpp"
@@ -35,10 +37,59 @@ struct mesh_reads final : read_rules {
     }
 };
 
+struct mesh_secondary final : secondary_rules {
+    secondary_view view(const volume& target) const override {
+        const machinery& all = *target.owner;
+        secondary_view found;
+        found.has_writer =
+            knows_primary(all) ||
+            std::ranges::any_of(
+                all.peers,
+                [](const peer* each) { return each->common.peer_role == state::role::primary; }) ||
+            any_neighbour(target,
+                          [](const peer_volume&, const report& said) { return said.roster != 0; });
+        if (target.has_disk(disk::up_to_date)) {
+            found.is_readable = target.mesh->has_quorum;
+        } else if (const peer_volume* const there = source(target)) {
+            found.is_readable = target.mesh->has_quorum;
+            found.version = there->mesh->heard->lineage[0] ^ there->mesh->heard->position;
+        }
+        return found;
+    }
+
+    peer_volume* source(const volume& target) const override {
+        if (is_primary(*target.owner)) {
+            return mesh::peer_to_read_from(target);
+        }
+        peer_volume* best = nullptr;
+        each_neighbour(target, [&](peer_volume& there, const report& said) {
+            if (there.serves_reads && disk_of(said) == disk::up_to_date &&
+                !is_overtaken(target, said) &&
+                (best == nullptr || is_ahead(said, *best->mesh->heard))) {
+                best = &there;
+            }
+        });
+        return best;
+    }
+
+    // Only the leader knows which disks have its latest writes.
+    bool read_beside_primary(volume& target, io_request& read) const override {
+        if (has_grant(target)) {
+            forward(*target.owner, read);
+        }
+        return has_grant(target);
+    }
+};
+
 } // namespace
 
 const read_rules& rules_for_reads() {
     static const mesh_reads rules;
+    return rules;
+}
+
+const secondary_rules& rules_for_secondary() {
+    static const mesh_secondary rules;
     return rules;
 }
 

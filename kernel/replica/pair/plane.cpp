@@ -9,7 +9,8 @@ const control_plane& plane() {
                                      .links = rules_for_links(),
                                      .states = rules_for_states(),
                                      .syncs = rules_for_syncs(),
-                                     .commands = rules_for_commands()};
+                                     .commands = rules_for_commands(),
+                                     .secondary = rules_for_secondary()};
     return whole;
 }
 

@@ -58,10 +58,37 @@ struct pair_reads final : read_rules {
     }
 };
 
+struct pair_secondary final : secondary_rules {
+    secondary_view view(const volume& target) const override {
+        const peer& other = target.owner->peer;
+        const bool is_local = target.has_disk(disk::up_to_date);
+        return {other.common.peer_role == state::role::primary,
+                is_local || source(target) != nullptr,
+                is_local ? secondary_view::local : other.link.serial};
+    }
+
+    peer_volume* source(const volume& target) const override {
+        return rules_for_reads().peer_to_read_from(target);
+    }
+
+    bool read_beside_primary(volume& target, io_request& read) const override {
+        const bool is_readable = view(target).is_readable;
+        if (is_readable) {
+            target.owner->writes.read_directly(target, read);
+        }
+        return is_readable;
+    }
+};
+
 } // namespace
 
 const read_rules& rules_for_reads() {
     static const pair_reads rules;
+    return rules;
+}
+
+const secondary_rules& rules_for_secondary() {
+    static const pair_secondary rules;
     return rules;
 }
 

@@ -61,7 +61,7 @@ state::transition_context state_changes::context(const volume* about) const {
                             ? about->options.fencing
                             : options::fencing::dont_care;
         facts.fence_disks = about->options.fencing == options::fencing::resource_and_stonith;
-        facts.device_in_use = all_.world.in_use(about->number);
+        facts.device_in_use = all_.access.in_use(*about);
         facts.negotiating = without_peer(*about);
         facts.negotiates_when_connected =
             about->at_peer.pair->handshake_sent && !about->at_peer.lacks_it();

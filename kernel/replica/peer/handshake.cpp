@@ -55,6 +55,7 @@ void handshake::stop() {
     peer_tentative_ = false;
     integrity_.clear();
     early_settings_.reset();
+    peer_.use.link_lost(context_.now(), peer_.net);
     peer_.each_volume([](peer_volume& each) {
         each.peer.context.plane->links.handshake_reset(each);
         each.presence = peer_presence::unknown;
@@ -69,7 +70,8 @@ void handshake::link_established(bool resolve_conflicts) {
     deadline_.arm(context_.now() + patience());
     own_rules_ = rule_survivor_counts | rule_unbroken_sync | rule_stayed_disk | rule_never_synced |
                  rule_unchanged_side | rule_checks_integrity | rule_knows_mesh | rule_knows_mixed |
-                 rule_compares_security | context_.plane->links.offered_rules(peer_);
+                 rule_compares_security | rule_knows_use_notice |
+                 context_.plane->links.offered_rules(peer_);
     peer_.offer.send({context_.incarnation, peer_.lease.offered_ms(), own_rules_});
 }
 

@@ -10,6 +10,7 @@
 
 #include "kernel/base/check.hpp"
 #include "kernel/options/options.hpp"
+#include "kernel/replica/access/peer_use.hpp"
 #include "kernel/replica/peer/bitmap_exchange.hpp"
 #include "kernel/replica/peer/congestion.hpp"
 #include "kernel/replica/peer/handshake.hpp"
@@ -79,6 +80,7 @@ public:
     replica::congestion congestion;
     replica::offer offer;
     link_security security{*this};
+    peer_use use;
     bool is_numbered() const { return link.up && link.rules.has_node_ids(); }
 
     std::unique_ptr<mesh::peer_facts> mesh; // null in a pair
@@ -94,7 +96,7 @@ public:
     // The volume of this number as this peer has it; null if we have none.
     peer_volume* find(volume_number number) const;
     template <class Use>
-    void each_volume(Use use) const;
+    void each_volume(Use visit) const;
     template <class Holds>
     bool any_volume(Holds holds) const;
 };

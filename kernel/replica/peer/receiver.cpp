@@ -218,6 +218,9 @@ void receiver::during_handshake(const wire::header& head, const_byte_span payloa
 
 void receiver::data_channel(const wire::header& head, const_byte_span payload) {
     switch (head.code) {
+    case command::use_notice:
+        with<wire::use_notice>(head, payload, [&](const auto& said) { peer_.use.received = said; });
+        return;
     case command::security_notice:
         with<wire::security_notice>(head, payload,
                                     [&](const auto& said) { peer_.security.received(said); });
