@@ -50,7 +50,7 @@ set_tests_properties(administration PROPERTIES LABELS cluster TIMEOUT 300)
 add_test(NAME tools_9
          COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/tools_9_scenarios.py ${CMAKE_BINARY_DIR}/stage)
 set_tests_properties(tools_9 PROPERTIES LABELS cluster TIMEOUT 300)
-foreach(name IN ITEMS ganeti linstor permanent_device mesh mesh_tools_9 mesh_daemon mesh_pacemaker)
+foreach(name IN ITEMS ganeti linstor migration permanent_device mesh mesh_tools_9 mesh_daemon mesh_pacemaker)
   add_test(NAME ${name}
            COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${name}_scenarios.py ${CMAKE_BINARY_DIR}/stage)
   set_tests_properties(${name} PROPERTIES LABELS cluster TIMEOUT 400)
@@ -169,7 +169,9 @@ foreach(hosts IN ITEMS 2 3)
   set_tests_properties(tls_${hosts} PROPERTIES LABELS cluster TIMEOUT 600)
   add_test(NAME features_${hosts}
            COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/features_scenarios.py ${CMAKE_BINARY_DIR}/stage ${hosts})
-  set_tests_properties(features_${hosts} PROPERTIES LABELS cluster TIMEOUT 600)
+  add_test(NAME auto_promote_${hosts}
+           COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/auto_promote_scenarios.py ${CMAKE_BINARY_DIR}/stage ${hosts})
+  set_tests_properties(features_${hosts} auto_promote_${hosts} PROPERTIES LABELS cluster TIMEOUT 600)
 endforeach()
 
 foreach(part IN ITEMS hosts pair)

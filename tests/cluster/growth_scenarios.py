@@ -114,11 +114,11 @@ def the_setting_selects_drbd_9(it, mesh):
     ended(alpha.try_run("drbdsetup", "xml-help", "resource-options"), 0, '"quorum"')
 
 
-def two_hosts_can_have_two_primaries_and_three_are_refused_before_the_start(it, mesh):
-    mesh.fresh(hosts=2, options="", net="allow-two-primaries yes;")
+def an_option_of_a_pair_works_on_two_hosts_and_is_refused_on_three(it, mesh):
+    mesh.fresh(hosts=2, options="", net="allow-two-primaries yes; rr-conflict violently;")
     it.beta.run("drbdadm", "primary", "r0")
-    mesh.take_down(net="allow-two-primaries yes;")
-    ended(it.alpha.try_run("drbdadm", "up", "r0"), 10, "drbd.conf:3", "allow-two-primaries")
+    mesh.take_down(net="rr-conflict violently;")
+    ended(it.alpha.try_run("drbdadm", "up", "r0"), 10, "drbd.conf:3", "rr-conflict")
     same(it.alpha.run("drbdsetup", "show"), "")
 
 
@@ -220,7 +220,7 @@ def each_lost_peer_is_named_to_the_handler(it, mesh):
 
 
 STORIES = {
-    "hosts": [the_setting_selects_drbd_9, two_hosts_can_have_two_primaries_and_three_are_refused_before_the_start,
+    "hosts": [the_setting_selects_drbd_9, an_option_of_a_pair_works_on_two_hosts_and_is_refused_on_three,
               one_host_serves, a_second_disk_joins, a_tiebreaker_joins, the_tiebreaker_gets_a_disk,
               the_service_outlives_its_engine, a_fourth_host_joins, the_fourth_host_leaves,
               the_third_host_loses_its_disk, two_hosts_remain_and_then_one],

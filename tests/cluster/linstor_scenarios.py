@@ -11,7 +11,7 @@ from pathlib import Path
 
 from daemon_nodes import LOG
 from growth_scenarios import WRITER
-from mesh import DISK, NAMES, Mesh, peer_devices
+from mesh import DISK, NAMES, Mesh, peer_devices, status
 from nodes import SLOWNESS, Cluster, main, run, run_scenarios, until
 from pair import ended, expect, same
 
@@ -20,6 +20,8 @@ DAY0 = "1111222233334444"
 
 
 class Satellites(Mesh):
+    net = ""
+
     def file_of(self, own):
         """Each node's file has only its own connections, and none between two diskless nodes."""
         def disk(node):
@@ -30,7 +32,7 @@ class Satellites(Mesh):
         quorum = "majority" if len(self.hosts) >= 3 and len(self.disks()) >= 2 else "off"
         return "\n".join([
             f'resource "r0" {{ options {{ on-no-quorum io-error; quorum {quorum}; }}',
-            'net { cram-hmac-alg sha1; shared-secret "replayed"; verify-alg "crct10dif"; ping-timeout 100; }',
+            f'net {{ cram-hmac-alg sha1; shared-secret "replayed"; verify-alg "crct10dif"; ping-timeout 100; {self.net} }}',
             *(f'on "{each.name}" {{ volume 0 {{ disk {disk(each)}; '
               "disk { discard-zeroes-if-aligned yes; rs-discard-granularity 65536; } "
               f"meta-disk internal; device minor 1000; }} node-id {self.nodes.index(each)}; }}" for each in self.hosts),
@@ -63,8 +65,8 @@ class Satellites(Mesh):
 
 @contextlib.contextmanager
 def in_use(it, node):
-    """No write fails, and the disks are equal afterwards."""
-    node.shell(f"drbdadm primary r0 && blockdev --setrw {DEVICE} && fsck.ext4 -p {DEVICE} && mount -w {DEVICE} /srv")
+    """Mounted as the CSI plug-in does it. No write fails, and the disks are equal afterwards."""
+    node.shell(f"blockdev --setrw {DEVICE} && fsck.ext4 -p {DEVICE} && mount -w {DEVICE} /srv")
     with subprocess.Popen(node.command("python3", "-c", WRITER), stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                           stderr=subprocess.STDOUT, text=True) as writer:
         same(writer.stdout.readline(), "started\n")
@@ -72,7 +74,8 @@ def in_use(it, node):
         it.in_sync()
         said = writer.communicate(timeout=30 * SLOWNESS)[0]
         expect(writer.returncode == 0, said)
-    node.shell("umount /srv && drbdadm secondary r0")
+    node.run("umount", "/srv")
+    until(lambda: status(node)["role"] == "Secondary", "LINSTOR shows the volume as unused")
     it.all_equal()
 
 
@@ -102,6 +105,14 @@ def a_diskless_primary_gets_a_second_diskless_node_and_then_a_thin_replica(it):
         it.new_disk(it.beta, f"{DAY0}::::1:1", f"{DAY0}:::::")
     received = peer_devices(it.beta)["alpha"]["received"]
     expect(0 < received < DISK / 1024 / 2, f"the thin replica got {received} KiB")
+
+
+def csi_publishes_a_raw_volume_and_a_read_only_one(it):
+    it.gamma.shell(f": <>{DEVICE} && touch /run/raw && mount --bind {DEVICE} /run/raw && e2label /run/raw raw && umount /run/raw")
+    it.each("sh", "-c", f"blockdev --setro {DEVICE} && mount -r {DEVICE} /srv")
+    for node in it.hosts:
+        same((node.run("e2label", DEVICE), status(node)["role"]), ("raw\n", "Secondary"))
+    it.each("umount", "/srv")
 
 
 def a_thick_replica_joins(it):
@@ -164,7 +175,8 @@ def program():
     with Cluster("linstor", sys.argv[1], environment=environment) as cluster:
         failed = run_scenarios([
             the_satellite_finds_drbd_9, the_first_replica_needs_no_force,
-            a_diskless_primary_gets_a_second_diskless_node_and_then_a_thin_replica, a_thick_replica_joins,
+            a_diskless_primary_gets_a_second_diskless_node_and_then_a_thin_replica,
+            csi_publishes_a_raw_volume_and_a_read_only_one, a_thick_replica_joins,
             the_primary_toggles_its_disk, a_snapshot_is_rolled_back, the_device_grows_on_all_nodes, the_nodes_are_removed],
             Satellites.started(cluster, (*NAMES, "delta")), is_story=True)
         for node in cluster.nodes if failed else ():

@@ -115,6 +115,21 @@ def the_fencing_of_a_pair_may_stay_in_the_file(it, mesh):
     primary.shell("date >/srv/fenced && sync /srv/fenced")
 
 
+def services_move_and_fail_over_with_auto_promote(it, mesh):
+    for node in mesh.nodes:
+        if not node.is_up:
+            it.start(node)
+    mesh.adjust(options="quorum majority; auto-promote yes;")
+    mesh.in_sync()
+    status_says(it.alpha, "Safe: ")
+    it.alpha.run("lockstep", "evict", "r0", "--to", "alpha")
+    is_whole(it, mesh, it.alpha)
+    ended(it.beta.try_run("dd", "if=/dev/zero", "of=/dev/drbd0", "bs=4k", "count=1", "oflag=direct"), 1, "Input/output")
+    it.power_off(it.alpha)
+    it.runs_on(until(lambda: next((each for each in mesh.running() if it.explained(each) == "primary"), None),
+                     "one of them is primary", 60))
+
+
 def the_doctor_says_that_nothing_is_promoted_under_protocol_a(_, mesh):
     mesh.configure(net="protocol A;")
     ended(mesh.running()[0].try_run("lockstep", "doctor"), 1, "does not promote automatically")
@@ -136,6 +151,7 @@ def run_all():
             a_demotion_by_hand_puts_it_on_hold,
             two_of_three_go_on_after_a_power_failure,
             the_fencing_of_a_pair_may_stay_in_the_file,
+            services_move_and_fail_over_with_auto_promote,
             the_doctor_says_that_nothing_is_promoted_under_protocol_a,
         ], it, Mesh(cluster), is_story=True)
         if failed:

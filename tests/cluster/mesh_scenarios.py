@@ -43,7 +43,7 @@ def commands_are_for_all_peers_or_for_the_one_that_is_named(it):
 
 def what_only_a_pair_can_have_is_refused_by_name(it):
     it.fresh()
-    for net in ("rr-conflict violently", "allow-two-primaries yes", "after-sb-0pri discard-least-changes"):
+    for net in ("rr-conflict violently", "after-sb-0pri discard-least-changes"):
         it.configure(net=f"{net};")
         ended(it.alpha.try_run("drbdadm", "adjust", "r0"), 10, net.split()[0], "for a pair only")
     it.adjust(net="protocol A;")

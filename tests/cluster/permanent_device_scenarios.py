@@ -9,9 +9,14 @@ import subprocess
 import sys
 
 from daemon_nodes import LOG
-from mesh import Mesh, status
+from mesh import QUORUM, Mesh, status
 from nodes import Cluster, main, run_scenarios, until
 from pair import ended, expect, same
+
+
+class ManualMesh(Mesh):
+    def text(self, options=QUORUM, net="", more=""):
+        return super().text(options + " auto-promote no;", net, more)
 
 
 def number(node):
@@ -41,7 +46,8 @@ def held_open(node):
 
 def the_device_exists_from_new_minor_to_del_minor(it):
     it.take_down()
-    it.alpha.shell("drbdadm --force create-md r0 && drbdsetup new-resource r0 0 && drbdsetup new-minor r0 0 0")
+    it.alpha.shell("drbdadm --force create-md r0 && drbdsetup new-resource r0 0 --auto-promote=no && "
+                   "drbdsetup new-minor r0 0 0")
     first = number(it.alpha)
     is_closed_to_users(it.alpha)
     for command in ("adjust", "primary --force", "secondary", "detach"):
@@ -108,7 +114,8 @@ def program():
         return 1 if run_scenarios([
             the_device_exists_from_new_minor_to_del_minor, a_bind_mount_follows_the_role_and_never_shows_old_data,
             an_open_descriptor_blocks_neither_a_promotion_nor_a_forced_demotion,
-            the_number_outlasts_a_new_engine_and_losetup, the_device_of_a_dead_engine_is_removed], Mesh.started(cluster)) else 0
+            the_number_outlasts_a_new_engine_and_losetup, the_device_of_a_dead_engine_is_removed],
+            ManualMesh.started(cluster)) else 0
 
 
 if __name__ == "__main__":

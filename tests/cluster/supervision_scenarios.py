@@ -229,8 +229,8 @@ def the_primary_is_not_safe_without_the_link_between_the_others(it, _):
 
 @scenario("tiebreaker")
 def doctor_finds_an_option_that_a_mesh_refuses(it, _):
-    it.beta.write("/etc/drbd.conf", it.drbd_conf().replace("net {", "net { allow-two-primaries yes;"))
-    ended(it.beta.try_run("lockstep", "doctor"), 1, "allow-two-primaries yes is possible for a pair only")
+    it.beta.write("/etc/drbd.conf", it.drbd_conf().replace("net {", "net { rr-conflict violently;"))
+    ended(it.beta.try_run("lockstep", "doctor"), 1, "rr-conflict violently is possible for a pair only")
 
 
 @scenario("pair")

@@ -150,7 +150,6 @@ def what_a_pair_cannot_have_is_refused_by_name(pair):
             ("disconnect r0 2", 10, "unknown connection"),
             ("verify r0 1 7", 10, "unknown volume"),
             ("new-resource r0 2", 10, "another node-id"),
-            ("resource-options r0 --auto-promote=yes", 20, "drbdadm primary"),
             ("cstate r1 1", 10, "(158)")):
         ended(pair.alpha.try_run("drbdsetup", *words.split()), code, text)
     same(pair.alpha.run("drbdadm", "-d", "adjust", "r0"), "")

@@ -9,7 +9,7 @@ from pathlib import Path
 
 from machine_pair import MIB, Pair, room_with_ublk  # first: it knows where the next ones are
 
-from nodes import first_of, main, run_scenarios, until
+from nodes import after, first_of, main, run_scenarios, until
 from package_scenarios import make_package
 from pair import expect
 from verified_load import KILL_ENGINE, VerifiedLoad
@@ -136,7 +136,8 @@ def a_loop_device_can_be_chosen(pair: Pair) -> None:
 def drbd_9_mode_keeps_one_device_that_scanners_leave_alone(pair: Pair) -> None:
     alpha = pair.alpha
     alpha.run("""drbdadm down all && lvcreate -q -y -L 16M -n nine vg
-        echo 'resource nine { on alpha { node-id 0; volume 0 { device minor 9; disk /dev/vg/nine; meta-disk internal; } } }' \\
+        echo 'resource nine { options { auto-promote no; }
+            on alpha { node-id 0; volume 0 { device minor 9; disk /dev/vg/nine; meta-disk internal; } } }' \\
             >/etc/drbd.d/nine.res
         echo 9 >/etc/drbd.d/mode && drbdadm --force create-md nine""")
     describe = "udevadm settle && lsblk -dnbro MAJ:MIN,SIZE /dev/drbd/by-res/nine/0"
@@ -157,11 +158,30 @@ def drbd_9_mode_keeps_one_device_that_scanners_leave_alone(pair: Pair) -> None:
         nothing_is_left(pair)
 
 
+@after(drbd_9_mode_keeps_one_device_that_scanners_leave_alone)
+def a_mount_unit_promotes_and_scanners_do_not(pair: Pair) -> None:
+    alpha = pair.alpha
+    alpha.run("sed -i 's/auto-promote no;//' /etc/drbd.d/nine.res && mkdir -p /nine")
+    for kind in ("ublk", "loop"):
+        alpha.run(f"dmesg --clear && LOCKSTEP_ENGINE_OPTIONS=--device={kind} drbdadm up nine && udevadm settle")
+        expect(" read:0 " in alpha.run("drbdsetup events2 --now --statistics nine"), "udev has read the device")
+        expect(" written:0 " in alpha.run("pvs && blkid -p /dev/drbd9 && drbdsetup events2 --now --statistics nine"),
+               "a scanner has written")
+        # Any command of this kind first looks for openers.
+        role = alpha.run("systemd-mount -q --fsck=no /dev/drbd9 /nine && sync && drbdadm resume-io nine && drbdadm role nine")
+        expect("Primary" in role, f"{kind} is {role} under a mount")
+        alpha.run("systemd-umount /nine && timeout 60 sh -c 'until drbdadm role nine | grep -q Secondary; do :; done'")
+        expect("I/O error" not in alpha.run("dmesg"), alpha.run("dmesg"))
+        alpha.run("drbdadm down nine")
+        nothing_is_left(pair)
+
+
 SCENARIOS = first_of([the_device_is_ublk_and_says_what_it_can, kills_under_a_file_system_are_pauses,
                       the_package_is_replaced_and_the_device_grows_under_a_file_system,
                       nobody_waits_for_an_engine_that_will_not_come, a_device_that_somebody_removes_is_given_back,
                       the_device_has_the_topology_of_its_disk, the_scrub_works_in_its_sandbox,
-                      a_loop_device_can_be_chosen, drbd_9_mode_keeps_one_device_that_scanners_leave_alone])
+                      a_loop_device_can_be_chosen, drbd_9_mode_keeps_one_device_that_scanners_leave_alone,
+                      a_mount_unit_promotes_and_scanners_do_not])
 
 
 def scenarios() -> int:

@@ -15,12 +15,14 @@ from arbitration import HERE, STALE, defines, ends_in, number, report, run
 THREE = {"NODES": 3, "DISKS": 7, "FOUNDERS": 7}
 TIE = {"NODES": 3, "DISKS": 3, "FOUNDERS": 7}
 TIE_AND_DISK = {"NODES": 4, "DISKS": 11, "FOUNDERS": 7}
+FORWARDING = {"MODEL": "forwarding"}
 
 RULES = {"MAJORITY": THREE, "NEW_GENERATION": THREE, "TWO_GENERATIONS": THREE, "READ_LEASE": THREE,
          "LEASE_WAIT": THREE, "RESTART_WAIT": THREE, "NO_VOTE_WITHOUT_DISK": THREE, "TIE_BREAKER_LEARNS": TIE,
          "SOLE_AFTER_COMMIT": TIE, "SOLE_ENDS": TIE, "VOTER_SET": TIE_AND_DISK, "JOINT_QUORUM": TIE_AND_DISK,
-         "TWO_AFTER_LOSS": THREE, "TIE_BREAKER_LAST": TIE_AND_DISK, "SOLE_NEEDS_PRIMARY": TIE}
-SEARCHES = [("three disks", THREE, 3), ("two disks and a tie-breaker", TIE, 4),
+         "TWO_AFTER_LOSS": THREE, "TIE_BREAKER_LAST": TIE_AND_DISK, "SOLE_NEEDS_PRIMARY": TIE,
+         "DURABLE_REPLY": FORWARDING, "GRANT_WAITS": FORWARDING, "DEMOTION_DRAINS": FORWARDING}
+SEARCHES = [("three disks", THREE, 3), ("two disks and a tie-breaker", TIE, 4), ("two Primaries", FORWARDING, 6),
             ("those and a new disk", TIE_AND_DISK, 2),
             ("those and a new tie-breaker", {"NODES": 4, "DISKS": 3, "FOUNDERS": 7}, 2),
             ("three disks and a new one", {"NODES": 4, "DISKS": 15, "FOUNDERS": 7}, 2)]
@@ -29,7 +31,7 @@ SEARCHES = [("three disks", THREE, 3), ("two disks and a tie-breaker", TIE, 4),
 def search(settings: dict, *options: str) -> tuple[int, str]:
     """Returns the number of states, and the run that goes wrong or the reason why the search failed."""
     with tempfile.TemporaryDirectory(prefix="model-") as where:
-        shutil.copy(os.path.join(HERE, "mesh.pml"), where)
+        shutil.copy(os.path.join(HERE, settings.get("MODEL", "mesh") + ".pml"), os.path.join(where, "mesh.pml"))
         for words in (["spin", *defines(settings), "-a", "mesh.pml"],
                       ["cc", "-w", "-DSAFETY", "-DNOREDUCE", "-DMEMLIM=6000", *options, "-o", "pan", "pan.c"]):
             if (done := run(words, where)).returncode != 0:

@@ -22,7 +22,7 @@ foreach(subject IN ITEMS
         mixed_busy_source mixed_meeting mixed_packets mixed_recovery mixed_resync net_options operation oracle
         pace peer_settings read_lease received_writes recovery resent_writes resize resize_faults resize_races
         resource_options resync_order split_brain split_options sync_end two_primaries volume_added volume_removed
-        large_volume commit)
+        large_volume commit mesh_primaries auto_promote)
   lockstep_test(simulation_${subject} SOURCES ${subject}_test.cpp DEPENDS kernel/replica
                 LIBRARIES simulation_world LABELS simulation)
 endforeach()
@@ -160,7 +160,8 @@ lockstep_seeds(simulation_mesh_protocol_changes 300 --mesh --protocols)
 lockstep_seeds(simulation_mesh_failing 400 --mesh --pass-on)
 lockstep_seeds(simulation_mesh_congested 300 --mesh --congested)
 lockstep_seeds(simulation_mesh_recovering 400 --mesh --recovering)
-set_tests_properties(simulation_mesh_recovering simulation_mesh_congested simulation_mesh_failing
+lockstep_seeds(simulation_mesh_forwarding 500 --mesh --primaries)
+set_tests_properties(simulation_mesh_recovering simulation_mesh_forwarding simulation_mesh_congested simulation_mesh_failing
                      simulation_mesh_indirect simulation_mesh_protocol_changes
                      PROPERTIES LABELS simulation TIMEOUT 300)
 lockstep_seeds(simulation_mixed_histories 1500 --mesh --mixed)

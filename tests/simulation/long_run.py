@@ -292,6 +292,7 @@ def main() -> int:
     parser.add_argument("--commands", action="store_true",
                         help="administrators type one command after the other")
     parser.add_argument("--indirect", action="store_true", help="with --mesh: a stale node reaches only a Secondary")
+    parser.add_argument("--primaries", action="store_true", help="with --mesh: several Primaries")
     parser.add_argument("--protocols", action="store_true", help="with --mesh: a protocol changes online")
     parser.add_argument("--recovering", action="store_true", help="engines are replaced under their clients")
     parser.add_argument("--v09", action="store_true", help="the metadata of a pair are of DRBD 9")
@@ -330,7 +331,8 @@ def main() -> int:
     if options.once_failed:
         return once_failed(runner, options.jobs)
     kinds = ("commits", "indirect", "large", "cluster", "wide", "growing", "commands", "recovering", "v09", "edges", "dense", "congested",
-             "protocols", "foreign", "numbered", "swarm", "mesh", "varied", "mixed", "maintenance", "partial", "pass-on")
+             "protocols", "foreign", "numbered", "swarm", "mesh", "varied", "mixed", "maintenance", "partial", "pass-on",
+             "primaries")
     kind = [f"--{name}" for name in kinds if getattr(options, name.replace("-", "_"))]
     return run(options, kind, runner)
 

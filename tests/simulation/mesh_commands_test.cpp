@@ -201,8 +201,6 @@ void the_options_of_a_pair_are_refused_by_name(void**) {
         change(given);
         return it.peer(1, 2).connect(given);
     };
-    assert_true(says(connect([](auto& given) { given.net.allow_two_primaries = true; }),
-                     "allow-two-primaries"));
     assert_true(says(connect([](auto& given) {
                          given.net.after_sb_0pri = options::after_split_brain::discard_local;
                      }),

@@ -84,10 +84,10 @@ private:
     volume_number any_volume() {
         return static_cast<volume_number>(random.below(settings.each.volumes));
     }
-    std::vector<unsigned> primaries() const {
+    std::vector<unsigned> primaries(bool with_further = false) const {
         std::vector<unsigned> found;
         for (unsigned id = 0; id < size(); ++id) {
-            if (is_primary(id)) {
+            if (is_primary(id) || (with_further && forwards(id))) {
                 found.push_back(id);
             }
         }
@@ -164,7 +164,7 @@ private:
     }
 
     void load() {
-        for (const unsigned id : primaries()) {
+        for (const unsigned id : primaries(true)) {
             if (settings.each.commit_pattern == 0 && random.percent(80)) {
                 commit_some(id);
                 continue;
@@ -217,7 +217,7 @@ private:
     }
 
     void step(const std::vector<std::size_t>& kinds) {
-        const auto writers = primaries();
+        const auto writers = primaries(true);
         const unsigned id = !writers.empty() && random.percent(20) ? writers.front() : any_node();
         const auto other = static_cast<unsigned>((id + random.between(1, size() - 1)) % size());
         if (!nodes[id]->alive() || random.percent(20)) {
@@ -449,8 +449,8 @@ private:
                 mend(id);
             }
             run_for(milliseconds(400));
-            for (const unsigned id : primaries()) {
-                if (is_stranded(id) || primaries().size() > 1) {
+            for (const unsigned id : primaries(true)) {
+                if (is_stranded(id) || (is_primary(id) && primaries().size() > 1)) {
                     demote(id);
                 }
             }
@@ -475,6 +475,9 @@ private:
             constraint_.remove();
         }
         if (primaries().empty()) {
+            promote_or_fail(any_node(), false);
+        }
+        if (settings.each.net.allow_two_primaries) {
             promote_or_fail(any_node(), false);
         }
         expect("all are unfenced", [this] { return constraint_.permits_all(); });

@@ -63,6 +63,10 @@ mesh_settings draw_mesh_settings(const run_options& options) {
     if (options.protocols && made.fencing == options::fencing::dont_care) {
         made.protocol_changes = true;
     }
+    if (options.primaries) {
+        each.net.allow_two_primaries = true;
+        each.resource.quorum = options::node_count::majority;
+    }
     if (options.commits) {
         each.commit_pattern = 0;
     }

@@ -42,7 +42,7 @@ mesh_world::mesh_world(std::uint64_t seed, const mesh_settings& given)
         };
         made.on_abandoned = [this](const client_request& lost) {
             if (lost.tag != 0) {
-                models[lost.io.volume].abandon(lost.tag);
+                abandon(lost);
             }
         };
         for (volume_number volume = 0; volume < own.volumes; ++volume) {
@@ -294,6 +294,9 @@ void mesh_world::submit(unsigned id, volume_number volume, operation op, std::ui
     }
     if (op != operation::read && op != operation::flush) {
         request->tag = models[volume].issue(id, first, sectors, op != operation::write);
+        if (forwards(id)) {
+            forwarded_.emplace(volume, request->tag);
+        }
     }
     for (std::uint64_t at = 0; at < sectors && op == operation::write; ++at) {
         model::fill(request->tag, first + at, io.buffer.data() + at * sector_bytes);
@@ -307,6 +310,12 @@ void mesh_world::submit(unsigned id, volume_number volume, operation op, std::ui
     nodes[id]->submit(std::move(request));
 }
 
+void mesh_world::abandon(const client_request& write) {
+    if (!forwarded_.contains({write.io.volume, write.tag})) {
+        models[write.io.volume].abandon(write.tag);
+    }
+}
+
 void mesh_world::ended(unsigned id, const client_request& request, model::moment issued,
                        int error) {
     const replica::io_request& io = request.io;
@@ -317,10 +326,14 @@ void mesh_world::ended(unsigned id, const client_request& request, model::moment
                         request.tag, static_cast<int>(io.op), error));
     }
     if (request.tag != 0) {
-        // A discard may leave the blocks as they were.
-        error == 0 && io.op != operation::discard ? known.acknowledge(request.tag, io.fua)
-                                                  : known.abandon(request.tag);
         if (error == 0) {
+            forwarded_.erase({io.volume, request.tag});
+        }
+        // A discard may leave the blocks as they were.
+        error == 0 && io.op != operation::discard
+            ? known.acknowledge(request.tag, io.fua || forwards(id))
+            : abandon(request);
+        if (error == 0 && !forwards(id)) {
             check_others_cannot_go_on(id, io.volume);
             note_holders(id, io.volume);
         }
@@ -435,6 +448,9 @@ void mesh_world::compare_good_disks() {
 }
 
 void mesh_world::settle() {
+    for (const auto& [volume, write] : std::exchange(forwarded_, {})) {
+        models[volume].abandon(write);
+    }
     compare_good_disks();
     const unsigned first = (*std::ranges::find_if(nodes, &node::alive))->side();
     for (volume_number volume = 0; volume < settings.each.volumes; ++volume) {

@@ -63,6 +63,12 @@ public:
         return nodes[id]->alive() && nodes[id]->state().role == state::role::primary;
     }
 
+    // A further Primary; is_primary() is true of the leader only.
+    bool forwards(unsigned id) const {
+        return settings.each.net.allow_two_primaries && nodes[id]->alive() && !is_primary(id) &&
+               nodes[id]->status().role == state::role::primary;
+    }
+
     // --- time ---
     bool run_until(const std::function<bool()>& condition, instant limit);
     void run_for(instant time) {
@@ -100,6 +106,7 @@ public:
 private:
     void add_peers(unsigned id, unsigned hosts);
     void ended(unsigned id, const client_request& request, model::moment issued, int error);
+    void abandon(const client_request& write);
     void note_promotion(unsigned id);
     void note_holders(unsigned writer, volume_number volume);
     void drop_lost_holders();
@@ -113,6 +120,8 @@ private:
     std::string failure_;
     std::optional<unsigned> promoted_last_;
     std::uint64_t completed_at_promotion_ = 0;
+    // Writes of further Primaries. If one fails, a frozen leader may still carry it out.
+    std::set<std::pair<volume_number, model::write_id>> forwarded_;
     unsigned primaries_ = 0;
     unsigned lost_caches_ = 0;
     std::set<volume_number> unserved_; // since a promotion that followed a crash

@@ -17,6 +17,7 @@ struct run_options {
     bool pass_on = false;   // of a mesh
     bool indirect = false;  // of a mesh: a stale node reaches only a Secondary
     bool protocols = false; // of a mesh: the protocol of the distant node changes online
+    bool primaries = false; // of a mesh: allow-two-primaries
     bool maintenance = false;
     bool partial = false;
     bool mixed = false; // likewise

@@ -50,7 +50,8 @@ void say_seed(int signal) {
 
 // What repeats one of them.
 std::string command_of(const run_options& options, const std::string& program, bool cluster) {
-    const std::array<std::pair<bool, std::string_view>, 24> flags = {{
+    const std::array<std::pair<bool, std::string_view>, 25> flags = {{
+        {options.primaries, "--primaries"},
         {options.partial, "--partial"},
         {options.maintenance, "--maintenance"},
         {options.mesh, "--mesh"},
@@ -145,6 +146,9 @@ int main(int argc, char** argv) try {
     app.add_flag("--indirect", options.indirect,
                  "with --mesh: a stale node reaches only a Secondary");
     app.add_flag("--protocols", options.protocols, "with --mesh: a protocol changes online");
+    app.add_flag("--primaries", options.primaries, "several nodes are Primary at once")
+        ->needs("--mesh")
+        ->excludes("--cluster", "--varied", "--mixed", "--protocols");
     app.add_flag("--recovering", options.recovering, "engines are replaced under their clients");
     app.add_flag("--edges", options.edges,
                  "faults and commands come just after a state has changed");

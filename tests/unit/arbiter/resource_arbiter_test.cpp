@@ -295,6 +295,13 @@ void who_demotes_a_placed_primary_by_hand_puts_it_on_hold(void**) {
     placement.engine(demote);
     assert_string_equal(placement.commit().c_str(), "resign");
 
+    node closed;
+    closed.is_primary();
+    closed.arbiter.configure(placed);
+    closed.engine([](engine_facts& its) { its.is_auto_promoted = true; });
+    closed.engine([](engine_facts& its) { its.primary = its.is_auto_promoted = false; });
+    assert_string_equal(closed.commit().c_str(), "resign");
+
     node crashed;
     crashed.is_primary();
     crashed.arbiter.configure(placed);

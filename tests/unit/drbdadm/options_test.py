@@ -27,7 +27,7 @@ WITHOUT_EFFECT = [
 
 # DRBD 9: kept and dumped, and said to have no effect.
 OF_9 = {
-    "options": {"auto-promote": "yes", "auto-promote-timeout": "30", "drbd8-compat-mode": "no",
+    "options": {"drbd8-compat-mode": "no",
                 "max-io-depth": "100", "on-no-quorum": "io-error",
                 "on-suspended-primary-outdated": "force-secondary", "peer-ack-delay": "50",
                 "peer-ack-window": "4096", "quorum": "majority",
@@ -42,7 +42,7 @@ OF_9 = {
 }
 
 # Of DRBD 9, too, with the values that are true here anyway.
-TRUE_HERE = """options { auto-promote no; drbd8-compat-mode yes; quorum off; on-no-quorum suspend-io;
+TRUE_HERE = """options { auto-promote no; auto-promote-timeout 20; drbd8-compat-mode yes; quorum off; on-no-quorum suspend-io;
         on-suspended-primary-outdated disconnect; quorum-minimum-redundancy off; }
       net { tls no; transport tcp; allow-remote-read yes; }"""
 

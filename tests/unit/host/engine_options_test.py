@@ -98,7 +98,7 @@ class Tests(Engines):
 
     def options_of_drbd_9_are_refused_by_name(self):
         self.setup("new-resource", "r0")
-        for option in ("quorum=majority", "on-no-quorum=io-error", "auto-promote=no",
+        for option in ("quorum=majority", "on-no-quorum=io-error",
                        "twopc-timeout=100", "peer-ack-window=4096", "max-io-depth=100"):
             said = self.setup("resource-options", "r0", f"--{option}", code=20)
             self.assertIn(option.split("=")[0], said)

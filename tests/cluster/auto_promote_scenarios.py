@@ -1,0 +1,234 @@
+"""auto-promote with the kernel's page cache and file systems.
+
+    auto_promote_scenarios.py STAGE HOSTS [SEED]     prints TAP
+"""
+
+import random
+import subprocess
+import sys
+from concurrent.futures import ThreadPoolExecutor
+
+from daemon_nodes import LOG
+from mesh import NAMES, QUORUM, Mesh, PairOrMesh, status
+from nodes import Cluster, main, run_scenarios, until
+from pair import ended, expect, same
+from permanent_device_scenarios import number, write
+
+# Its counter lies behind the file system. It uses the page cache.
+OPENER = """
+import os, sys
+device, place = os.open("/dev/drbd0", os.O_RDWR), 40 << 20
+print("open", flush=True)
+for line in sys.stdin:
+    try:
+        value = int.from_bytes(os.pread(device, 8, place), "big")
+        if line == "add\\n":
+            os.pwrite(device, (value + 1).to_bytes(8, "big"), place)
+            os.fsync(device)
+        print(value, flush=True)
+    except OSError:
+        print(-1, flush=True)
+"""
+
+
+class AutoMesh(PairOrMesh):
+    def text(self, options="auto-promote yes;", net="", more=""):
+        return Mesh.text(self, options + (QUORUM if self.count > 2 else ""), net, more)
+
+
+class Opener:
+    def __init__(self, node):
+        self.process = subprocess.Popen(node.command("python3", "-ISc", OPENER), stdin=subprocess.PIPE,
+                                        stdout=subprocess.PIPE, text=True)
+        same(self.process.stdout.readline(), "open\n")
+
+    def ask(self, what):
+        """The value that it has read, or -1."""
+        print(what, file=self.process.stdin, flush=True)
+        return int(self.process.stdout.readline())
+
+    def close(self):
+        self.process.communicate()
+
+
+def role(node):
+    return status(node)["role"]
+
+
+def at_rest(it):
+    for node in it.hosts:
+        until(lambda: role(node) == "Secondary" and "have closed" not in node.run("drbdsetup", "status", "--verbose"),
+              f"{node.name} is unused")
+
+
+def the_option_is_switched_online(it):
+    it.take_down(hosts=it.count, clients=[it.gamma], options="")
+    for node in it.disks():
+        node.run("drbdadm", "--force", "create-md", "r0")
+    it.each("drbdadm", "up", "r0")
+    it.each("drbdadm", "wait-connect", "r0")
+    it.alpha.run("drbdadm", "primary", "--force", "r0")
+    it.in_sync()
+    it.alpha.run("drbdadm", "secondary", "r0")
+    for options, code in (("auto-promote yes;", 0), ("auto-promote no;", 1), ("auto-promote yes; auto-promote-timeout 5;", 0)):
+        it.adjust(options=options)
+        ended(it.beta.try_run("dd", "if=/dev/zero", "of=/dev/drbd0", "bs=4k", "count=1", "oflag=direct"), code)
+
+
+def mount_promotes_and_umount_demotes(it):
+    numbers = [number(each) for each in it.hosts]
+    for make in ("mkfs.xfs -qf /dev/drbd0", "mkfs.ext4 -qF /dev/drbd0 32M"):
+        it.alpha.shell(f"{make} && mount /dev/drbd0 /srv && echo 0 >/srv/count && umount /srv")
+        for turn, node in enumerate(it.hosts[::-1] * 2):
+            same(node.shell(f"mount /dev/drbd0 /srv && cat /srv/count && echo {turn + 1} >/srv/count"), f"{turn}\n")
+            other = next(each for each in it.hosts if each is not node)
+            ended(other.try_run("mount", "/dev/drbd0", "/srv"), 32)
+            same(role(node), "Primary")
+            node.run("umount", "/srv")
+    at_rest(it)
+    same([number(each) for each in it.hosts], numbers)
+
+
+def of_the_nodes_that_mount_at_once_at_most_one_succeeds(it):
+    winners = 0
+    for _ in range(8):
+        with ThreadPoolExecutor() as pool:
+            codes = list(pool.map(lambda node: node.try_run("mount", "-w", "/dev/drbd0", "/srv").returncode, it.hosts))
+        expect(codes.count(0) <= 1, f"the exit codes are {codes}")
+        if 0 in codes:
+            winners += 1
+            it.hosts[codes.index(0)].run("umount", "/srv")
+        at_rest(it)
+    expect(winners > 0, "no mount has succeeded")
+    it.alpha.run("fsck.ext4", "-fn", "/dev/drbd0")
+
+
+def a_reader_refuses_a_promotion_and_loses_its_cache_by_a_forced_one(it):
+    reader = Opener(it.beta)
+    expect(reader.ask("read") >= 0, "a Secondary is not readable")
+    ended(it.alpha.try_run("drbdadm", "primary", "r0"), 11, "open for reading")
+    it.alpha.shell("drbdadm primary --force r0 && drbdadm secondary r0")
+    until(lambda: reader.ask("read") == -1, "the cached page is dropped")
+    ended(it.beta.try_run("drbdsetup", "status", "--verbose"), 0, "until all users have closed")
+    it.beta.run("drbdadm", "primary", "r0")
+    write(it.beta, "new")
+    same(reader.ask("add"), -1)
+    reader.close()
+    it.beta.run("drbdadm", "secondary", "r0")
+
+
+def a_forced_demotion_keeps_the_device_and_its_holder_cannot_promote_again(it):
+    before, writer = number(it.alpha), Opener(it.alpha)
+    expect(writer.ask("add") >= 0, "the write failed")
+    ended(it.alpha.try_run("drbdadm", "secondary", "r0"), 11, "python3 (pid")
+    it.alpha.run("drbdadm", "secondary", "--force", "r0")
+    same((writer.ask("add"), role(it.alpha)), (-1, "Secondary"))
+    writer.close()
+    at_rest(it)
+    write(it.alpha, "new")
+    same(number(it.alpha), before)
+
+
+def a_new_engine_still_demotes_after_the_last_close(it):
+    it.alpha.shell("mount /dev/drbd0 /srv && drbdsetup restart-engine r0 && date >/srv/date && sync /srv/date")
+    it.in_sync()
+    same(role(it.alpha), "Primary")
+    it.alpha.run("umount", "/srv")
+    at_rest(it)
+
+
+class RandomUse:
+    """Two counters grow, one on the raw device and one in a file. No node may see an old value of either."""
+
+    def __init__(self, it):
+        self.it, self.openers, self.isolated = it, {}, None
+        self.least = {"raw": 0, "file": 0}
+        self.additions = 0
+
+    def check(self, node, counter, value, adds):
+        expect(value < 0 or value >= self.least[counter], f"{node.name} has read {value} of {counter}, after {self.least}")
+        if value >= 0 and adds:
+            self.least[counter] = value + 1
+            self.additions += 1
+
+    def add(self, node, what="add"):
+        if node not in self.openers:
+            self.openers[node] = Opener(node)
+        # As without auto-promote, a Primary keeps its page cache until it is demoted.
+        if what == "add" or role(node) == "Secondary":
+            self.check(node, "raw", self.openers[node].ask(what), what == "add")
+
+    def read(self, node):
+        self.add(node, "read")
+
+    def close(self, _node):
+        while self.openers:
+            self.openers.popitem()[1].close()
+
+    def mount(self, node):
+        done = node.try_run("sh", "-c", "mount -t ext4 -w /dev/drbd0 /srv || exit; read n </srv/count && echo $n && "
+                            "echo $((n + 1)) 1<>/srv/count && sync /srv/count; code=$?; umount /srv; exit $code")
+        self.check(node, "file", int(done.stdout) if done.returncode == 0 else -1, True)
+
+    def change_role(self, node):
+        node.shell("drbdadm primary r0; drbdadm secondary --force r0")
+
+    def partition(self, node):
+        if self.isolated:
+            self.heal()
+        elif self.it.count > 2:  # a pair without fencing would have a split brain
+            self.isolated = node
+            node.link(False)
+
+    def heal(self):
+        self.isolated.link(True)
+        self.isolated.shell("drbdadm secondary --force r0 && drbdadm adjust r0")
+        self.isolated = None
+        self.it.in_sync()
+
+
+def random_users_never_see_or_write_back_old_data(it):
+    chance, use = random.Random(sys.argv[3] if len(sys.argv) > 3 else "1"), RandomUse(it)
+    steps = [use.add, use.read, use.close, use.mount, use.change_role, use.partition]
+    for step in chance.choices(steps, [4, 3, 5, 3, 1, 2], k=60):
+        step(chance.choice(it.hosts))
+    use.close(None)
+    if use.isolated:
+        use.heal()
+    at_rest(it)
+    before = use.additions
+    for node in it.hosts:
+        for step in (use.mount, use.add, use.close):
+            step(node)
+    expect(before > 0 and use.additions == before + 2 * it.count, f"{before} additions, and {use.additions} at the end")
+    it.all_equal()
+
+
+def down_removes_the_device_unless_it_is_open(it):
+    reader = Opener(it.beta)
+    ended(it.beta.try_run("drbdadm", "down", "r0"), 11, "python3 (pid")
+    reader.close()
+    it.beta.shell("drbdadm detach r0 && drbdsetup del-minor 0 && ! ls /dev/drbd0")
+    it.each("sh", "-c", "drbdadm down r0 && ! ls /dev/drbd0")
+
+
+def program():
+    with Cluster(f"auto-{sys.argv[2]}", sys.argv[1], environment=[f"LOCKSTEP_ENGINE_OPTIONS=--log={LOG} --recovery=yes"]) as cluster:
+        for name in NAMES:
+            node = cluster.node(name)
+            node.add_disk("sdb1", 320 << 20)  # XFS needs 300 MiB
+            node.start()
+        it = AutoMesh(cluster)
+        it.count = int(sys.argv[2])
+        failed = run_scenarios([
+            the_option_is_switched_online, mount_promotes_and_umount_demotes, of_the_nodes_that_mount_at_once_at_most_one_succeeds,
+            a_reader_refuses_a_promotion_and_loses_its_cache_by_a_forced_one,
+            a_forced_demotion_keeps_the_device_and_its_holder_cannot_promote_again, a_new_engine_still_demotes_after_the_last_close,
+            random_users_never_see_or_write_back_old_data, down_removes_the_device_unless_it_is_open], it, is_story=True)
+        for node in it.hosts if failed else ():
+            print(f"# {node.name}:\n{node.try_run('tail', '-n25', LOG).stdout}")
+        return 1 if failed else 0
+
+
+if __name__ == "__main__":
+    main(program)
