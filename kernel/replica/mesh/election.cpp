@@ -16,7 +16,11 @@ namespace lockstep::replica::mesh {
 using state::verdict;
 
 void back_nobody(machinery& all) {
+    const bool is_leader_lost = all.mesh->leader != nullptr && !all.mesh->leader->mesh->heard;
     for (auto& [number, each] : all.volumes) {
+        if (!is_leader_lost && (each->mesh->roster.in_step & own_bit(*each)) != 0) {
+            each->mesh->closed_roster = each->mesh->roster.id;
+        }
         leave_roster(*each);
     }
     all.mesh->claim = all.mesh->backed = 0;

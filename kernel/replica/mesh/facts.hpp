@@ -59,6 +59,7 @@ struct volume_facts {
     std::uint64_t position = 0;
     wire::roster roster; // of which this node is a member
     std::uint64_t own_roster_seen = 0;
+    std::uint64_t closed_roster = 0; // its Primary has ended it, and this disk was in sync
     // All of this is stored. Unless it is current, something else is being stored.
     report told{.lineage = state::blank_lineage};
     bool told_is_current = false;

@@ -443,7 +443,9 @@ disk peer_disk_of(const peer_volume& there, const report& said) {
     const bool is_behind = is_primary(there.peer.all) && roster.in_step != 0 &&
                            (roster.recipients & bit_of(there)) == 0 &&
                            roster.lineage[0] != said.lineage[0] && !is_newer(said.lineage, roster);
-    const bool is_older = said.roster == 0 && kinship_of(*there.own.mesh, said) == kinship::newer;
+    const bool is_older = said.roster == 0 &&
+                          (there.own.mesh->roster.in_step & bit_of(there)) == 0 &&
+                          kinship_of(*there.own.mesh, said) == kinship::newer;
     return is_behind || is_older ? std::min(disk_of(said), disk::consistent) : disk_of(said);
 }
 

@@ -145,6 +145,7 @@ disk worth_of(const volume& target) {
     each_neighbour(target, [&](const peer_volume& there, const report& said) {
         // Our own roster may be on its way.
         if (said.roster != 0 && backs_same(there.peer) && !is_out) {
+            may_lack_some |= target.state.disk == disk::consistent;
             return;
         }
         const kinship found = kinship_of(said, *target.mesh);
@@ -155,7 +156,8 @@ disk worth_of(const volume& target) {
         if (found == kinship::same && is_complete(said)) {
             is_vouched_for |=
                 said.roster == 0 && !there.mesh->cannot_vouch && disk_of(said) >= disk::consistent;
-            may_lack_some |= said.roster != 0 || said.position > target.mesh->position;
+            may_lack_some |= (said.roster != 0 && said.roster != target.mesh->closed_roster) ||
+                             said.position > target.mesh->position;
         }
     });
     if (is_behind || !is_vouched_for) {
