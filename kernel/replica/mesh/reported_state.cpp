@@ -28,9 +28,10 @@ static connection due_resync(const peer_volume& there, const report& said) {
     const bool own_is_behind =
         target.state.disk == disk::inconsistent || (!follows(target) && own == kinship::older);
     const bool peer_is_behind = !is_complete(said) || (said.roster == 0 && own == kinship::newer);
+    const bool has_source =
+        std::ranges::any_of(target.at, [](const peer_volume* each) { return is_target(*each); });
     if (own_is_behind && disk_of(said) >= disk::consistent) {
-        const bool has_source = std::ranges::any_of(
-            target.at, [](const peer_volume* each) { return is_target(*each); });
+
         const bool lacks_primary = said.roster != 0 && !backs_same(there.peer);
         return has_source || lacks_primary ? connection::paused_sync_t : connection::wf_bitmap_t;
     }
@@ -39,7 +40,12 @@ static connection due_resync(const peer_volume& there, const report& said) {
         return (said.source & ~own_bit(target)) != 0 || lacks_primary ? connection::paused_sync_s
                                                                       : connection::wf_bitmap_s;
     }
-    return connection::connected;
+    // In a chain of three generations, the oldest disk waits for the resync of the middle one.
+    if (own == kinship::older && own_is_behind && (said.source & ~own_bit(target)) != 0) {
+        return connection::paused_sync_t;
+    }
+    return own == kinship::newer && peer_is_behind && has_source ? connection::paused_sync_s
+                                                                 : connection::connected;
 }
 
 state::peer_part reported_state(const peer_volume& there) {

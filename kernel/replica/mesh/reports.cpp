@@ -29,6 +29,10 @@ static report own_report(const volume& target) {
         said.voters = own.voters;
     }
     if (!target.has_disk()) {
+        if (target.owner->reports_as_drbd_9 && !target.owner->is_mixed() &&
+            target.state.disk == disk::failed && target.io_error_seen) {
+            said.disk = static_cast<std::uint8_t>(disk::failed);
+        }
         return said;
     }
     said.bases = own.bases;
