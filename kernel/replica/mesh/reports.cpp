@@ -24,7 +24,7 @@ static report own_report(const volume& target) {
     said.roster = own.roster.id;
     said.to_you.roster_seen = own.own_roster_seen;
     said.is_witness = own.is_witness;
-    if (target.has_disk() || target.is_client) {
+    if (target.has_disk() || relays_generation(target)) {
         said.lineage = own.lineage;
         said.voters = own.voters;
     }

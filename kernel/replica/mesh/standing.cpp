@@ -203,7 +203,7 @@ void judge_standing(volume& target) {
     each_neighbour(target, mark_all_if_uncovered);
     each_neighbour(target, refuse_if_unfit);
     each_neighbour(target, distrust_if_restored);
-    if (target.is_client && !follows(target)) {
+    if (relays_generation(target) && !follows(target)) {
         note_newest(target);
     }
     if (!target.has_disk()) {

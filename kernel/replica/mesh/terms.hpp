@@ -48,6 +48,11 @@ inline bool has_disk(const report& said) {
 inline bool is_complete(const report& said) {
     return disk_of(said) >= disk::outdated;
 }
+// A node that has had no disk tells its peers the newest generation that it knows of.
+inline bool relays_generation(const volume& target) {
+    return target.is_client || (target.disk == nullptr && target.mesh->capacity_sectors == 0 &&
+                                !target.owner->is_mixed());
+}
 inline bool follows(const volume& target) {
     return target.mesh->roster.id != 0;
 }
