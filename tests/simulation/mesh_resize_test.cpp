@@ -225,10 +225,30 @@ void a_resize_does_not_hide_a_lost_cache_from_a_diskless_primary(void**) {
     assert_true(it.write(2) == fate::failed);
 }
 
+void only_a_primary_grows_without_an_absent_disk(void**) {
+    grown it(0);
+    it.cut_off(2, true);
+    it.calm_down();
+    replica::resize_arguments how;
+    how.size_sectors = it.before + 256;
+    assert_true(says(it.resize(0, how), "all disks"));
+    how.assume_peer_has_space = true;
+    assert_true(says(it.resize(1, how), "all disks"));
+    assert_done(it.resize(0, how));
+    assert_true(it.write(0, it.before / 8) == fate::done);
+    how.size_sectors = it.before;
+    assert_true(says(it.resize(0, how), "shrinks only"));
+    it.cut_off(2, false);
+    it.adjust_all();
+    it.all_equal();
+    it.disks_have(it.before + 256);
+}
+
 } // namespace
 
 int main() {
     const CMUnitTest tests[] = {
+        cmocka_unit_test(only_a_primary_grows_without_an_absent_disk),
         cmocka_unit_test(all_grow_to_what_the_smallest_disk_allows),
         cmocka_unit_test(with_assume_clean_nothing_is_copied_and_they_shrink_again),
         cmocka_unit_test(of_two_resizes_at_once_one_size_is_left),

@@ -31,10 +31,10 @@ node_mask connected_disks(const volume& target) {
     return found;
 }
 
-bool are_all_in_sync(const volume& target) {
+bool are_all_in_sync(const volume& target, bool skips_absent) {
     const wire::roster& roster =
         is_primary(*target.owner) ? target.mesh->office.roster : target.mesh->roster;
-    const node_mask others = nodes_with_bitmaps(target);
+    const node_mask others = skips_absent ? connected_disks(target) : nodes_with_bitmaps(target);
     const bool is_at_rest = target.owner->mesh->backed == 0;
     return target.has_disk(disk::up_to_date) && target.mesh->has_quorum && target.move == nullptr &&
            connected_disks(target) == others &&
@@ -45,7 +45,7 @@ bool are_all_in_sync(const volume& target) {
            });
 }
 
-outcome may_resize(const volume& target) {
+outcome may_resize(const volume& target, const resize_arguments& arguments) {
     if (target.owner->is_mixed()) {
         return mixed::not_with_drbd_9(
             "a resize", "run Lockstep on all hosts first: see beside-drbd-9.md in the manual");
@@ -54,9 +54,10 @@ outcome may_resize(const volume& target) {
         return refused(code_no_disk, "this node has no disk",
                        "run the resize on a node with a disk");
     }
-    if (!are_all_in_sync(target)) {
-        return refused(code_busy, "a resize needs all disks connected and in sync",
-                       "wait for that");
+    if (!are_all_in_sync(target, arguments.assume_peer_has_space && is_primary(*target.owner))) {
+        return refused(
+            code_busy, "a resize needs all disks connected and in sync",
+            "wait for that; a Primary grows without absent disks by --assume-peer-has-space");
     }
     return {};
 }
@@ -190,7 +191,7 @@ private:
 
     std::optional<outcome> decide(volume& target, std::uint64_t room) {
         machinery& all = *target.owner;
-        if (outcome judged = may_resize(target); !judged.ok) {
+        if (outcome judged = may_resize(target, arguments_); !judged.ok) {
             return judged;
         }
         wanted_ = arguments_.size_sectors != 0 ? arguments_.size_sectors : room;
@@ -198,6 +199,10 @@ private:
             return refused(code_too_small,
                            fmt::format("the smallest disk has room for {} KiB", room / 2),
                            "enlarge the disks of all nodes first");
+        }
+        if (wanted_ < target.size_sectors && others_ != nodes_with_bitmaps(target)) {
+            return refused(code_busy, "a volume shrinks only while all disks are connected",
+                           "wait for that");
         }
         if (wanted_ != target.size_sectors && would_stop_primary(target)) {
             return refused(code_busy,
@@ -299,7 +304,7 @@ void make_way_for(peer_volume& first, const on_outcome& done) {
 
 void resize(volume& target, const resize_arguments& arguments, on_outcome done) {
     machinery& all = *target.owner;
-    if (const outcome judged = may_resize(target); !judged.ok || target.resizing) {
+    if (const outcome judged = may_resize(target, arguments); !judged.ok || target.resizing) {
         done(target.resizing
                  ? refused(code_busy, "another resize is under way", "wait until it has ended")
                  : judged);
@@ -322,7 +327,7 @@ void grow_to_configured_size(volume& target) {
     volume_facts& own = *target.mesh;
     const std::uint64_t wanted = target.options.size_sectors;
     if (own.size_attempts_left == 0 || own.grows_by_option || target.resizing ||
-        !target.has_disk() || !may_resize(target).ok) {
+        !target.has_disk() || !may_resize(target, {}).ok) {
         return;
     }
     if (wanted <= target.size_sectors) {
