@@ -118,7 +118,8 @@ constexpr std::array table{
     per_volume("primary", setup_long, passed_options::primary),
     per_volume("secondary", setup_long, passed_options::secondary),
     per_volume("invalidate", setup_or_meta, passed_options::invalidate),
-    networked(per_volume("invalidate-remote", setup_long), false),
+    networked(per_volume("invalidate-remote", setup_long, passed_options::invalidate_remote),
+              false),
     networked(per_resource("syncer", syncer), true),
     per_volume("outdate", outdate),
     networked(per_volume("resize", resize, passed_options::resize), false),
@@ -263,6 +264,8 @@ bool passes_option(const command& which, std::string_view option) {
     case passed_options::verify:
         return is_one_of(option, {"start", "stop"});
     case passed_options::invalidate:
+        return is_one_of(option, {"reset-bitmap", "sync-from-peer-node-id"});
+    case passed_options::invalidate_remote:
         return option == "reset-bitmap";
     case passed_options::new_current_uuid:
         return is_one_of(option, {"clear-bitmap", "force-resync"});

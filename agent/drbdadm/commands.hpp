@@ -77,6 +77,7 @@ enum class passed_options : unsigned char {
     resize,
     verify,
     invalidate,
+    invalidate_remote,
     new_current_uuid,
     create_md, // anything: they are drbdmeta's
     adjust,    // drbdadm's own --skip-disk and --skip-net

@@ -111,6 +111,9 @@ result<control::request> request_of(const invocation& asked) {
     made.minor = asked.minor;
     made.node_id = asked.node_id;
     made.peer_node_id = asked.peer_node_id;
+    if (const std::string source = asked.value("sync-from-peer-node-id", ""); !source.empty()) {
+        made.peer_node_id = static_cast<std::uint32_t>(std::strtoul(source.c_str(), nullptr, 10));
+    }
     made.volume = asked.volume.value_or(0);
     made.settings = asked.settings;
     made.set_defaults = asked.set_defaults;

@@ -44,6 +44,12 @@ constexpr own_option number(text name, std::int64_t min, std::int64_t max, std::
     return made;
 }
 
+constexpr own_option node_id(text name) {
+    own_option made = number(name, 0, control::max_node_id, 0, '1', {});
+    made.ours = true;
+    return made;
+}
+
 constexpr own_option words(text name, char short_name, bool argument_may_lack) {
     own_option made;
     made.name = name;
@@ -85,7 +91,9 @@ constexpr std::array resize_options{
     number("size", 0, max_sectors, 0, 's', "bytes"), boolean("assume-peer-has-space"),
     boolean("assume-clean"), number("al-stripes", 1, 1024, 1, '1', {}, fixed_layout),
     number("al-stripe-size-kB", 4, 16777216, 32, 'k', {}, fixed_layout)};
-constexpr std::array invalidate_options{boolean("reset-bitmap", {}, true)};
+constexpr std::array invalidate_options{boolean("reset-bitmap", {}, true),
+                                        node_id("sync-from-peer-node-id")};
+constexpr std::array invalidate_remote_options{boolean("reset-bitmap", {}, true)};
 constexpr std::array uuid_options{boolean("clear-bitmap"), boolean("force-resync", {}, true)};
 constexpr std::array verify_options{number("start", 0, max_sectors, 0, 's', "bytes"),
                                     number("stop", 0, max_sectors, 0, 's', "bytes")};
@@ -210,6 +218,7 @@ constexpr std::array<command_row, 38> table = {{
         .options(invalidate_options)
         .asks(command::invalidate),
     row_maker("invalidate-remote", on_minor, "Makes the peer's data a target of a full sync.")
+        .options(invalidate_remote_options)
         .asks(command::invalidate_remote),
     row_maker("pause-sync", on_minor, "Pauses the resync.").asks(command::pause_sync),
     row_maker("resume-sync", on_minor, "Resumes a paused resync.").asks(command::resume_sync),

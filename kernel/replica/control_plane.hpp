@@ -243,7 +243,10 @@ struct command_rules {
     virtual void outdate_peer(peer&) const {}
     virtual void outdate(volume& target, const on_outcome& done) const = 0;
     virtual void invalidate(volume& target, bool reset_bitmap, const on_outcome& done) const = 0;
-    virtual void invalidate_remote(peer_volume& there, const on_outcome& done) const = 0;
+    virtual void invalidate_from(peer_volume& source, bool reset_bitmap,
+                                 const on_outcome& done) const = 0;
+    virtual void invalidate_remote(peer_volume& there, bool reset_bitmap,
+                                   const on_outcome& done) const = 0;
     virtual void new_current_uuid(volume& target, bool clear_bitmap,
                                   const on_outcome& done) const = 0;
     virtual void resize(volume& target, const disk_properties& properties,

@@ -121,10 +121,25 @@ void peer_handle::outdate_peer() {
     peer_.all.settle();
 }
 
-void peer_handle::invalidate_remote(volume_number number, on_outcome done) {
+void peer_handle::invalidate_local(volume_number number, on_outcome done, bool reset_bitmap) {
     machinery& all = peer_.all;
-    with_known_disk(all, number, done, [&all, &meant = peer_, done](volume& target) {
-        all.plane->commands.invalidate_remote(meant.of(target), done);
+    with_known_disk(all, number, done, [&all, &meant = peer_, done, reset_bitmap](volume& target) {
+        peer_volume& source = meant.of(target);
+        if (target.disk == nullptr) {
+            done(no_disk());
+        } else if (source.state.peer_disk != state::disk::up_to_date) {
+            done(outcome_of(source.connected() ? state::verdict::no_up_to_date_disk
+                                               : state::verdict::need_connection));
+        } else {
+            all.plane->commands.invalidate_from(source, reset_bitmap, done);
+        }
+    });
+}
+
+void peer_handle::invalidate_remote(volume_number number, on_outcome done, bool reset_bitmap) {
+    machinery& all = peer_.all;
+    with_known_disk(all, number, done, [&all, &meant = peer_, done, reset_bitmap](volume& target) {
+        all.plane->commands.invalidate_remote(meant.of(target), reset_bitmap, done);
     });
 }
 

@@ -63,7 +63,9 @@ public:
     // The peer's disk counts as Outdated, as if fence-peer had just said so: whoever calls this
     // knows it. Nothing while there is a connection, which knows better.
     void outdate_peer();
-    void invalidate_remote(volume_number volume, on_outcome done);
+    // Like resource::invalidate, with this peer as the sync source.
+    void invalidate_local(volume_number volume, on_outcome done, bool reset_bitmap = true);
+    void invalidate_remote(volume_number volume, on_outcome done, bool reset_bitmap = true);
     void pause_sync(volume_number volume, on_outcome done);
     void resume_sync(volume_number volume, on_outcome done);
     // start_sector: or verify_from_where_it_stopped.

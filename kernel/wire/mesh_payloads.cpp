@@ -60,6 +60,8 @@ template <class X>
 auto fields_of_version_3(X& of) {
     if constexpr (requires { of.forwards; }) {
         return std::tie(of.forwards);
+    } else if constexpr (requires { of.to_you; }) {
+        return std::tie(of.to_you.keeps_bitmap);
     } else {
         return std::tie();
     }

@@ -45,8 +45,9 @@ struct pair_report {
     bool skips_sync = false;  // new-current-uuid --clear-bitmap
     bool has_no_vote = false; // from version 2: the receiver is no tie-breaker
 
-    bool invalidates = false; // from version 2: invalidate-remote
-    bool is_indirect = false; // from version 2: the target of that run gets no writes
+    bool invalidates = false;  // from version 2: invalidate-remote
+    bool keeps_bitmap = false; // from version 3: its option --reset-bitmap=no
+    bool is_indirect = false;  // from version 2: the target of that run gets no writes
     bool operator==(const pair_report&) const = default;
 };
 

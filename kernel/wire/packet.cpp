@@ -223,7 +223,7 @@ length_range tail_lengths(const row& r, const protocol& rules) {
     case tail::mesh_2: {
         const std::uint32_t added = r.code == c::replica_report ? 12 : 8;
         const std::uint32_t extra = (rules.mesh_version >= 2 ? added : 0) +
-                                    (rules.mesh_version >= 3 && r.code == c::node_report ? 1 : 0);
+                                    (rules.mesh_version >= 3 && r.code != c::roster ? 1 : 0);
         return {extra, extra};
     }
     case tail::controller: {

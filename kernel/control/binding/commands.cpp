@@ -243,9 +243,12 @@ void resource_target::commands::run_on_volume(const request& what, replica::volu
         return what.force ? resource_.secondary_with_errors(std::move(end))
                           : resource_.secondary(std::move(end));
     case command::invalidate:
-        return resource_.invalidate(volume, std::move(end), !what.keep_bitmap);
+        return what.peer_node_id ? resource_.peer(peer_of(what))
+                                       .invalidate_local(volume, std::move(end), !what.keep_bitmap)
+                                 : resource_.invalidate(volume, std::move(end), !what.keep_bitmap);
     case command::invalidate_remote:
-        return resource_.peer(peer_of(what)).invalidate_remote(volume, std::move(end));
+        return resource_.peer(peer_of(what))
+            .invalidate_remote(volume, std::move(end), !what.keep_bitmap);
     case command::pause_sync:
         return resource_.peer(peer_of(what)).pause_sync(volume, std::move(end));
     case command::resume_sync:

@@ -195,6 +195,12 @@ bool numbered_target::starts_mesh(command what) const {
 }
 
 void numbered_target::execute(const request& what, on_reply done) {
+    if (what.what == command::invalidate && what.peer_node_id &&
+        !peers_.contains(*what.peer_node_id)) {
+        return done(to_reply(invalid("--sync-from-peer-node-id names no peer",
+                                     "drbdsetup show tells the node-id of the peer.")
+                                 .value()));
+    }
     if (!node_ && what.what < command::set_node_id) {
         return inner_.execute(what, std::move(done));
     }

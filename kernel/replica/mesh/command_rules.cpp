@@ -44,8 +44,14 @@ struct mesh_commands final : command_rules {
         mesh::invalidate(target, reset_bitmap, done);
     }
 
-    void invalidate_remote(peer_volume& there, const on_outcome& done) const override {
-        mesh::invalidate_remote(there, done);
+    void invalidate_from(peer_volume& source, bool reset_bitmap,
+                         const on_outcome& done) const override {
+        mesh::invalidate_from(source, reset_bitmap, done);
+    }
+
+    void invalidate_remote(peer_volume& there, bool reset_bitmap,
+                           const on_outcome& done) const override {
+        mesh::invalidate_remote(there, reset_bitmap, done);
     }
 
     void new_current_uuid(volume& target, bool clear_bitmap,

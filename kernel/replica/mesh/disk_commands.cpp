@@ -82,11 +82,26 @@ void invalidate(volume& target, bool reset_bitmap, const on_outcome& done) {
     }
 }
 
-static outcome may_invalidate_remote(const peer_volume& there) {
+void invalidate_from(peer_volume& source, bool reset_bitmap, const on_outcome& done) {
+    machinery& all = source.peer.all;
+    if (all.is_mixed()) {
+        done(mixed::not_with_drbd_9("--sync-from-peer-node-id", "leave out the option"));
+        return;
+    }
+    invalidate(source.own, reset_bitmap, done);
+    source.mesh->is_chosen_source = source.own.state.disk == disk::inconsistent;
+    // The Primary starts new generations now. A source that has not reported them is passed over.
+    if (source.mesh->is_chosen_source && all.mesh->backed != 0 &&
+        all.mesh->leader != &source.peer) {
+        source.own.mesh->resync_not_before = all.now() + seconds(1);
+    }
+}
+
+static outcome may_invalidate_remote(const peer_volume& there, bool reset_bitmap) {
     if (!there.connected()) {
         return outcome_of(verdict::need_connection);
     }
-    if (there.peer.link.rules.mesh_version < 2) {
+    if (there.peer.link.rules.mesh_version < (reset_bitmap ? 2U : 3U)) {
         return refused(code_invalid, "this peer does not support invalidate-remote in a mesh",
                        "on the node that is to be overwritten: drbdadm invalidate");
     }
@@ -101,13 +116,14 @@ static outcome may_invalidate_remote(const peer_volume& there) {
                : outcome_of(verdict::resync_running);
 }
 
-void invalidate_remote(peer_volume& there, const on_outcome& done) {
+void invalidate_remote(peer_volume& there, bool reset_bitmap, const on_outcome& done) {
     machinery& all = there.peer.all;
-    if (const outcome judged = may_invalidate_remote(there); !judged.ok) {
+    if (const outcome judged = may_invalidate_remote(there, reset_bitmap); !judged.ok) {
         done(judged);
         return;
     }
     there.mesh->invalidates = true;
+    there.mesh->keeps_bitmap = !reset_bitmap;
     const instant end = all.now() + deciseconds(there.peer.net.timeout_ds);
     all.mesh->commands.emplace_back([&all, &other = there.peer, number = there.number,
                                      link = there.peer.link.serial, end, done] {
@@ -130,7 +146,7 @@ void invalidate_remote(peer_volume& there, const on_outcome& done) {
 
 void invalidate_requested(peer_volume& from) {
     const on_outcome report_end = [&other = from.peer](const outcome& end) {
-        other.log(log_level::notice, end.ok ? "invalidate-remote: this disk gets a full sync"
+        other.log(log_level::notice, end.ok ? "invalidate-remote: this disk gets a resync"
                                             : "invalidate-remote is refused: " + end.text);
     };
     // Nodes that invalidate each other would leave no source.
@@ -140,13 +156,7 @@ void invalidate_requested(peer_volume& from) {
         report_end(outcome_of(verdict::in_transient_state));
         return;
     }
-    invalidate(from.own, true, report_end);
-    from.mesh->is_chosen_source = from.own.state.disk == disk::inconsistent;
-    // The Primary starts new generations now. A source that has not reported them is passed over.
-    const peer* const leader = from.peer.all.mesh->leader;
-    if (from.mesh->is_chosen_source && leader != nullptr && leader != &from.peer) {
-        from.own.mesh->resync_not_before = from.peer.all.now() + seconds(1);
-    }
+    invalidate_from(from, !from.mesh->heard->to_you.keeps_bitmap, report_end);
 }
 
 static bool all_are_blank(const volume& target) {

@@ -9,7 +9,8 @@ namespace lockstep::replica::mesh {
 outcome may_detach(const volume& target);
 void outdate(volume& target, const on_outcome& done);
 void invalidate(volume& target, bool reset_bitmap, const on_outcome& done);
-void invalidate_remote(peer_volume& there, const on_outcome& done);
+void invalidate_from(peer_volume& source, bool reset_bitmap, const on_outcome& done);
+void invalidate_remote(peer_volume& there, bool reset_bitmap, const on_outcome& done);
 void invalidate_requested(peer_volume& from);
 // new-current-uuid --force-resync: this new disk becomes the source of the first sync.
 void force_resync(volume& target, const on_outcome& done);

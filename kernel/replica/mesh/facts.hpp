@@ -108,6 +108,7 @@ struct peer_volume_facts {
     bool may_skip_sync = false;    // it was asked to, and its answer may still be on its way
     bool is_chosen_source = false; // it has invalidated our disk
     bool invalidates = false;      // invalidate-remote, until the peer reports Inconsistent
+    bool keeps_bitmap = false;     // of that command
     bool is_behind = false; // by pull-ahead, until it reports that it has left the replica set
     bool is_ahead = false;  // the peer has pulled ahead of this node, and no resync has begun since
     bool is_fenced = false; // or it has left as Outdated, in this term; for the status only

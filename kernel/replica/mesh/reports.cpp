@@ -87,6 +87,7 @@ static void send_report(peer_volume& there) {
                    .skips_sync = there.mesh->skips_sync,
                    .has_no_vote = there.has_no_vote,
                    .invalidates = there.mesh->invalidates,
+                   .keeps_bitmap = there.mesh->keeps_bitmap,
                    .is_indirect = there.mesh->indirect.is_running};
     if (said == there.mesh->told || !can_send(there.peer.all)) {
         return;

@@ -79,7 +79,9 @@ void choose_source(volume& target) {
     });
     // A resync between the two disks that a verify has compared clears the record of both.
     each_neighbour(target, [&](peer_volume& there, const report& said) {
-        if (best != nullptr && (there.has_differences || there.mesh->is_chosen_source) &&
+        if (best != nullptr &&
+            ((there.has_differences && !best->mesh->is_chosen_source) ||
+             there.mesh->is_chosen_source) &&
             can_be_source(there) && !is_ahead(*best->mesh->heard, said)) {
             best = &there;
         }

@@ -120,7 +120,18 @@ struct pair_commands final : command_rules {
             target, state::state_change{}.with(connection::starting_sync_t), done);
     }
 
-    void invalidate_remote(peer_volume& there, const on_outcome& done) const override {
+    void invalidate_from(peer_volume& source, bool reset_bitmap,
+                         const on_outcome& done) const override {
+        invalidate(source.own, reset_bitmap, done);
+    }
+
+    void invalidate_remote(peer_volume& there, bool reset_bitmap,
+                           const on_outcome& done) const override {
+        if (!reset_bitmap) {
+            done(refused(162, "a pair does not support invalidate-remote --reset-bitmap=no",
+                         "on the peer: drbdadm invalidate --reset-bitmap=no"));
+            return;
+        }
         volume& target = there.own;
         machinery& all = *target.owner;
         if (target.disk == nullptr) {
