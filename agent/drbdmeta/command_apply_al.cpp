@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "agent/drbdmeta/commands.hpp"
+#include "agent/drbdmeta/minor.hpp"
 #include "kernel/format/al_replay.hpp"
 #include "kernel/format/bitmap.hpp"
 
@@ -163,7 +164,8 @@ result<> refuse_disk_of_another_minor(const session& with, const metadata& store
     const auto own = load_last_known(*with.minor);
     const bool is_another = own && *own && (*own)->device_uuid != 0 && (*own)->device_uuid != uuid;
     const auto other = is_another ? other_minor_with(uuid, *with.minor) : std::nullopt;
-    if (!other) {
+    // While that minor has its disk attached, this one is a snapshot or a clone of it.
+    if (!other || is_attached(*other).value_or(false)) {
         return {};
     }
     return stop(1, fmt::format("{} is the disk that minor {} had last, and not that of minor {}.\n"

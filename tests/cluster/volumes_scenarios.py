@@ -191,6 +191,15 @@ resource r8 {{
     node.shell(f"{exchange} && {command} -- --force create-md r8 && {command} up r8 && {command} down r8")
 
 
+def the_clone_of_an_attached_disk_is_attached(it):
+    it.secondary.shell("""set -e
+        sed -i 's,meta-disk [^;]*,meta-disk internal,' /etc/other.conf
+        adm() { drbdadm -c /etc/other.conf "$@"; }
+        adm -- --force create-md r8; adm up r8; adm detach r8/1
+        dd if=/dev/sdd1 of=/dev/sdf1 bs=1M iflag=direct oflag=direct
+        adm attach r8/1; adm down r8""")
+
+
 def its_minor_is_changed(it):
     it.configure(0, 5)
     for _ in it.both:
@@ -208,7 +217,8 @@ def volumes():
     scenarios = [a_volume_is_added, a_volume_is_removed_on_one_node_and_then_on_the_other,
                  it_comes_back_with_what_was_written_alone,
                  disks_whose_names_were_exchanged_are_not_attached,
-                 nor_are_those_that_have_their_metadata_elsewhere, its_minor_is_changed]
+                 nor_are_those_that_have_their_metadata_elsewhere,
+            the_clone_of_an_attached_disk_is_attached, its_minor_is_changed]
     scenarios = [each for each in scenarios if len(sys.argv) < 3 or sys.argv[2] in each.__name__]
     with Cluster("volumes", sys.argv[1]) as cluster:
         it = Volumes(cluster)
