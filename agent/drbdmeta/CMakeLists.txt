@@ -10,7 +10,7 @@ lockstep_room(agent/drbdmeta
           metadata.cpp minor.cpp state_file.cpp
           version_probe.cpp
   DEPENDS kernel/base kernel/format
-  PRIVATE fmt::fmt PkgConfig::BLKID)
+  PRIVATE fmt::fmt nlohmann_json::nlohmann_json PkgConfig::BLKID)
 
 add_executable(drbdmeta main.cpp)
 target_link_libraries(drbdmeta PRIVATE agent_drbdmeta)

@@ -155,6 +155,12 @@ result<> take_option(int option, const std::string& value, invocation& into,
         return take_striping(into, values.stripes, value, 0, 1);
     case 'z':
         return take_striping(into, values.stripe_blocks, value, 10, 4);
+    case 'O':
+        if (value != "binary" && value != "hex" && value != "json") {
+            return stop(10, fmt::format("--output-format {}: give binary, hex or json\n", value));
+        }
+        into.output_format = value;
+        return {};
     case 'U':
         return take_initial_uuid(into, value);
     case 'C':
@@ -179,7 +185,7 @@ result<> take_option(int option, const std::string& value, invocation& into,
 result<> read_options(int argc, char** argv, invocation& into, option_values& values) {
     int ignore_sanity_checks = 0;
     int dry_run = 0;
-    const std::array<option, 14> known = {{
+    const std::array<option, 15> known = {{
         {"ignore-sanity-checks", no_argument, &ignore_sanity_checks, 1},
         {"dry-run", no_argument, &dry_run, 1},
         {"tentative", no_argument, &dry_run, 1},
@@ -193,6 +199,7 @@ result<> read_options(int argc, char** argv, invocation& into, option_values& va
         {"initial-current-uuid", required_argument, nullptr, 'U'},
         {"consistent", no_argument, nullptr, 'C'},
         {"uptodate", no_argument, nullptr, 'T'},
+        {"output-format", required_argument, nullptr, 'O'},
         {nullptr, 0, nullptr, 0},
     }};
     for (;;) {
@@ -309,6 +316,9 @@ result<> check_combination(invocation& call, const option_values& values) {
     if ((call.initial_uuid || call.initial_flags != 0) && command != "create-md") {
         return stop(10, "--initial-current-uuid, --consistent and --uptodate are only allowed with "
                         "create-md\n");
+    }
+    if (!call.output_format.empty() && command != "dump-superblock") {
+        return stop(10, "--output-format is only allowed with dump-superblock\n");
     }
     if (call.initial_flags != 0 && !call.initial_uuid) {
         return stop(10, "--consistent and --uptodate need --initial-current-uuid\n");

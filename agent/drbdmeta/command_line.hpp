@@ -40,6 +40,7 @@ struct invocation {
     std::vector<std::string> words; // the whole command line, for the head of a dump
     bool force = false;
     bool dry_run = false;
+    std::string output_format; // of dump-superblock
     bool ignore_sanity_checks = false;
     int verbosity = 0;
     std::uint32_t peer_max_bio_size = 0;

@@ -5,6 +5,7 @@ usage: convert.py DRBDMETA STOP_AT_WRITE_LIBRARY DIRECTORY_OF_V09_IMAGES
 Needs root for the state directory of minors; skipped otherwise.
 """
 import lzma
+import json
 import os
 import random
 import re
@@ -196,6 +197,10 @@ def repair_and_show_the_superblock(tap, disk, rng):
     wanted = subprocess.check_output(["hexdump", "-C", "-s", str(64 * MIB - 4096), disk.path], text=True,
                                      env={**os.environ, "LC_ALL": "C"})
     tap.check("hexdump-superblock prints what hexdump does", disk.v09("hexdump-superblock").stdout == wanted)
+    fields = json.loads(disk.v09("dump-superblock", "--output-format", "json").stdout)
+    tap.check("dump-superblock prints the UUIDs as JSON",
+              int(fields["current_uuid"], 16).to_bytes(8, "big") == before[8:16] and
+              int(fields["peers"][0]["bitmap_uuid"], 16) == 0xAAAA, fields)
     disk.v09("wipe-md")
     tap.check("what is no superblock is dumped all the same",
               (dumped().returncode, len(dumped().stdout)) == (3, 4096))
