@@ -57,6 +57,7 @@ std::vector<std::pair<std::string, int>> setup_options() {
         {"clear-bitmap", optional_argument},
         {"force-resync", optional_argument},
         {"reset-bitmap", optional_argument},
+        {"bdev-freeze", optional_argument},
         {"sync-from-peer-node-id", required_argument},
         {"start", required_argument},
         {"stop", required_argument},

@@ -193,7 +193,7 @@ constexpr std::array table{
     for_engine("disconnected", false),
     for_engine("quorum-lost", false),
 
-    for_experts(per_volume("suspend-io", setup_long)),
+    for_experts(per_volume("suspend-io", setup_long, passed_options::suspend_io)),
     for_experts(per_volume("resume-io", setup_short)),
     for_experts(per_volume("set-gi", meta), true),
     for_experts(per_volume("new-current-uuid", setup_short, passed_options::new_current_uuid),
@@ -267,6 +267,8 @@ bool passes_option(const command& which, std::string_view option) {
         return is_one_of(option, {"reset-bitmap", "sync-from-peer-node-id"});
     case passed_options::invalidate_remote:
         return option == "reset-bitmap";
+    case passed_options::suspend_io:
+        return option == "bdev-freeze";
     case passed_options::new_current_uuid:
         return is_one_of(option, {"clear-bitmap", "force-resync"});
     case passed_options::create_md:

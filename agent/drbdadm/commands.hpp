@@ -78,6 +78,7 @@ enum class passed_options : unsigned char {
     verify,
     invalidate,
     invalidate_remote,
+    suspend_io,
     new_current_uuid,
     create_md, // anything: they are drbdmeta's
     adjust,    // drbdadm's own --skip-disk and --skip-net

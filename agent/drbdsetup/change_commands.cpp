@@ -13,6 +13,7 @@
 
 #include "agent/drbdmeta/last_disks.hpp"
 #include "agent/drbdmeta/minor.hpp"
+#include "agent/drbdsetup/file_system_freeze.hpp"
 #include "agent/drbdsetup/forced_promotion.hpp"
 #include "agent/drbdsetup/messages.hpp"
 #include "agent/drbdsetup/query_commands.hpp"
@@ -176,13 +177,31 @@ public:
 
 private:
     int try_to_begin();
+    result<> freeze_if_wanted(engine_client& engine);
 
     const session now_;
     int exit_code_ = exit_ok;
     std::optional<drbdmeta::minor_lock> held_;
     control::request what_;
+    owned_fd frozen_;
     client_pointer engine_; // none: it was not asked
 };
+
+result<> change::freeze_if_wanted(engine_client& engine) {
+    if (what_.what != control::command::suspend_io) {
+        return {};
+    }
+    return engine.look().and_then([this](const control::snapshot& seen) -> result<> {
+        // A freeze writes, so it would not end on a suspended device.
+        if (now_.asked.value("bdev-freeze", seen.is_drbd_9_mode ? "yes" : "no") == "no" ||
+            seen.suspended()) {
+            return {};
+        }
+        return freeze_file_system(what_.minor).map([this](owned_fd held) {
+            frozen_ = std::move(held);
+        });
+    });
+}
 
 int change::try_to_begin() {
     const invocation& asked = now_.asked;
@@ -217,6 +236,9 @@ int change::try_to_begin() {
         daemon_refuses_force((*engine)->engine().resource)) {
         return exit_state;
     }
+    if (const result<> frozen = freeze_if_wanted(**engine); !frozen) {
+        return now_.refuse(frozen.error());
+    }
     if (const result<> sent = (*engine)->put(what_); !sent) {
         return now_.refuse(sent.error());
     }
@@ -236,6 +258,9 @@ int change::end() {
         remember_attached(what_.minor, what_.backing_device, what_.meta_index);
         // Without the file an exchange is not noticed: no reason to call this attach a failure.
         static_cast<void>(drbdmeta::remember_disks(what_.minor, disks_of(what_)));
+    }
+    if (ended == exit_ok && what_.what == control::command::resume_io) {
+        wait_for_thaw(what_.minor);
     }
     return ended;
 }

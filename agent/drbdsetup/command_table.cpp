@@ -94,6 +94,7 @@ constexpr std::array resize_options{
 constexpr std::array invalidate_options{boolean("reset-bitmap", {}, true),
                                         node_id("sync-from-peer-node-id")};
 constexpr std::array invalidate_remote_options{boolean("reset-bitmap", {}, true)};
+constexpr std::array suspend_options{boolean("bdev-freeze", {}, true)};
 constexpr std::array uuid_options{boolean("clear-bitmap"), boolean("force-resync", {}, true)};
 constexpr std::array verify_options{number("start", 0, max_sectors, 0, 's', "bytes"),
                                     number("stop", 0, max_sectors, 0, 's', "bytes")};
@@ -222,7 +223,9 @@ constexpr std::array<command_row, 38> table = {{
         .asks(command::invalidate_remote),
     row_maker("pause-sync", on_minor, "Pauses the resync.").asks(command::pause_sync),
     row_maker("resume-sync", on_minor, "Resumes a paused resync.").asks(command::resume_sync),
-    row_maker("suspend-io", on_minor, "Freezes application I/O.").asks(command::suspend_io),
+    row_maker("suspend-io", on_minor, "Freezes application I/O.")
+        .options(suspend_options)
+        .asks(command::suspend_io),
     row_maker("resume-io", on_minor, "Resumes application I/O.").asks(command::resume_io),
     row_maker("outdate", on_minor, "Marks the local data as outdated.").asks(command::outdate),
     row_maker("verify", on_minor, "Compares the disks block by block.")

@@ -134,8 +134,9 @@ def the_primary_toggles_its_disk(it):
 
 def a_snapshot_is_rolled_back(it):
     with in_use(it, it.alpha):
-        it.alpha.shell("echo before >/srv/word && sync -f /srv")
+        it.alpha.shell("echo before >/srv/word")  # only in the page cache
         it.each("drbdadm", "suspend-io", "r0")
+        it.alpha.run("timeout", "20", "drbdadm", "suspend-io", "r0")
         for node in it.disks():
             ended(node.try_run("drbdsetup", "events2", "--now", "all"), 0, "suspended:user")
             node.run("dd", "if=/dev/sdb1", "of=/tmp/snapshot", "bs=1M", "iflag=direct")

@@ -255,10 +255,43 @@ void a_larger_size_takes_effect_at_up_and_a_smaller_one_does_not(void**) {
     }
 }
 
+void invalidate_takes_the_named_source(void**) {
+    for (const unsigned target : {0U, 1U, 2U}) {
+        for (const unsigned source : {(target + 1) % 3, (target + 2) % 3}) {
+            mesh_story it;
+            const auto began = it.watch_log(source, "Began resync as SyncSource");
+            const auto command = [&](const auto& done) {
+                it.peer(target, source).invalidate_local(0, done);
+            };
+            assert_done(it.await(command));
+            it.all_equal();
+            assert_int_equal(*began, 1);
+            assert_done(it.detach(source));
+            it.calm_down();
+            assert_false(it.await(command).ok);
+            assert_int_equal(it.disk_of(target), state::disk::up_to_date);
+        }
+    }
+}
+
+void invalidate_remote_repairs_only_what_a_verify_has_marked(void**) {
+    mesh_settings given;
+    given.each.net.verify_alg = "crc32c";
+    mesh_story it(given);
+    it.spoil_block_and_verify();
+    const auto began = it.watch_log(2, "will sync 4 KB");
+    assert_done(
+        it.await([&](const auto& done) { it.peer(0, 2).invalidate_remote(0, done, false); }));
+    it.all_equal();
+    assert_int_equal(*began, 1);
+}
+
 } // namespace
 
 int main() {
     const CMUnitTest tests[] = {
+        cmocka_unit_test(invalidate_takes_the_named_source),
+        cmocka_unit_test(invalidate_remote_repairs_only_what_a_verify_has_marked),
         cmocka_unit_test(retry_connect_rejoins_after_the_demotion_and_blocks_no_promotion),
         cmocka_unit_test(call_pri_lost_calls_the_handler_for_each_peer),
         cmocka_unit_test(consensus_discards_only_an_unchanged_secondary),

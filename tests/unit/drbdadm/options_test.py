@@ -109,13 +109,10 @@ def what_9_would_promise_is_refused(bench):
         equal(bench.calls(), [])
 
 
-def options_of_9_for_commands_are_refused_by_name(bench):
-    for command, option in (("invalidate", "--sync-from-peer-node-id=1"),
+def options_of_9_for_commands_are_passed_on(bench):
+    for command, option in (("invalidate", "--sync-from-peer-node-id=1"), ("invalidate-remote", "--reset-bitmap=no"),
                             ("suspend-io", "--bdev-freeze=no")):
-        done = bench.run(command, option, "r0")
-        assert done.returncode != 0, option
-        within(option.split("=")[0].lstrip("-"), done.stderr)
-        equal(bench.calls(), [])
+        within(option, bench.run("-d", command, option, "r0").stdout)
 
 
 def unknown_options_are_refused_with_their_place(bench):
