@@ -275,11 +275,26 @@ void a_node_is_not_unfenced_while_its_own_handler_could_still_fence_another(void
     assert_int_equal(it.called(1, "unfence-peer"), before + 1);
 }
 
+void in_drbd_9_mode_a_promotion_outlasts_its_handler(void**) {
+    mesh_story it(fenced());
+    it.engine(0).report_as_drbd_9();
+    it.demote(0);
+    it.kill(1);
+    answers(it, 0, 1, 20);
+    it.engine(0).primary(false, [](const auto&) {});
+    it.calm_down();
+    it.adjust_all();
+    assert_false(it.is_primary(0));
+    it.run_for(replica::seconds(15));
+    assert_true(it.is_primary(0));
+}
+
 } // namespace
 
 int main() {
     const CMUnitTest tests[] = {
         in_both_languages(a_write_waits_for_the_answer_and_the_peer_is_unfenced_when_it_has_all),
+        cmocka_unit_test(in_drbd_9_mode_a_promotion_outlasts_its_handler),
         cmocka_unit_test(beside_drbd_9_a_demotion_waits_for_unfence_peer),
         in_both_languages(each_exit_code_has_its_meaning),
         in_both_languages(resource_only_asks_and_does_not_wait),

@@ -160,6 +160,7 @@ struct candidacy {
     instant since = 0;
     std::vector<on_outcome> waiting;
     bool has_lost_peer = false; // which in a mixed mesh may only connect anew
+    bool has_called_handler = false;
 };
 
 // A node forwards at most so many requests at a time.

@@ -170,6 +170,11 @@ void begin_term(machinery& all) {
 std::optional<state::verdict> fence_for_promotion(machinery& all) {
     const auto next = std::ranges::find_if(
         all.peers, [](const peer* each) { return is_unfenced_and_away(*each); });
+    // The handler may still power off a peer that has connected since.
+    if (all.reports_as_drbd_9 && all.mesh->fence.handler_runs &&
+        all.mesh->candidacy->has_called_handler) {
+        return std::nullopt;
+    }
     if (next == all.peers.end()) {
         return state::verdict::success;
     }
@@ -185,6 +190,7 @@ std::optional<state::verdict> fence_for_promotion(machinery& all) {
         })) {
         return state::verdict::in_transient_state;
     }
+    all.mesh->candidacy->has_called_handler = true;
     fence_peer(**next, "promotion");
     return std::nullopt;
 }
