@@ -44,10 +44,11 @@ void peer_writes::give_up_disk(volume& target) {
 }
 
 // The peer may have told its application that this write is done, and its own disk may be gone.
+// A Secondary that logs writes has already counted this one in its position.
 bool peer_writes::was_promised(const peer_request& request) const {
-    return request.what == peer_request::kind::write && !peer_.net.allow_two_primaries &&
-           ((request.flags & data_flag::send_write_ack) == 0 ||
-            context_.plane->secondary_logs_writes);
+    return request.what == peer_request::kind::write &&
+           (context_.plane->secondary_logs_writes ||
+            (!peer_.net.allow_two_primaries && (request.flags & data_flag::send_write_ack) == 0));
 }
 
 void peer_writes::drop_waiting(intrusive_list<peer_request, in_waiting>& waiting) {

@@ -4,6 +4,11 @@
 
 namespace lockstep::replica {
 
+// Where Secondaries log writes, one Primary orders those of all others.
+static bool writes_may_conflict(const peer& other) {
+    return other.net.allow_two_primaries && !other.context.plane->secondary_logs_writes;
+}
+
 using wire::command;
 namespace data_flag = wire::data_flag;
 
@@ -18,7 +23,7 @@ void write_conflicts::sequence_seen(peer_volume& target, std::uint32_t sequence)
 }
 
 bool write_conflicts::decides() const {
-    return peer_.link.resolve_conflicts && peer_.net.allow_two_primaries;
+    return peer_.link.resolve_conflicts && writes_may_conflict(peer_);
 }
 
 // An answer to a write of ours that the peer gave before it sent this one is still on its way, on
@@ -55,7 +60,7 @@ write_conflicts::turn write_conflicts::judge(peer_request& write) {
                     node.sector() <= write.sector && node.end() >= write.sector + write.sectors();
             }
         });
-    if (wait || !concurrent || !peer_.net.allow_two_primaries) {
+    if (wait || !concurrent || !writes_may_conflict(peer_)) {
         return wait ? turn::later : turn::now;
     }
     if (!peer_.link.resolve_conflicts) {
@@ -109,7 +114,7 @@ void write_conflicts::begin_behind(app_request& write) {
 
 bool write_conflicts::differs_by_postponed(const peer_request& block) const {
     const auto& requests = block.target->own.application_requests;
-    app_request* each = peer_.net.allow_two_primaries ? requests.front() : nullptr;
+    app_request* each = writes_may_conflict(peer_) ? requests.front() : nullptr;
     while (each != nullptr &&
            !(each->on_disk_only && each->sector < block.sector + block.sectors() &&
              block.sector < each->sector + each->sectors())) {
