@@ -357,6 +357,9 @@ private:
             compare_good_disks();
         }
         promote_or_fail(next, false);
+        if (forwards(next)) {
+            expect("a new leader", [this] { return !primaries().empty(); });
+        }
         serve_without_errors();
         expect("survivors in sync", [this] { return is_in_sync(); });
         compare_good_disks();
