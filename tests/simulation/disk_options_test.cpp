@@ -375,6 +375,22 @@ void disk_timeout_of_the_peers_disk_lets_the_primary_go_on(void**) {
     it.converge();
 }
 
+void disk_timeout_of_the_peers_disk_keeps_the_link_if_no_write_was_acknowledged(void**) {
+    auto settings = small_pair();
+    settings.disk.disk_timeout_ds = 10;
+    story it(settings);
+    it.up_and_synced();
+    it.nodes[1]->data_disk(0).faults.hung = true;
+    it.write(0, 0, 0, 8);
+    it.wait([&] { return it.disk_of(1) == disk::diskless; }, "the peer has no disk");
+    it.run_for(second);
+    assert_false(it.logged(1, "can't be made durable"));
+    it.nodes[1]->data_disk(0).unhang();
+    it.run_for(second);
+    it.check(it.attach(1), "attached again");
+    it.converge();
+}
+
 void a_late_answer_after_disk_timeout_harms_nothing(void**) {
     for (std::uint64_t seed = 1; seed <= 20; ++seed) {
         auto settings = small_pair();
@@ -546,6 +562,8 @@ int main() {
         cmocka_unit_test(disk_timeout_0_waits_for_ever),
         cmocka_unit_test(disk_timeout_without_a_peer_is_an_error_for_the_application),
         cmocka_unit_test(disk_timeout_of_the_peers_disk_lets_the_primary_go_on),
+        cmocka_unit_test(
+            disk_timeout_of_the_peers_disk_keeps_the_link_if_no_write_was_acknowledged),
         cmocka_unit_test(a_late_answer_after_disk_timeout_harms_nothing),
         cmocka_unit_test(disk_timeout_ends_an_attach_that_hangs),
         cmocka_unit_test(read_balancing_chooses_the_replica),

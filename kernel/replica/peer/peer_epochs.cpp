@@ -23,6 +23,7 @@ constexpr std::uint32_t put_off_writes_max = 1024;
 void peer_epoch::reset() {
     serial = 0;
     writes = 0;
+    refused = 0;
     active = 0;
     ended = false;
     holds_later = false;
@@ -225,7 +226,7 @@ bool peer_epochs::flush() {
 void peer_epochs::flush_failed() {
     for (peer_epoch* each = epochs_.front(); each != nullptr && each->serial <= flushing_through_;
          each = epochs_.after(*each)) {
-        each->failed = true;
+        each->lose_writes();
     }
 }
 
@@ -242,7 +243,7 @@ void peer_epochs::flushed(volume_number number, int error) {
 
 void peer_epochs::disk_lost() {
     for (peer_epoch* each = epochs_.front(); each != nullptr; each = epochs_.after(*each)) {
-        each->failed |= each->writes > 0;
+        each->lose_writes();
     }
     context_.defer([this] { advance(); });
 }

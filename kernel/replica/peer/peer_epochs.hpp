@@ -45,7 +45,8 @@ struct peer_epoch : list_hook<in_receiver> {
     std::uint64_t serial = 0;
     std::array<std::byte, 4> number{};
     std::uint32_t writes = 0;
-    std::uint32_t active = 0; // writes not done, waiting ones included
+    std::uint32_t refused = 0; // writes that were answered by NEG_ACK
+    std::uint32_t active = 0;  // writes not done, waiting ones included
     bool ended = false;
     bool holds_later = false; // writes of later epochs wait until it is durable
     bool flushed = false;     // or being flushed
@@ -53,6 +54,8 @@ struct peer_epoch : list_hook<in_receiver> {
     intrusive_list<peer_request, in_waiting> waiting;
 
     void reset();
+    // The sender has marked the refused writes, so only the others make the epoch fail.
+    void lose_writes() { failed |= writes > refused; }
 };
 
 class peer_epochs {

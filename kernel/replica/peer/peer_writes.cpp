@@ -374,6 +374,9 @@ void peer_writes::done(peer_request& write, int error) {
     } else if (error != 0) {
         context_.plane->writes.peer_write_failed(target);
         peer_.requests.send_ack(write, command::neg_ack);
+        if (peer_epoch* epoch = peer_epochs::epoch_of(write)) {
+            ++epoch->refused;
+        }
     } else if (wants_ack) {
         const auto connection = target.state.connection;
         const bool syncing = connection >= state::connection::sync_source &&
