@@ -277,6 +277,8 @@ struct control_plane {
     bool identifies_peers = false;
     // A Secondary enters each write in its activity log, and counts it as received at once.
     bool secondary_logs_writes = false;
+    // One Primary orders the writes of all, so allow-two-primaries causes no write conflicts.
+    bool orders_all_writes = false;
     // A resync or verify can end while the connection stays, so its late packets are ignored.
     bool ends_runs_online = false;
     // After an error a block is requested again, or skipped by a verify. It does not count as

@@ -13,6 +13,7 @@ const control_plane& plane() {
                                      .secondary = rules_for_secondary(),
                                      .identifies_peers = true,
                                      .secondary_logs_writes = true,
+                                     .orders_all_writes = true,
                                      .ends_runs_online = true,
                                      .retries_failed_blocks = true};
     return whole;

@@ -6,7 +6,7 @@ namespace lockstep::replica {
 
 // Where Secondaries log writes, one Primary orders those of all others.
 static bool writes_may_conflict(const peer& other) {
-    return other.net.allow_two_primaries && !other.context.plane->secondary_logs_writes;
+    return other.net.allow_two_primaries && !other.context.plane->orders_all_writes;
 }
 
 using wire::command;
