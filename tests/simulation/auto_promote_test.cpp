@@ -119,6 +119,31 @@ void of_two_nodes_that_mount_at_once_one_succeeds(void**) {
     }
 }
 
+// Node 1 waits for an answer of node 2, and loses to node 0 meanwhile.
+void a_write_that_has_failed_promotes_nobody(void**) {
+    use_story it;
+    assert_true(it.reads(1));
+    it.between(1, 2).faults.cut = true;
+    it.submit(1, 0, mesh_world::operation::write, 0, 8);
+    assert_done(it.promote(0));
+    it.run_for(replica::milliseconds(50));
+    assert_int_equal(it.errors, 1);
+    it.demote(0);
+    assert_false(it.run_until([&it] { return it.is_primary(1); }, replica::seconds(20)));
+}
+
+void the_log_names_the_cause_of_failed_reads_once(void**) {
+    use_story it;
+    unsigned lines = 0;
+    it.nodes[1]->on_log = [&lines](unsigned, std::string_view text) {
+        lines += text.ends_with("A read on this Secondary failed: another node is Primary") ? 1 : 0;
+    };
+    assert_true(it.writes(0));
+    assert_false(it.reads(1) || it.reads(1));
+    assert_int_equal(lines, 1);
+    it.nodes[1]->on_log = nullptr;
+}
+
 void a_write_waits_for_the_other_primary_until_the_timeout(void**) {
     for (const unsigned timeout_ds : {20U, 100U}) {
         mesh_settings given;
@@ -170,6 +195,8 @@ int main() {
         cmocka_unit_test(an_isolated_reader_drops_its_cache_before_another_node_writes),
         cmocka_unit_test(a_cache_from_before_a_partition_is_not_written_back),
         cmocka_unit_test(of_two_nodes_that_mount_at_once_one_succeeds),
+        cmocka_unit_test(a_write_that_has_failed_promotes_nobody),
+        cmocka_unit_test(the_log_names_the_cause_of_failed_reads_once),
         cmocka_unit_test(a_write_waits_for_the_other_primary_until_the_timeout),
         cmocka_unit_test(no_write_passes_without_quorum),
         cmocka_unit_test(a_hung_probe_counts_as_an_opener_and_blocks_no_command),

@@ -178,8 +178,23 @@ bool auto_promote::release_read(volume& target, io_request& request) {
     if (!is_refused) {
         reads_failed_at_ = all_.now();
     }
-    all_.end_io(request, EIO);
+    if (is_refused || view.has_writer) {
+        fail_read(target, request, "another node is Primary");
+    } else if (!view.is_readable) {
+        fail_read(target, request, "it has no quorum, or no access to UpToDate data");
+    } else {
+        fail_read(target, request, "another node is being promoted");
+    }
     return true;
+}
+
+// Scanners read each device again and again, and must not fill the log.
+void auto_promote::fail_read(volume& target, io_request& request, std::string_view why) {
+    if (all_.now() >= log_reads_from_) {
+        log_reads_from_ = all_.now() + seconds(600);
+        all_.log(log_level::info, target, fmt::format("A read on this Secondary failed: {}", why));
+    }
+    all_.end_io(request, EIO);
 }
 
 // --- roles ---
@@ -217,6 +232,10 @@ void auto_promote::start_promotions() {
     }
     all_.defer([] {}); // as for a demotion
     for (promotion& each : std::exchange(queued_, {})) {
+        if (is_automatic_ && writes_.empty()) {
+            each.done({}); // its writes have failed meanwhile
+            continue;
+        }
         const peer* const reader = exchange_.reading_peer();
         if (reader == nullptr || each.force || all_.acts_as_primary()) {
             all_.plane->commands.promote(all_, each.force, std::move(each.done));

@@ -70,6 +70,7 @@ private:
     void hold(io_request& request);
     bool release(io_request& request);
     bool release_read(volume& target, io_request& request);
+    void fail_read(volume& target, io_request& request, std::string_view why);
     void promote_for_writes();
     void fail_writes(const outcome& refusal);
     void queue_promotion(bool force, on_outcome done);
@@ -93,6 +94,7 @@ private:
     instant reads_fail_at_ = 0;
     instant reads_failed_at_ = 0;
     instant reads_not_before_ = 0;
+    instant log_reads_from_ = 0;
     instant writes_fail_at_ = 0;
     instant retry_at_ = 0; // of a refused promotion or demotion
 };
