@@ -144,12 +144,13 @@ progress_status progress_of(const peer_volume& there) {
     return out;
 }
 
-// Those of a resync that has ended are never answered.
+// Those of a resync or a connection that has ended are never answered.
 std::uint32_t requests_of(const peer_volume& there) {
     std::uint32_t count = 0;
     const auto& requests = there.own.peer_requests;
     for (peer_request* each = requests.front(); each != nullptr; each = requests.after(*each)) {
-        count += each->target == &there && !peer_requests::is_asked(each->interval) ? 1 : 0;
+        const bool is_owed = each->target == &there && there.peer.requests.current(*each);
+        count += is_owed && !peer_requests::is_asked(each->interval) ? 1 : 0;
     }
     return count;
 }

@@ -212,6 +212,22 @@ void the_options_of_a_pair_are_refused_by_name(void**) {
     it.all_equal();
 }
 
+void no_answer_is_owed_after_a_disconnect(void**) {
+    mesh_story it;
+    const auto unacked = [&it] {
+        return it.nodes[2]->status().volumes[0].at[*it.engine(2).find_peer(0)].unacked;
+    };
+    it.nodes[2]->data_disk(0).faults.hung = true;
+    it.submit(0, 0, mesh_world::operation::write, 0, 8, true);
+    it.run_for(replica::milliseconds(100));
+    assert_int_equal(unacked(), 1);
+    assert_done(it.await([&](const auto& done) { it.peer(2, 0).disconnect(true, done); }));
+    assert_int_equal(unacked(), 0);
+    it.nodes[2]->data_disk(0).unhang();
+    it.adjust_all();
+    it.all_equal();
+}
+
 void a_tentative_connect_names_the_resync_and_changes_nothing(void**) {
     mesh_story it;
     assert_done(it.disconnect(2, 0));
@@ -419,6 +435,7 @@ int main() {
         in_both_languages(a_verify_says_what_it_lacks),
         in_both_languages(a_verify_between_secondaries_ends_when_a_third_node_is_promoted),
         cmocka_unit_test(the_options_of_a_pair_are_refused_by_name),
+        cmocka_unit_test(no_answer_is_owed_after_a_disconnect),
         cmocka_unit_test(a_tentative_connect_names_the_resync_and_changes_nothing),
         in_both_languages(a_disconnect_from_a_silent_peer_ends_after_timeout),
         in_both_languages(force_is_added_to_a_promotion_that_waits),
