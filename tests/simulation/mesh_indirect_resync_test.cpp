@@ -120,6 +120,43 @@ void a_new_disk_gets_one_full_sync(void**) {
     assert_int_equal(it.received_kib(2), whole_kib);
 }
 
+// Without quorum, node 2 starts a generation when it loses its peers.
+struct replaced_primary : mesh_story {
+    replaced_primary(const mesh_settings& given, bool writes_alone) : mesh_story(given) {
+        demote(0);
+        assert_done(promote(2));
+        calm_down();
+        cut_off(2, true);
+        calm_down();
+        assert_true(!writes_alone || write(2, 7) == fate::done);
+        demote(2);
+        assert_done(promote(0));
+        assert_true(write(0) == fate::done);
+        between(1, 2).faults.cut = false;
+    }
+};
+
+void an_idle_former_primary_gets_a_copy_and_meets_the_new_one_at_any_moment(void**) {
+    for (const unsigned delay_ms : {0U, 1U, 2U, 5U, 20U, 200U, 30000U}) {
+        replaced_primary it(hosts(3, 0, options::node_count::off), false);
+        assert_true(it.run_until([&it] { return it.disk_of(2) == state::disk::inconsistent; },
+                                 replica::seconds(60)));
+        it.run_for(replica::milliseconds(delay_ms));
+        assert_true(delay_ms < 30000 || it.disk_of(2) == state::disk::outdated);
+        it.cut_off(2, false);
+        it.all_equal();
+        assert_int_equal(it.called(0, "initial-split-brain") + it.called(2, "initial-split-brain"),
+                         0);
+    }
+}
+
+void a_former_primary_keeps_what_it_wrote_alone(void**) {
+    replaced_primary it(hosts(3, 0, options::node_count::off), true);
+    it.run_for(replica::seconds(60));
+    assert_int_equal(it.disk_of(2), state::disk::up_to_date);
+    assert_int_equal(it.called(2, "split-brain"), 1);
+}
+
 } // namespace
 
 int main() {
@@ -130,6 +167,8 @@ int main() {
         cmocka_unit_test(a_node_that_only_loses_the_primary_keeps_its_consistent_data),
         cmocka_unit_test(the_primary_may_connect_during_a_pass),
         cmocka_unit_test(a_new_disk_gets_one_full_sync),
+        cmocka_unit_test(an_idle_former_primary_gets_a_copy_and_meets_the_new_one_at_any_moment),
+        cmocka_unit_test(a_former_primary_keeps_what_it_wrote_alone),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

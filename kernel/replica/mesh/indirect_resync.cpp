@@ -2,6 +2,7 @@
 
 #include "kernel/replica/mesh/mesh.hpp"
 #include "kernel/replica/mesh/open_writes.hpp"
+#include "kernel/replica/mesh/split_brain.hpp"
 
 namespace lockstep::replica::mesh {
 
@@ -18,6 +19,34 @@ static bool reaches_primary(const machinery& all) {
            });
 }
 
+// The newest generation of this disk that the peer knows too.
+static const std::uint64_t* common_ancestor(const peer_volume& there) {
+    return std::ranges::find_if(there.own.mesh->lineage, [&there](std::uint64_t each) {
+        return state::is_in(there.mesh->heard->lineage, each);
+    });
+}
+
+// An idle Primary that lost its peers has started a generation, and has written nothing in it.
+static bool has_unused_generation(const peer_volume& there) {
+    const volume& target = there.own;
+    return target.has_disk(disk::outdated) &&
+           kinship_of(*there.mesh->heard, *target.mesh) == kinship::diverged &&
+           victim_of(there) == victim::self && yields_without_changes(there) &&
+           common_ancestor(there) != target.mesh->lineage.end();
+}
+
+void drop_unused_generations(peer_volume& source) {
+    if (!has_unused_generation(source)) {
+        return;
+    }
+    volume_facts& own = *source.own.mesh;
+    const state::lineage before = own.lineage;
+    own.lineage = state::stored_lineage(*common_ancestor(source), before);
+    for (std::uint64_t& base : own.bases) {
+        base = state::comes_after(before, base, own.lineage[0]) ? own.lineage[0] : base;
+    }
+}
+
 bool can_be_indirect_source(const peer_volume& there) {
     const volume& target = there.own;
     const report& said = *there.mesh->heard;
@@ -29,14 +58,15 @@ bool can_be_indirect_source(const peer_volume& there) {
     }
     const kinship found = kinship_of(said, *target.mesh);
     return target.has_disk(disk::outdated)
-               ? found == kinship::newer && !there.mesh->indirect.keeps_data
+               ? (found == kinship::newer || has_unused_generation(there)) &&
+                     !there.mesh->indirect.keeps_data
                : found == kinship::newer || found == kinship::same;
 }
 
 static bool has_work(const peer_volume& there) {
     const report& said = *there.mesh->heard;
     return there.bits().weight() != 0 || (said.marked & own_bit(there.own)) != 0 ||
-           kinship_of(said, *there.own.mesh) == kinship::newer;
+           kinship_of(said, *there.own.mesh) != kinship::same;
 }
 
 peer_volume* due_indirect_source(volume& target) {

@@ -17,6 +17,9 @@ namespace lockstep::replica::mesh {
 bool can_be_indirect_source(const peer_volume& there);
 // Null: no pass is due now.
 peer_volume* due_indirect_source(volume& target);
+// Before the first pass. The passes mark blocks, and in a generation that the Primary does not know
+// these would look like writes, and so like a split brain.
+void drop_unused_generations(peer_volume& source);
 // True: the disk has become Outdated.
 bool finish_indirect_pass(peer_volume& source);
 

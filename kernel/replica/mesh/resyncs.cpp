@@ -116,6 +116,9 @@ void give_up_data(peer_volume& there) {
         !yields_without_changes(there)) {
         note_split_brain_solved(there, victim::self);
     }
+    if (there.mesh->indirect.is_running) {
+        drop_unused_generations(there);
+    }
     bool keeps_writes = is_reconciliation(there);
     if (needs_full_sync(*target.mesh, *target.owner->node_id, said)) {
         target.owner->log(log_level::notice, there, "Writing the whole bitmap, full sync required");
