@@ -285,6 +285,23 @@ void a_new_disk_that_is_larger_takes_the_size_of_the_data(void**) {
     }
 }
 
+void a_new_disk_takes_that_size_from_a_sync_target_too(void**) {
+    mesh_settings given = with_external_metadata();
+    given.each.resource.quorum = options::node_count::off;
+    given.each.disk.c_plan_ahead_ds = 0;
+    given.each.disk.resync_rate_kib = 40;
+    mesh_story it(given, {});
+    enlarge_blank_disk(it, 2);
+    it.cut_off(2, true);
+    it.adjust_all();
+    assert_done(it.promote(0, true));
+    it.between(1, 2).faults.cut = false;
+    assert_true(
+        it.run_until([&] { return it.nodes[2]->device_size(0) == given.each.device_sectors; },
+                     replica::seconds(60)));
+    assert_int_equal(it.disk_of(1), state::disk::inconsistent);
+}
+
 void metadata_of_v08_are_refused(void**) {
     mesh_settings given;
     given.each.v09_bitmaps = 0;
@@ -430,6 +447,7 @@ int main() {
         cmocka_unit_test(
             a_primary_without_a_disk_does_not_go_on_with_disks_that_have_lost_their_caches),
         in_both_languages(a_new_disk_that_is_larger_takes_the_size_of_the_data),
+        cmocka_unit_test(a_new_disk_takes_that_size_from_a_sync_target_too),
         cmocka_unit_test(metadata_of_v08_are_refused),
         cmocka_unit_test(a_pair_becomes_no_mesh_during_an_attach),
         cmocka_unit_test(a_new_host_that_was_synced_by_the_older_one_of_a_pair_has_no_split_brain),

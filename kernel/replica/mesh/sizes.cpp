@@ -54,7 +54,9 @@ void follow_size(volume& target) {
         std::uint64_t least = target.size_sectors;
         bool some_have_data = false;
         each_neighbour(target, [&](const peer_volume&, const report& said) {
-            some_have_data |= !is_blank(said.lineage);
+            // A sync target already has the size that this disk will get from it.
+            const bool only_has_size = said.source != 0 && !target.owner->acts_as_primary();
+            some_have_data |= !is_blank(said.lineage) && !only_has_size;
             least = has_disk(said) ? std::min(least, said.size_sectors) : least;
         });
         if (!some_have_data) {
