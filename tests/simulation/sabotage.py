@@ -172,7 +172,7 @@ RULES = [
      "trails(target) || ", ""),
     ("a Primary does not go on from a disk that has trailed",
      "kernel/replica/mesh/leader.cpp", None, "simulation_mesh_protocols",
-     "!state::is_trailing(said.position)", "true"),
+     "? !state::is_trailing(said.position)", "? true"),
     ("a Primary with a disk reads from no distant node",
      "kernel/replica/mesh/stream.cpp", None, "simulation_mesh_protocols",
      "is_waited_for(*each) &&\n            each->serves_reads", "each->serves_reads"),
