@@ -115,11 +115,24 @@ def the_fencing_of_a_pair_may_stay_in_the_file(it, mesh):
     primary.shell("date >/srv/fenced && sync /srv/fenced")
 
 
-def services_move_and_fail_over_with_auto_promote(it, mesh):
+def an_automatic_demotion_sets_no_hold(it, mesh):
     for node in mesh.nodes:
         if not node.is_up:
             it.start(node)
     mesh.adjust(options="quorum majority; auto-promote yes;")
+    for node in mesh.nodes:
+        node.run("lockstep", "standby")
+    it.until_record(it.alpha, primary=None)
+    mesh.in_sync()
+    it.gamma.run("mount", "/dev/drbd0", "/mnt")
+    it.until_record(it.alpha, primary=3)
+    it.gamma.run("umount", "/mnt")
+    it.until_record(it.alpha, primary=None, held=False)
+    for node in mesh.nodes:
+        node.run("lockstep", "online")
+
+
+def services_move_and_fail_over_with_auto_promote(it, mesh):
     mesh.in_sync()
     status_says(it.alpha, "Safe: ")
     it.alpha.run("lockstep", "evict", "r0", "--to", "alpha")
@@ -151,6 +164,7 @@ def run_all():
             a_demotion_by_hand_puts_it_on_hold,
             two_of_three_go_on_after_a_power_failure,
             the_fencing_of_a_pair_may_stay_in_the_file,
+            an_automatic_demotion_sets_no_hold,
             services_move_and_fail_over_with_auto_promote,
             the_doctor_says_that_nothing_is_promoted_under_protocol_a,
         ], it, Mesh(cluster), is_story=True)
