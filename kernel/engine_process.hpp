@@ -113,6 +113,8 @@ private:
     void clear_addresses(replica::peer_id id) override;
     std::string link_obstacle(replica::peer_id id) const override;
     std::string tls_failure(replica::peer_id id) const override;
+    void set_discard_granularity(replica::volume_number volume,
+                                 std::optional<std::uint32_t> bytes) override;
     void describe_device(control::volume_snapshot& into) const override;
     void restart(std::function<void(const error&)> refused) override;
     void leave() override;

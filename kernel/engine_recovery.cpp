@@ -170,7 +170,7 @@ std::vector<control::request> requests_for_volumes(const control::snapshot& befo
         made.what = control::command::new_minor;
         made.minor = each.minor;
         made.volume = each.volume;
-        all.push_back(made);
+        all.emplace_back(made).discard_granularity_bytes = each.discard_granularity_bytes;
         for (const control::snapshot* view : before.views()) {
             if (const auto* const peer = view->named_peer();
                 peer != nullptr && peer->volume_settings.contains(each.volume)) {

@@ -53,10 +53,18 @@ std::optional<bool> process::device_open(replica::volume_number volume) const {
     return front_ends_->clients(volume) > 0 ? std::optional<bool>(true) : std::nullopt;
 }
 
+void process::set_discard_granularity(replica::volume_number volume,
+                                      std::optional<std::uint32_t> bytes) {
+    volumes_->set_discard_granularity(volume, bytes);
+    changed(); // the next engine needs it
+}
+
 void process::describe_device(control::volume_snapshot& into) const {
     auto facts = front_ends_->block_device(static_cast<replica::volume_number>(into.volume));
     into.front_end = std::move(facts.front_end);
     into.device_outlives_engine = facts.outlives_engine;
+    into.discard_granularity_bytes =
+        volumes_->discard_granularity(static_cast<replica::volume_number>(into.volume));
     into.undo_file = ports_->disks().undo_file(static_cast<replica::volume_number>(into.volume));
     const auto probed = ports_->disks().probe(static_cast<replica::volume_number>(into.volume));
     into.disk_stalled_ms = probed.stalled_for / host::millisecond;

@@ -16,6 +16,18 @@ volumes::~volumes() {
 void volumes::forget(replica::volume_number volume) {
     published_.erase(volume);
     failed_.erase(volume);
+    discard_granularities_.erase(volume);
+}
+
+void volumes::set_discard_granularity(replica::volume_number volume,
+                                      std::optional<std::uint32_t> bytes) {
+    discard_granularities_[volume] = bytes;
+    loop_.defer(later_);
+}
+
+std::optional<std::uint32_t> volumes::discard_granularity(replica::volume_number volume) const {
+    const auto found = discard_granularities_.find(volume);
+    return found != discard_granularities_.end() ? found->second : std::nullopt;
 }
 
 void volumes::publish_anew(replica::volume_number volume) {
@@ -71,14 +83,16 @@ void volumes::step() {
 }
 
 static device::volume_properties properties_of(const replica::volume_status& volume,
-                                               bool has_auto_promote) {
+                                               bool has_auto_promote,
+                                               std::optional<std::uint32_t> discard_granularity) {
     // Device-mapper has no empty devices.
     return {.volume = volume.volume,
             .minor = volume.minor,
             .size_bytes =
                 std::max<std::uint64_t>(volume.size_sectors * 512, volume.logical_block_bytes),
             .logical_block_bytes = volume.logical_block_bytes,
-            .can_discard = volume.can_discard,
+            .can_discard = discard_granularity ? *discard_granularity != 0 : volume.can_discard,
+            .discard_granularity_bytes = discard_granularity,
             .kind = has_auto_promote ? device::device_kind::auto_promoting
                                      : device::device_kind::of_primary};
 }
@@ -87,7 +101,8 @@ static device::volume_properties properties_of(const replica::volume_status& vol
 static bool needs_new_device(const device::volume_properties& has,
                              const device::volume_properties& wanted) {
     return has.kind != wanted.kind || has.logical_block_bytes != wanted.logical_block_bytes ||
-           (wanted.can_discard && !has.can_discard);
+           (wanted.can_discard && !has.can_discard) ||
+           has.discard_granularity_bytes != wanted.discard_granularity_bytes;
 }
 
 // True if something was asked.
@@ -96,7 +111,8 @@ bool volumes::step_volume(const replica::volume_status& volume,
     const replica::volume_number number = volume.volume;
     const bool primary = status.role == state::role::primary;
     const bool has_auto_promote = status.resource.auto_promote;
-    const device::volume_properties wanted = properties_of(volume, has_auto_promote);
+    const device::volume_properties wanted =
+        properties_of(volume, has_auto_promote, discard_granularity(number));
     const auto known = published_.find(number);
     if (failed_.count(number) != 0) {
         return false;

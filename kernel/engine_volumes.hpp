@@ -32,6 +32,10 @@ public:
     // Its device node was taken from it. Whoever uses it by other ways than the node keeps it.
     void publish_anew(replica::volume_number volume);
 
+    // A device that is in use keeps its granularity until it is replaced.
+    void set_discard_granularity(replica::volume_number volume, std::optional<std::uint32_t> bytes);
+    std::optional<std::uint32_t> discard_granularity(replica::volume_number volume) const;
+
     // Makes what can be reached follow the role and the sizes, soon. `done`, if given, hears the
     // first thing that failed.
     void follow(on_done done = {});
@@ -65,6 +69,7 @@ private:
     device::front_ends& front_ends_;
     on_error complain_;
     std::map<replica::volume_number, device::volume_properties> published_;
+    std::map<replica::volume_number, std::optional<std::uint32_t>> discard_granularities_;
     bool replaces_stale_ = false;
     std::map<replica::volume_number, bool> failed_; // not tried again until the next follow()
     bool busy_ = false;                             // a front end has been asked something

@@ -391,6 +391,33 @@ void parser::judge_quorum_options(const resource& owner) {
     }
 }
 
+void parser::judge_discard_granularity(const resource& owner) {
+    std::vector<const option_list*> lists{&owner.disk_options};
+    if (const resource* common =
+            owner.template_common ? owner.template_common.get() : state_.doc.common.get()) {
+        lists.push_back(&common->disk_options);
+    }
+    for (const volume& each : owner.volumes) {
+        lists.push_back(&each.disk_options);
+    }
+    for (const auto& host : owner.hosts) {
+        for (const volume& each : host->volumes) {
+            lists.push_back(&each.disk_options);
+        }
+    }
+    for (const option_list* list : lists) {
+        const option* const row = find_last_option(*list, "discard-granularity");
+        if (row != nullptr && !owner.is_mesh()) {
+            statement_ = row->at;
+            tell_no_effect(row->name, find_word_of_9(section_9::disk, row->name)->reason);
+        } else if (row != nullptr) {
+            if (const auto bytes = options::parse_discard_granularity(*row->value); !bytes) {
+                state_.diag.error(row->at, bytes.error().text());
+            }
+        }
+    }
+}
+
 void parser::judge_retry_connect(resource& owner) {
     const resource* const common =
         owner.template_common ? owner.template_common.get() : state_.doc.common.get();

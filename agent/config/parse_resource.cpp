@@ -223,6 +223,7 @@ void parser::finish_resource(resource& owner, int start_line, bool is_common) {
     }
     if (!is_common) {
         judge_quorum_options(owner);
+        judge_discard_granularity(owner);
         judge_retry_connect(owner);
     }
 }

@@ -144,6 +144,7 @@ private:
     void claim_address(const socket_address& out, const std::vector<std::string>& on_hosts);
     void complete_mesh(resource& owner);
     void judge_quorum_options(const resource& owner);
+    void judge_discard_granularity(const resource& owner);
     bool parse_node_id(const resource& owner, host_section& host);
     bool has_drbd_9_form(const resource& owner) const;
     void judge_retry_connect(resource& owner);

@@ -195,7 +195,7 @@ constexpr std::array net_words{
 constexpr std::array disk_words{
     word_of_9{"bitmap", "'disk none' says that a host has no disk"},
     word_of_9{"block-size", "the block size follows the backing device"},
-    word_of_9{"discard-granularity", "the granularity follows the backing device"},
+    word_of_9{"discard-granularity", "the device of a pair has the granularity 4K", {}, {}, true},
     word_of_9{"max-bio-size", other_driver},
     word_of_9{"resync-without-replication", other_driver},
     word_of_9{"peer-tiebreaker", "set tiebreaker in the volume of the diskless host", {}, "yes"},

@@ -114,6 +114,11 @@ command_words backend::new_minor(const config::resource& owner, const config::vo
     if (row.is_in_mesh && row.diskless()) {
         words.emplace_back("--diskless");
     }
+    if (const config::option* granularity =
+            config::find_last_option(row.disk_options, "discard-granularity");
+        granularity != nullptr && row.is_in_mesh) {
+        words.push_back("--discard-granularity=" + *granularity->value);
+    }
     return words;
 }
 

@@ -36,6 +36,14 @@ bool same_disk_option(const config::volume& wanted, const config::volume& runnin
                        *options::find(options::section::disk, name));
 }
 
+std::optional<std::uint32_t> discard_granularity_of(const config::volume& row) {
+    const config::option* given = config::find_last_option(row.disk_options, "discard-granularity");
+    if (given == nullptr) {
+        return std::nullopt;
+    }
+    return options::parse_discard_granularity(*given->value).value_or(0);
+}
+
 bool has_disk(const config::volume& row) {
     return row.disk && !row.diskless();
 }
@@ -55,11 +63,12 @@ volume_difference compare_volume(const config::volume& wanted, const config::vol
     volume_difference out;
     out.wanted = &wanted;
     out.running = &running;
-    out.add_minor = wanted.minor != running.minor;
-    out.remove_minor = out.add_minor;
+    out.remove_minor = wanted.minor != running.minor;
+    out.add_minor = out.remove_minor || (wanted.is_in_mesh && discard_granularity_of(wanted) !=
+                                                                  discard_granularity_of(running));
     // The segment limit is fixed while attached.
     const bool attach_anew =
-        !same_place(wanted, running) || out.add_minor ||
+        !same_place(wanted, running) || out.remove_minor ||
         (has_disk(wanted) && !same_disk_option(wanted, running, "max-bio-bvecs"));
     if (attach_anew) {
         out.attach = has_disk(wanted);

@@ -12,7 +12,7 @@ struct volume_difference {
     const config::volume* running = nullptr; // null: the engine does not have it
     bool detach = false;
     bool remove_minor = false;
-    bool add_minor = false;
+    bool add_minor = false; // also for an existing minor, to set its options
     bool attach = false;
     bool disk_options = false;
     bool resize = false;

@@ -103,6 +103,10 @@ result<> fill_new_minor(const invocation& asked, control::request& into) {
     }
     into.minor = *minor;
     into.volume = static_cast<std::uint32_t>(number);
+    if (const std::string given = asked.value("discard-granularity", ""); !given.empty()) {
+        return options::parse_discard_granularity(given).map(
+            [&into](std::uint32_t bytes) { into.discard_granularity_bytes = bytes; });
+    }
     return {};
 }
 

@@ -44,10 +44,14 @@ constexpr own_option number(text name, std::int64_t min, std::int64_t max, std::
     return made;
 }
 
+// drbd-utils 8.4 lacks it.
+constexpr own_option added(own_option option) {
+    option.ours = true;
+    return option;
+}
+
 constexpr own_option node_id(text name) {
-    own_option made = number(name, 0, control::max_node_id, 0, '1', {});
-    made.ours = true;
-    return made;
+    return added(number(name, 0, control::max_node_id, 0, '1', {}));
 }
 
 constexpr own_option words(text name, char short_name, bool argument_may_lack) {
@@ -83,7 +87,10 @@ constexpr std::array down_options{boolean("force", {}, true)};
 // Of DRBD 9.
 constexpr std::array secondary_options{boolean("force", {}, true)};
 constexpr std::array detach_options{boolean("force"), boolean("diskless", {}, true)};
-constexpr std::array minor_options{boolean("diskless", {}, true)};
+constexpr std::array minor_options{
+    boolean("diskless", {}, true),
+    added(number("discard-granularity", 0, options::discard_granularity_bytes_max, 4096, '1',
+                 "bytes"))};
 constexpr std::array connect_options{boolean("tentative", "dry-run"), boolean("discard-my-data"),
                                      address("alternate-address", one_pair),
                                      address("alternate-peer-address", one_pair)};

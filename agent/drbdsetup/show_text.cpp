@@ -139,11 +139,17 @@ void show_numbered(shown& out, const control::snapshot& from, const control::num
     out.line(fmt::format("node-id\t\t\t{};", node.node_id));
     for (const control::volume_snapshot& volume : from.volumes) {
         open_volume(out, volume);
+        shown_settings of_disk;
         if (volume.client) {
             out.line("disk\t\t\tnone;");
         } else if (!volume.backing_device.empty()) {
-            out.section_if_any("disk", settings_of_9(volume.disk, out.with_defaults()));
+            of_disk = settings_of_9(volume.disk, out.with_defaults());
         }
+        if (volume.discard_granularity_bytes) {
+            of_disk.push_back({&options::discard_granularity_row(),
+                               std::to_string(*volume.discard_granularity_bytes), false});
+        }
+        out.section_if_any("disk", of_disk);
         out.close();
     }
     out.close();

@@ -293,10 +293,15 @@ void fuse_session::release_handle(const fuse_in_header& header) {
     }
 }
 
-// The loop driver takes the block size for its granularity of discards.
+// The loop driver takes the block size for its granularity of discards, and an error for none.
 void fuse_session::tell_space(const fuse_in_header& header) {
+    if (properties_.discard_granularity_bytes == 0) {
+        reply(header.unique, EOPNOTSUPP);
+        return;
+    }
     fuse_statfs_out out = {};
-    out.st.bsize = 4096;
+    out.st.bsize =
+        properties_.discard_granularity_bytes.value_or(default_discard_granularity_bytes);
     out.st.frsize = 4096;
     out.st.blocks = properties_.size_bytes / 4096;
     out.st.namelen = 255;

@@ -121,7 +121,7 @@ ublk_params parameters_of(const ublk_request& wanted) {
     made.basic.dev_sectors = ublk::device_bytes / 512;
     if (wanted.can_discard) {
         made.types |= UBLK_PARAM_TYPE_DISCARD;
-        made.discard.discard_granularity = 4096;
+        made.discard.discard_granularity = wanted.discard_granularity_bytes;
         made.discard.max_discard_sectors = range_sectors_max;
         made.discard.max_write_zeroes_sectors = range_sectors_max;
         made.discard.max_discard_segments = 1;

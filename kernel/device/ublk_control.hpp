@@ -9,6 +9,7 @@
 
 #include "kernel/base/error.hpp"
 #include "kernel/device/disk_topology.hpp"
+#include "kernel/device/volume_io.hpp"
 
 namespace lockstep::device {
 
@@ -19,6 +20,7 @@ struct ublk_request {
     std::uint32_t logical_block_bytes = 512;
     bool read_only = false;
     bool can_discard = false;
+    std::uint32_t discard_granularity_bytes = default_discard_granularity_bytes;
     // Its requests wait for the next engine when this one has died; else they fail.
     bool outlives_engine = false;
     disk_topology topology;

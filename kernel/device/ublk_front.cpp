@@ -28,7 +28,8 @@ public:
             "ublk-add",
             arguments({std::to_string(properties_.logical_block_bytes),
                        properties_.read_only ? "1" : "0", properties_.can_discard ? "1" : "0",
-                       is_to_outlive() ? "1" : "0", properties_.backing_disk}),
+                       is_to_outlive() ? "1" : "0", properties_.backing_disk,
+                       std::to_string(properties_.discard_granularity_bytes.value_or(0))}),
             [this, done](const auto& answer) { serve(answer, "ublk-start", done); });
     }
 

@@ -89,6 +89,9 @@ void ublk_add(keeper_job& job) {
     wanted.can_discard = job.number(4) != 0;
     wanted.outlives_engine = job.number(5) != 0;
     wanted.topology = topology_of(job.argument(6));
+    if (job.number(7) != 0) {
+        wanted.discard_granularity_bytes = static_cast<std::uint32_t>(job.number(7));
+    }
     remove_abandoned_ublk(job); // no two have one mark
     const auto added = add_ublk(wanted);
     answer_with(job, added.map([](ublk_id) {}), std::to_string(added.value_or(0)));

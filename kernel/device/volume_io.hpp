@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "kernel/device/device_kind.hpp"
@@ -36,6 +37,8 @@ inline void finish(replica::io_request& ended, int error) {
 // end, come with parts of one.
 constexpr std::uint32_t request_unit = 512;
 
+constexpr std::uint32_t default_discard_granularity_bytes = 4096;
+
 // What clients of a volume see; constant from publication to withdrawal, but for the size.
 struct volume_properties {
     volume_number volume = 0;
@@ -46,8 +49,9 @@ struct volume_properties {
     // Discards and write_zeroes are carried out without writing the zeros out. If not, clients are
     // told that there is no such operation, and write zeros themselves where they need them.
     bool can_discard = false;
-    std::string backing_disk = {}; // its path; empty without a disk
-    std::uint64_t number_seed = 0; // see device_numbers
+    std::optional<std::uint32_t> discard_granularity_bytes = {}; // the option, if it is set
+    std::string backing_disk = {};                               // its path; empty without a disk
+    std::uint64_t number_seed = 0;                               // see device_numbers
     device_kind kind = device_kind::of_primary;
 };
 

@@ -215,6 +215,17 @@ result<> set(resource_options& into, std::string_view name, std::string_view tex
     return set_in(resource_bindings, section::resource, into, name, text);
 }
 
+result<std::uint32_t> parse_discard_granularity(std::string_view text) {
+    const auto bytes = parse_number(text, '1');
+    if (!bytes || *bytes > discard_granularity_bytes_max || *bytes % 512 != 0) {
+        return fail(fmt::format("discard-granularity {} is not valid", text), {},
+                    fmt::format("give a multiple of 512 up to {}M, or 0 for no discards",
+                                discard_granularity_bytes_max >> 20U),
+                    10);
+    }
+    return static_cast<std::uint32_t>(*bytes);
+}
+
 std::string get(const disk_options& from, std::string_view name) {
     return get_from(disk_bindings, section::disk, from, name);
 }

@@ -383,6 +383,13 @@ std::string for_engine(const option_row& row, const std::string& text) {
     return std::to_string(is_unlimited ? there->max : std::clamp(value, there->min, there->max));
 }
 
+const option_row& discard_granularity_row() {
+    static constexpr option_row row =
+        number_row(D, "discard-granularity", "4096", 0, discard_granularity_bytes_max, '1', "bytes",
+                   "The unit of discards that the device announces; 0: it takes none.");
+    return row;
+}
+
 std::span<const option_row> auto_promote_rows() {
     return resource_rows_for_auto_promote;
 }

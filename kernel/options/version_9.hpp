@@ -15,4 +15,9 @@ const option_row* find(object of, std::string_view name);
 // A normalised text as an engine takes it: 9 has rates without a limit.
 std::string for_engine(const option_row& row, const std::string& text);
 
+// discard-granularity belongs to the device, so a node without a disk has it too. 0: no discards.
+inline constexpr std::uint32_t discard_granularity_bytes_max = 128U << 20U;
+const option_row& discard_granularity_row();
+result<std::uint32_t> parse_discard_granularity(std::string_view text);
+
 } // namespace lockstep::options

@@ -4,6 +4,7 @@
 """
 
 import contextlib
+import os
 import re
 import sys
 
@@ -163,6 +164,27 @@ def a_shipped_disk_fetches_only_the_changes(mesh):
     same(status(gamma)["devices"][0]["written"], 12)
 
 
+def discard_granularity_lets_a_diskless_node_free_space(mesh):
+    def granularities():
+        return [int(each.run("lsblk", "-bdnro", "DISC-GRAN", "/dev/drbd0")) for each in mesh.hosts]
+
+    def allocated():
+        return [os.stat(each.disks["sdb1"][0]).st_blocks * 512 for each in mesh.disks()]
+
+    mesh.fresh(clients=[mesh.gamma], more="disk { discard-granularity 64k; }")
+    same(granularities(), [65536] * 3)
+    mesh.alpha.shell(f"{WRITE} && drbdadm secondary r0")
+    before = allocated()
+    mesh.gamma.run("blkdiscard", "--length", "8M", "/dev/drbd0")
+    expect(all(now <= was - (7 << 20) for now, was in zip(allocated(), before)), f"{before} became {allocated()}")
+    mesh.all_equal()
+    mesh.adjust(more="disk { discard-granularity 0; }")
+    until(lambda: mesh.alpha.try_run("lsblk", "-bdnro", "DISC-GRAN", "/dev/drbd0").stdout == "0\n", "the device is replaced")
+    ended(mesh.alpha.try_run("blkdiscard", "/dev/drbd0"), 1, "not supported")
+    mesh.configure(more="disk { discard-granularity 1000; }")
+    ended(mesh.alpha.try_run("drbdadm", "adjust", "r0"), 10, "drbd.conf:5", "a multiple of 512")
+
+
 def xml_help_lists_the_values_that_a_mesh_takes(mesh):
     def policies(*command):
         text = mesh.alpha.run(*command, "xml-help", "new-peer")
@@ -180,7 +202,7 @@ def program():
             disks_with_the_same_first_uuid_need_no_sync,
             a_primary_without_volumes_gets_one_without_a_sync, a_path_is_removed_while_connecting,
             a_host_behind_nat_is_reached_at_its_outside_address, xml_help_lists_the_values_that_a_mesh_takes,
-            a_shipped_disk_fetches_only_the_changes], Mesh.started(cluster)) else 0
+            discard_granularity_lets_a_diskless_node_free_space, a_shipped_disk_fetches_only_the_changes], Mesh.started(cluster)) else 0
 
 
 if __name__ == "__main__":

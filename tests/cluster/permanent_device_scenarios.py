@@ -101,6 +101,12 @@ def the_number_outlasts_a_new_engine_and_losetup(it):
     same(number(it.alpha), first)
 
 
+def the_discard_granularity_outlasts_a_new_engine(it):
+    it.fresh(more="disk { discard-granularity 12k; }")
+    it.alpha.shell("drbdsetup restart-engine r0 && drbdadm secondary r0 && drbdadm primary r0")
+    same(it.alpha.run("lsblk", "-bdnro", "DISC-GRAN", "/dev/drbd0"), "12288\n")
+
+
 def the_device_of_a_dead_engine_is_removed(it):
     it.fresh()
     first = number(it.beta)
@@ -114,7 +120,8 @@ def program():
         return 1 if run_scenarios([
             the_device_exists_from_new_minor_to_del_minor, a_bind_mount_follows_the_role_and_never_shows_old_data,
             an_open_descriptor_blocks_neither_a_promotion_nor_a_forced_demotion,
-            the_number_outlasts_a_new_engine_and_losetup, the_device_of_a_dead_engine_is_removed],
+            the_number_outlasts_a_new_engine_and_losetup, the_discard_granularity_outlasts_a_new_engine,
+            the_device_of_a_dead_engine_is_removed],
             ManualMesh.started(cluster)) else 0
 
 

@@ -285,6 +285,7 @@ void resource_target::commands::new_minor(const request& what, const on_reply& d
     const std::optional<replica::volume_status> existing = volume_of(what);
     if (existing && existing->volume == volume) {
         // As the kernel has it: what is there already is no error.
+        around_.set_discard_granularity(volume, what.discard_granularity_bytes);
         return done(reply{});
     }
     const auto volumes = resource_.status().volumes;
@@ -309,6 +310,7 @@ void resource_target::commands::new_minor(const request& what, const on_reply& d
         if (what.by_intention) {
             diskless_by_intention_.insert(volume);
         }
+        around_.set_discard_granularity(volume, what.discard_granularity_bytes);
         observed_();
         done(reply{});
     });

@@ -54,6 +54,8 @@ public:
                                on_done done) = 0;
     virtual void remove_device(replica::volume_number volume, std::uint32_t minor,
                                on_done done) = 0;
+    virtual void set_discard_granularity(replica::volume_number /*volume*/,
+                                         std::optional<std::uint32_t> /*bytes*/) {}
 
     // Parses and claims the addresses for the following replica::resource::connect(); codes
     // 102/103 if another resource of this node has them. clear_addresses() after a disconnect, or

@@ -14,5 +14,6 @@ result<snapshot> snapshot_from_json(const json& object);
 json settings_json(const std::vector<option_setting>& settings);
 void take_settings(json_fields& fields, std::vector<option_setting>& into); // of "settings"
 std::optional<std::uint32_t> take_node_id(json_fields& fields, const char* key);
+std::optional<std::uint32_t> take_discard_granularity(json_fields& fields);
 
 } // namespace lockstep::control

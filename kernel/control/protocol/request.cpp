@@ -9,6 +9,7 @@
 #include <fmt/format.h>
 
 #include "kernel/control/protocol/message_json.hpp"
+#include "kernel/options/version_9.hpp"
 
 namespace lockstep::control {
 
@@ -34,6 +35,7 @@ enum field : std::uint32_t {
     keep_bitmap_field = 1U << 15,
     mode_field = 1U << 16,
     name_field = 1U << 17,
+    discard_field = 1U << 18,
 };
 
 struct command_row {
@@ -45,7 +47,7 @@ struct command_row {
 constexpr std::array<command_row, 39> rows = {{
     {command::status, "status", none},
     {command::events, "events", none},
-    {command::new_minor, "new-minor", minor_field | volume_field | detach_field},
+    {command::new_minor, "new-minor", minor_field | volume_field | detach_field | discard_field},
     {command::del_minor, "del-minor", minor_field},
     {command::del_resource, "del-resource", none},
     {command::down, "down", force_field},
@@ -139,6 +141,9 @@ void take_fields(json_fields& fields, std::uint32_t which, request& into) {
     if ((which & volume_field) != 0) {
         into.volume = static_cast<std::uint32_t>(fields.number("volume", 0, max_volume));
     }
+    if ((which & discard_field) != 0) {
+        into.discard_granularity_bytes = take_discard_granularity(fields);
+    }
     if ((which & disk_fields) != 0) {
         take_disk(fields, into);
     }
@@ -189,6 +194,9 @@ void put_fields(json& into, std::uint32_t which, const request& value) {
     }
     if ((which & volume_field) != 0) {
         into["volume"] = value.volume;
+    }
+    if ((which & discard_field) != 0 && value.discard_granularity_bytes) {
+        into["discard-granularity"] = *value.discard_granularity_bytes;
     }
     if ((which & disk_fields) != 0) {
         into["backing-device"] = value.backing_device;
@@ -260,6 +268,14 @@ std::optional<std::uint32_t> take_node_id(json_fields& fields, const char* key) 
         return std::nullopt;
     }
     return static_cast<std::uint32_t>(fields.number(key, 0, max_node_id));
+}
+
+std::optional<std::uint32_t> take_discard_granularity(json_fields& fields) {
+    if (!fields.has("discard-granularity")) {
+        return std::nullopt;
+    }
+    return static_cast<std::uint32_t>(
+        fields.number("discard-granularity", 0, options::discard_granularity_bytes_max));
 }
 
 std::string_view name(command what) {

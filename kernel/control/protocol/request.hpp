@@ -116,6 +116,8 @@ struct request {
     std::uint64_t start_sector = where_it_stopped; // verify, scrub
     std::uint64_t stop_sector = whole_device;      // verify; the first sector not to be verified
 
+    std::optional<std::uint32_t> discard_granularity_bytes; // new_minor
+
     std::optional<std::uint32_t> node_id;      // set_node_id, attach
     std::optional<std::uint32_t> peer_node_id; // attach; the other commands of DRBD 9
 

@@ -48,7 +48,8 @@ struct volume_snapshot {
     std::string meta_device;
     std::string meta_index; // "internal", "flexible", or a decimal number
     options::disk_options disk;
-    std::uint64_t size_sectors = 0; // of 512 bytes
+    std::optional<std::uint32_t> discard_granularity_bytes; // as given to new-minor
+    std::uint64_t size_sectors = 0;                         // of 512 bytes
 
     std::uint64_t current_uuid = 0;
     std::uint64_t bitmap_uuid = 0;

@@ -165,6 +165,9 @@ json volume_json(const volume_snapshot& value) {
     put_all(object, value, volume_table);
     object["state"] = state_json(value.state);
     object["disk"] = options_json(value.disk);
+    if (value.discard_granularity_bytes) {
+        object["discard-granularity"] = *value.discard_granularity_bytes;
+    }
     object["history-uuid"] = json::array({value.history_uuid[0], value.history_uuid[1]});
     object["write-ordering"] = std::string(1, value.write_ordering);
     json progress;
@@ -221,6 +224,7 @@ result<volume_snapshot> volume_from_json(const json& object) {
     take_all(fields, taken, volume_table);
     taken.state = state::unpack(fields.small<std::uint32_t>("state", 0));
     take_options(fields, "disk", taken.disk);
+    taken.discard_granularity_bytes = take_discard_granularity(fields);
     take_history(fields, taken);
     const std::string ordering = fields.text("write-ordering", "f", 1);
     taken.write_ordering = ordering.empty() ? 'f' : ordering[0];
