@@ -22,10 +22,10 @@ UNIT_FILES = "SYSTEMCTL_SKIP_SYSV=1 systemctl --no-reload"
 DISKS = ["64M", "512M", "64M:4096", "64M:512:ssd", "64M:512:nvme", "64M:512:plain"]
 
 
-def room_with_ublk(images: Path, package: Path) -> Room:
+def room_with_ublk(images: Path, package: Path, *more_packages: str) -> Room:
     """Debian 12's own kernel has none."""
     suite = "bookworm-backports" if debian() == "bookworm" else debian()
-    return Room(images, suite, sorted({*needs_of(package), "fio"}))
+    return Room(images, suite, sorted({*needs_of(package), "fio", *more_packages}))
 
 
 def install(machine: Machine, package: Path, for_volumes: str) -> None:

@@ -176,19 +176,45 @@ def a_mount_unit_promotes_and_scanners_do_not(pair: Pair) -> None:
         nothing_is_left(pair)
 
 
+@after(a_mount_unit_promotes_and_scanners_do_not)
+def multipath_neither_reads_nor_holds_the_device(pair: Pair) -> None:
+    alpha = pair.alpha
+    alpha.run("systemctl start multipathd")
+    for kind in ("ublk", "loop"):
+        alpha.run(f"dmesg --clear && LOCKSTEP_ENGINE_OPTIONS=--device={kind} drbdadm up nine && udevadm settle")
+        alpha.run("multipathd reconfigure && multipath && multipathd show paths && udevadm settle")
+        state = alpha.run("drbdsetup events2 --now --statistics nine")
+        expect(all(each in state for each in ("role:Secondary", " read:0 ", " written:0 ")), state)
+        expect("I/O error" not in alpha.run("dmesg"), alpha.run("dmesg"))
+        alpha.run("drbdadm down nine")
+        nothing_is_left(pair)
+
+
+@after(a_mount_unit_promotes_and_scanners_do_not)
+def the_device_has_the_configured_discard_granularity(pair: Pair) -> None:
+    alpha = pair.alpha
+    for bytes_ in ("65536", "0"):
+        alpha.run(f"sed -i 's/^resource nine {{.*/resource nine {{ disk {{ discard-granularity {bytes_}; }}/' "
+                  "/etc/drbd.d/nine.res && drbdadm up nine")
+        found = alpha.run("udevadm settle && lsblk -bdnro DISC-GRAN /dev/drbd9 && drbdsetup status --verbose nine")
+        expect(found.startswith(f"{bytes_}\n") and "front-end:ublk" in found, found)
+        alpha.run("drbdadm down nine")
+
+
 SCENARIOS = first_of([the_device_is_ublk_and_says_what_it_can, kills_under_a_file_system_are_pauses,
                       the_package_is_replaced_and_the_device_grows_under_a_file_system,
                       nobody_waits_for_an_engine_that_will_not_come, a_device_that_somebody_removes_is_given_back,
                       the_device_has_the_topology_of_its_disk, the_scrub_works_in_its_sandbox,
                       a_loop_device_can_be_chosen, drbd_9_mode_keeps_one_device_that_scanners_leave_alone,
-                      a_mount_unit_promotes_and_scanners_do_not])
+                      a_mount_unit_promotes_and_scanners_do_not, multipath_neither_reads_nor_holds_the_device,
+                      the_device_has_the_configured_discard_granularity])
 
 
 def scenarios() -> int:
     build, images, *part = sys.argv[1:]
     package = Path(make_package(Path(build).resolve()))
     wanted = [SCENARIOS[0], *(each for each in SCENARIOS[1:] if "".join(part) in each.__name__)]
-    with room_with_ublk(Path(images).resolve(), package) as room:
+    with room_with_ublk(Path(images).resolve(), package, "multipath-tools") as room:
         return 1 if run_scenarios(wanted, Pair(room, package)) else 0
 
 
