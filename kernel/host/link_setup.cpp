@@ -19,6 +19,9 @@ constexpr std::uint32_t h80_magic = 0x83740267;
 constexpr std::uint16_t initial_meta = 0xfff1;
 constexpr std::uint16_t initial_data = 0xfff2;
 
+// Just after the last link was made. It must not grow with ping-timeout, because writes may wait.
+constexpr instant reconnect_pause = 500 * millisecond;
+
 } // namespace
 
 first_packet read_first_packet(const std::array<std::byte, first_packet_bytes>& bytes) {
@@ -47,7 +50,6 @@ void link_setup::begin(const link_timing& timing, instant delay) {
     end();
     timing_ = timing;
     began_ = world_.now();
-    timing_.may_hurry &= world_.now() >= hurry_from_;
     resolve_conflicts_ = false;
     have_crossed_ = false;
     told_error_ = 0;
@@ -114,12 +116,15 @@ void link_setup::check_on() {
     const bool is_answered =
         of(channel::data).own && !of(channel::meta).own && !have_crossed_ && greeting_count_ == 0;
     const instant left = timing_.check_delay - checked_for_;
-    if (left == 0 ||
-        (timing_.may_hurry && (is_answered || world_.has_input(of(channel::data).socket)))) {
+    const instant pause = !timing_.may_hurry ? left
+                          : began_ < hurry_from_
+                              ? reconnect_pause - std::min(reconnect_pause, checked_for_)
+                              : 0;
+    if (left == 0 || (pause == 0 && (is_answered || world_.has_input(of(channel::data).socket)))) {
         finish();
         return;
     }
-    const instant step = timing_.may_hurry ? std::min(left, checked_for_ / 2 + millisecond) : left;
+    const instant step = std::min(left, pause != 0 ? pause : checked_for_ / 2 + millisecond);
     checked_for_ += step;
     world_.set_timer(step);
 }

@@ -414,6 +414,17 @@ void a_link_that_ends_at_once_is_made_again_without_hurry(void**) {
     }
 }
 
+void a_long_ping_timeout_does_not_delay_such_a_link(void**) {
+    hurried on;
+    on.timing.check_delay = 10 * second;
+    for (const instant wanted : {instant{0}, 500 * millisecond}) {
+        on.setup.begin(on.timing);
+        on.setup.attempt_succeeded(1);
+        on.peer_connects(2, first_packet::meta);
+        assert_int_equal(on.time_of_check(), wanted);
+    }
+}
+
 void garbage_is_closed_told_and_changes_nothing(void**) {
     for (const phase from : {phase::attempting, phase::waiting, phase::checking}) {
         stage on;
@@ -508,6 +519,7 @@ int main() {
         cmocka_unit_test(in_a_hurry_the_check_ends_when_the_peer_speaks),
         cmocka_unit_test(there_is_no_hurry_where_connections_cross_or_may),
         cmocka_unit_test(a_link_that_ends_at_once_is_made_again_without_hurry),
+        cmocka_unit_test(a_long_ping_timeout_does_not_delay_such_a_link),
         cmocka_unit_test(garbage_is_closed_told_and_changes_nothing),
         cmocka_unit_test(a_half_open_connection_is_closed_and_told),
         cmocka_unit_test(a_packet_of_a_connection_that_is_gone_is_ignored),
