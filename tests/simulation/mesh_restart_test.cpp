@@ -31,6 +31,19 @@ void a_new_engine_without_peers_loses_quorum(void**) {
     assert_int_equal(it.called(0, "quorum-lost"), 1);
 }
 
+void a_new_engine_waits_for_connections_that_take_a_long_ping_timeout(void**) {
+    mesh_settings given;
+    given.each.resource.on_no_quorum = options::on_no_data::io_error;
+    given.each.net.ping_timeout_ds = 100;
+    mesh_story it(given);
+    it.cut_off(0, true);
+    assert_true(it.replace_engine(0));
+    it.events.after(replica::seconds(10), [&it] { it.cut_off(0, false); });
+    assert_true(it.write(0) == fate::waits);
+    it.run_for(replica::seconds(20));
+    assert_int_equal(it.errors + it.called(0, "quorum-lost") + it.nodes[0]->requests_open(), 0);
+}
+
 void a_new_engine_serves_nothing_after_another_node_was_promoted(void**) {
     mesh_story it;
     it.cut_off(0, true);
@@ -75,6 +88,7 @@ int main() {
     const CMUnitTest tests[] = {
         cmocka_unit_test(a_restart_fails_no_request_and_calls_no_handler),
         cmocka_unit_test(a_new_engine_without_peers_loses_quorum),
+        cmocka_unit_test(a_new_engine_waits_for_connections_that_take_a_long_ping_timeout),
         cmocka_unit_test(a_new_engine_serves_nothing_after_another_node_was_promoted),
         cmocka_unit_test(a_restart_during_a_change_of_the_replica_set_continues),
         cmocka_unit_test(the_last_host_continues_alone),

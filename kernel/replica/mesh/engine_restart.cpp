@@ -76,7 +76,11 @@ bool awaits_reconnects(machinery& all) {
     for (const peer* each : all.peers) {
         const node_mask bit =
             each->node_ids ? own.awaited_peers & mask_of(each->node_ids->peer) : 0;
-        const instant end = own.restarted_at + deciseconds(each->net.timeout_ds);
+        // A new connection may be checked for that long before it is used.
+        const std::uint32_t check_ds = each->net.socket_check_timeout_ds != 0
+                                           ? each->net.socket_check_timeout_ds
+                                           : each->net.ping_timeout_ds;
+        const instant end = own.restarted_at + deciseconds(each->net.timeout_ds + check_ds);
         if (bit != 0 && all.now() < end && (!backs_same(*each) || !each->all_volumes_met())) {
             awaited |= bit;
             own.alarm.arm_earlier(end);
