@@ -4,8 +4,11 @@ brain.
     kernel_options.py STAGE LAB-DIRECTORY [NAME]     prints TAP
 """
 
-from kernel_pair import DISK, data_bytes, expect, run_kernel_pair
+from kernel_pair import DISK, data_bytes, expect, run_kernel_pair  # first: it knows where the next ones are
+
+from auto_promote_scenarios import Opener
 from nodes import main, until
+from pair import same
 
 
 def discards_and_zeroes_reach_the_other_side(pair):
@@ -146,10 +149,28 @@ def the_kernel_answers_each_resize(pair):
     pair.secondary(pair.ours)
 
 
+def auto_promote_takes_turns_with_the_kernel(pair):
+    """The kernel asks for no openers, so a reader here cannot refuse its promotion."""
+    pair.synced(ours="options { auto-promote yes; }")
+    pair.write(pair.ours, 3)
+    until(lambda: pair.ours.state()[1] == "Secondary/Secondary", "the demotion")
+    reader = Opener(pair.ours)
+    same(reader.ask("read"), 0)
+    pair.adm(pair.theirs, "primary", "r0")
+    pair.write(pair.theirs, 3)
+    written = checksum(pair, pair.theirs, 3)
+    pair.secondary(pair.theirs)
+    same(reader.ask("add"), -1)
+    reader.close()
+    until(lambda: checksum(pair, pair.ours, 3).split() == written.split(), "the kernel's data are read here")
+    pair.equal()
+
+
 SCENARIOS = [two_primaries_that_write_the_same_blocks_stay_equal,
              a_write_counts_that_overtakes_the_disk_of_the_kernel,
              discards_and_zeroes_reach_the_other_side, either_side_goes_on_without_its_disk,
-             split_brain_is_refused_and_either_side_can_give_in, the_kernel_answers_each_resize]
+             split_brain_is_refused_and_either_side_can_give_in, the_kernel_answers_each_resize,
+             auto_promote_takes_turns_with_the_kernel]
 
 
 if __name__ == "__main__":
