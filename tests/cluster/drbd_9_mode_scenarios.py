@@ -171,18 +171,22 @@ def discard_granularity_lets_a_diskless_node_free_space(mesh):
     def allocated():
         return [os.stat(each.disks["sdb1"][0]).st_blocks * 512 for each in mesh.disks()]
 
-    mesh.fresh(clients=[mesh.gamma], more="disk { discard-granularity 64k; }")
+    mesh.disk_options = "discard-granularity 64k; "
+    mesh.fresh(clients=[mesh.gamma])
     same(granularities(), [65536] * 3)
     mesh.alpha.shell(f"{WRITE} && drbdadm secondary r0")
     before = allocated()
     mesh.gamma.run("blkdiscard", "--length", "8M", "/dev/drbd0")
     expect(all(now <= was - (7 << 20) for now, was in zip(allocated(), before)), f"{before} became {allocated()}")
     mesh.all_equal()
-    mesh.adjust(more="disk { discard-granularity 0; }")
+    mesh.disk_options = "discard-granularity 0; "
+    mesh.adjust()
     until(lambda: mesh.alpha.try_run("lsblk", "-bdnro", "DISC-GRAN", "/dev/drbd0").stdout == "0\n", "the device is replaced")
     ended(mesh.alpha.try_run("blkdiscard", "/dev/drbd0"), 1, "not supported")
-    mesh.configure(more="disk { discard-granularity 1000; }")
-    ended(mesh.alpha.try_run("drbdadm", "adjust", "r0"), 10, "drbd.conf:5", "a multiple of 512")
+    mesh.disk_options = "discard-granularity 1000; "
+    mesh.configure()
+    mesh.disk_options = ""
+    ended(mesh.alpha.try_run("drbdadm", "adjust", "r0"), 10, "drbd.conf:4", "a multiple of 512")
 
 
 def xml_help_lists_the_values_that_a_mesh_takes(mesh):

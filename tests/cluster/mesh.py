@@ -26,6 +26,8 @@ def has_quorum(node):
 class Mesh:
     """`hosts` are in the configuration; `clients`, of these, have no disk there."""
 
+    disk_options = ""
+
     def __init__(self, cluster):
         self.cluster = cluster
         self.nodes = cluster.nodes
@@ -45,7 +47,7 @@ class Mesh:
     def text(self, options=QUORUM, net="", more=""):
         lines = [f"options {{ {options} }}",
                  f"net {{ ping-int 1; ping-timeout {min(300, round(10 * SLOWNESS))}; connect-int 1; {net}}}",
-                 "disk { c-min-rate 0; c-plan-ahead 0; resync-rate 100M; }", more,
+                 f"disk {{ c-min-rate 0; c-plan-ahead 0; resync-rate 100M; {self.disk_options}}}", more,
                  "device minor 0; meta-disk internal;",
                  *(f"on {each.name} {{ node-id {self.nodes.index(each)}; address {each.replication_address}:7789; "
                    f"disk {'none' if each in self.clients else '/dev/sdb1'}; }}" for each in self.hosts),

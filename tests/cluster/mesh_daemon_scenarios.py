@@ -128,7 +128,9 @@ def an_automatic_demotion_sets_no_hold(it, mesh):
     it.until_record(it.alpha, primary=3)
     it.gamma.run("umount", "/mnt")
     it.until_record(it.alpha, primary=None, held=False)
-    for node in mesh.nodes:
+    it.beta.run("lockstep", "online")
+    it.runs_on(it.beta)
+    for node in (it.alpha, it.gamma):
         node.run("lockstep", "online")
 
 

@@ -102,8 +102,12 @@ def the_number_outlasts_a_new_engine_and_losetup(it):
 
 
 def the_discard_granularity_outlasts_a_new_engine(it):
-    it.fresh(more="disk { discard-granularity 12k; }")
-    it.alpha.shell("drbdsetup restart-engine r0 && drbdadm secondary r0 && drbdadm primary r0")
+    it.disk_options = "discard-granularity 12k; "
+    it.fresh()
+    it.disk_options = ""
+    it.alpha.run("drbdsetup", "restart-engine", "r0")
+    it.in_sync()
+    it.alpha.shell("drbdadm secondary r0 && drbdadm primary r0")
     same(it.alpha.run("lsblk", "-bdnro", "DISC-GRAN", "/dev/drbd0"), "12288\n")
 
 
