@@ -74,6 +74,7 @@ PARSERS_WITHIN = {
     "agent/drbdsetup/engine_client.hpp": "kernel/control/protocol/reply.hpp",
     "kernel/control/protocol/json_fields.hpp": "kernel/control/protocol/request.hpp",
     "kernel/options/table.hpp": "agent/config/reader.hpp",
+    "kernel/options/version_9.hpp": "agent/config/reader.hpp",
     "kernel/control/protocol/snapshot.hpp": "kernel/control/protocol/reply.hpp",
     "kernel/wire/bitmap_transfer.hpp": "kernel/wire/stream.hpp",
     "kernel/wire/handshake_payloads.hpp": "kernel/wire/payloads.hpp",
