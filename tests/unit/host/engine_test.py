@@ -83,8 +83,11 @@ class Engines(unittest.TestCase):
         for pid, name in self.processes():
             if name != "lockstep-engine":
                 continue
-            with open(f"/proc/{pid}/cmdline", encoding="utf-8") as file:
-                words = file.read().split("\0")  # empty in one that is just ending
+            try:
+                with open(f"/proc/{pid}/cmdline", encoding="utf-8") as file:
+                    words = file.read().split("\0")  # empty in one that is just ending
+            except (FileNotFoundError, ProcessLookupError):
+                continue
             if len(words) > 1 and words[1] == resource:
                 return pid
         return None
