@@ -45,6 +45,7 @@ FUZZERS = {
     "kernel/control/protocol/reply.hpp": "control/message_fuzz.cpp",
     "kernel/control/protocol/request.hpp": "control/message_fuzz.cpp",
     "kernel/control/server.hpp": "control/session_fuzz.cpp",
+    "kernel/format/checkpoint_block.hpp": "format/checkpoint_block_fuzz.cpp",
     "kernel/device/fuse_session.hpp": "device/fuse_session_fuzz.cpp",
     "kernel/device/nbd_session.hpp": "device/nbd_session_fuzz.cpp",
     "kernel/format/activity_log.hpp": "format/activity_log_fuzz.cpp",

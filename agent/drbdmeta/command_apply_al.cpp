@@ -142,7 +142,7 @@ result<> apply(const session& with, metadata& target, const format::al_replay& r
             return written;
         }
     }
-    if (!changed && target.al_clean()) {
+    if (!changed && target.al_clean() && !target.has_used_padding()) {
         return {};
     }
     // PRIMARY_IND stays: at attach it tells that this node was a Primary that crashed.

@@ -118,13 +118,14 @@ std::string fields(const format::superblock& block, std::uint64_t bitmap_bytes) 
 }
 
 // A dump by drbd-utils lacks these. They decide resyncs, quorum and the block size.
-std::string own_fields(const format::superblock_v09& block, bool is_v09) {
+std::string own_fields(const format::superblock_v09& block,
+                       const format::checkpoint_table& counters, bool is_v09) {
     const auto line = [](std::string_view name, std::uint64_t value) {
         return value != 0 ? fmt::format("{}{} 0x{:016X};\n", own_field_prefix, name, value) : "";
     };
     std::string checkpoints;
-    for (std::uint64_t index = 0; index < block.checkpoints.size(); ++index) {
-        const format::checkpoint& each = block.checkpoints.at(index);
+    for (std::uint64_t index = 0; index < counters.size(); ++index) {
+        const format::checkpoint& each = counters.at(index);
         if (each != format::checkpoint{}) {
             checkpoints += line("checkpoint-index", index) + line("checkpoint-own", each.own) +
                            line("checkpoint-seen", each.seen);
@@ -212,7 +213,8 @@ outcome dump_md(const session& with) {
     text += fmt::format("# md_offset {}\n# al_offset {}\n# bm_offset {}\n\n", at.superblock,
                         at.activity_log, at.bitmap);
     with.out.print(text + (v09 ? nodes(opened->block) : generations(opened->block)) +
-                   fields(opened->block, opened->bitmap_bytes()) + own_fields(opened->block, v09));
+                   fields(opened->block, opened->bitmap_bytes()) +
+                   own_fields(opened->block, opened->checkpoints.counters, v09));
     if (auto dumped = dump_bitmaps(*opened, at.bitmap); !dumped) {
         return tl::unexpected(dumped.error());
     }

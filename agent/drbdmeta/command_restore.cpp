@@ -193,7 +193,6 @@ void take_over(format::superblock_v09& block, const dump_head& head) {
     block.past = head.past;
     block.position = head.position;
     block.voters = head.voters;
-    block.checkpoints = head.checkpoints;
     block.unbroken_sync = head.unbroken_sync;
     block.device_block = head.device_block;
 }
@@ -250,6 +249,7 @@ outcome restore_md(const session& with) {
         return tl::unexpected(ready.error());
     }
     take_over(target.block, head);
+    target.checkpoints.counters = head.checkpoints;
     target.clip_size();
     if (auto written = write_restored(target, file->get()); !written) {
         return stop(written.error().code, written.error().what + "Writing failed\n");

@@ -5,13 +5,16 @@
 
 #include "agent/drbdmeta/command_line.hpp"
 #include "kernel/base/error.hpp"
+#include "kernel/format/checkpoint_block.hpp"
 #include "kernel/format/superblock_v09.hpp"
 
 namespace lockstep::drbdmeta {
 
 // What the fields of a dump say: a superblock without magic and layout, but for the striping of the
 // log, which is the default if the dump is of 8.3 and does not say.
-using dump_head = format::superblock_v09;
+struct dump_head : format::superblock_v09 {
+    format::checkpoint_table checkpoints = {};
+};
 
 // Receives a dump in order. An error ends the parsing and is passed on.
 class dump_receiver {

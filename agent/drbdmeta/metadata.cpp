@@ -70,6 +70,11 @@ bool has_magic(const format::superblock& value, md_version version) {
     return value.magic == format::magic_v08 || value.magic == format::magic_v84_unclean;
 }
 
+std::uint64_t checkpoint_offset(const format::superblock& value, std::uint64_t superblock_offset) {
+    return offsets_of(value, superblock_offset).activity_log +
+           format::checkpoint_block_index(value.striping()) * format::block_bytes;
+}
+
 } // namespace
 
 md_offsets offsets_of(const format::superblock& value, std::uint64_t superblock_offset) {
@@ -153,6 +158,23 @@ result<format::superblock_v09> metadata::read_block(std::uint64_t offset) {
     return value;
 }
 
+result<> metadata::adopt(const format::superblock_v09& value, std::uint64_t offset) {
+    aligned_buffer super(format::block_bytes);
+    aligned_buffer last(format::block_bytes);
+    return device_.read(offset, super.all(), "superblock")
+        .and_then([&] {
+            return device_.read(checkpoint_offset(value, offset), last.all(), "activity log");
+        })
+        .map([&] {
+            block = value;
+            checkpoints = format::stored_checkpoints(super.all(), last.all());
+            had_checkpoints_ = checkpoints != format::checkpoint_block{};
+            has_used_padding_ = !all_zero(
+                super.all().subspan(version_ == md_version::v09 ? format::superblock_v09_used_bytes
+                                                                : format::superblock_used_bytes));
+        });
+}
+
 result<> metadata::look() {
     const std::uint64_t size = device_.size();
     if (size < data_looked_at_bytes) {
@@ -177,9 +199,7 @@ result<> metadata::look() {
         damaged_ = has_magic(*read, version_);
         return look_at_last_known_place();
     }
-    block = *read;
-    settle();
-    return {};
+    return adopt(*read, superblock_offset_).map([this] { settle(); });
 }
 
 result<> metadata::look_for(md_version version) {
@@ -193,9 +213,7 @@ result<> metadata::look_for(md_version version) {
     if (has_magic(*read, version_)) {
         damaged_ = !plausible(*read, version_, call_->where, device_.size(), *out_);
         if (!damaged_) {
-            block = *read;
-            settle();
-            return {};
+            return adopt(*read, superblock_offset_).map([this] { settle(); });
         }
     }
     return look_at_last_known_place();
@@ -244,11 +262,10 @@ result<> metadata::look_at_last_known_place() {
                                   : "You may --force me to ignore that.\n");
         valid = call_->force;
     }
-    if (valid) {
-        block = old;
-        found_ = md_found::at_last_known_place;
+    if (!valid) {
+        return {};
     }
-    return {};
+    return adopt(old, offset).map([this] { found_ = md_found::at_last_known_place; });
 }
 
 void metadata::report_last_known(std::uint64_t offset, bool valid) const {
@@ -340,6 +357,7 @@ result<> metadata::renew(md_version version, format::al_striping striping, std::
     }
     version_ = version;
     block = format::new_superblock_v09(*layout);
+    checkpoints = {};
     if (version_ == md_version::v08) {
         block.magic = format::magic_v08;
     }
@@ -390,12 +408,35 @@ result<> metadata::write_empty_activity_log() {
     }
     for (std::uint64_t done = 0; done < bytes;) {
         const auto part = chunk.first(std::min<std::uint64_t>(chunk.size(), bytes - done));
+        if (done + part.size() == bytes) {
+            format::encode(checkpoints, part.last(format::block_bytes));
+        }
         if (auto wrote = device_.write(at().activity_log + done, part, "activity log"); !wrote) {
             return wrote;
         }
         done += part.size();
     }
     return {};
+}
+
+result<bool> metadata::write_checkpoint_block() {
+    if (!had_checkpoints_ && checkpoints == format::checkpoint_block{}) {
+        return true;
+    }
+    const std::uint64_t offset = checkpoint_offset(block, superblock_offset_);
+    aligned_buffer buffer(format::block_bytes);
+    if (auto read = device_.read(offset, buffer.all(), "activity log"); !read) {
+        return tl::unexpected(read.error());
+    }
+    const format::al_block found = format::decode_al_block(buffer.all());
+    if (!found.valid || found.type != format::al_type_initialized) {
+        return false;
+    }
+    if (format::decode_checkpoint_block(buffer.all()) == checkpoints) {
+        return true;
+    }
+    format::encode(checkpoints, buffer.all());
+    return device_.write(offset, buffer.all(), "activity log").map([] { return true; });
 }
 
 result<> metadata::write_superblock() {
@@ -405,6 +446,13 @@ result<> metadata::write_superblock() {
         format::encode(block, buffer.all());
     } else {
         format::encode(static_cast<const format::superblock&>(block), buffer.all());
+    }
+    const result<bool> has_room = write_checkpoint_block();
+    if (!has_room) {
+        return tl::unexpected(has_room.error());
+    }
+    if (!*has_room) {
+        format::put_checkpoints_in_padding(checkpoints, buffer.all());
     }
     return device_.flush()
         .and_then([&] { return device_.write(superblock_offset_, buffer.all(), "superblock"); })

@@ -11,6 +11,7 @@
 #include "agent/drbdmeta/console.hpp"
 #include "agent/drbdmeta/last_known.hpp"
 #include "agent/drbdmeta/md_device.hpp"
+#include "kernel/format/checkpoint_block.hpp"
 #include "kernel/format/superblock_v09.hpp"
 
 namespace lockstep::drbdmeta {
@@ -60,6 +61,10 @@ public:
     // The superblock; meaningful unless nothing was found, or after `renew`. Of version 8 it has
     // only what that knows, and one bitmap.
     format::superblock_v09 block;
+    // Read and written with the superblock.
+    format::checkpoint_block checkpoints;
+    // An earlier version has left data in the padding, so libblkid does not recognize the disk.
+    bool has_used_padding() const { return has_used_padding_; }
 
     // Where the areas are; for metadata at its last known place, where they should be.
     md_offsets at() const;
@@ -96,6 +101,10 @@ private:
     metadata(const invocation& call, const console& out, md_device device)
         : call_(&call), out_(&out), device_(std::move(device)), version_(call.version) {}
     result<format::superblock_v09> read_block(std::uint64_t offset);
+    // Makes `value`, which lies at that offset, the superblock, and reads its checkpoints.
+    result<> adopt(const format::superblock_v09& value, std::uint64_t offset);
+    // False: the last block of the log holds a transaction, and was left alone.
+    result<bool> write_checkpoint_block();
     result<> look();
     result<> look_at_last_known_place();
     void report_last_known(std::uint64_t offset, bool valid) const;
@@ -109,6 +118,8 @@ private:
     std::uint64_t superblock_offset_ = 0;
     md_found found_ = md_found::nowhere;
     bool damaged_ = false;
+    bool has_used_padding_ = false;
+    bool had_checkpoints_ = false;
     std::optional<last_known> known_;
 };
 

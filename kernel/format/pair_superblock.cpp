@@ -221,13 +221,14 @@ std::uint32_t pair_superblock::bitmaps_with_uuid(const superblock& value) const 
     return mask;
 }
 
-void pair_superblock::update_bitmap_times(superblock& value, std::uint64_t unix_time) {
+void pair_superblock::update_bitmap_times(const superblock& value, std::uint64_t unix_time,
+                                          checkpoint_block& into) {
     const std::uint32_t before = std::exchange(timed_bitmaps_, bitmaps_with_uuid(value));
-    for (std::uint32_t index = 0; index < value.bitmap_times.size(); ++index) {
+    for (std::uint32_t index = 0; index < into.bitmap_times.size(); ++index) {
         if ((timed_bitmaps_ >> index & 1U) == 0) {
-            value.bitmap_times.at(index) = 0;
+            into.bitmap_times.at(index) = 0;
         } else if ((before >> index & 1U) == 0) {
-            value.bitmap_times.at(index) = unix_time;
+            into.bitmap_times.at(index) = unix_time;
         }
     }
 }

@@ -17,6 +17,7 @@
 #include <optional>
 #include <span>
 
+#include "kernel/format/checkpoint_block.hpp"
 #include "kernel/format/superblock_v09.hpp"
 
 namespace lockstep::format {
@@ -62,7 +63,8 @@ public:
 
     // Sets the times of the bitmaps that have got a UUID since the last call, and clears those of
     // the bitmaps that have none.
-    void update_bitmap_times(superblock& value, std::uint64_t unix_time);
+    void update_bitmap_times(const superblock& value, std::uint64_t unix_time,
+                             checkpoint_block& into);
 
     // Fills a block of 4096 bytes with what was found, changed to `value`; no allocation.
     void encode(const superblock& value, bool with_fencing, byte_span block) const;

@@ -25,9 +25,6 @@ void encode(const superblock& value, byte_span block) {
     out.put(value.al_stripes);
     out.put(value.al_stripe_size_blocks);
     out.put(value.unbroken_sync);
-    out.put(value.checkpoints[0].own);
-    out.put(value.checkpoints[0].seen);
-    out.put(value.bitmap_times[0]);
     LOCKSTEP_CHECK(out.written() == superblock_used_bytes);
     out.put_zeros(block_bytes - superblock_used_bytes);
     LOCKSTEP_CHECK(decode_superblock(block) == value);
@@ -55,21 +52,8 @@ superblock decode_superblock(const_byte_span block) {
     value.al_stripes = in.take<std::uint32_t>();
     value.al_stripe_size_blocks = in.take<std::uint32_t>();
     value.unbroken_sync = in.take<std::uint64_t>();
-    value.checkpoints[0] = {in.take<std::uint64_t>(), in.take<std::uint64_t>()};
-    value.bitmap_times[0] = in.take<std::uint64_t>();
     LOCKSTEP_CHECK(in.ok() && in.remaining() == 0);
     return value;
-}
-
-std::uint32_t encode_checkpoints(const checkpoint_table& values, bool is_v09, byte_span block) {
-    constexpr std::uint32_t v08_checkpoint_at = 104;
-    static_assert(sizeof values <= sector_bytes);
-    byte_writer out(block.subspan(is_v09 ? v09_checkpoints_at : v08_checkpoint_at));
-    for (const checkpoint& each : std::span(values).first(is_v09 ? values.size() : 1)) {
-        out.put(each.own);
-        out.put(each.seen);
-    }
-    return is_v09 ? v09_checkpoints_at : 0;
 }
 
 superblock new_superblock(const geometry& layout) {

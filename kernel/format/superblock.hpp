@@ -1,16 +1,17 @@
 // The v08 superblock: one block of 4096 bytes, big-endian. It carries no checksum; everything in
-// use lies in the first 128 bytes, so one 512-byte sector, written whole, carries it.
+// use lies in the first 104 bytes, so one 512-byte sector, written whole, carries it.
 //
 //    0  la_size_sectors   u64     56  flags             u32     80  bytes_per_bit     u32
 //    8  current           u64     60  magic             u32     84  peer_max_bio_size u32
 //   16  bitmap            u64     64  md_size_sectors   u32     88  al_stripes        u32
 //   24  history[0]        u64     68  al_offset         s32     92  al_stripe_size    u32
 //   32  history[1]        u64     72  al_nr_extents     u32     96  unbroken_sync     u64
-//   40  device_uuid       u64     76  bm_offset         s32    104  checkpoint    2 x u64
-//   48  device_block      u64                                  120  bitmap_time       u64
+//   40  device_uuid       u64     76  bm_offset         s32    104  zero to the end
+//   48  device_block      u64
 //
 // Source: Linux 6.1 drivers/block/drbd/drbd_main.c (struct meta_data_on_disk, drbd_md_read). There
-// device_block and the last three are reserved: written as zero, and never read.
+// device_block and unbroken_sync are reserved: written as zero, and never read.
+// libblkid 2.40 and later recognize the block only if all bytes from 104 on are zero.
 #pragma once
 
 #include <array>
@@ -54,16 +55,6 @@ struct generation {
     bool operator==(const generation&) const = default;
 };
 
-// The counters by which two disks notice that one was restored (kernel/state/checkpoint.hpp).
-struct checkpoint {
-    std::uint64_t own = 0;
-    std::uint64_t seen = 0; // the peer's highest `own`
-
-    bool operator==(const checkpoint&) const = default;
-};
-// By the index of the peer's bitmap. v08 stores only the first.
-using checkpoint_table = std::array<checkpoint, peers_max>;
-
 // All fields in host order; the layout in memory is not the layout on disk.
 struct superblock {
     std::uint64_t la_size_sectors = 0; // last agreed device size; 0: never agreed
@@ -85,10 +76,6 @@ struct superblock {
     // The bitmap identifier of a resync that began from this disk, as long as its target has had
     // every write that was completed here since; else 0. Whoever does not know the field wipes it.
     std::uint64_t unbroken_sync = 0;
-    checkpoint_table checkpoints = {};
-    // By bitmap index: when this disk went on without that peer, in seconds since 1970; 0 if it has
-    // not, or if the time is unknown. Only reports use it.
-    std::array<std::uint64_t, peers_max> bitmap_times = {};
 
     bool has(std::uint32_t flag) const { return (flags & flag) != 0; }
     al_striping striping() const {
@@ -100,19 +87,14 @@ struct superblock {
 };
 
 // The bytes of a superblock that carry information; the rest of its block is zero.
-inline constexpr std::size_t superblock_used_bytes = 128;
+inline constexpr std::size_t superblock_used_bytes = 104;
 static_assert(superblock_used_bytes <= sector_bytes);
 
 // Fills a block of 4096 bytes; no allocation. The block reads back as the same value.
 void encode(const superblock& value, byte_span block);
 
-// Takes whatever the bytes say, checking nothing but the size: at least 128 bytes.
+// Takes whatever the bytes say, checking nothing but the size: at least 104 bytes.
 superblock decode_superblock(const_byte_span block);
-
-// Replaces only the checkpoints in an encoded block of v08 or v09. They lie within one sector,
-// whose offset in bytes is returned.
-std::uint32_t encode_checkpoints(const checkpoint_table& values, bool is_v09, byte_span block);
-inline constexpr std::uint32_t v09_checkpoints_at = 2048;
 
 // A superblock for a new device, as create-md writes it: just created, no flags but AL_CLEAN.
 superblock new_superblock(const geometry& layout);

@@ -4,10 +4,8 @@
 
 namespace lockstep::format {
 
-constexpr std::size_t bitmap_times_at = 2560;
-
-constexpr std::size_t device_block_at = block_bytes - sizeof(superblock::device_block);
-constexpr std::size_t unbroken_sync_at = device_block_at - sizeof(superblock::unbroken_sync);
+constexpr std::size_t device_block_at = v09_record_at(0) + 24;
+constexpr std::size_t old_unbroken_sync_at = 4080;
 
 void encode(const superblock_v09& value, byte_span block) {
     LOCKSTEP_CHECK(block.size() == block_bytes);
@@ -31,7 +29,7 @@ void encode(const superblock_v09& value, byte_span block) {
     out.put(static_cast<std::uint32_t>(value.node_id));
     out.put(value.al_stripes);
     out.put(value.al_stripe_size_blocks);
-    out.put_zeros(8);
+    out.put(value.unbroken_sync);
     for (const peer_record& peer : value.peers) {
         out.put(peer.bitmap_uuid);
         out.put(peer.bitmap_dagtag);
@@ -43,14 +41,8 @@ void encode(const superblock_v09& value, byte_span block) {
         out.put(uuid);
     }
     LOCKSTEP_CHECK(out.written() == superblock_v09_used_bytes);
-    out.put_zeros(unbroken_sync_at - superblock_v09_used_bytes);
-    out.put(value.unbroken_sync);
-    out.put(value.device_block);
-    encode_checkpoints(value.checkpoints, true, block);
-    byte_writer times(block.subspan(bitmap_times_at));
-    for (const std::uint64_t each : value.bitmap_times) {
-        times.put(each);
-    }
+    out.put_zeros(block_bytes - superblock_v09_used_bytes);
+    store_big(block.data() + device_block_at, value.device_block);
     LOCKSTEP_CHECK(decode_superblock_v09(block) == value);
 }
 
@@ -77,7 +69,7 @@ superblock_v09 decode_superblock_v09(const_byte_span block) {
     value.node_id = static_cast<std::int32_t>(in.take<std::uint32_t>());
     value.al_stripes = in.take<std::uint32_t>();
     value.al_stripe_size_blocks = in.take<std::uint32_t>();
-    in.take_bytes(8);
+    value.unbroken_sync = in.take<std::uint64_t>();
     for (peer_record& peer : value.peers) {
         peer.bitmap_uuid = in.take<std::uint64_t>();
         peer.bitmap_dagtag = in.take<std::uint64_t>();
@@ -89,17 +81,12 @@ superblock_v09 decode_superblock_v09(const_byte_span block) {
         uuid = in.take<std::uint64_t>();
     }
     LOCKSTEP_CHECK(in.ok() && in.remaining() == 0);
-    if (block.size() >= block_bytes) {
-        value.unbroken_sync = load_big<std::uint64_t>(block.data() + unbroken_sync_at);
-        value.device_block = load_big<std::uint64_t>(block.data() + device_block_at);
-        byte_reader times(block.subspan(bitmap_times_at));
-        for (std::uint64_t& each : value.bitmap_times) {
-            each = times.take<std::uint64_t>();
-        }
-        byte_reader table(block.subspan(v09_checkpoints_at));
-        for (checkpoint& each : value.checkpoints) {
-            each = {table.take<std::uint64_t>(), table.take<std::uint64_t>()};
-        }
+    value.device_block = load_big<std::uint64_t>(block.data() + device_block_at);
+    // Each version writes zero into the place of the other.
+    if (block.size() >= block_bytes && value.unbroken_sync == 0 && value.device_block == 0) {
+        byte_reader old(block.subspan(old_unbroken_sync_at));
+        value.unbroken_sync = old.take<std::uint64_t>();
+        value.device_block = old.take<std::uint64_t>();
     }
     return value;
 }

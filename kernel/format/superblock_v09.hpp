@@ -4,21 +4,21 @@
 //    0  la_size_sectors u64    60  magic            u32     92  node_id             s32
 //    8  current         u64    64  md_size_sectors  u32     96  al_stripes          u32
 //   16  members         u64    68  al_offset        s32    100  al_stripe_size      u32
-//   24  zero            u64    72  al_nr_extents    u32    104  2 x zero            u32
+//   24  zero            u64    72  al_nr_extents    u32    104  unbroken_sync       u64
 //   32  voters          u64
 //   40  position        u64
 //   48  device_uuid     u64    76  bm_offset        s32    112  32 records of 32 bytes
 //   56  flags           u32    80  bytes_per_bit    u32   1136  history        32 x u64
-//                              84  peer_max_bio     u32   2048  checkpoints  31 x 2 u64
-//                              88  bitmaps          u32   2560  bitmap_times   31 x u64
-//                                                        4080  unbroken_sync       u64
-//                                                        4088  device_block        u64
+//                              84  peer_max_bio     u32   1392  zero to the end
+//                              88  bitmaps          u32
 //
 //   record:  0 bitmap_uuid u64 | 8 dagtag u64 | 16 flags u32 | 20 bitmap_index s32 | 24 zero
+//   In the first record, device_block stands in place of that zero.
 //
 // All this is more than one sector of 512 bytes: a write that tears is noticed by nobody.
 // Source: drbd 9.3.3 (struct meta_data_on_disk_9), drbd-utils 9.22 drbdmeta. There
-// voters, position and the last four fields are padding: written as zero, and never read.
+// voters, position, unbroken_sync and device_block are reserved: written as zero, and never read.
+// libblkid 2.40 and later recognize the block only if all bytes from 1392 on are zero.
 #pragma once
 
 #include "kernel/format/superblock.hpp"
@@ -79,7 +79,8 @@ static_assert(v09_history_at + 32 * 8 == superblock_v09_used_bytes);
 // Fills a block of 4096 bytes; no allocation. The block reads back as the same value.
 void encode(const superblock_v09& value, byte_span block);
 
-// Takes whatever the bytes say, checking nothing but the size: at least 1392 bytes.
+// Takes whatever the bytes say, checking nothing but the size: at least 1392 bytes. In a whole
+// block it also finds unbroken_sync and device_block at the end, where 0.2.0 and earlier kept them.
 superblock_v09 decode_superblock_v09(const_byte_span block);
 
 // What create-md writes; layout.peers is the number of bitmaps.

@@ -19,7 +19,8 @@ format::checkpoint* counters_for(const peer_volume& there) {
         !there.own.disk->keeps_bitmap(there.peer.id)) {
         return nullptr;
     }
-    return &there.own.disk->super.checkpoints.at(there.own.disk->checkpoint_index(there.peer.id));
+    return &there.own.disk->checkpoint_block.counters.at(
+        there.own.disk->checkpoint_index(there.peer.id));
 }
 
 bool exchanges_counters(const peer_volume& there) {
@@ -159,7 +160,7 @@ void checkpoints::advance(volume& target) {
         tick_.arm_earlier(context_.now() + checkpoint_retry);
         return;
     }
-    format::checkpoint_table next = device.super.checkpoints;
+    format::checkpoint_table next = device.checkpoint_block.counters;
     // One full resync serves for all peers, so the absent ones must not ask for another.
     for (format::checkpoint& each : next) {
         each.own = is_repaired ? 0 : each.own;
@@ -172,7 +173,7 @@ void checkpoints::advance(volume& target) {
         }
     }
     device.was_written = false;
-    if (is_unstored || next != device.super.checkpoints) {
+    if (is_unstored || next != device.checkpoint_block.counters) {
         device.store_checkpoints(next);
     }
 }

@@ -9,7 +9,8 @@ std::uint64_t changed_since(const peer_volume& there) {
         !there.own.disk->keeps_bitmap(there.peer.id)) {
         return 0;
     }
-    return there.own.disk->super.bitmap_times.at(there.own.disk->checkpoint_index(there.peer.id));
+    return there.own.disk->checkpoint_block.bitmap_times.at(
+        there.own.disk->checkpoint_index(there.peer.id));
 }
 
 void save_discarded_data(const peer_volume& there) {

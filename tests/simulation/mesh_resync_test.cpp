@@ -72,9 +72,7 @@ void a_disk_that_was_restored_from_a_copy_gets_everything(void**) {
     it.kill(2);
     device.write_now(0, copy);
     // An earlier release stored no checkpoints, so only the generation reveals the restore.
-    device.write_now(layout_of(it.nodes[2]->metadata_at(0)).superblock_offset +
-                         format::v09_checkpoints_at,
-                     std::vector<std::byte>(sector_bytes));
+    write_checkpoints(it.nodes[2]->metadata_at(0), {});
     it.adjust(2);
     it.all_equal();
     assert_int_equal(it.received_kib(2), it.nodes[0]->device_size(0) / 2);

@@ -23,11 +23,14 @@ format::geometry layout_of(const metadata_place& at) {
 
 namespace {
 
-void write_empty_log(const metadata_place& at) {
+void write_empty_log(const metadata_place& at, const format::checkpoint_block& kept = {}) {
     const auto layout = layout_of(at);
     std::array<std::byte, format::block_bytes> block{};
     format::encode_al_initialized(block);
     for (std::uint64_t done = 0; done < layout.activity_log_bytes; done += block.size()) {
+        if (done + block.size() == layout.activity_log_bytes) {
+            format::encode(kept, block);
+        }
         at.device->write_now(layout.activity_log_offset + done, block);
     }
 }
@@ -68,6 +71,24 @@ void write_as(const format::pair_superblock& form, const metadata_place& at,
 }
 
 } // namespace
+
+static std::uint64_t checkpoint_block_offset(const metadata_place& at) {
+    const auto layout = layout_of(at);
+    return layout.activity_log_offset +
+           format::checkpoint_block_index(layout.striping) * format::block_bytes;
+}
+
+format::checkpoint_block read_checkpoints(const metadata_place& at) {
+    std::array<std::byte, format::block_bytes> block{};
+    at.device->read_now(checkpoint_block_offset(at), block);
+    return format::decode_checkpoint_block(block);
+}
+
+void write_checkpoints(const metadata_place& at, const format::checkpoint_block& value) {
+    std::array<std::byte, format::block_bytes> block{};
+    format::encode(value, block);
+    at.device->write_now(checkpoint_block_offset(at), block);
+}
 
 void write_superblock(const metadata_place& at, const format::superblock& value) {
     write_as(read_stored(at), at, value);
@@ -120,7 +141,7 @@ void apply_activity_log(const metadata_place& at) {
         if (value.has(format::md_flag::primary_ind)) {
             mark(at, value, replay.extents);
         }
-        write_empty_log(at);
+        write_empty_log(at, read_checkpoints(at));
     }
     value.flags |= format::md_flag::al_clean;
     value.magic = format::magic_v08;
@@ -142,7 +163,7 @@ void follow_growth(const metadata_place& at, std::uint64_t sectors) {
     at.device->read_now(layout_of(at).bitmap_offset, bits);
     const metadata_place end{at.device, at.where, sectors, at.v09_bitmaps, at.is_in_mesh};
     const auto layout = layout_of(end);
-    write_empty_log(end);
+    write_empty_log(end, read_checkpoints(at));
     at.device->write_now(layout.bitmap_offset, bits);
     value.md_size_sectors = layout.md_size_sectors;
     value.al_offset_sectors = layout.al_offset_sectors;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "disk.hpp"
+#include "kernel/format/checkpoint_block.hpp"
 #include "kernel/format/superblock.hpp"
 
 namespace lockstep::simulation {
@@ -28,6 +29,8 @@ bool has_metadata(const metadata_place& at);
 void follow_growth(const metadata_place& at, std::uint64_t sectors);
 format::superblock read_superblock(const metadata_place& at);
 void write_superblock(const metadata_place& at, const format::superblock& value);
+format::checkpoint_block read_checkpoints(const metadata_place& at);
+void write_checkpoints(const metadata_place& at, const format::checkpoint_block& value);
 
 // As if the disk had been used beside DRBD 9 last.
 void mark_as_mixed(const metadata_place& at);

@@ -3,11 +3,13 @@
 #include <algorithm>
 #include <bit>
 
+#include "kernel/format/checkpoint_block.hpp"
+
 namespace lockstep::replica {
 
 std::uint32_t activity_log::slots_for(std::uint32_t al_extents, format::al_striping ring) {
     LOCKSTEP_CHECK(ring.total_blocks() >= format::al_blocks_min);
-    const std::uint64_t held = (ring.total_blocks() - 1) * format::al_context_max;
+    const std::uint64_t held = (ring.total_blocks() - 2) * format::al_context_max;
     const std::uint64_t most = std::min<std::uint64_t>(held, format::al_slots_max);
     return static_cast<std::uint32_t>(
         std::clamp<std::uint64_t>(al_extents, format::al_slots_min, most));
@@ -207,6 +209,10 @@ activity_log::transaction activity_log::prepare_transaction(byte_span block) {
 activity_log::transaction activity_log::build(byte_span block, std::uint32_t changes,
                                               std::uint32_t evictions) {
     under_way_ = true;
+    // The number decides the block, and a replay accepts a gap in the numbers.
+    if (format::al_block_of(next_transaction_, ring_) == format::checkpoint_block_index(ring_)) {
+        ++next_transaction_;
+    }
     const std::uint32_t context =
         std::min<std::uint32_t>(format::al_context_max, slots() - context_first_);
     format::al_transaction content;

@@ -51,8 +51,8 @@ public:
     static std::uint32_t extent_of_sector(std::uint64_t sector) {
         return static_cast<std::uint32_t>(sector / format::al_extent_sectors);
     }
-    // The configured al-extents, limited so that the ring always holds a whole set of contexts and
-    // one transaction more: 919 * (blocks - 1), 6433 for the ring of 32 KiB.
+    // The configured al-extents, limited so that the ring always holds a whole set of contexts, one
+    // transaction more and the checkpoint block: 919 * (blocks - 2), 5514 for the ring of 32 KiB.
     static std::uint32_t slots_for(std::uint32_t al_extents, format::al_striping ring);
 
     // `slots` from slots_for(); it uses `slots_max` of them at most. The log is empty (what was in

@@ -32,6 +32,13 @@ format::placement placement_of(const disk_properties& properties) {
     return {};
 }
 
+error unreadable(int errno_value, const char* what) {
+    error why = fail_errno(errno_value, what, {}, "look at the kernel's log for the backing device")
+                    .value();
+    why.code = format::attach_error::md_io;
+    return why;
+}
+
 } // namespace
 
 void attach_job::released::operator()(std::byte* memory) const noexcept {
@@ -139,15 +146,37 @@ void disk_management::fail_attach(volume& target, const error& why) {
 
 void disk_management::superblock_read(volume& target, int error) {
     if (error != 0) {
-        auto why = fail_errno(error, "IO error(s) occurred during initial access to meta-data", {},
-                              "look at the kernel's log for the backing device");
-        why.value().code = format::attach_error::md_io;
-        fail_attach(target, why.value());
+        fail_attach(target,
+                    unreadable(error, "IO error(s) occurred during initial access to meta-data"));
         return;
     }
     if (prepare(target)) {
-        read_bitmap(target);
+        read_checkpoints(target);
     }
+}
+
+// Behind the superblock in the job's buffer.
+void disk_management::read_checkpoints(volume& target) {
+    attach_job& job = *target.attaching;
+    job.request.offset = target.disk->checkpoint_block_offset();
+    job.request.memory = job.buffer.get() + format::block_bytes;
+    job.request.finished = [](disk_request& request, int error) {
+        auto& self = *static_cast<disk_management*>(request.owner);
+        self.checkpoints_read(*self.context_.volumes.at(request.volume), error);
+    };
+    target.disk->submit(job.request);
+}
+
+void disk_management::checkpoints_read(volume& target, int error) {
+    if (error != 0) {
+        fail_attach(target, unreadable(error, "the activity log could not be read"));
+        return;
+    }
+    attach_job& job = *target.attaching;
+    target.disk->checkpoints_loaded({job.buffer.get(), format::block_bytes},
+                                    {job.request.memory, format::block_bytes});
+    job.request.memory = job.buffer.get();
+    read_bitmap(target);
 }
 
 bool disk_management::prepare(volume& target) {
@@ -236,10 +265,7 @@ void disk_management::bitmap_chunk_read(volume& target, int error) {
     local_disk& own = *target.disk;
     attach_job& job = *target.attaching;
     if (error != 0) {
-        auto why = fail_errno(error, "the bitmap could not be read", {},
-                              "look at the kernel's log for the backing device");
-        why.value().code = format::attach_error::md_io;
-        fail_attach(target, why.value());
+        fail_attach(target, unreadable(error, "the bitmap could not be read"));
         return;
     }
     for (std::uint64_t at = 0; at < job.request.size; at += own.stored_page_bytes()) {

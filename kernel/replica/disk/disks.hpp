@@ -63,6 +63,8 @@ private:
     void give_up_attach(volume& target, const std::string& why);
     void superblock_read(volume& target, int error);
     bool prepare(volume& target);
+    void read_checkpoints(volume& target);
+    void checkpoints_read(volume& target, int error);
     void read_bitmap(volume& target);
     void bitmap_chunk_read(volume& target, int error);
     void bitmap_loaded(volume& target);

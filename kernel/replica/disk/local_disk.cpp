@@ -30,12 +30,13 @@ local_disk::local_disk(resource_context& context, volume& owner, const disk_prop
 }
 
 void local_disk::allocate_buffers() {
-    const std::size_t blocks = 2 + (1 + page_slots) * on_disk_.bitmaps();
+    const std::size_t blocks = 3 + (1 + page_slots) * on_disk_.bitmaps();
     void* memory = std::aligned_alloc(format::block_bytes, blocks * format::block_bytes);
     LOCKSTEP_CHECK(memory != nullptr);
     memory_.reset(static_cast<std::byte*>(memory));
     super_buffer_ = memory_.get();
-    log_buffer_ = super_buffer_ + format::block_bytes;
+    checkpoint_buffer_ = super_buffer_ + format::block_bytes;
+    log_buffer_ = checkpoint_buffer_ + format::block_bytes;
     log_page_buffer_ = log_buffer_ + format::block_bytes;
     page_buffers_ = log_page_buffer_ + stored_page_bytes();
 }
@@ -336,7 +337,8 @@ void local_disk::write_superblock_now() {
     super_served_.insert(super_served_.end(), std::make_move_iterator(super_waiting_.begin()),
                          std::make_move_iterator(super_waiting_.end()));
     super_waiting_.clear();
-    on_disk_.update_bitmap_times(super, context_.world.unix_time());
+    on_disk_.update_bitmap_times(super, context_.world.unix_time(), checkpoint_block);
+    stage_checkpoints(checkpoint_block);
     // As it is now: what it says of the data holds for what the flush covers.
     encode_superblock(super);
     flush_before_superblock();
@@ -361,6 +363,16 @@ void local_disk::superblock_flushed(int error) {
         !std::exchange(metadata_flushed_, true)) {
         super_request_.device = backing::metadata; // the same flush once more
         submit(super_request_);
+        return;
+    }
+    // First, because the superblock clears the padding that may hold their only copy. Not for
+    // write_ahead(): the new place of the log may still be in use.
+    if (checkpoints_due_ && !bitmap_held_) {
+        write_checkpoint_block(super_request_, [](disk_request& done, int result) {
+            auto& self = *static_cast<local_disk*>(done.owner);
+            self.checkpoints_due_ = result != 0;
+            self.superblock_flushed(result);
+        });
         return;
     }
     write_superblock_before(on_disk_.is_v09() ? format::block_bytes
@@ -411,25 +423,44 @@ void local_disk::superblock_written(int error) {
     }
 }
 
+// --- checkpoints ---
+
+std::uint64_t local_disk::checkpoint_block_offset() const {
+    return layout.activity_log_offset +
+           format::checkpoint_block_index(layout.striping) * format::block_bytes;
+}
+
+void local_disk::checkpoints_loaded(const_byte_span superblock, const_byte_span last_log_block) {
+    checkpoint_block = format::stored_checkpoints(superblock, last_log_block);
+    staged_checkpoints_ = format::decode_checkpoint_block(last_log_block);
+}
+
+void local_disk::stage_checkpoints(const format::checkpoint_block& value) {
+    checkpoints_due_ |= value != staged_checkpoints_;
+    staged_checkpoints_ = value;
+    format::encode(value, {checkpoint_buffer_, format::block_bytes});
+}
+
+void local_disk::write_checkpoint_block(disk_request& request,
+                                        void (*finished)(disk_request&, int)) {
+    request = {};
+    request.op = disk_request::operation::write;
+    request.device = backing::metadata;
+    request.fua = owner_.options.md_flushes;
+    request.offset = checkpoint_block_offset();
+    request.size = format::block_bytes;
+    request.memory = checkpoint_buffer_;
+    request.owner = this;
+    request.finished = finished;
+    submit(request);
+}
+
 void local_disk::store_checkpoints(const format::checkpoint_table& next) {
     LOCKSTEP_CHECK(!superblock_dirty() && !storing_checkpoints());
-    next_checkpoints_ = next;
-    const std::uint32_t block = properties.logical_block_bytes;
-    const std::uint32_t byte =
-        format::encode_checkpoints(next, on_disk_.is_v09(), {super_buffer_, format::block_bytes}) /
-        block * block;
-    checkpoint_request_ = {};
-    checkpoint_request_.op = disk_request::operation::write;
-    checkpoint_request_.device = backing::metadata;
-    checkpoint_request_.fua = owner_.options.md_flushes;
-    checkpoint_request_.offset = layout.superblock_offset + byte;
-    checkpoint_request_.size = block;
-    checkpoint_request_.memory = super_buffer_ + byte;
-    checkpoint_request_.owner = this;
-    checkpoint_request_.finished = [](disk_request& done, int error) {
+    stage_checkpoints({next, checkpoint_block.bitmap_times});
+    write_checkpoint_block(checkpoint_request_, [](disk_request& done, int error) {
         static_cast<local_disk*>(done.owner)->checkpoints_written(error);
-    };
-    submit(checkpoint_request_);
+    });
 }
 
 // No request depends on this write, so an error does not detach the disk.
@@ -437,8 +468,9 @@ void local_disk::checkpoints_written(int error) {
     if (abandoned_) {
         return;
     }
-    for (std::size_t index = 0; error == 0 && index < next_checkpoints_.size(); ++index) {
-        super.checkpoints.at(index).own = next_checkpoints_.at(index).own;
+    checkpoints_due_ = error != 0;
+    for (std::size_t index = 0; error == 0 && index < format::peers_max; ++index) {
+        checkpoint_block.counters.at(index).own = staged_checkpoints_.counters.at(index).own;
     }
     was_written |= error != 0;
     if (std::exchange(super_due_, false)) {

@@ -53,6 +53,7 @@ public:
     // --- metadata in memory ---
     disk_properties properties;
     format::superblock super;
+    format::checkpoint_block checkpoint_block; // stored before each superblock, if it has changed
     format::geometry layout;
     bitmap bits; // of the first peer; it also knows which pages of the others are dirty
     std::unique_ptr<activity_log> log;
@@ -76,6 +77,8 @@ public:
     void mark_superblock();
     // What is on disk: said once, when it has been read.
     void loaded(const format::pair_superblock& found);
+    // Both are 4096 bytes as they were read.
+    void checkpoints_loaded(const_byte_span superblock, const_byte_span last_log_block);
     format::pair_superblock& stored_form() { return on_disk_; }
     // Writes it if anything changed since the last write began; `done` when it is durable.
     void store_superblock(on_stored done);
@@ -106,7 +109,8 @@ public:
         return kept_[static_cast<std::size_t>(id)].index;
     }
     bool storing_checkpoints() const { return checkpoint_request_.under_way(); }
-    // Writes one logical block without a flush; the superblock must be clean. `super` gets the
+    std::uint64_t checkpoint_block_offset() const;
+    // Writes one block without a flush; the superblock must be clean. `checkpoint_block` gets the
     // new counters only when they are durable.
     void store_checkpoints(const format::checkpoint_table& next);
     bool was_written = false; // the data, since checkpoints last looked
@@ -213,6 +217,8 @@ private:
     void superblock_flushed(int error);
     void write_superblock_before(std::uint32_t end);
     void superblock_written(int error);
+    void stage_checkpoints(const format::checkpoint_block& value);
+    void write_checkpoint_block(disk_request& request, void (*finished)(disk_request&, int));
     void checkpoints_written(int error);
     bool cleared_since_flush(std::uint64_t page) const;
     void data_flushed(std::uint64_t clears);
@@ -264,6 +270,7 @@ private:
     };
     std::unique_ptr<std::byte, released> memory_; // all I/O buffers of this class, 4096-aligned
     std::byte* super_buffer_ = nullptr;
+    std::byte* checkpoint_buffer_ = nullptr;
     std::byte* log_buffer_ = nullptr;
     std::byte* page_buffers_ = nullptr;
     std::byte* log_page_buffer_ = nullptr;
@@ -284,7 +291,9 @@ private:
     std::uint32_t writing_flags_ = 0;
     disk_request super_request_;
     disk_request checkpoint_request_;
-    format::checkpoint_table next_checkpoints_;
+    // What checkpoint_buffer_ holds, and the disk too unless a write of it is due or under way.
+    format::checkpoint_block staged_checkpoints_;
+    bool checkpoints_due_ = false;
     std::vector<on_stored> super_waiting_; // for a write that has yet to begin
     std::vector<on_stored> super_served_;  // by the write under way
 

@@ -171,7 +171,7 @@ struct pair_commands final : command_rules {
                                                        target.state.role, skip));
         target.pair->effective_generation = own.super.uuids.current;
         if (clear_bitmap) {
-            own.super.checkpoints = {}; // this disk is about to be cloned
+            own.checkpoint_block.counters = {}; // this disk is about to be cloned
             own.bits.clear_all();
             own.store_bitmap([](bool) {});
         }

@@ -1,6 +1,7 @@
 lockstep_fuzz(fuzz_format_superblock SOURCES superblock_fuzz.cpp DEPENDS kernel/format)
 lockstep_fuzz(fuzz_format_superblock_v09 SOURCES superblock_v09_fuzz.cpp DEPENDS kernel/format)
 lockstep_fuzz(fuzz_format_activity_log SOURCES activity_log_fuzz.cpp DEPENDS kernel/format)
+lockstep_fuzz(fuzz_format_checkpoint_block SOURCES checkpoint_block_fuzz.cpp DEPENDS kernel/format)
 lockstep_fuzz(fuzz_format_al83 SOURCES al83_fuzz.cpp DEPENDS kernel/format)
 lockstep_fuzz(fuzz_format_dump_text SOURCES dump_text_fuzz.cpp DEPENDS agent/drbdmeta)
 lockstep_fuzz(fuzz_format_last_known SOURCES last_known_fuzz.cpp DEPENDS agent/drbdmeta)

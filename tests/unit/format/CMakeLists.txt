@@ -1,5 +1,6 @@
 find_package(rapidcheck REQUIRED)
-foreach(name IN ITEMS geometry superblock superblock_v09 bitmap peer_bitmaps activity_log al_replay)
+foreach(name IN ITEMS geometry superblock superblock_v09 bitmap peer_bitmaps activity_log al_replay
+                      checkpoint_block)
   lockstep_test(format_${name}
     SOURCES ${name}_test.cpp
     DEPENDS kernel/format

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "kernel/format/al_replay.hpp"
+#include "kernel/format/checkpoint_block.hpp"
 #include "unit/cmocka.hpp"
 
 namespace {
@@ -118,6 +119,7 @@ public:
         const auto before = committed_of(log_);
         const auto built = log_.prepare_transaction(content_);
         block_ = built.ring_block;
+        RC_ASSERT(block_ != format::checkpoint_block_index(log_.ring()));
         for (const std::uint32_t extent : built.evicted) {
             RC_ASSERT(before.count(extent) == 1U);
             for (const auto& write : writes_) {
@@ -309,7 +311,7 @@ void the_context_goes_round_by_919_slots(void**) {
 
 void slots_are_limited_by_the_ring(void**) {
     assert_int_equal(activity_log::slots_for(1237, {1, 8}), 1237);
-    assert_int_equal(activity_log::slots_for(65534, {1, 8}), 6433);
+    assert_int_equal(activity_log::slots_for(65534, {1, 8}), 5514);
     assert_int_equal(activity_log::slots_for(65534, {4, 64}), 65534);
     assert_int_equal(activity_log::slots_for(7, {1, 8}), 67);
 }
