@@ -30,6 +30,7 @@ struct disk_facts {
     // See disk_means; 0 unless the disk needs a process that discards for it.
     std::uint32_t discard_unit = 0;
     std::uint32_t discard_offset = 0;
+    bool zeroes_may_change = false; // see disk_properties
 };
 
 class backing_disk;

@@ -2,7 +2,7 @@
 //
 //   open-disk PATH read-only|read-write exclusive|shared files|devices
 //       -> descriptor; values: size in bytes, logical block in bytes, "discard" or "", device
-//       number, disk_facts's discard_unit and discard_offset
+//       number, disk_facts's discard_unit and discard_offset, "zeroes-may-change" or ""
 //   discard-server PATH, with the disk's descriptor and a socket: until the engine's end is closed
 //   undo-server PATH ID DEVICE-BYTES BLOCKS-MAX CHANGED-BLOCKS, with the disk's descriptor, a
 //   socket

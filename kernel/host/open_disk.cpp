@@ -30,6 +30,7 @@ struct found_disk {
     bool can_discard = false;
     std::uint64_t discard_unit = 0;
     std::uint64_t discard_offset = 0;
+    freed_blocks freed = freed_blocks::are_undefined;
     std::string identity; // "block:7:3", "file:64769:131074": the same for all names of one disk
 };
 
@@ -44,8 +45,8 @@ std::uint64_t number_in(const std::string& path) {
 // disks can't, and are to be told to discard. Requests are no larger than an extent of the activity
 // log: where that is less than a unit nothing would ever be freed.
 void examine_discards(dev_t device, found_disk& facts) {
-    const std::string own = "/sys/dev/block/" + std::to_string(major(device)) + ":" +
-                            std::to_string(minor(device)) + "/";
+    const std::string own = sysfs_directory(device) / "";
+    facts.freed = freed_blocks_of(own);
     const std::string queue =
         own + (std::ifstream(own + "partition").good() ? "../queue/" : "queue/");
     constexpr std::uint64_t unit_max = 4U << 20U;
@@ -58,7 +59,7 @@ void examine_discards(dev_t device, found_disk& facts) {
     }
     const std::uint64_t unit = std::max<std::uint64_t>(number_in(queue + "discard_granularity"),
                                                        facts.logical_block_bytes);
-    if (unit <= unit_max && discards_to_zeroes(own)) {
+    if (unit <= unit_max && facts.freed == freed_blocks::read_as_zeroes) {
         facts.can_discard = true;
         facts.discard_unit = unit;
         facts.discard_offset = number_in(own + "discard_alignment") % unit;
@@ -158,6 +159,13 @@ void open_disk_operation(keeper_job& job) {
     job.add_value(facts.identity);
     job.add_value(std::to_string(facts.discard_unit));
     job.add_value(std::to_string(facts.discard_offset));
+    const bool zeroes_may_change = facts.freed == freed_blocks::change_when_allocated;
+    job.add_value(zeroes_may_change ? "zeroes-may-change" : "");
+    if (zeroes_may_change) {
+        job.log(log_severity::notice,
+                path + " lies in a thin pool that does not zero new chunks: zeroes are written in "
+                       "full, and discards free no space. To free space, use lvchange --zero y");
+    }
     job.hand_over(std::move(fd));
 }
 

@@ -32,6 +32,8 @@ disk_facts facts_of(const keeper_answer& answer) {
     facts.identity = answer.values.at(3);
     facts.discard_unit = static_cast<std::uint32_t>(number(answer.values.at(4)));
     facts.discard_offset = static_cast<std::uint32_t>(number(answer.values.at(5)));
+    // The keeper of an earlier version, which outlives restart-engine, does not say.
+    facts.zeroes_may_change = answer.values.size() > 6 && !answer.values[6].empty();
     return facts;
 }
 
@@ -282,6 +284,7 @@ replica::disk_properties volume_disks::properties_of(const volume_disk& disk) co
     out.logical_block_bytes = std::max(data.logical_block_bytes, metadata.logical_block_bytes);
     out.can_discard = data.can_discard;
     out.discard_unit = data.discard_unit;
+    out.zeroes_may_change = data.zeroes_may_change;
     out.internal_metadata = disk.metadata == nullptr;
     out.where = disk.location.where;
     out.index = disk.location.index;

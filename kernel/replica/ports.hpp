@@ -70,6 +70,9 @@ struct disk_properties {
     // Bytes that it frees at a time, if that is all it does: it can't write zeros by itself, and
     // promises nothing about what discarded blocks read as. 0: such a disk it is not.
     std::uint32_t discard_unit = 0;
+    // A block that reads as zeroes may be unallocated, and then changes when its neighbour is
+    // written: so on a thin pool that does not zero new chunks.
+    bool zeroes_may_change = false;
     bool internal_metadata = true;
     // Index word: internal, flexible external, or the number of a 128 MiB slot.
     enum class placement : std::uint8_t { internal, flexible, indexed } where = placement::internal;

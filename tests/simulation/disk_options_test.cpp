@@ -540,11 +540,23 @@ void discard_zeroes_if_aligned_frees_space_on_disks_that_promise_no_zeroes(void*
     }
 }
 
+void a_resync_by_checksums_writes_the_zeroes_that_a_disk_may_not_keep(void**) {
+    for (const bool may_change : {false, true}) {
+        auto settings = small_pair();
+        settings.net.csums_alg = "crc32c";
+        settings.zeroes_may_change = may_change;
+        story it(settings);
+        it.up_and_synced(); // all of it is zeroes
+        assert_int_equal(it.status(1).at[only_peer].received_kib > 7000, may_change);
+    }
+}
+
 } // namespace
 
 int main() {
     const CMUnitTest tests[] = {
         cmocka_unit_test(size_limits_the_device),
+        cmocka_unit_test(a_resync_by_checksums_writes_the_zeroes_that_a_disk_may_not_keep),
         cmocka_unit_test(on_io_error_pass_on_keeps_an_inconsistent_disk),
         cmocka_unit_test(on_io_error_detach_drops_the_disk),
         cmocka_unit_test(on_io_error_call_local_io_error_runs_the_handler_and_drops_the_disk),

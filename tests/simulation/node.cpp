@@ -222,6 +222,7 @@ replica::disk_properties node::properties_now(volume_number volume) {
     properties.logical_block_bytes = settings_.block_bytes;
     properties.can_discard = true;
     properties.discard_unit = settings_.discard_unit;
+    properties.zeroes_may_change = settings_.zeroes_may_change;
     properties.internal_metadata = !settings_.external_metadata;
     properties.where = settings_.external_metadata ? replica::disk_properties::placement::flexible
                                                    : replica::disk_properties::placement::internal;

@@ -36,6 +36,7 @@ struct node_settings {
     volume_number volumes_later = 0; // of them; add_volume() makes them
     std::uint32_t block_bytes = 512; // of the disks
     std::uint32_t discard_unit = 0;  // see disk_properties
+    bool zeroes_may_change = false;  // likewise
     std::uint32_t peer_pool_bytes = 4U << 20U;
     std::uint32_t read_lease_ms = 500;
     std::uint32_t log_slots_max = UINT32_MAX;

@@ -235,6 +235,20 @@ void resync_runner::answer_request(peer_request& request, int error) {
     peer_.requests.release(request);
 }
 
+// Equal checksums would leave such blocks unwritten, although the source has real zeroes there.
+static bool may_be_unallocated(const peer_request& read) {
+    if (!read.target->own.has_disk() || !read.target->own.disk->properties.zeroes_may_change) {
+        return false;
+    }
+    const const_byte_span data(read.buffer.data(), read.size);
+    for (std::size_t at = 0; at < data.size(); at += 4096) {
+        if (all_zero(data.subspan(at, std::min<std::size_t>(4096, data.size() - at)))) {
+            return true;
+        }
+    }
+    return false;
+}
+
 // For a resync that has ended nothing is asked: nobody would take the answer, and writes to the
 // block would wait for it.
 void resync_runner::checksum_read_done(peer_request& request, int error) {
@@ -249,7 +263,8 @@ void resync_runner::checksum_read_done(peer_request& request, int error) {
         peer_.requests.release(request);
         return;
     }
-    if (error == 0) {
+    const bool sends_checksum = error == 0 && !may_be_unallocated(request);
+    if (sends_checksum) {
         wire::digest_request out;
         out.block = {request.sector, wire::block_id_resync, request.size, 0};
         out.of_block = checksum_of({request.buffer.data(), request.size});
@@ -264,7 +279,7 @@ void resync_runner::checksum_read_done(peer_request& request, int error) {
     target.own.retry_overlaps = true;
     request.buffer.reset();
     request.what = peer_request::kind::resync_request;
-    error == 0 ? peer_requests::hold_asked(target, request) : ask_for_data(request);
+    sends_checksum ? peer_requests::hold_asked(target, request) : ask_for_data(request);
 }
 
 void resync_runner::write_acknowledged(peer_volume& target, const wire::block_ack& ack,

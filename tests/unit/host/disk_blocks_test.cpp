@@ -12,6 +12,7 @@
 #include <cerrno>
 #include <cstring>
 #include <fstream>
+#include <map>
 #include <random>
 #include <string>
 #include <vector>
@@ -269,20 +270,43 @@ void the_keepers_process_frees_whole_units(void**) {
 void a_discard_is_trusted_only_where_zeroes_are_guaranteed(void**) {
     std::string root = "/tmp/sysfs-XXXXXX";
     assert_non_null(::mkdtemp(root.data()));
-    const auto is_thin = [&root](const std::string& name, const std::vector<std::string>& below) {
-        const std::filesystem::path device = root + "/" + name;
-        std::filesystem::create_directories(device / "slaves");
-        for (const std::string& uuid : below) {
-            std::filesystem::create_directories(device / "slaves" / uuid / "dm");
-            std::ofstream(device / "slaves" / uuid / "dm/uuid") << uuid << '\n';
+    std::map<std::string, mapper_target> tables;
+    const auto device = [&](const std::string& name, const std::vector<std::string>& below) {
+        const std::filesystem::path made = root + "/" + name;
+        std::filesystem::create_directories(made / "slaves");
+        for (const std::string& each : below) {
+            std::filesystem::create_symlink(std::filesystem::path(root) / each,
+                                            made / "slaves" / each);
         }
-        return discards_to_zeroes(device / "");
+        return freed_blocks_of(made / "", [&](const std::filesystem::path& of) {
+            const auto found = tables.find(of.filename());
+            return found != tables.end() ? std::vector{found->second}
+                                         : std::vector<mapper_target>();
+        });
     };
-    assert_false(is_thin("sda", {}));
-    assert_false(is_thin("dm-1", {"LVM-linear"}));
-    assert_false(is_thin("dm-2", {"LVM-a-tpool", "LVM-b-real"}));
-    assert_true(is_thin("dm-3", {"LVM-a-tpool"}));
-    assert_true(is_thin("zd16", {}));
+    const auto mapped = [&](const std::string& name, const mapper_target& target,
+                            const std::vector<std::string>& below) {
+        std::filesystem::create_directories(root + "/" + name + "/dm");
+        tables[name] = target;
+        return device(name, below);
+    };
+    using enum freed_blocks;
+    const mapper_target thin{"thin", {"254:2", "1"}};
+    assert_true(device("sda", {}) == are_undefined);
+    assert_true(device("zd16", {}) == read_as_zeroes);
+    assert_true(mapped("linear", {"linear", {"8:0", "0"}}, {"sda"}) == are_undefined);
+    mapped("pool", {"thin-pool", {"254:0", "254:1", "128", "0", "0"}}, {"linear"});
+    assert_true(mapped("thin", thin, {"pool"}) == read_as_zeroes);
+    assert_true(device("md0", {"thin", "zd16"}) == read_as_zeroes);
+    assert_true(mapped("clone", {"thin", {"254:2", "2", "230:16"}}, {"pool", "zd16"}) ==
+                are_undefined);
+    assert_true(mapped("cached", {"cache", {}}, {"thin"}) == are_undefined);
+    mapped("tuned", {"thin-pool", {"254:0", "254:1", "128", "0", "1", "skip_block_zeroing"}},
+           {"linear"});
+    assert_true(mapped("in-tuned", thin, {"tuned"}) == change_when_allocated);
+    assert_true(device("md1", {"thin", "in-tuned"}) == change_when_allocated);
+    tables.erase("pool");
+    assert_true(mapped("unread", thin, {"pool"}) == are_undefined);
     std::filesystem::remove_all(root);
 }
 
