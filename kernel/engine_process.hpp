@@ -125,6 +125,7 @@ private:
     void probe_device(replica::volume_number volume, std::uint64_t offset) override;
     void drop_cache(replica::volume_number volume) override { front_ends_->drop_cache(volume); }
     void size_changed(replica::volume_number volume) override;
+    void metadata_moved(replica::volume_number volume) override;
     void role_changed() override;
     void demote_by_force() override { target_->demote_by_force(); }
     void disk_released(replica::volume_number volume) override;

@@ -251,6 +251,7 @@ result<settings> parse_settings(const std::vector<std::string>& words) {
         made.helper = installed_tool("drbdadm");
     }
     made.drbdmeta = installed_tool("drbdmeta");
+    made.drbdsetup = installed_tool("drbdsetup");
     made.command = {own_program()};
     made.command.insert(made.command.end(), words.begin(), words.end());
     return made;

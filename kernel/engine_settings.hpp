@@ -18,6 +18,7 @@ struct settings {
     options::resource_options options;
     std::vector<std::string> command; // that starts such an engine: its program, and its words
     std::string drbdmeta;
+    std::string drbdsetup;
 
     std::string helper;                 // path of drbdadm, or "disabled"
     std::uint32_t helper_limit_s = 300; // 0: none

@@ -214,6 +214,28 @@ void process::size_changed(replica::volume_number /*volume*/) {
     }
 }
 
+// A peer's resize moves them too, and then no command of this node records the new place.
+void process::metadata_moved(replica::volume_number volume) {
+    const auto found = devices_.find(volume);
+    if (found == devices_.end() || settings_.files_as_disks) {
+        return;
+    }
+    host::keeper_call call;
+    call.operation = "run-helper";
+    call.arguments = {settings_.drbdsetup, "check-resize", std::to_string(found->second.minor),
+                      "LOCKSTEP_RUNTIME_DIRECTORY=" + runtime_.root()};
+    call.limit_ms = 60'000;
+    keeper_->call(std::move(call), [this,
+                                    minor = found->second.minor](const host::keeper_answer& got) {
+        if (!got.ok() || got.values.size() < 2 || got.values[0] != "0" || !got.values[1].empty()) {
+            log_->put(host::log_severity::warning,
+                      "the new place of the metadata is not recorded; before the disk grows again, "
+                      "run: drbdsetup check-resize " +
+                          std::to_string(minor));
+        }
+    });
+}
+
 void process::role_changed() {
     if (volumes_ != nullptr) {
         volumes_->follow();

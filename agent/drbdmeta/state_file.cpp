@@ -54,8 +54,9 @@ result<std::optional<std::string>> state_file::read() const {
 
 result<> state_file::write(const std::string& text) const {
     ::mkdir(state_directory, 0700);
-    // Beside it first: neither a full disk nor a crash takes what is known.
-    const std::string fresh = path_ + ".new";
+    // Beside it first: neither a full disk nor a crash takes what is known. A command and
+    // the engine may write the file at the same time.
+    const std::string fresh = fmt::format("{}.new-{}", path_, ::getpid());
     std::FILE* file = std::fopen(fresh.c_str(), "we");
     if (file == nullptr) {
         return trouble("writing", about_, path_);

@@ -3,8 +3,6 @@
 #include <fcntl.h>
 #include <unistd.h>
 
-#include <vector>
-
 #include "agent/drbdmeta/last_known.hpp"
 #include "agent/drbdmeta/md_device.hpp"
 #include "kernel/base/owned_fd.hpp"
@@ -12,34 +10,48 @@
 
 namespace lockstep::drbdmeta {
 
-std::optional<std::uint32_t> peer_if_v09(const invocation& call, std::optional<unsigned> minor) {
-    const owned_fd disk(::open(call.device.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK));
+namespace {
+
+// The superblock of any version, at its place on a disk of that size; by default of its own size.
+std::optional<format::superblock_v09> superblock_on(const std::string& path,
+                                                    format::placement where,
+                                                    std::optional<std::uint64_t> bytes = {}) {
+    const owned_fd disk(::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK));
     const off_t size = ::lseek(disk.get(), 0, SEEK_END);
     if (size < 0) {
         return {};
     }
     // The cache may have what was there before an engine wrote; a file system may refuse.
     ::fcntl(disk.get(), F_SETFL, O_DIRECT);
-    std::vector<std::uint64_t> sizes = {static_cast<std::uint64_t>(size)};
-    if (const auto known = minor ? load_last_known(*minor).value_or(std::nullopt) : std::nullopt) {
-        sizes.push_back(known->size);
-    }
     aligned_buffer block(format::block_bytes);
-    for (const std::uint64_t each : sizes) {
-        const auto at = format::superblock_offset(call.where, each);
-        if (!at || ::pread(disk.get(), block.all().data(), block.size(), static_cast<off_t>(*at)) !=
-                       format::block_bytes) {
-            return {};
-        }
-        const auto found = format::decode_superblock_v09(block.all());
-        if (found.magic == format::magic_v09) {
-            return format::record_of_peer(found);
-        }
-        if (found.magic == format::magic_v08 || found.magic == format::magic_v84_unclean) {
-            return {};
-        }
+    const auto at =
+        format::superblock_offset(where, bytes.value_or(static_cast<std::uint64_t>(size)));
+    if (!at || ::pread(disk.get(), block.all().data(), block.size(), static_cast<off_t>(*at)) !=
+                   format::block_bytes) {
+        return {};
     }
-    return {};
+    const auto found = format::decode_superblock_v09(block.all());
+    const bool has_magic = found.magic == format::magic_v09 || found.magic == format::magic_v08 ||
+                           found.magic == format::magic_v84_unclean;
+    return has_magic ? std::optional(found) : std::nullopt;
+}
+
+} // namespace
+
+std::optional<std::uint32_t> peer_if_v09(const invocation& call, std::optional<unsigned> minor) {
+    auto found = superblock_on(call.device, call.where);
+    if (const auto known =
+            minor && !found ? load_last_known(*minor).value_or(std::nullopt) : std::nullopt) {
+        found = superblock_on(call.device, call.where, known->size);
+    }
+    if (!found || found->magic != format::magic_v09) {
+        return {};
+    }
+    return format::record_of_peer(*found);
+}
+
+bool has_internal_metadata(const std::string& disk) {
+    return superblock_on(disk, {format::placement_kind::internal, 0}).has_value();
 }
 
 } // namespace lockstep::drbdmeta

@@ -11,6 +11,7 @@
 #include <fmt/format.h>
 
 #include "agent/drbdmeta/last_known.hpp"
+#include "agent/drbdmeta/version_probe.hpp"
 #include "agent/drbdsetup/messages.hpp"
 #include "agent/drbdsetup/query_commands.hpp"
 
@@ -74,6 +75,13 @@ int run_check_resize(const session& now) {
     }
     for (const control::volume_snapshot& volume : state->volumes) {
         if (volume.minor != now.asked.minor || volume.backing_device.empty()) {
+            continue;
+        }
+        // The disk has grown, and the metadata have not moved yet: the file must go on saying
+        // where.
+        if (volume.meta_index == "internal" &&
+            !drbdmeta::has_internal_metadata(volume.backing_device) &&
+            device_bytes(volume.backing_device)) {
             continue;
         }
         const result<> done = volume.meta_index == "internal"

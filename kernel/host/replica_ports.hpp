@@ -31,6 +31,7 @@ public:
     virtual void probe_device(replica::volume_number volume, std::uint64_t offset) = 0;
     virtual void drop_cache(replica::volume_number volume) = 0;
     virtual void size_changed(replica::volume_number volume) = 0;
+    virtual void metadata_moved(replica::volume_number volume) = 0;
     virtual void role_changed() = 0;
     virtual void demote_by_force() = 0;
     virtual void disk_released(replica::volume_number volume) = 0;
@@ -83,6 +84,7 @@ public:
     void io_done(replica::io_request& request, int error) override;
     bool in_use(replica::volume_number volume) override { return hooks_.in_use(volume); }
     void size_changed(replica::volume_number volume, std::uint64_t sectors) override;
+    void metadata_moved(replica::volume_number volume) override { hooks_.metadata_moved(volume); }
     void role_changed(state::role role) override;
     void probe_device(replica::volume_number volume, std::uint64_t offset) override {
         hooks_.probe_device(volume, offset);

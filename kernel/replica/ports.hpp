@@ -148,6 +148,9 @@ public:
     // It stays the same for the life of the resource.
     virtual link_ports& link_to(peer_id peer) = 0;
 
+    // The superblock of internal metadata has a new place, at the end of a disk that has grown.
+    virtual void metadata_moved(volume_number /*volume*/) {}
+
     // Front ends.
     virtual void io_done(io_request& request, int error) = 0;
     // Does somebody use the volume's block device (mounted, opened, an NBD client)?

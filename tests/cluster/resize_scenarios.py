@@ -97,6 +97,25 @@ def a_crashed_node_attaches_after_an_online_resize(pair):
     expect(pair.size() == data_bytes(NEW), f"the device has {pair.size()} bytes")
 
 
+def grows_online_and_then_offline(nodes, set_disks, in_sync):
+    """Only the first node gets the command."""
+    size = int(nodes[0].run("blockdev", "--getsize64", "/dev/sdb1"))
+    set_disks(2 * size)
+    nodes[0].run("drbdadm", "resize", "r0")
+    in_sync()
+    for node in nodes:
+        until(lambda its=node: its.run("cat", KNOWN).split()[0] == str(2 * size), f"{node.name} records the move")
+    set_disks(3 * size)
+    for node in nodes[1:]:
+        node.shell("drbdsetup check-resize 0 && drbdadm down r0 && drbdadm up r0")
+        in_sync()
+
+
+def each_node_finds_its_metadata_after_a_second_growth(pair):
+    pair.fresh()
+    grows_online_and_then_offline(pair.nodes, pair.set_disks, pair.in_sync)
+
+
 def a_disk_that_grew_while_it_was_down_is_found(pair):
     pair.fresh()
     pair.alpha.shell("dd if=/dev/urandom of=/dev/drbd0 bs=1M count=8 oflag=direct status=none")
@@ -175,7 +194,7 @@ def a_peer_that_does_not_answer_is_named_and_the_device_grows_later(pair):
 
 
 SCENARIOS = [a_device_grows_under_a_mounted_filesystem,
-             a_crashed_node_attaches_after_an_online_resize,
+             a_crashed_node_attaches_after_an_online_resize, each_node_finds_its_metadata_after_a_second_growth,
              a_disk_that_grew_while_it_was_down_is_found, attach_remembers_how_large_the_disk_is,
              a_smaller_size_is_taken_when_asked_for, the_command_ends_when_a_slow_peer_has_agreed,
              a_peer_that_does_not_answer_is_named_and_the_device_grows_later]

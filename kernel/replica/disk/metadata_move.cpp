@@ -285,6 +285,9 @@ void metadata_moves::wipe_old(volume& target) {
     metadata_move_job& job = *target.move;
     const std::uint64_t device_bytes = own.properties.metadata_sectors * format::sector_bytes;
     const std::uint64_t old_superblock = job.old_layout.superblock_offset;
+    if (old_superblock != own.layout.superblock_offset) {
+        context_.world.metadata_moved(target.number);
+    }
     const bool inside = old_superblock + format::block_bytes <= device_bytes;
     const bool in_use = old_superblock + format::block_bytes >
                         std::min(own.layout.bitmap_offset, own.layout.superblock_offset);
