@@ -14,6 +14,7 @@
 #include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
+#include "agent/drbdmeta/version_probe.hpp"
 #include "daemon/process/run_to_end.hpp"
 #include "daemon/setup/answers.hpp"
 
@@ -55,7 +56,11 @@ result<std::set<std::string>> signatures_on(const std::string& path) {
         return fail("cannot identify its content: " + said.end.text(), path);
     }
     std::istringstream words(said.output);
-    return std::set<std::string>(std::istream_iterator<std::string>(words), {});
+    std::set<std::string> found(std::istream_iterator<std::string>(words), {});
+    if (drbdmeta::has_internal_metadata(path)) {
+        found.insert("drbd");
+    }
+    return found;
 }
 
 } // namespace
