@@ -42,24 +42,59 @@ result<> use_key(SSL_CTX* context, const role_files& from) {
     });
 }
 
-result<> use_truststore(SSL_CTX* context, const file& from) {
+// A revocation list of a CA above the issuer is optional, as for tlshd.
+int tolerate_missing_upper_lists(int is_valid, X509_STORE_CTX* check) {
+    if (is_valid == 0 && X509_STORE_CTX_get_error(check) == X509_V_ERR_UNABLE_TO_GET_CRL &&
+        X509_STORE_CTX_get_error_depth(check) > 0) {
+        X509_STORE_CTX_set_error(check, X509_V_OK);
+        return 1;
+    }
+    return is_valid;
+}
+
+using revocation_lists = std::vector<owned<X509_CRL>>;
+
+result<> use_truststore(X509_STORE* store, const file& from, const revocation_lists& lists) {
+    // Any certificate here ends a chain, also an intermediate CA's. So a revoked one must stay out.
+    X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN);
     return certificates_in(from).map([&](const auto& trusted) {
         for (const auto& each : trusted) {
-            X509_STORE_add_cert(SSL_CTX_get_cert_store(context), each.get());
+            if (std::ranges::none_of(lists, [&](const auto& list) {
+                    X509_REVOKED* entry = nullptr;
+                    return X509_CRL_get0_by_cert(list.get(), &entry, each.get()) == 1;
+                })) {
+                X509_STORE_add_cert(store, each.get());
+            }
         }
     });
 }
 
-result<> use_revocations(SSL_CTX* context, const file& from) {
-    if (from.path.empty()) {
-        return {};
+result<> use_authorities(SSL_CTX* context, const role_files& from) {
+    X509_STORE* const store = SSL_CTX_get_cert_store(context);
+    if (from.revocations.path.empty()) {
+        return use_truststore(store, from.truststore, {});
     }
-    return revocations_in(from).map([store = SSL_CTX_get_cert_store(context)](const auto& lists) {
+    return revocations_in(from.revocations).and_then([&](const auto& lists) {
         for (const auto& each : lists) {
             X509_STORE_add_crl(store, each.get());
         }
-        X509_STORE_set_flags(store, X509_V_FLAG_CRL_CHECK);
+        X509_STORE_set_flags(store, X509_V_FLAG_CRL_CHECK | X509_V_FLAG_CRL_CHECK_ALL);
+        X509_STORE_set_verify_cb(store, tolerate_missing_upper_lists);
+        return use_truststore(store, from.truststore, lists);
     });
+}
+
+// The server's side of the announcement in session.hpp. A session opts in by its application data.
+int accept_key_updates(SSL* session, const unsigned char** chosen, unsigned char* chosen_size,
+                       const unsigned char* offered, unsigned offered_size, void* /*unused*/) {
+    if (SSL_get_app_data(session) == nullptr ||
+        std::string_view(reinterpret_cast<const char*>(offered), offered_size)
+                .find(key_update_protocol) != 0) {
+        return SSL_TLSEXT_ERR_NOACK;
+    }
+    *chosen = offered + 1;
+    *chosen_size = offered[0];
+    return SSL_TLSEXT_ERR_OK;
 }
 
 // The context has no private key yet.
@@ -72,11 +107,11 @@ result<owned<SSL_CTX>> public_context(const role_files& from) {
     }
     // The in-kernel DRBD can't receive any record but data after the handshake.
     SSL_CTX_set_num_tickets(context, 0);
+    SSL_CTX_set_alpn_select_cb(context, accept_key_updates, nullptr);
     SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
     SSL_CTX_set_verify(context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
     return use_certificates(context, from.certificate)
-        .and_then([&] { return use_truststore(context, from.truststore); })
-        .and_then([&] { return use_revocations(context, from.revocations); })
+        .and_then([&] { return use_authorities(context, from); })
         .map([&] { return std::move(made); });
 }
 

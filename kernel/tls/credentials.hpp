@@ -3,10 +3,14 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 
 #include "kernel/tls/pem.hpp"
 
 namespace lockstep::tls {
+
+// The name, after its length, by which both sides announce in ALPN that they accept KeyUpdate.
+inline constexpr std::string_view key_update_protocol = "\x08lockstep";
 
 struct credentials {
     owned<SSL_CTX> client;

@@ -21,6 +21,14 @@ std::string trimmed(std::string text) {
     return text.erase(0, text.find_first_not_of(blanks));
 }
 
+std::string with_line_feeds(std::string_view given) {
+    std::string text(given);
+    for (std::size_t at = 0; at < text.size(); ++at) {
+        text[at] = text[at] == '\r' && text[at + 1] != '\n' ? '\n' : text[at];
+    }
+    return text;
+}
+
 file* file_for_key(role_files& of, std::string_view key) {
     return key == "x509.certificate"   ? &of.certificate
            : key == "x509.private_key" ? &of.key
@@ -53,7 +61,7 @@ std::array<file*, 8> node_files::all() {
 result<node_files> parse_tlshd_config(const file& config) {
     node_files found;
     role_files* section = nullptr;
-    std::istringstream lines{std::string(without_byte_order_mark(config.text))};
+    std::istringstream lines{with_line_feeds(without_byte_order_mark(config.text))};
     std::size_t number = 0;
     for (std::string line; std::getline(lines, line);) {
         ++number;
@@ -78,7 +86,8 @@ result<node_files> parse_tlshd_config(const file& config) {
 }
 
 result<node_files> find_files() {
-    for (const char* path : {"/etc/tlshd/config", "/etc/tlshd.conf"}) {
+    // In the order of tlshd, whose package installs the second file as a template.
+    for (const char* path : {"/etc/tlshd.conf", "/etc/tlshd/config"}) {
         if (::access(path, F_OK) == 0) {
             file config{path, {}};
             return read_into(config).and_then([&] { return parse_tlshd_config(config); });

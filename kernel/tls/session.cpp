@@ -88,8 +88,9 @@ BIO* session::new_transport(session& of) {
     return made;
 }
 
-session::session(const credentials& own, bool is_client, std::string peer_names)
-    : peer_names_(std::move(peer_names)),
+session::session(const credentials& own, bool is_client, std::string peer_names,
+                 std::uint32_t records_per_key)
+    : peer_names_(std::move(peer_names)), records_per_key_(records_per_key),
       ssl_(SSL_new((is_client ? own.client : own.server).get())) {
     if (!ssl_ || !require_names(SSL_get0_param(ssl_.get()), peer_names_)) {
         ssl_.reset();
@@ -98,6 +99,12 @@ session::session(const credentials& own, bool is_client, std::string peer_names)
     BIO* const transport = new_transport(*this);
     SSL_set_bio(ssl_.get(), transport, transport);
     is_client ? SSL_set_connect_state(ssl_.get()) : SSL_set_accept_state(ssl_.get());
+    if (records_per_key_ != 0) {
+        SSL_set_app_data(ssl_.get(), this);
+        SSL_set_alpn_protos(ssl_.get(),
+                            reinterpret_cast<const unsigned char*>(key_update_protocol.data()),
+                            key_update_protocol.size());
+    }
     if (char* const name = X509_VERIFY_PARAM_get0_host(SSL_get0_param(ssl_.get()), 0);
         is_client && name != nullptr) {
         SSL_ctrl(ssl_.get(), SSL_CTRL_SET_TLSEXT_HOSTNAME, TLSEXT_NAMETYPE_host_name, name);
@@ -131,12 +138,26 @@ result<std::size_t> session::decrypt(const_byte_span& received, byte_span into) 
     return finish_call(returned, received).map([count] { return count; });
 }
 
+// The next write sends the KeyUpdate.
+bool session::update_key_if_due() {
+    if (records_with_key_ < records_per_key_) {
+        return true;
+    }
+    records_with_key_ = 0;
+    const unsigned char* agreed = nullptr;
+    unsigned size = 0;
+    SSL_get0_alpn_selected(ssl_.get(), &agreed, &size);
+    return size == 0 || SSL_key_update(ssl_.get(), SSL_KEY_UPDATE_NOT_REQUESTED) == 1;
+}
+
 result<> session::encrypt(const_byte_span plaintext) {
     std::size_t count = 0;
     if (!plaintext.empty() &&
-        SSL_write_ex(ssl_.get(), plaintext.data(), plaintext.size(), &count) != 1) {
+        (!update_key_if_due() ||
+         SSL_write_ex(ssl_.get(), plaintext.data(), plaintext.size(), &count) != 1)) {
         return tl::unexpected(failure());
     }
+    records_with_key_ += (plaintext.size() + record_bytes_max - 1) / record_bytes_max;
     return {};
 }
 

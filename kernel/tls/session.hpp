@@ -9,14 +9,19 @@
 namespace lockstep::tls {
 
 inline constexpr std::size_t record_bytes_max = 16384; // of plaintext
+// Below the limits of RFC 8446 and RFC 9147 for AES-GCM and AES-CCM; at most 64 GiB.
+inline constexpr std::uint32_t records_per_key_max = 1U << 22U;
 
 // Whether the first bytes from a socket start a TLS handshake or an alert.
 bool looks_like_tls(const_byte_span first);
 
 class session {
 public:
-    // `peer_names`: see require_names().
-    session(const credentials& own, bool is_client, std::string peer_names);
+    // `peer_names`: see require_names(). Each direction gets a new key after `records_per_key`, but
+    // only if both sides announce that: the in-kernel DRBD can receive no KeyUpdate. 0 announces
+    // nothing.
+    session(const credentials& own, bool is_client, std::string peer_names,
+            std::uint32_t records_per_key = records_per_key_max);
     session(const session&) = delete;
     session& operator=(const session&) = delete;
 
@@ -35,9 +40,12 @@ private:
     static BIO* new_transport(session& of);
     void start_call(const_byte_span received);
     result<> finish_call(int returned, const_byte_span& received);
+    bool update_key_if_due();
     error failure() const;
 
     const std::string peer_names_;
+    const std::uint32_t records_per_key_;
+    std::uint64_t records_with_key_ = 0;
     owned<SSL> ssl_;
     const_byte_span input_; // during a call
     std::vector<std::byte> output_;

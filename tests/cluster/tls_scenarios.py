@@ -149,6 +149,7 @@ def unusable_files_are_named_and_tlshds_configuration_counts(hosts):
     for wrong, cause in (("/dev/zero", "larger than"), ("/etc", "Is a directory"), ("/etc/hosts", "holds no unencrypted")):
         beta.write("/etc/tlshd.conf", config.replace("/etc/elsewhere/tls.key", wrong))
         ended(beta.try_run("lockstep", "doctor"), 1, wrong, cause)
+    beta.shell("mkdir -p /etc/tlshd && echo '[authenticate.client]' >/etc/tlshd/config")  # the package's template
     beta.write("/etc/tlshd.conf", config)
     hosts.in_sync()
     hosts.alpha.shell(r"""cd /etc/lockstep-ca && : >/tmp/index &&

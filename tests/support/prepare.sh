@@ -53,11 +53,11 @@ if ! grep -q '^VERSION_ID="12"' /etc/os-release; then
 fi
 # All that unit tests call, or that the manual's examples name: another Debian has no more than these.
 unit_packages="drbd-utils libxml2-utils nbdkit libnbd-bin qemu-utils man-db groff-base git file systemd
-  nftables fio xfsprogs pcs faketime wireguard-tools lvm2 prometheus tmux zstd mold"
+  nftables fio xfsprogs pcs faketime wireguard-tools lvm2 prometheus tmux zstd mold openssl"
 lint_packages="clang clang-format clang-tidy lld mypy pyflakes3 shellcheck"
 test_packages="$unit_packages $lint_packages
   qemu-system-common qemu-system-x86 busybox-static cpio mmdebstrap spin chromium debhelper lintian strace
-  openssl openssh-client openssh-sftp-server
+  openssh-client openssh-sftp-server
   python3-bitarray python3-openssl python3-psutil python3-pycurl python3-pyparsing python3-simplejson"
 
 # prepare_packages GROUP...: installs what is missing of core, build, run, pacemaker, unit, lint, test.
