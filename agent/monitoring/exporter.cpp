@@ -24,6 +24,7 @@
 
 #include "agent/drbdmon/observer.hpp"
 #include "agent/monitoring/cluster_watch.hpp"
+#include "agent/monitoring/connection_limits.hpp"
 #include "agent/monitoring/metrics_text.hpp"
 #include "agent/monitoring/page_state.hpp"
 #include "kernel/base/owned_fd.hpp"
@@ -34,9 +35,10 @@ namespace {
 
 using namespace lockstep;
 
-// As many as scrape at once, and more; further ones wait for nobody.
-constexpr unsigned connections_max = 32;
-constexpr unsigned idle_seconds_max = 10;
+using monitoring::connection_limits;
+
+// With room for those that are shut down, and not yet closed by the library.
+constexpr unsigned sockets_max = 2 * connection_limits::connections_max;
 
 bool uses_tls(const control::snapshot& resource) {
     return std::ranges::any_of(resource.views(), [](const auto* view) { return view->net.tls; });
@@ -153,6 +155,22 @@ MHD_Result asked(void* node, MHD_Connection* by, const char* path, const char* m
     return reply(by, MHD_HTTP_NOT_FOUND, "the page is at /, the metrics are at /metrics\n");
 }
 
+int socket_of(MHD_Connection* connection) {
+    return MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
+}
+
+void connection_changed(void* limits, MHD_Connection* connection, void** /*state*/,
+                        MHD_ConnectionNotificationCode what) {
+    auto& own = *static_cast<connection_limits*>(limits);
+    what == MHD_CONNECTION_NOTIFY_STARTED ? own.opened(socket_of(connection))
+                                          : own.closed(socket_of(connection));
+}
+
+void request_ended(void* limits, MHD_Connection* connection, void** /*state*/,
+                   MHD_RequestTerminationCode /*how*/) {
+    static_cast<connection_limits*>(limits)->request_ended(socket_of(connection));
+}
+
 struct address final {
     // False: it is none.
     bool read(const std::string& text, std::uint16_t port) {
@@ -185,17 +203,20 @@ int serve(const std::string& where, std::uint16_t port) {
     const unsigned flags = static_cast<unsigned>(MHD_USE_EPOLL) |
                            (at.is_six ? static_cast<unsigned>(MHD_USE_IPv6) : 0U);
     this_node node;
+    connection_limits limits;
     const std::unique_ptr<MHD_Daemon, decltype(&MHD_stop_daemon)> server(
         MHD_start_daemon(flags, port, nullptr, nullptr, &asked, &node, MHD_OPTION_SOCK_ADDR,
-                         at.socket_address(), MHD_OPTION_CONNECTION_LIMIT, connections_max,
-                         MHD_OPTION_CONNECTION_TIMEOUT, idle_seconds_max, MHD_OPTION_END),
+                         at.socket_address(), MHD_OPTION_CONNECTION_LIMIT, sockets_max,
+                         MHD_OPTION_NOTIFY_CONNECTION, &connection_changed, &limits,
+                         MHD_OPTION_NOTIFY_COMPLETED, &request_ended, &limits, MHD_OPTION_END),
         &MHD_stop_daemon);
     if (server == nullptr) {
         fmt::print(stderr, "lockstep-exporter: can't listen at {}, port {}: {}\n", where, port,
                    std::strerror(errno));
         return 1;
     }
-    while (MHD_run_wait(server.get(), -1) == MHD_YES) {
+    while (MHD_run_wait(server.get(), 1000) == MHD_YES) {
+        limits.end_overdue();
     }
     fmt::print(stderr, "lockstep-exporter: the server has failed: {}\n", std::strerror(errno));
     return 1;

@@ -137,6 +137,29 @@ def a_first_write_to_a_disk_that_hangs_waits_for_the_activity_log(pair):
     until(lambda: waiting() == "0", "it has gone on")
 
 
+SLOW_CLIENTS = r"""
+import contextlib, select, socket, urllib.request
+held = [socket.create_connection(("127.0.0.1", 9943)) for _ in range(100)]
+for each in held:
+    with contextlib.suppress(OSError):
+        each.send(b"GET /metrics HTTP/1.1\r\nX: ")
+print(urllib.request.urlopen("http://127.0.0.1:9943/metrics", timeout=8).status)
+# The newest one sends a byte each second, until the exporter ends it.
+while not select.select(held[-1:], [], [], 1)[0]:
+    held[-1].send(b"x")
+"""
+
+
+def slow_clients_do_not_silence_the_exporter(pair):
+    alpha = pair.alpha
+    alpha.shell("lockstep-exporter --port 9943 >/dev/null 2>&1 & echo $! >/run/exporter")
+    try:
+        until(lambda: ":9943" in alpha.run("ss", "-ltn"), "it listens")
+        ended(alpha.try_run("python3", "-c", SLOW_CLIENTS, seconds=30), 0, "200")
+    finally:
+        alpha.shell("kill $(cat /run/exporter)")
+
+
 def the_plug_in_says_what_is_wrong(pair):
     pair.fresh(primary=pair.alpha)
     plug_in = "/usr/lib/drbd/check_drbd"
@@ -166,5 +189,6 @@ if __name__ == "__main__":
         a_part_that_flaps_is_an_alarm_and_a_single_restart_is_none,
         a_lost_peer_is_an_alarm_and_its_return_ends_it,
         the_plug_in_says_what_is_wrong,
+        slow_clients_do_not_silence_the_exporter,
         a_first_write_to_a_disk_that_hangs_waits_for_the_activity_log,
     ]))
