@@ -4,6 +4,7 @@
 
 #include <array>
 #include <ctime>
+#include <utility>
 
 #include <fmt/format.h>
 
@@ -29,7 +30,10 @@ void observer::look(scene& into) {
     engines_.look(into.resources, into.silent);
     into.node = host_name();
     into.time = time_now();
-    changes_.look(into.resources, into.time);
+    // The page looks only while somebody visits it.
+    const auto now = std::chrono::steady_clock::now();
+    const bool was_watching = now - std::exchange(last_look_, now) < std::chrono::seconds(5);
+    changes_.look(into.resources, was_watching ? into.time : "before " + into.time);
     into.changes = changes_.lines();
 }
 

@@ -1,6 +1,8 @@
 // Keeps a scene up to date with the engines of this node.
 #pragma once
 
+#include <chrono>
+
 #include "agent/drbdmon/changes.hpp"
 #include "agent/drbdmon/picture.hpp"
 #include "agent/drbdsetup/engine_watch.hpp"
@@ -16,6 +18,7 @@ public:
 private:
     drbdsetup::engine_watch engines_{control::runtime_directory()};
     changes changes_;
+    std::chrono::steady_clock::time_point last_look_;
 };
 
 } // namespace lockstep::drbdmon

@@ -1,10 +1,11 @@
-"""The page of lockstep-exporter in a real browser. It is loaded once.
+"""The page of lockstep-exporter in a real browser. Only the last scenario loads it again.
 
     page_scenarios.py STAGE     prints TAP
 """
 
 import re
 import sys
+import time
 
 from browser import WIDTH, Browser
 from nodes import Cluster, main, run_scenarios, until
@@ -68,6 +69,15 @@ def a_node_that_is_silent_is_not_called_safe(pair, page):
     expect("does not answer" not in page.text(), page.text())
 
 
+def a_change_that_nobody_watched_is_not_given_the_time_of_the_visit(pair, page):
+    page.call("Page.navigate", url="about:blank")
+    pair.alpha.run("drbdadm", "primary", "r0")
+    time.sleep(6)  # the pause between two visits is what is tested
+    page.call("Page.navigate", url="http://127.0.0.1:9942/")
+    page.shows("r0 role: Secondary -> Primary")
+    expect(re.search(r"before \d\d:\d\d:\d\d r0 role: Secondary -> Primary", page.text()), page.text())
+
+
 def run():
     with Cluster("page", sys.argv[1]) as cluster:
         pair = Pair(cluster)
@@ -79,6 +89,7 @@ def run():
                 what_needs_somebody_is_first_and_its_name_stays_text,
                 an_engine_that_stands_still_is_named_and_a_new_one_is_found,
                 a_node_that_is_silent_is_not_called_safe,
+                a_change_that_nobody_watched_is_not_given_the_time_of_the_visit,
             ], pair, page) else 0
 
 

@@ -9,7 +9,7 @@ import sys
 
 import commit_log
 import matrix_faults as faults
-from browser import Browser
+from browser import WIDTH, Browser
 from matrix_client import Client
 from matrix_cluster import DAEMON_LOG, TOPOLOGIES, MatrixCluster, processes_of
 from nodes import main, run_scenarios, until
@@ -218,6 +218,8 @@ def the_page_and_the_metrics_show_services_and_failovers(it, client):
     with Browser(it.beta, "http://127.0.0.1:9942/") as page:
         for words in ("offline", "the node is off", "r0 moved from alpha to beta", "stopped"):
             page.shows(words)
+        edges = page.value("[...document.querySelectorAll('table')].map(each => each.getBoundingClientRect().right)")
+        expect(max(edges) <= WIDTH, f"a table is wider than a phone: {edges}")
     it.beta.run("lockstep", "release", "r0")
 
 
