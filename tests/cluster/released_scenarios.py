@@ -7,13 +7,15 @@
 import sys
 from pathlib import Path
 
+from daemon_nodes import LOG
 from deployment import deployment
 from mesh import DISK, Mesh, peer_devices
-from nodes import TREE, main, run, run_scenarios
-from pair import expect, same
+from nodes import TREE, main, run, run_scenarios, until
+from pair import ended, expect, same
 
 FIXTURES = Path(TREE, "tests/fixtures/released")
-RELEASE = "e9994da6"
+RELEASES = ("e9994da6", "51837eae")
+SNAPSHOT = "/var/lib/drbd/snapshot.img"
 
 
 def write(node, word, at_mib):
@@ -26,17 +28,24 @@ def holds(node, word, at_mib):
                f"cmp - <(yes {word} | head -c 64k)")
 
 
+def uses_padding(node, kind):
+    """libblkid 2.40 and later do not recognize such a disk."""
+    padding = 4096 - (104 if kind == "pair-v08" else 1392)
+    last_block = f"dd if=/dev/sdb1 bs=4k skip={DISK // 4096 - 1} iflag=direct status=none"
+    return node.shell(f"{last_block} | tail -c {padding} | tr -d '\\0' | wc -c").strip() != "0"
+
+
 def save(it, archive):
     for node in it.cluster.nodes:
         node.power_off()
     top = Path(it.cluster.directory)
-    files = [each.relative_to(top) for pattern in ("*/sdb1.img", "*/up/var/lib/lockstepd", "*/up/etc/lockstep.conf")
-             for each in sorted(top.glob(pattern))]
+    patterns = ("*/sdb1.img", "*/up/var/lib/lockstepd", "*/up/var/lib/drbd", "*/up/etc/lockstep.conf")
+    files = [each.relative_to(top) for pattern in patterns for each in sorted(top.glob(pattern))]
     run("tar", "-C", top, "--sparse", "-cJf", archive, *files)
 
 
-def load(it, name):
-    run("tar", "-C", it.cluster.directory, "--overwrite", "-xf", FIXTURES / RELEASE / f"{name}.tar.xz")
+def load(it, release, name):
+    run("tar", "-C", it.cluster.directory, "--overwrite", "-xf", FIXTURES / release / f"{name}.tar.xz")
     it.cluster.start()
 
 
@@ -60,6 +69,58 @@ def record(stage, release):
         it.gamma.link(False)
         write(it.alpha, "survivors", 40)
         save(it, FIXTURES / release / "mesh-protocol-a.tar.xz")
+    for kind in "pair-v08", "mesh":
+        with deployment("released", stage, kind) as it:
+            record_snapshot(it)
+            save(it, FIXTURES / release / f"{kind}-snapshot.tar.xz")
+    with deployment("released", stage, "pair-v08") as it:
+        record_operation(it)
+        save(it, FIXTURES / release / "pair-operated.tar.xz")
+
+
+def record_snapshot(it):
+    """beta has a snapshot of its disk from before a write that no activity log covers."""
+    it.cluster.start()
+    it.create()
+    write(it.alpha, "everywhere", 0)
+    it.alpha.shell("drbdadm suspend-io r0")
+    it.beta.shell(f"dd if=/dev/sdb1 of={SNAPSHOT} bs=1M iflag=direct conv=sparse,fsync")
+    it.alpha.shell("drbdadm resume-io r0")
+    write(it.alpha, "survivors", 56)
+    it.alpha.shell("lockstep maintenance r0 && drbdadm secondary r0")
+    for node in it.replicas:
+        node.shell("drbdadm down r0 && drbdadm up r0")
+    until(it.is_in_sync, "all are connected")
+    it.alpha.run("drbdadm", "primary", "r0")
+    # Each needs a transaction, so the last block of the log gets one.
+    for extent in range(9):
+        write(it.alpha, "everywhere", 4 * extent)
+    it.alpha.shell("drbdadm suspend-io r0")
+
+
+def record_operation(it):
+    """A repaired split brain, an interrupted scrub, a move, standby and maintenance."""
+    it.cluster.start()
+    it.create()
+    it.alpha.shell("lockstep evict r0")
+    it.until_record(it.gamma, primary=2)
+    it.beta.shell("lockstep maintenance r0")
+    it.alpha.shell("lockstep standby")
+    for node in it.cluster.nodes:
+        it.kill_daemon(node)
+        node.shell("sed -i 's/fencing resource-and-stonith;//' /etc/drbd.conf")
+    for node in it.replicas:
+        node.run("drbdadm", "adjust", "r0")
+    it.alpha.shell("drbdadm disconnect r0 && drbdadm primary --force r0")
+    write(it.alpha, "discarded", 8)
+    write(it.beta, "survivors", 8)
+    it.alpha.shell("drbdadm secondary r0 && drbdadm connect --discard-my-data r0")
+    it.beta.run("drbdadm", "adjust", "r0")
+    until(it.is_in_sync, "the repair")
+    it.beta.shell("lockstep scrub --rate 2M r0 >/dev/null 2>&1 & "
+                  "until [ -s /var/lib/drbd/scrub-r0 ]; do sleep 0.1; done; kill $!")
+    for node in it.beta, it.alpha:
+        node.shell("drbdadm down r0 && sync")
 
 
 def catches_up(it, stale, primary):
@@ -70,10 +131,10 @@ def catches_up(it, stale, primary):
     expect(64 <= received_kib < DISK / 2048, f"{stale.name} received {received_kib} KiB, which is no partial resync")
 
 
-def resumes(stage, kind):
+def resumes(stage, release, kind):
     """alpha, the preferred node, died as Primary. beta took over and wrote before all lost power."""
     with deployment("released", stage, kind) as it:
-        load(it, kind)
+        load(it, release, kind)
         it.configure_resource()
         for node in it.cluster.nodes:
             it.start_daemon(node)
@@ -83,23 +144,27 @@ def resumes(stage, kind):
         primary = it.whole()
         primary.run("drbdadm", "primary", "r0")  # returns when the device exists
         catches_up(it, it.alpha, primary)
+        same([each.name for each in it.replicas if uses_padding(each, kind)], [])
 
 
 def a_released_pair_on_v08_resumes(stage):
-    resumes(stage, "pair-v08")
+    for release in RELEASES:
+        resumes(stage, release, "pair-v08")
 
 
 def a_released_pair_on_v09_resumes(stage):
-    resumes(stage, "pair-v09")
+    for release in RELEASES:
+        resumes(stage, release, "pair-v09")
 
 
 def a_released_mesh_resumes(stage):
-    resumes(stage, "mesh")
+    for release in RELEASES:
+        resumes(stage, release, "mesh")
 
 
-def released_positions_decide_the_resync_within_a_generation(stage):
+def positions_decide(stage, release):
     with deployment("released", stage, "mesh") as it:
-        load(it, "mesh-protocol-a")
+        load(it, release, "mesh-protocol-a")
         uuids = {each.shell("tail -c 4088 /dev/sdb1 | od -An -tx1 -N8") for each in it.replicas}
         same(len(uuids), 1)
         mesh = Mesh(it.cluster)
@@ -110,6 +175,54 @@ def released_positions_decide_the_resync_within_a_generation(stage):
         catches_up(it, it.gamma, it.alpha)
 
 
+def released_positions_decide_the_resync_within_a_generation(stage):
+    for release in RELEASES:
+        positions_decide(stage, release)
+
+
+def released_checkpoints_reveal_a_restored_snapshot(stage):
+    for kind, version in ("pair-v08", "v08"), ("mesh", "v09"):
+        with deployment("released", stage, kind) as it:
+            load(it, "51837eae", f"{kind}-snapshot")
+            it.configure_resource()
+            it.beta.shell(f"dd if={SNAPSHOT} of=/dev/sdb1 bs=1M oflag=direct")
+            # An edit before apply-al keeps both the checkpoints and the log, whose last block is in use.
+            dump = f"drbdmeta --force 0 {version} /dev/sdb1 internal dump-md | grep -e checkpoint-own -e bits-set"
+            before = it.alpha.shell(dump)
+            expect("checkpoint-own" in before, before)
+            it.alpha.shell(f"drbdmeta --force 0 {version} /dev/sdb1 internal write-dev-uuid 1234")
+            same((it.alpha.shell(dump), uses_padding(it.alpha, kind)), (before, True))
+            ended(it.alpha.try_run("drbdadm", "apply-al", "r0"), 0, "Marked additional 36 MB")
+            for node in it.replicas:
+                node.shell("drbdadm up r0 && drbdadm down r0")
+                expect(not uses_padding(node, kind), f"{node.name} is not converted")
+            for node in it.replicas:
+                node.run("drbdadm", "up", "r0")
+            until(it.is_in_sync, "all replicas are in sync", 60)
+            expect("restored to an earlier state" in it.beta.run("cat", LOG), "the restore was not noticed")
+            it.disks_are_equal()
+            it.alpha.run("drbdadm", "primary", "r0")
+            holds(it.alpha, "survivors", 56)
+
+
+def released_history_standby_maintenance_undo_and_scrub_files_are_read(stage):
+    with deployment("released", stage, "pair-v08") as it:
+        load(it, "51837eae", "pair-operated")
+        it.configure_resource()
+        for node in it.replicas:
+            node.run("drbdadm", "up", "r0")
+        until(it.is_in_sync, "both are connected")
+        it.alpha.shell("lockstep divergence r0 --image /tmp/image && "
+                       "dd if=/tmp/image bs=64k skip=128 count=1 status=none | cmp - <(yes discarded | head -c 64k) && "
+                       "umount /tmp/image")
+        it.beta.run("drbdadm", "primary", "r0")
+        ended(it.beta.try_run("lockstep", "scrub", "r0"), 0, "continuing at")
+        for node in it.cluster.nodes:
+            it.start_daemon(node)
+        for command, words in (("history", "r0 moved from alpha to beta"), ("status", "standby"), ("status", "maintenance")):
+            until(lambda its=command, wanted=words: wanted in it.beta.try_run("lockstep", its).stdout, words)
+
+
 def run_all():
     if sys.argv[2:3] == ["--record"]:
         return record(sys.argv[1], sys.argv[3])
@@ -118,6 +231,8 @@ def run_all():
         a_released_pair_on_v09_resumes,
         a_released_mesh_resumes,
         released_positions_decide_the_resync_within_a_generation,
+        released_checkpoints_reveal_a_restored_snapshot,
+        released_history_standby_maintenance_undo_and_scrub_files_are_read,
     ], sys.argv[1])
 
 

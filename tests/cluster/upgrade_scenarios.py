@@ -1,6 +1,6 @@
-"""Upgrades from the last release node by node, and goes back, while a service of lockstepd writes.
+"""Upgrades from an earlier release node by node, and goes back, while a service of lockstepd writes.
 
-    upgrade_scenarios.py STAGE CACHE     prints TAP; the release is built from git history and kept in CACHE
+    upgrade_scenarios.py STAGE CACHE RELEASE     prints TAP; the release is built from git history and kept in CACHE
 """
 
 import shutil
@@ -9,11 +9,12 @@ import tempfile
 from pathlib import Path
 
 from account import BLOCKS, DEVICE, WRITER, Account, contents
+from daemon_nodes import LOG
 from deployment import deployment
 from kept import kept
 from nodes import SLOWNESS, TREE, main, run, run_scenarios, until
 from pair import expect, same
-from released_scenarios import RELEASE
+from released_scenarios import uses_padding
 
 SERVICE = """services {{ command writer {{
     start "setsid flock /run/writer python3 -B {writer} {device} {blocks} $$ $(($(wc -l <{log}) + 1)) \
@@ -23,12 +24,12 @@ SERVICE = """services {{ command writer {{
 }} }}"""
 
 
-def build_release(into):
-    known = run("git", "-C", TREE, "cat-file", "-e", RELEASE, check=False).returncode == 0
-    expect(known, f"this clone lacks the commit {RELEASE}; run git fetch --unshallow")
+def build_release(release, into):
+    known = run("git", "-C", TREE, "cat-file", "-e", release, check=False).returncode == 0
+    expect(known, f"this clone lacks the commit {release}; run git fetch --unshallow")
     with tempfile.TemporaryDirectory() as source:
         run("bash", "-ec", 'git -C "$0" archive "$1" | tar -x; . tests/support/prepare.sh; '
-            "prepare_build demo programs; prepare_stage demo", TREE, RELEASE, cwd=source)
+            "prepare_build demo programs; prepare_stage demo", TREE, release, cwd=source)
         shutil.move(f"{source}/build/demo/stage", into)
 
 
@@ -45,7 +46,7 @@ def writes_go_on(it, account):
     return primary
 
 
-def install(it, node, stage):
+def install(it, node, stage, in_place):
     """The steps of doc/upgrades.md."""
     node.run("cp", "-a", "--remove-destination", f"{stage}/usr", "/")
     node.run("pkill", "-x", "lockstepd")
@@ -53,23 +54,28 @@ def install(it, node, stage):
     it.start_daemon(node)
     it.whole()
     if node in it.replicas:
-        node.shell("lockstep standby && drbdadm down r0 && drbdadm up r0 && lockstep online && drbdadm wait-sync r0")
+        node.shell("drbdsetup restart-engine r0 && drbdadm wait-sync r0" if in_place else
+                   "lockstep standby && drbdadm down r0 && drbdadm up r0 && lockstep online && drbdadm wait-sync r0")
         node.shell(f"cmp /proc/$(pgrep -nx lockstep-engine)/exe {stage}/usr/lib/lockstep/lockstep-engine")
 
 
-def upgrade_and_go_back(kind, old, new):
+def upgrade_and_go_back(kind, old, new, in_place=False):
     # Every node sees the tree, so the writer's log is there.
     with tempfile.TemporaryDirectory(dir=new.parent) as shared, deployment("upgrade", old, kind) as it:
         old = shutil.copytree(old, f"{shared}/old", symlinks=True)
         account = Account(f"{shared}/log")
         Path(f"{account.path}.errors").touch()
+        if in_place:
+            it.cluster.environment = [f"LOCKSTEP_ENGINE_OPTIONS=--log={LOG} --recovery=yes"]
         it.cluster.start()
         it.create(SERVICE.format(writer=WRITER, device=DEVICE, blocks=BLOCKS, log=account.path))
         primary = writes_go_on(it, account)
         for stage in new, old:
             for node in sorted(it.cluster.nodes, key=lambda each: each is primary):
-                install(it, node, stage)
+                install(it, node, stage, in_place=in_place and stage is new and node is primary)
                 primary = writes_go_on(it, account)
+                if stage is new and node in it.replicas:
+                    expect(not uses_padding(node, kind), f"the disk of {node.name} is not converted")
                 # Later writes could hide a loss, so the data are checked at each step.
                 primary.shell("pkill -STOP -f acknowledged_[w]riter; "
                               "until pgrep -r T -f '^python3.*acknowledged_[w]riter'; do sleep 0.01; done")
@@ -86,11 +92,19 @@ def three_replicas_are_upgraded_and_downgraded_under_a_writer(old, new):
     upgrade_and_go_back("mesh", old, new)
 
 
+def engines_are_replaced_under_a_writer_that_stays(old, new):
+    for kind in "pair-v08", "mesh":
+        upgrade_and_go_back(kind, old, new, in_place=True)
+
+
 def run_all():
+    release = sys.argv[3]
     return run_scenarios([
         a_pair_is_upgraded_and_downgraded_under_a_writer,
         three_replicas_are_upgraded_and_downgraded_under_a_writer,
-    ], kept(Path(sys.argv[2], f"release-{RELEASE}"), build_release), Path(sys.argv[1]).resolve())
+        *([] if release == "e9994da6" else [engines_are_replaced_under_a_writer_that_stays]),
+    ], kept(Path(sys.argv[2], f"release-{release}"), lambda into: build_release(release, into)),
+        Path(sys.argv[1]).resolve())
 
 
 if __name__ == "__main__":

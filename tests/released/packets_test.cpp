@@ -1,4 +1,4 @@
-// The mesh's packets as the release e9994da6 sent them (doc/mesh-formats.md).
+// The mesh's packets as the releases e9994da6 and 51837eae sent them (doc/mesh-formats.md).
 #include <fstream>
 
 #include <fmt/format.h>
@@ -16,10 +16,10 @@ using packet = std::vector<std::byte>;
 
 constexpr std::size_t mesh_version_at = 8 + 56;
 
-// The first is CONNECTION_FEATURES, from node 1 to node 0.
-std::vector<packet> released_packets() {
+// The first of e9994da6 is CONNECTION_FEATURES, from node 1 to node 0.
+std::vector<packet> released_packets(const std::string& release = "e9994da6") {
     std::vector<packet> packets;
-    std::ifstream file(RELEASED_PACKETS);
+    std::ifstream file(RELEASED_PACKETS "/" + release + "/packets.txt");
     for (std::string name, hex; file >> name >> hex;) {
         packet& bytes = packets.emplace_back();
         for (std::size_t at = 0; at < hex.size(); at += 2) {
@@ -30,17 +30,30 @@ std::vector<packet> released_packets() {
     return packets;
 }
 
+template <class X>
+void assert_alike(const_byte_span golden, const wire::protocol& rules, wire::command code,
+                  std::uint16_t volume, const X& value) {
+    packet ours(wire::bitmap_packet_bytes_max);
+    assert_int_equal(wire::encode_packet(ours, rules, volume, code, value), golden.size());
+    assert_memory_equal(ours.data(), golden.data(), golden.size());
+    assert_true(wire::decode<X>(code, golden.subspan(16), rules) == value);
+}
+
 void released_packets_are_read_and_written_alike(void**) {
     const auto packets = released_packets();
     std::size_t next = 1;
-    released::each_sample([&]<class X>(wire::command code, std::uint16_t volume, const X& value) {
-        const const_byte_span golden = packets.at(next++);
-        packet ours(wire::bitmap_packet_bytes_max);
-        assert_int_equal(wire::encode_packet(ours, released::mesh_rules, volume, code, value),
-                         golden.size());
-        assert_memory_equal(ours.data(), golden.data(), golden.size());
-        assert_true(wire::decode<X>(code, golden.subspan(16), released::mesh_rules) == value);
+    released::each_sample([&](wire::command code, std::uint16_t volume, const auto& value) {
+        assert_alike(packets.at(next++), released::mesh_rules, code, volume, value);
     });
+    assert_int_equal(next, packets.size());
+}
+
+void packets_of_mesh_versions_2_and_3_are_read_and_written_alike(void**) {
+    const auto packets = released_packets("51837eae");
+    std::size_t next = 0;
+    released::each_later_sample(
+        [&](const wire::protocol& rules, wire::command code, std::uint16_t volume,
+            const auto& value) { assert_alike(packets.at(next++), rules, code, volume, value); });
     assert_int_equal(next, packets.size());
 }
 
@@ -89,6 +102,7 @@ void a_later_peer_gets_our_mesh_version(void**) {
 int main() {
     const CMUnitTest tests[] = {
         cmocka_unit_test(released_packets_are_read_and_written_alike),
+        cmocka_unit_test(packets_of_mesh_versions_2_and_3_are_read_and_written_alike),
         cmocka_unit_test(a_peer_that_sends_no_mesh_version_has_version_1),
         cmocka_unit_test(a_later_peer_gets_our_mesh_version),
     };

@@ -1,9 +1,10 @@
-// The values from which the release e9994da6 encoded packets.txt. Any two fields of a packet differ
+// The values from which the releases encoded their packets.txt. Any two fields of a packet differ
 // in at least one sample, so exchanging two fields changes the bytes.
 #pragma once
 
 #include <numeric>
 
+#include "kernel/wire/integrity_payloads.hpp"
 #include "kernel/wire/mesh_payloads.hpp"
 
 namespace lockstep::released {
@@ -17,7 +18,7 @@ std::array<std::uint64_t, Count> counting_from(std::uint64_t first) {
     return values;
 }
 
-// Calls use(command, volume, payload) in the order of the file.
+// Calls use(command, volume, payload) in the order of e9994da6's file.
 template <class Use>
 void each_sample(Use use) {
     using wire::command;
@@ -68,6 +69,57 @@ void each_sample(Use use) {
         wire::resize_reply{.id = 0x6101, .capacity_sectors = 0x6200, .has_succeeded = true});
     use(command::dagtag, wire::whole_resource, wire::dagtag{0x7100});
     use(command::peer_ack, wire::whole_resource, wire::peer_ack{.nodes = 5, .position = 0x8100});
+}
+
+// Calls use(rules, command, volume, payload) in the order of 51837eae's file.
+template <class Use>
+void each_later_sample(Use use) {
+    using wire::command;
+    wire::protocol rules = mesh_rules;
+    rules.checks_integrity = true;
+    for (const std::uint32_t version : {2U, 3U}) {
+        rules.mesh_version = version;
+        for (unsigned bit = 1; bit <= 4; bit *= 2) {
+            const auto flag = [bit](unsigned number) { return (number & bit) != 0; };
+            use(rules, command::node_report, wire::whole_resource,
+                wire::node_report{.claim = 0x1101,
+                                  .backed = 0x1101,
+                                  .is_primary = flag(1),
+                                  .primary_path = 5,
+                                  .forwards = version == 3 && flag(2)});
+            use(rules, command::replica_report, 1,
+                wire::replica_report{.lineage = counting_from<33>(0x2100),
+                                     .disk = 8,
+                                     .to_you = {.replication = 16,
+                                                .has_no_vote = flag(1),
+                                                .invalidates = flag(2),
+                                                .keeps_bitmap = version == 3 && flag(3),
+                                                .is_indirect = flag(4)},
+                                     .voters = {.current = 7, .next = 15},
+                                     .defers_resync = flag(5)});
+        }
+        use(rules, command::roster, 2,
+            wire::roster{.id = 0x3101,
+                         .lineage = counting_from<33>(0x3200),
+                         .recipients = 7,
+                         .in_step = 3,
+                         .voters = {.current = 7, .next = 15}});
+    }
+    use(rules, command::forward_grant, 3,
+        wire::forward_grant{0x4101, 0x4200, counting_from<33>(0x4300)});
+    use(rules, command::forward_request, 3, wire::forward_request{0x5101, 0x5200, 8192, 4, true});
+    use(rules, command::forward_reply, 3, wire::forward_reply{0x6101, true});
+    use(rules, command::checkpoint, 4, wire::checkpoint{0x7100, 0x7200, true, 0x7300, 0x7400});
+    use(rules, command::scrub_request, 5,
+        wire::scrub_request{0x8101, 0x8200, 8192, wire::scrub_op::record, 2, 1});
+    use(rules, command::scrub_reply, 5,
+        wire::scrub_reply{0x9101, true, false, counting_from<64>(0x9200)});
+    use(rules, command::security_notice, wire::whole_resource,
+        wire::security_notice{true, 0xa100, 0xa200});
+    use(rules, command::use_notice, wire::whole_resource,
+        wire::use_notice{0xb100, 0xb200, true, true, false});
+    use(rules, command::use_notice, wire::whole_resource,
+        wire::use_notice{0xb100, 0xb200, true, false, true});
 }
 
 } // namespace lockstep::released
