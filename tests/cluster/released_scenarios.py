@@ -181,7 +181,7 @@ def released_positions_decide_the_resync_within_a_generation(stage):
 
 
 def released_checkpoints_reveal_a_restored_snapshot(stage):
-    for kind, version in ("pair-v08", "v08"), ("mesh", "v09"):
+    for kind, version, peers in ("pair-v08", "v08", 1), ("mesh", "v09", 2):
         with deployment("released", stage, kind) as it:
             load(it, "51837eae", f"{kind}-snapshot")
             it.configure_resource()
@@ -192,7 +192,7 @@ def released_checkpoints_reveal_a_restored_snapshot(stage):
             expect("checkpoint-own" in before, before)
             it.alpha.shell(f"drbdmeta --force 0 {version} /dev/sdb1 internal write-dev-uuid 1234")
             same((it.alpha.shell(dump), uses_padding(it.alpha, kind)), (before, True))
-            ended(it.alpha.try_run("drbdadm", "apply-al", "r0"), 0, "Marked additional 36 MB")
+            ended(it.alpha.try_run("drbdadm", "apply-al", "r0"), 0, f"Marked additional {36 * peers} MB")
             for node in it.replicas:
                 node.shell("drbdadm up r0 && drbdadm down r0")
                 expect(not uses_padding(node, kind), f"{node.name} is not converted")
@@ -212,7 +212,7 @@ def released_history_standby_maintenance_undo_and_scrub_files_are_read(stage):
         for node in it.replicas:
             node.run("drbdadm", "up", "r0")
         until(it.is_in_sync, "both are connected")
-        it.alpha.shell("lockstep divergence r0 --image /tmp/image && "
+        it.alpha.shell("lockstep divergence r0 --image /tmp/image --partial && "
                        "dd if=/tmp/image bs=64k skip=128 count=1 status=none | cmp - <(yes discarded | head -c 64k) && "
                        "umount /tmp/image")
         it.beta.run("drbdadm", "primary", "r0")
