@@ -1,4 +1,4 @@
-"""Disks that grow under a pair: online, and while it was down.
+"""Disks that grow under a pair or a mesh: online, and while it was down.
 
     resize_scenarios.py STAGE     prints TAP
 """
@@ -8,12 +8,20 @@ import os
 import subprocess
 import sys
 
+from mesh import Mesh
 from nodes import SLOWNESS, Cluster, after, main, resource_text, run, run_scenarios, until
 from pair import ended, expect
 
 MIB = 1 << 20
 OLD, NEW = 32 * MIB, 64 * MIB
 KNOWN = "/var/lib/drbd/drbd-minor-0.lkbd"
+
+
+def set_disks(nodes, size):
+    for node in nodes:
+        path, loop = node.disks["sdb1"]
+        os.truncate(path, size)
+        run("losetup", "--set-capacity", loop)
 
 
 class GrowingPair:
@@ -29,10 +37,7 @@ class GrowingPair:
         return self.nodes[0]
 
     def set_disks(self, size):
-        for node in self.nodes:
-            path, loop = node.disks["sdb1"]
-            os.truncate(path, size)
-            run("losetup", "--set-capacity", loop)
+        set_disks(self.nodes, size)
 
     def fresh(self, meta_of_beta="internal"):
         for node in self.nodes:
@@ -97,15 +102,15 @@ def a_crashed_node_attaches_after_an_online_resize(pair):
     expect(pair.size() == data_bytes(NEW), f"the device has {pair.size()} bytes")
 
 
-def grows_online_and_then_offline(nodes, set_disks, in_sync):
+def grows_online_and_then_offline(nodes, in_sync):
     """Only the first node gets the command."""
     size = int(nodes[0].run("blockdev", "--getsize64", "/dev/sdb1"))
-    set_disks(2 * size)
+    set_disks(nodes, 2 * size)
     nodes[0].run("drbdadm", "resize", "r0")
     in_sync()
     for node in nodes:
         until(lambda its=node: its.run("cat", KNOWN).split()[0] == str(2 * size), f"{node.name} records the move")
-    set_disks(3 * size)
+    set_disks(nodes, 3 * size)
     for node in nodes[1:]:
         node.shell("drbdsetup check-resize 0 && drbdadm down r0 && drbdadm up r0")
         in_sync()
@@ -113,7 +118,14 @@ def grows_online_and_then_offline(nodes, set_disks, in_sync):
 
 def each_node_finds_its_metadata_after_a_second_growth(pair):
     pair.fresh()
-    grows_online_and_then_offline(pair.nodes, pair.set_disks, pair.in_sync)
+    grows_online_and_then_offline(pair.nodes, pair.in_sync)
+
+
+def each_node_of_a_mesh_finds_its_metadata_after_a_second_growth(_):
+    with Cluster("resize3", sys.argv[1]) as cluster:
+        mesh = Mesh.started(cluster)
+        mesh.fresh()
+        grows_online_and_then_offline(mesh.nodes, mesh.in_sync)
 
 
 def a_disk_that_grew_while_it_was_down_is_found(pair):
@@ -195,6 +207,7 @@ def a_peer_that_does_not_answer_is_named_and_the_device_grows_later(pair):
 
 SCENARIOS = [a_device_grows_under_a_mounted_filesystem,
              a_crashed_node_attaches_after_an_online_resize, each_node_finds_its_metadata_after_a_second_growth,
+             each_node_of_a_mesh_finds_its_metadata_after_a_second_growth,
              a_disk_that_grew_while_it_was_down_is_found, attach_remembers_how_large_the_disk_is,
              a_smaller_size_is_taken_when_asked_for, the_command_ends_when_a_slow_peer_has_agreed,
              a_peer_that_does_not_answer_is_named_and_the_device_grows_later]
