@@ -11,6 +11,10 @@ add_test(NAME machine_storage
          COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/storage_scenarios.py ${CMAKE_BINARY_DIR}
                  ${LOCKSTEP_KEPT}/machine-images)
 set_tests_properties(machine_storage PROPERTIES LABELS machine TIMEOUT 1800 COST 300 RESOURCE_LOCK machines)
+add_test(NAME machine_host
+         COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/host_scenarios.py ${CMAKE_BINARY_DIR}
+                 ${LOCKSTEP_KEPT}/machine-images)
+set_tests_properties(machine_host PROPERTIES LABELS machine TIMEOUT 2400 COST 300 RESOURCE_LOCK machines)
 # By `./check machines` only.
 add_test(NAME machine_three
          COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/three_machines_scenarios.py ${CMAKE_BINARY_DIR}

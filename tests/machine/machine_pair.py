@@ -1,7 +1,7 @@
 """Two machines with Lockstep from its package, and resources between them."""
 
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -28,7 +28,10 @@ def room_with_ublk(images: Path, package: Path, *more_packages: str) -> Room:
     return Room(images, suite, sorted({*needs_of(package), "fio", *more_packages}))
 
 
-def install(machine: Machine, package: Path, for_volumes: str) -> None:
+def install(machine: Machine, package: Path, for_volumes: str, libraries: Sequence[Path] = ()) -> None:
+    for each in libraries:
+        machine.put(each, "/root/library.deb")
+        machine.run("dpkg --install /root/library.deb", 300)
     machine.put(package, "/root/lockstep.deb")
     machine.run("dpkg --install /root/lockstep.deb", 300)
     # A program's first start takes seconds on an emulated processor that is shared.
@@ -39,18 +42,19 @@ def install(machine: Machine, package: Path, for_volumes: str) -> None:
 class Pair:
     """Disk 0 is for r0, volumes lie on disk 1."""
 
-    def __init__(self, room: Room, package: Path, disks: list[str] | None = None) -> None:
+    def __init__(self, room: Room, package: Path, disks: list[str] | None = None,
+                 libraries: Sequence[Path] = ()) -> None:
         self.alpha, self.beta = [room.boot(name, disks or DISKS) for name in ("alpha", "beta")]
         self.disks = [disk.path for disk in self.alpha.disks]
         with ThreadPoolExecutor(2) as beside:
-            list(beside.map(lambda each: install(each, package, self.disks[1]), self.both))
+            list(beside.map(lambda each: install(each, package, self.disks[1], libraries), self.both))
 
     @property
     def both(self) -> tuple[Machine, Machine]:
         return self.alpha, self.beta
 
-    def create(self, name: str, minor: int, disks: str | list[str], disk_options: str = "") -> None:
-        """Volumes if it is given a list. Primary on alpha, and in sync."""
+    def configure(self, name: str, minor: int, disks: str | list[str], disk_options: str = "") -> None:
+        """Volumes if it is given a list."""
         if isinstance(disks, str):
             volumes = f"device minor {minor}; disk {disks}; meta-disk internal;"
         else:
@@ -59,8 +63,13 @@ class Pair:
         text = (f"resource {name} {{\ndisk {{ resync-rate 100M; {disk_options} }}\n{volumes}\n"
                 f"{HOSTS.format(port=7789 + minor)}}}")
         for machine in self.both:
-            machine.run(f"cat >/etc/drbd.d/{name}.res <<'E'\n{text}\nE\n"
-                        f"drbdadm create-md {name} && drbdadm up {name} && sync")
+            machine.run(f"cat >/etc/drbd.d/{name}.res <<'E'\n{text}\nE\n")
+
+    def create(self, name: str, minor: int, disks: str | list[str], disk_options: str = "", create: str = "") -> None:
+        """Primary on alpha, and in sync."""
+        self.configure(name, minor, disks, disk_options)
+        for machine in self.both:
+            machine.run(f"{create or f'drbdadm create-md {name}'} && drbdadm up {name} && sync")
         self.alpha.run(f"drbdadm primary --force {name}")
         self.in_sync(name)
 
