@@ -26,6 +26,7 @@ import subprocess
 import sys
 import time
 import zlib
+from pathlib import Path
 
 import leftovers
 
@@ -34,6 +35,7 @@ NETWORKS = ("10.78.0", "10.78.1")
 NETWORK = NETWORKS[0]
 LOOP_MAJOR = 7
 LOOP_NODES = 96
+LOOP_CTL_REMOVE = 0x4C81
 PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"  # in the nodes
 # How many times longer everything takes here than on the machine for which limits of time were chosen:
 # tests/run_tests.py has measured it.
@@ -56,6 +58,22 @@ def run(*command, check=True, **options):
     if check and done.returncode != 0:
         raise Failed(f"{' '.join(map(str, command))}: exit {done.returncode}\n{done.stdout or ''}")
     return done
+
+
+def attach_loop(path):
+    """A loop device keeps a discard limit of 0 from its last user, such as the engine of a node that lost power.
+    Current kernels refuse to raise that limit again, so such a device is removed, and another one is taken."""
+    for _ in range(LOOP_NODES):
+        loop = run("losetup", "--find", "--show", "--direct-io=on", path).stdout.strip()
+        queue = Path("/sys/block", os.path.basename(loop), "queue")
+        limit, possible = (int((queue / name).read_text()) for name in ("discard_max_bytes", "discard_max_hw_bytes"))
+        if limit != 0 or possible == 0:
+            return loop
+        run("losetup", "--detach", loop)
+        with open("/dev/loop-control", "rb") as control, contextlib.suppress(OSError):  # another test has taken it
+            fcntl.ioctl(control, LOOP_CTL_REMOVE, int(loop.removeprefix("/dev/loop")))
+        create_loop_devices()
+    raise Failed(f"no loop device for {path} offers discards")
 
 
 def until(condition, what, seconds=20.0):
@@ -162,8 +180,7 @@ class Node:
         path = f"{self.directory}/{device}.img"
         with open(path, "wb") as image:
             image.truncate(size)
-        loop = run("losetup", "--find", "--show", "--direct-io=on", path).stdout.strip()
-        self.disks[device] = (path, loop)
+        self.disks[device] = (path, attach_loop(path))
         return path
 
     def add_faulty_disk(self, device, size):
@@ -187,8 +204,7 @@ class Node:
             stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL))
         served = f"{mount}/nbd"
         until(lambda: os.path.exists(served) and os.path.getsize(served) == size, "nbdfuse")
-        loop = run("losetup", "--find", "--show", "--direct-io=on", served).stdout.strip()
-        self.disks[device] = (f"{path}.raw", loop)
+        self.disks[device] = (f"{path}.raw", attach_loop(served))
         return path
 
     @staticmethod
