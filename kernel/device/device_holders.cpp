@@ -9,6 +9,7 @@
 #include <cstdlib>
 #include <fstream>
 #include <memory>
+#include <optional>
 #include <set>
 #include <sstream>
 #include <string>
@@ -43,6 +44,14 @@ std::string numbers_of(dev_t device) {
     return std::to_string(::major(device)) + ':' + std::to_string(::minor(device));
 }
 
+std::optional<dev_t> device_at(const std::string& path) {
+    struct stat found = {};
+    if (::stat(path.c_str(), &found) != 0 || !S_ISBLK(found.st_mode)) {
+        return std::nullopt;
+    }
+    return found.st_rdev;
+}
+
 std::string first_line(const std::string& path) {
     std::ifstream file{path};
     std::string line;
@@ -59,10 +68,8 @@ bool may_be_device(const std::string& path) {
 // As the kernel names what it has open; where a demotion was tried the node is another one since,
 // and the name says so behind a blank.
 bool is_device(const std::string& name, dev_t device) {
-    struct stat found = {};
     const std::string path = name.substr(0, name.find_first_of(" \\"));
-    return may_be_device(path) && ::stat(path.c_str(), &found) == 0 && S_ISBLK(found.st_mode) &&
-           found.st_rdev == device;
+    return may_be_device(path) && device_at(path) == device;
 }
 
 // Lines of mountinfo: ID PARENT MAJOR:MINOR ROOT MOUNTPOINT ... (proc(5)).
@@ -178,6 +185,15 @@ std::string holders_of(std::uint64_t device) {
     add_kernels_own(text, count, device);
     add_processes(text, count, device);
     return text;
+}
+
+bool is_mounted_here(const std::string& node) {
+    std::string text;
+    int count = 0;
+    if (const auto device = device_at(node)) {
+        add_mounts(text, count, *device, "self", {});
+    }
+    return count > 0;
 }
 
 } // namespace lockstep::device

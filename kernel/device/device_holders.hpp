@@ -14,4 +14,7 @@ constexpr std::chrono::milliseconds probes_take_at_most{500};
 // "dd (pid 17)". Empty if nobody is found.
 std::string holders_of(std::uint64_t device);
 
+// A file system of this mount namespace has the device's number. That of btrfs has not.
+bool is_mounted_here(const std::string& node);
+
 } // namespace lockstep::device

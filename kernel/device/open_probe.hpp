@@ -14,7 +14,8 @@ struct probe_result {
 };
 
 // The loop driver has no open count to ask for. But the kernel drops a device's cache at the last
-// close, so a page that outlasts our own close shows another opener.
+// close, so a page that outlasts our own close shows another opener. The probe leaves no valid
+// page behind.
 probe_result probe_by_page_cache(const std::string& node, std::uint64_t offset);
 result<> drop_page_cache(const std::string& node);
 
