@@ -17,7 +17,7 @@ lockstep_room(kernel/replica
     mesh/command_rules.cpp mesh/disk_commands.cpp mesh/disk_rules.cpp mesh/dry_run.cpp mesh/election.cpp
     mesh/engine_restart.cpp mesh/follower.cpp
     mesh/forwarded_io.cpp mesh/forwarding.cpp mesh/second_primary.cpp mesh/indirect_resync.cpp mesh/leader.cpp mesh/link_rules.cpp mesh/links.cpp
-    mesh/membership.cpp mesh/mesh.cpp mesh/open_writes.cpp mesh/pass_on.cpp mesh/peer_fencing.cpp
+    mesh/membership.cpp mesh/mesh.cpp mesh/open_writes.cpp mesh/overdue_reports.cpp mesh/pass_on.cpp mesh/peer_fencing.cpp
     mesh/plane.cpp mesh/primary_path.cpp mesh/pull_ahead.cpp mesh/quorum_lease.cpp mesh/read_rules.cpp
     mesh/reconciliation.cpp mesh/records.cpp mesh/reported_state.cpp mesh/reports.cpp mesh/resize.cpp
     mesh/resyncs.cpp mesh/sizes.cpp mesh/split_brain.cpp mesh/standing.cpp mesh/state_rules.cpp

@@ -4,6 +4,7 @@
 #include "kernel/replica/mesh/follower.hpp"
 #include "kernel/replica/mesh/forwarding.hpp"
 #include "kernel/replica/mesh/mesh.hpp"
+#include "kernel/replica/mesh/overdue_reports.hpp"
 #include "kernel/replica/mesh/peer_fencing.hpp"
 #include "kernel/replica/mesh/primary_path.hpp"
 #include "kernel/replica/mesh/quorum_lease.hpp"
@@ -210,6 +211,9 @@ void drive_candidacy(machinery& all) {
             return;
         }
         found = *answer;
+    }
+    if (found == verdict::in_transient_state && awaits_report(all)) {
+        return;
     }
     if (const instant end = own.candidacy->since + patience_for(all, found);
         found != verdict::success && all.now() < end) {

@@ -96,6 +96,7 @@ struct indirect_facts {
 struct peer_volume_facts {
     std::optional<report> heard;
     std::optional<report> told;
+    instant report_owed_since = never; // see overdue_reports.hpp
     std::uint64_t roster_sent = 0;
     bool was_invited = false; // by that one
     std::uint64_t roster_seen = 0;

@@ -10,6 +10,7 @@
 #include "kernel/replica/mesh/leader.hpp"
 #include "kernel/replica/mesh/links.hpp"
 #include "kernel/replica/mesh/membership.hpp"
+#include "kernel/replica/mesh/overdue_reports.hpp"
 #include "kernel/replica/mesh/peer_fencing.hpp"
 #include "kernel/replica/mesh/quorum_lease.hpp"
 #include "kernel/replica/mesh/records.hpp"
@@ -61,6 +62,7 @@ void drive_commands(machinery& all) {
 static void look(machinery& all) {
     choose_leader(all);
     for (auto& [number, each] : all.volumes) {
+        drop_overdue_peers(*each);
         judge_standing(*each);
         follow_size(*each);
         drive_resyncs(*each);

@@ -7,6 +7,7 @@
 #include "kernel/replica/mesh/leader.hpp"
 #include "kernel/replica/mesh/links.hpp"
 #include "kernel/replica/mesh/mesh.hpp"
+#include "kernel/replica/mesh/overdue_reports.hpp"
 #include "kernel/replica/mesh/pass_on.hpp"
 #include "kernel/replica/mesh/primary_path.hpp"
 #include "kernel/replica/mesh/records.hpp"
@@ -166,6 +167,9 @@ void node_report_received(peer& from, const wire::node_report& said) {
     if (before.primary_path != said.primary_path) {
         from.all.world.changed(); // may_promote depends on it
     }
+    if (said.backed != before.backed) {
+        expect_new_reports(from);
+    }
     choose_leader(from.all);
     // Who has lost our Primary may only have noticed its death first.
     peer* const leader = from.all.mesh->leader;
@@ -191,6 +195,7 @@ void report_received(peer_volume& there, const report& said) {
         there.mesh->told.reset(); // it may not have had the volume then
     }
     there.mesh->may_skip_sync &= has_disk(said) && is_blank(said.lineage) && said.to_you.run == 0;
+    there.mesh->report_owed_since = never;
     there.mesh->is_fenced = false;
     there.mesh->is_behind &= said.roster != 0;
     state::peer_part next = there.state;
