@@ -123,10 +123,26 @@ void write_path::complete(app_request& request, int error) {
     target.retry_overlaps = true;
 }
 
+static bool has_ended_for_user_and_peers(const app_request& request) {
+    return request.completed && !request.is_in_stream() &&
+           !request.at.any(
+               [](const peer_half& half) { return !half.net_done || half.of != nullptr; });
+}
+
+// A disk that was dropped by force may never return its requests. They only hold memory then.
+bool write_path::idle(const volume& target) {
+    const auto& requests = target.application_requests;
+    for (app_request* each = requests.front(); each != nullptr; each = requests.after(*each)) {
+        const bool is_left_to_disk = each->on_disk && each->local != local_part::pending;
+        if (!is_left_to_disk || !has_ended_for_user_and_peers(*each)) {
+            return false;
+        }
+    }
+    return target.io_first == nullptr;
+}
+
 void write_path::retire(app_request& request) {
-    if (!request.completed || request.on_disk || request.is_in_stream() ||
-        request.at.any(
-            [](const peer_half& half) { return !half.net_done || half.of != nullptr; })) {
+    if (request.on_disk || !has_ended_for_user_and_peers(request)) {
         return;
     }
     volume& target = *request.target;

@@ -131,8 +131,4 @@ void write_path::disk_given_up(volume& target) {
     target.check_gate = true;
 }
 
-bool write_path::idle(const volume& target) {
-    return target.application_requests.empty() && target.io_first == nullptr;
-}
-
 } // namespace lockstep::replica
