@@ -355,10 +355,42 @@ void state_changes::disconnect_at_once(std::string_view reason, parting how) {
     cleaning_up_ = false;
 }
 
+static bool has_overdue_peer_write(const machinery& all, const volume& target) {
+    const auto& requests = target.peer_requests;
+    for (peer_request* each = requests.front(); each != nullptr; each = requests.after(*each)) {
+        if (each->what == peer_request::kind::write) {
+            return all.now() >= each->begun + deciseconds(all.peer.net.timeout_ds);
+        }
+    }
+    return false;
+}
+
+// With each new connection, a hung disk would stall the Primary for timeout x ko-count again.
+static void open_link_when_disks_answer(machinery& all) {
+    for (auto& [number, each] : all.volumes) {
+        if (has_overdue_peer_write(all, *each)) {
+            all.log(log_level::warning, *each,
+                    "The local disk has not completed the peer's writes. This node connects again "
+                    "when it has, or after drbdadm detach --force");
+            peer_writes::when_written(*each, [&all] {
+                all.defer([&all] {
+                    if (all.peer.common.connection == connection::wf_connection &&
+                        !all.peer.link.up) {
+                        all.peer.sockets.close_link(); // a connect may have come in between
+                        open_link_when_disks_answer(all);
+                    }
+                });
+            });
+            return;
+        }
+    }
+    all.peer.sockets.open_link(all.peer.net);
+}
+
 void state_changes::start_connecting() {
     if (all_.peer.common.connection == connection::unconnected) {
         set_connection(connection::wf_connection);
-        all_.peer.sockets.open_link(all_.peer.net);
+        open_link_when_disks_answer(all_);
     }
 }
 
