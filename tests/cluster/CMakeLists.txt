@@ -171,7 +171,9 @@ foreach(hosts IN ITEMS 2 3)
            COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/features_scenarios.py ${CMAKE_BINARY_DIR}/stage ${hosts})
   add_test(NAME auto_promote_${hosts}
            COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/auto_promote_scenarios.py ${CMAKE_BINARY_DIR}/stage ${hosts})
-  set_tests_properties(features_${hosts} auto_promote_${hosts} PROPERTIES LABELS cluster TIMEOUT 600)
+  add_test(NAME hung_disk_${hosts}
+           COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/hung_disk_scenarios.py ${CMAKE_BINARY_DIR}/stage ${hosts})
+  set_tests_properties(features_${hosts} auto_promote_${hosts} hung_disk_${hosts} PROPERTIES LABELS cluster TIMEOUT 600)
 endforeach()
 
 foreach(part IN ITEMS hosts pair)

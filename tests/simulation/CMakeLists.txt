@@ -22,7 +22,7 @@ foreach(subject IN ITEMS
         mixed_busy_source mixed_meeting mixed_packets mixed_recovery mixed_resync net_options operation oracle
         pace peer_settings read_lease received_writes recovery resent_writes resize resize_faults resize_races
         resource_options resync_order split_brain split_options sync_end two_primaries volume_added volume_removed
-        large_volume commit mesh_primaries auto_promote mesh_status)
+        large_volume commit mesh_primaries auto_promote mesh_status hung_disk)
   lockstep_test(simulation_${subject} SOURCES ${subject}_test.cpp DEPENDS kernel/replica
                 LIBRARIES simulation_world LABELS simulation)
 endforeach()
