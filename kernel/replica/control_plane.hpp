@@ -102,13 +102,12 @@ struct read_rules {
 };
 
 struct secondary_view {
-    static constexpr std::uint64_t local = 0;
-
     bool has_writer = false;  // another node is Primary
     bool is_readable = false; // current data are reachable, with a quorum if that is configured
-    // Identifies the data of a peer. The local disk needs none: it is not UpToDate while a resync
-    // changes it.
-    std::uint64_t version = local;
+    // The local disk has the current data. It is not UpToDate while a resync changes them.
+    bool is_local = false;
+    // Identifies the current data, whichever disk serves them.
+    std::uint64_t version = 0;
 };
 
 // Reads of a Secondary, under auto-promote.
@@ -118,6 +117,8 @@ struct secondary_rules {
     virtual secondary_view view(const volume& target) const = 0;
     // Null: no peer has current data.
     virtual peer_volume* source(const volume& target) const = 0;
+    // A peer with current data that has not failed this read yet, or null.
+    virtual peer_volume* next_source(const app_request&) const { return nullptr; }
     // Under allow-two-primaries. False: the read has not begun.
     virtual bool read_beside_primary(volume& target, io_request& read) const = 0;
 };

@@ -63,8 +63,7 @@ void open_tracker::watch_cache(volume& target, bool allows_writer) {
         make_stale(target, "another node is Primary");
     } else if (!view.is_readable) {
         make_stale(target, "this Secondary has lost its quorum or its access to current data");
-    } else if (view.version != secondary_view::local &&
-               use.version.value_or(view.version) != view.version) {
+    } else if (!view.is_local && use.version.value_or(view.version) != view.version) {
         make_stale(target, "another node may have written");
     } else {
         use.had_writer = false;

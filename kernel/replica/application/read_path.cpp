@@ -195,7 +195,13 @@ void read_path::refused(peer_volume& there, const wire::block_ack& ack) {
     --there.counters.net_pending;
     --there.counters.pending_reads;
     read->at[there.peer.id].net = net_part::failed;
-    read->parent->is_direct ? finish(*read, EIO) : context_.plane->reads.peer_failed(*read, there);
+    if (!read->parent->is_direct) {
+        context_.plane->reads.peer_failed(*read, there);
+    } else if (peer_volume* const next = context_.plane->secondary.next_source(*read)) {
+        from_peer(*read, *next);
+    } else {
+        finish(*read, EIO);
+    }
 }
 
 void read_path::peer_lost(peer_volume& there) {

@@ -48,11 +48,14 @@ struct mesh_secondary final : secondary_rules {
                 [](const peer* each) { return each->common.peer_role == state::role::primary; }) ||
             any_neighbour(target,
                           [](const peer_volume&, const report& said) { return said.roster != 0; });
-        if (target.has_disk(disk::up_to_date)) {
+        const peer_volume* const there = source(target);
+        // The disk state may not yet follow from the last report.
+        found.is_local = target.has_disk(disk::up_to_date) &&
+                         (there == nullptr || !is_ahead(*there->mesh->heard, *target.mesh));
+        if (found.is_local || there != nullptr) {
             found.is_readable = target.mesh->has_quorum;
-        } else if (const peer_volume* const there = source(target)) {
-            found.is_readable = target.mesh->has_quorum;
-            found.version = there->mesh->heard->lineage[0] ^ there->mesh->heard->position;
+            found.version =
+                found.is_local ? version_of(*target.mesh) : version_of(*there->mesh->heard);
         }
         return found;
     }
@@ -70,6 +73,19 @@ struct mesh_secondary final : secondary_rules {
             }
         });
         return best;
+    }
+
+    peer_volume* next_source(const app_request& read) const override {
+        const peer_volume* const best = source(*read.target);
+        peer_volume* next = nullptr;
+        each_neighbour(*read.target, [&](peer_volume& there, const report& said) {
+            if (best != nullptr && there.serves_reads && disk_of(said) == disk::up_to_date &&
+                said.roster == 0 && have_same_content(said, *best->mesh->heard) &&
+                read.at[there.peer.id].net != net_part::failed) {
+                next = &there;
+            }
+        });
+        return next;
     }
 
     // Only the leader knows which disks have its latest writes.

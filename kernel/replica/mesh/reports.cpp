@@ -182,6 +182,18 @@ void node_report_received(peer& from, const wire::node_report& said) {
     look_again(from.all);
 }
 
+// A resize and new-current-uuid advance a disk without a write. Data change only in a replica set
+// or by a resync, and the peer would have reported either in between.
+static void carry_cache_forward(volume& target, const report& before, const report& said) {
+    const auto is_at_rest = [](const report& each) {
+        return each.roster == 0 && disk_of(each) == disk::up_to_date;
+    };
+    if (target.use.version == version_of(before) && is_at_rest(before) && is_at_rest(said) &&
+        is_ahead(said, before)) {
+        target.use.version = version_of(said);
+    }
+}
+
 void report_received(peer_volume& there, const report& said) {
     if (said.is_gone || !there.peer.mesh->heard) {
         there.mesh->must_be_fenced &= !said.is_gone;
@@ -191,7 +203,9 @@ void report_received(peer_volume& there, const report& said) {
     const bool is_invalidated =
         said.to_you.invalidates && !(there.mesh->heard && there.mesh->heard->to_you.invalidates);
     there.mesh->invalidates &= disk_of(said) != disk::inconsistent;
-    if (!std::exchange(there.mesh->heard, said)) {
+    if (const auto before = std::exchange(there.mesh->heard, said)) {
+        carry_cache_forward(there.own, *before, said);
+    } else {
         there.mesh->told.reset(); // it may not have had the volume then
     }
     there.mesh->may_skip_sync &= has_disk(said) && is_blank(said.lineage) && said.to_you.run == 0;

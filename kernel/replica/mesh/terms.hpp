@@ -86,6 +86,12 @@ bool have_same_content(const One& one, const Other& other) {
     return one.lineage[0] == other.lineage[0] && one.position == other.position;
 }
 
+// For secondary_view.
+template <class Disk>
+std::uint64_t version_of(const Disk& one) {
+    return one.lineage[0] ^ one.position;
+}
+
 template <class One, class Other>
 bool is_ahead(const One& one, const Other& other) {
     const kinship found = kinship_of(one, other);

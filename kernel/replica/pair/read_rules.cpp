@@ -62,9 +62,12 @@ struct pair_secondary final : secondary_rules {
     secondary_view view(const volume& target) const override {
         const peer& other = target.owner->peer;
         const bool is_local = target.has_disk(disk::up_to_date);
-        return {other.common.peer_role == state::role::primary,
-                is_local || source(target) != nullptr,
-                is_local ? secondary_view::local : other.link.serial};
+        const bool peer_is_current = source(target) != nullptr;
+        // Two UpToDate disks are equal, and no write passes unnoticed while they stay connected.
+        return {.has_writer = other.common.peer_role == state::role::primary,
+                .is_readable = is_local || peer_is_current,
+                .is_local = is_local,
+                .version = peer_is_current ? other.link.serial : 0};
     }
 
     peer_volume* source(const volume& target) const override {
