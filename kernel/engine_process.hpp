@@ -123,6 +123,7 @@ private:
     void io_done(replica::io_request& request, int error) override;
     bool in_use(replica::volume_number volume) override;
     void probe_device(replica::volume_number volume, std::uint64_t offset) override;
+    void search_writer(replica::volume_number volume) override;
     void drop_cache(replica::volume_number volume) override { front_ends_->drop_cache(volume); }
     void size_changed(replica::volume_number volume) override;
     void metadata_moved(replica::volume_number volume) override;

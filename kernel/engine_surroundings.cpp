@@ -208,6 +208,12 @@ void process::probe_device(replica::volume_number volume, std::uint64_t offset) 
     });
 }
 
+void process::search_writer(replica::volume_number volume) {
+    front_ends_->search_writer(volume, [this, volume](bool has_writer) {
+        resource_->writer_searched(volume, has_writer);
+    });
+}
+
 void process::size_changed(replica::volume_number /*volume*/) {
     if (volumes_ != nullptr) {
         volumes_->follow();

@@ -143,7 +143,30 @@ void add_kernels_own(std::string& text, int& count, dev_t device) {
     }
 }
 
-bool has_open(const std::string& process, dev_t device) {
+// btrfs shows a number of its own in mountinfo.
+bool is_part_of_btrfs(dev_t device) {
+    const directory file_systems{"/sys/fs/btrfs"};
+    while (const dirent* file_system = file_systems.next()) {
+        const std::string path = fmt::format("/sys/fs/btrfs/{}/devices", file_system->d_name);
+        const directory members{path};
+        while (const dirent* member = members.next()) {
+            if (first_line(fmt::format("{}/{}/dev", path, member->d_name)) == numbers_of(device)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+// The permissions of a link in /proc/PID/fd show the mode in which the file is open.
+bool is_writable(const std::string& link) {
+    struct stat found = {};
+    return ::lstat(link.c_str(), &found) == 0 && (found.st_mode & S_IWUSR) != 0;
+}
+
+enum class opened_for : std::uint8_t { anything, writing };
+
+bool has_open(const std::string& process, dev_t device, opened_for wanted) {
     const std::string fds = "/proc/" + process + "/fd/";
     const directory list{fds};
     while (const dirent* entry = list.next()) {
@@ -152,21 +175,19 @@ bool has_open(const std::string& process, dev_t device) {
         if (::readlink(link.c_str(), name, sizeof name - 1) <= 0 || !may_be_device(name)) {
             continue;
         }
-        struct stat found = {};
-        if (::stat(link.c_str(), &found) == 0 && S_ISBLK(found.st_mode) &&
-            found.st_rdev == device) {
+        if (device_at(link) == device && (wanted == opened_for::anything || is_writable(link))) {
             return true;
         }
     }
     return false;
 }
 
-void add_processes(std::string& text, int& count, dev_t device) {
+void add_processes(std::string& text, int& count, dev_t device, opened_for wanted) {
     const directory list{"/proc"};
     while (const dirent* entry = list.next()) {
         const std::string process = entry->d_name;
         if (std::isdigit(static_cast<unsigned char>(process[0])) == 0 ||
-            !has_open(process, device)) {
+            !has_open(process, device, wanted)) {
             continue;
         }
         std::string name = first_line("/proc/" + process + "/comm");
@@ -183,7 +204,7 @@ std::string holders_of(std::uint64_t device) {
     add_mounts(text, count, device, "self", {});
     add_mounts_elsewhere(text, count, device);
     add_kernels_own(text, count, device);
-    add_processes(text, count, device);
+    add_processes(text, count, device, opened_for::anything);
     return text;
 }
 
@@ -192,6 +213,26 @@ bool is_mounted_here(const std::string& node) {
     int count = 0;
     if (const auto device = device_at(node)) {
         add_mounts(text, count, *device, "self", {});
+    }
+    return count > 0;
+}
+
+bool has_writer(const std::string& node) {
+    const auto device = device_at(node);
+    if (!device) {
+        return false;
+    }
+    if (is_mounted_here(node) || is_part_of_btrfs(*device)) {
+        return true;
+    }
+    std::string text;
+    int count = 0;
+    add_kernels_own(text, count, *device);
+    if (count == 0) {
+        add_mounts_elsewhere(text, count, *device);
+    }
+    if (count == 0) {
+        add_processes(text, count, *device, opened_for::writing);
     }
     return count > 0;
 }

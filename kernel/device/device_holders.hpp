@@ -1,4 +1,4 @@
-// Who uses a block device: for the message that refuses a demotion.
+// Who uses a block device: for the message that refuses a demotion, and for auto-promote.
 #pragma once
 
 #include <chrono>
@@ -16,5 +16,9 @@ std::string holders_of(std::uint64_t device);
 
 // A file system of this mount namespace has the device's number. That of btrfs has not.
 bool is_mounted_here(const std::string& node);
+
+// The device is mounted, lies below another device, or is open for writing. This reads /proc,
+// because a test by an exclusive open could make a concurrent mount fail.
+bool has_writer(const std::string& node);
 
 } // namespace lockstep::device

@@ -34,6 +34,7 @@ public:
     void remove(volume_number volume, on_done done) override;
     bool update_placeholder(volume_number volume, std::uint64_t size_bytes, on_done done) override;
     void probe(volume_number volume, std::uint64_t offset, on_probed done) override;
+    void search_writer(volume_number volume, on_searched done) override;
     void drop_cache(volume_number volume) override;
     bool in_use(volume_number volume) override;
     block_device_facts block_device(volume_number volume) override;
@@ -279,6 +280,16 @@ void front_ends_of_resource::probe(volume_number volume, std::uint64_t offset, o
         return;
     }
     found->device->probe(offset, std::move(done));
+}
+
+void front_ends_of_resource::search_writer(volume_number volume, on_searched done) {
+    const front* found = find(volume);
+    const bool has_clients = nbd_.clients(volume) > 0;
+    if (has_clients || found == nullptr || found->device == nullptr) {
+        later([has_clients, done = std::move(done)] { done(has_clients); });
+        return;
+    }
+    found->device->search_writer(std::move(done));
 }
 
 void front_ends_of_resource::drop_cache(volume_number volume) {

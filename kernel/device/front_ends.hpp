@@ -75,6 +75,7 @@ class front_ends {
 public:
     using on_done = std::function<void(result<>)>;
     using on_probed = std::function<void(probe_result)>;
+    using on_searched = std::function<void(bool has_writer)>;
     using on_withdrawn = std::function<void(withdrawal, std::string who)>;
 
     static result<std::unique_ptr<front_ends>> create(host::event_loop& loop, host::keeper& keeper,
@@ -106,8 +107,9 @@ public:
     virtual bool update_placeholder(volume_number volume, std::uint64_t size_bytes,
                                     on_done done) = 0;
 
-    // For auto-promote. An NBD client counts as an opener.
+    // For auto-promote. An NBD client counts as an opener, and as a writer.
     virtual void probe(volume_number volume, std::uint64_t offset, on_probed done) = 0;
+    virtual void search_writer(volume_number volume, on_searched done) = 0;
     virtual void drop_cache(volume_number volume) = 0;
 
     // For replica::ports::in_use(). What can be told without asking the kernel: false once

@@ -260,6 +260,11 @@ void probe(keeper_job& job) {
     job.add_value(std::to_string(found.bytes_read));
 }
 
+void search_writer(keeper_job& job) {
+    const bool is_found = has_writer(node_path(job.argument(0), number(job.argument(1))));
+    job.add_value(is_found ? "found" : "none");
+}
+
 void drop_cache(keeper_job& job) {
     if (const auto dropped = drop_page_cache(node_path(job.argument(0), number(job.argument(1))));
         !dropped) {
@@ -267,8 +272,9 @@ void drop_cache(keeper_job& job) {
     }
 }
 
-constexpr std::array<host::keeper_operation, 10> operations = {{
+constexpr std::array<host::keeper_operation, 11> operations = {{
     {"device-probe", probe},
+    {"device-search-writer", search_writer},
     {"device-drop-cache", drop_cache},
     {"device-configure", configure},
     {"device-remove", remove},

@@ -353,6 +353,17 @@ void volume_device::probe(std::uint64_t offset, front_ends::on_probed done) {
     });
 }
 
+void volume_device::search_writer(front_ends::on_searched done) {
+    enqueue([this, done = std::move(done)] {
+        around_.call("device-search-writer",
+                     {around_.settings.device_directory, std::to_string(names_.minor)},
+                     [this, done](const host::keeper_answer& answer) {
+                         step_ended();
+                         done(!answer.ok() || answer.values.at(0) == "found");
+                     });
+    });
+}
+
 void volume_device::drop_cache() {
     enqueue([this] {
         if (state_ != state::shown) {

@@ -47,6 +47,7 @@ public:
     void grow(std::uint64_t size_bytes, on_done done);
     void remove(on_done done);
     void probe(std::uint64_t offset, front_ends::on_probed done);
+    void search_writer(front_ends::on_searched done);
     void drop_cache();
     bool update_placeholder(std::uint64_t size_bytes, on_done done);
 

@@ -29,6 +29,7 @@ public:
     virtual void io_done(replica::io_request& request, int error) = 0;
     virtual bool in_use(replica::volume_number volume) = 0;
     virtual void probe_device(replica::volume_number volume, std::uint64_t offset) = 0;
+    virtual void search_writer(replica::volume_number volume) = 0;
     virtual void drop_cache(replica::volume_number volume) = 0;
     virtual void size_changed(replica::volume_number volume) = 0;
     virtual void metadata_moved(replica::volume_number volume) = 0;
@@ -89,6 +90,7 @@ public:
     void probe_device(replica::volume_number volume, std::uint64_t offset) override {
         hooks_.probe_device(volume, offset);
     }
+    void search_writer(replica::volume_number volume) override { hooks_.search_writer(volume); }
     void drop_cache(replica::volume_number volume) override { hooks_.drop_cache(volume); }
     void demote_by_force() override { hooks_.demote_by_force(); }
     bool minor_is_busy(std::uint32_t minor) override { return marks_.is_busy(minor); }

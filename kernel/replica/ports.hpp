@@ -157,6 +157,8 @@ public:
     virtual bool in_use(volume_number volume) = 0;
     // Under auto-promote. Ends in resource::device_probed(), and may read the page at that offset.
     virtual void probe_device(volume_number volume, std::uint64_t offset) = 0;
+    // Ends in resource::writer_searched(). A mount, and a device on top, count as writers.
+    virtual void search_writer(volume_number volume) = 0;
     virtual void drop_cache(volume_number volume) = 0;
     virtual void size_changed(volume_number volume, std::uint64_t sectors) = 0;
     virtual void role_changed(state::role role) = 0;

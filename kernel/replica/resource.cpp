@@ -54,6 +54,13 @@ void resource::device_probed(volume_number number, bool is_closed, std::uint64_t
     machinery_->settle();
 }
 
+void resource::writer_searched(volume_number number, bool has_writer) {
+    if (volume* const target = machinery_->find(number)) {
+        machinery_->access.openers().search_ended(*target, has_writer);
+    }
+    machinery_->settle();
+}
+
 void resource::device_removed(volume_number number) {
     if (volume* const target = machinery_->find(number)) {
         machinery_->access.device_removed(*target);

@@ -101,6 +101,7 @@ public:
     void submit(io_request& request);
     // For auto-promote: see access/auto_promote.hpp.
     void device_probed(volume_number volume, bool is_closed, std::uint64_t bytes_read);
+    void writer_searched(volume_number volume, bool has_writer);
     void device_removed(volume_number volume);
     void check_openers(std::function<void()> done, bool asks_peers = false);
 

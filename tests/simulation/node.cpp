@@ -106,6 +106,16 @@ void node::probe_device(volume_number volume, std::uint64_t /*offset*/) {
                   });
 }
 
+void node::search_writer(volume_number volume) {
+    const replica_scope scope(false);
+    const bool has_writer = device_in_use && !has_only_readers;
+    events_.after(2'000'000, [this, volume, has_writer, life = incarnation_] {
+        if (life == incarnation_ && !probes_hang) {
+            resource_->writer_searched(volume, has_writer);
+        }
+    });
+}
+
 void node::demote_by_force() {
     const replica_scope scope(false);
     events_.after(1'000'000, [this, life = incarnation_] {

@@ -185,6 +185,7 @@ public:
     // The time limit of handlers.
     instant helper_limit = 300'000'000'000;
     bool device_in_use = false;
+    bool has_only_readers = false; // while the device is in use
     bool probes_hang = false;
     unsigned caches_dropped = 0;
     unsigned disks_released = 0;
@@ -253,6 +254,7 @@ public:
         sizes_[volume] = sectors;
     }
     void probe_device(volume_number volume, std::uint64_t offset) override;
+    void search_writer(volume_number volume) override;
     void drop_cache(volume_number) override { ++caches_dropped; }
     void role_changed(state::role now) override { told_role = now; }
     void demote_by_force() override;

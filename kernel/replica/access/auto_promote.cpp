@@ -123,9 +123,10 @@ void auto_promote::hold(io_request& request) {
         const bool has_just_failed =
             reads_failed_at_ != 0 && all_.now() < reads_failed_at_ + milliseconds(100);
         reads_fail_at_ = has_just_failed ? all_.now() : end;
-        if (!openers_.any_in_use()) {
-            exchange_.ask();
-        }
+    }
+    // The answer to a scanner's earlier read may be from before the peer's umount.
+    if (!openers_.any_in_use() && (reads_.empty() || all_.now() < reads_fail_at_)) {
+        exchange_.ask();
     }
     reads_.push(request);
 }
@@ -167,10 +168,7 @@ bool auto_promote::release_read(volume& target, io_request& request) {
         all_.writes.read_directly(target, request);
         return true;
     }
-    const bool is_refused =
-        is_first && !allows_writer() && std::ranges::any_of(all_.peers, [](const peer* each) {
-            return each->common.peer_role == state::role::primary;
-        });
+    const bool is_refused = is_first && !allows_writer() && exchange_.has_lasting_primary();
     if (!is_refused && all_.now() < reads_fail_at_) {
         alarm_.arm_earlier(reads_fail_at_);
         return false;
@@ -324,11 +322,25 @@ void auto_promote::watch_each_cache() {
     }
 }
 
+bool auto_promote::is_only_reading() {
+    if (allows_writer()) {
+        return false;
+    }
+    if (is_automatic_primary() || is_demoting_) {
+        return openers_.has_only_readers();
+    }
+    // Of two nodes that mount at once, neither objects: the control plane promotes only one.
+    return !all_.acts_as_primary() && writes_.empty() && openers_.any_in_use();
+}
+
 void auto_promote::advance() {
     const bool polls = is_enabled() && (is_automatic_ || !all_.acts_as_primary());
     watch_each_cache();
     if (exchange_.take_queries() && polls) {
         openers_.check();
+        if (is_automatic_primary() && !allows_writer()) {
+            openers_.search_writers();
+        }
     }
     for (io_queue* queue : {&writes_, &reads_}) {
         queue->take_if([this](io_request& each) { return release(each); });
@@ -339,10 +351,7 @@ void auto_promote::advance() {
     start_promotions();
 
     const bool has_checked = !openers_.is_checking() && !is_demoting_;
-    // Of two nodes that mount at once, neither objects: the control plane promotes only one.
-    const bool is_reading =
-        !all_.acts_as_primary() && writes_.empty() && openers_.any_in_use() && !allows_writer();
-    exchange_.send(has_checked, is_reading, promotions_ > 0);
+    exchange_.send(has_checked, is_only_reading(), promotions_ > 0);
     if (checks_.empty()) {
         return;
     }

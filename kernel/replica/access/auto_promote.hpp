@@ -63,6 +63,7 @@ private:
     bool is_enabled() const;
     bool allows_writer() const;
     bool serves_as_primary() const;
+    bool is_only_reading();
     void assume_open();
     void watch_each_cache();
     void advance();

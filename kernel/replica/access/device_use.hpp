@@ -25,6 +25,10 @@ struct device_use {
     instant pause = 0;
     instant next_probe = 0;
 
+    bool is_searching = false; // for a writer
+    bool wants_search = false;
+    instant only_readers_until = 0; // the result of the last search expires
+
     bool is_in_use() const { return may_be_open && !is_stale; }
 };
 

@@ -33,6 +33,8 @@ void open_tracker::note_open(volume& target) {
 void open_tracker::note_closed(volume& target) {
     device_use& use = target.use;
     use.may_be_open = use.is_revoked = use.wants_probe = use.had_writer = false;
+    use.wants_search = false;
+    use.only_readers_until = 0;
     use.version.reset();
     if (std::exchange(use.is_stale, false)) {
         context_.world.changed();
@@ -85,10 +87,44 @@ void open_tracker::check() {
     }
 }
 
+void open_tracker::search_writers() {
+    for (auto& [number, each] : context_.volumes) {
+        each->use.wants_search = each->use.is_in_use();
+    }
+}
+
+// The result lasts as long as the read of the peer that has asked may wait.
+void open_tracker::search_ended(volume& target, bool has_writer) {
+    device_use& use = target.use;
+    use.is_searching = false;
+    if (has_writer || !use.may_be_open) {
+        use.only_readers_until = 0;
+        return;
+    }
+    if (context_.now() >= use.only_readers_until) {
+        use.pause = probe_pause_min; // a peer waits for the last close
+        use.next_probe = context_.now() + use.pause;
+    }
+    use.only_readers_until =
+        context_.now() + deciseconds(context_.resource_options.auto_promote_timeout_ds);
+}
+
+bool open_tracker::has_only_readers() {
+    instant end = never;
+    for (const auto& [number, each] : context_.volumes) {
+        end = each->use.is_in_use() ? std::min(end, each->use.only_readers_until) : end;
+    }
+    if (context_.now() < end && end != never) {
+        alarm_.arm_earlier(end);
+    }
+    return context_.now() < end;
+}
+
 bool open_tracker::is_checking() {
     if (check_ends_at_ != 0 && context_.now() < check_ends_at_ &&
         std::ranges::any_of(context_.volumes, [](const auto& each) {
-            return each.second->use.wants_probe || each.second->use.is_probing;
+            const device_use& use = each.second->use;
+            return use.wants_probe || use.is_probing || use.wants_search || use.is_searching;
         })) {
         alarm_.arm_earlier(check_ends_at_);
         return true;
@@ -99,9 +135,14 @@ bool open_tracker::is_checking() {
 
 void open_tracker::start_probes(bool polls) {
     for (auto& [number, each] : context_.volumes) {
-        const device_use& use = each->use;
+        device_use& use = each->use;
         if (use.may_be_open && !use.is_probing && (polls || use.wants_probe || use.is_stale)) {
             start_probe_if_due(*each);
+        }
+        // A device that the probe finds closed needs no search.
+        if (!use.is_probing && !use.is_searching && std::exchange(use.wants_search, false)) {
+            use.is_searching = true;
+            context_.world.search_writer(number);
         }
     }
 }

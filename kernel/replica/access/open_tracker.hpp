@@ -25,6 +25,10 @@ public:
 
     // Asks for a probe of each device that may be open.
     void check();
+    // On a Primary: the check also finds out whether only readers keep the devices open.
+    void search_writers();
+    void search_ended(volume& target, bool has_writer);
+    bool has_only_readers();
     bool is_checking();
     // Without `polls`, only checks and stale devices cause probes.
     void start_probes(bool polls);

@@ -25,9 +25,16 @@ bool use_exchange::has_promoting_peer() const {
     });
 }
 
+bool use_exchange::has_lasting_primary() const {
+    return std::ranges::any_of(context_.peers, [](const peer* each) {
+        return each->common.peer_role == state::role::primary && !each->use.received.is_reading;
+    });
+}
+
 const peer* use_exchange::reading_peer() const {
-    const auto found = std::ranges::find_if(
-        context_.peers, [](const peer* each) { return each->use.received.is_reading; });
+    const auto found = std::ranges::find_if(context_.peers, [](const peer* each) {
+        return each->use.received.is_reading && each->common.peer_role != state::role::primary;
+    });
     return found != context_.peers.end() ? *found : nullptr;
 }
 

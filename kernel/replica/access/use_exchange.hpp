@@ -3,6 +3,8 @@
 // Before a promotion, and before the first read on a Secondary, a node asks its peers to check
 // their openers. A peer answers after the check, and after the demotion that may follow from it.
 // A peer that has answered a promoting node admits no new reader until that promotion has ended.
+// An automatic Primary reports when only readers delay its demotion. A first read waits for it
+// then.
 #pragma once
 
 #include "kernel/replica/timers.hpp"
@@ -18,6 +20,8 @@ public:
 
     bool has_peer_with_auto_promote() const;
     bool has_promoting_peer() const;
+    // A peer is Primary, and is not about to demote itself.
+    bool has_lasting_primary() const;
     // Null: no peer objects to a promotion.
     const peer* reading_peer() const;
     bool may_have_lost_reader();

@@ -36,6 +36,7 @@ struct empty_world final : ports, link_ports {
     void role_changed(state::role) override {}
     void demote_by_force() override {}
     void probe_device(volume_number, std::uint64_t) override {}
+    void search_writer(volume_number) override {}
     void drop_cache(volume_number) override {}
     bool minor_is_busy(std::uint32_t) override { return false; }
     void show_minor_busy(std::uint32_t, bool) override {}
