@@ -6,7 +6,9 @@
 import random
 import subprocess
 import sys
-from concurrent.futures import ThreadPoolExecutor
+import time
+from concurrent.futures import ThreadPoolExecutor, wait
+from contextlib import contextmanager
 
 from daemon_nodes import LOG
 from mesh import NAMES, QUORUM, Mesh, PairOrMesh, status
@@ -28,6 +30,23 @@ for line in sys.stdin:
         print(value, flush=True)
     except OSError:
         print(-1, flush=True)
+"""
+
+
+# With auto-promote, each command makes the engine probe the device.
+FROZEN_IMAGE = """
+set -e
+mkfs.ext4 -qF -m0 -E nodiscard /dev/drbd0
+mount /dev/drbd0 /srv
+trap "umount /srv" EXIT
+touch /srv/file
+sync -f /srv
+drbdsetup status r0 >/dev/null
+yes "$0" >/srv/file 2>/dev/null || true
+fsfreeze -f /srv
+cksum </srv/file
+debugfs -R 'cat file' /dev/drbd0 2>/dev/null | cksum
+fsfreeze -u /srv
 """
 
 
@@ -61,6 +80,15 @@ def at_rest(it):
               f"{node.name} is unused")
 
 
+@contextmanager
+def held(node, script):
+    """A shell runs the script, and keeps what it has opened or mounted."""
+    with subprocess.Popen(node.command("unshare", "--mount", "sh", "-ec", f"{script}; echo held; read end || true"),
+                          stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as holder:
+        same(holder.stdout.readline(), "held\n")
+        yield
+
+
 def the_option_is_switched_online(it):
     it.take_down(hosts=it.count, clients=[it.gamma], options="")
     for node in it.disks():
@@ -87,6 +115,55 @@ def mount_promotes_and_umount_demotes(it):
             node.run("umount", "/srv")
     at_rest(it)
     same([number(each) for each in it.hosts], numbers)
+
+
+def the_image_of_a_frozen_file_system_has_no_stale_page(it):
+    for word, wrapper in (("one", ()), ("other", ("unshare", "--mount"))):
+        written, in_image = it.alpha.run(*wrapper, "sh", "-c", FROZEN_IMAGE, word).splitlines()
+        at_rest(it)
+        same(in_image, written)
+
+
+def mount_waits_for_a_scanner_on_the_old_primary_but_not_for_a_writer(it):
+    def scan_fails_at_once():
+        same(role(it.alpha), "Primary")
+        start = time.monotonic()
+        ended(it.beta.try_run("dd", "if=/dev/drbd0", "of=/dev/null", "count=1"), 1, "Input/output error")
+        expect(time.monotonic() - start < 15, "the scanner has waited")
+
+    it.adjust(options="auto-promote yes; auto-promote-timeout 300;")
+    for writer in ("mount /dev/drbd0 /srv", "exec 3<>/dev/drbd0; mount /dev/drbd0 /srv; umount /srv"):
+        with held(it.alpha, writer):
+            scan_fails_at_once()
+    with ThreadPoolExecutor() as pool:
+        with held(it.alpha, "exec 3</dev/drbd0"):
+            it.alpha.run("mount", "/dev/drbd0", "/srv")
+            scan_fails_at_once()
+            it.alpha.run("umount", "/srv")
+            mount = pool.submit(it.beta.try_run, "mount", "-t", "ext4", "/dev/drbd0", "/srv")
+            expect(not wait([mount], timeout=2).done, "the mount has not waited")
+        ended(mount.result(), 0)
+    it.beta.run("umount", "/srv")
+    at_rest(it)
+    it.adjust(options="auto-promote yes; auto-promote-timeout 5;")
+
+
+def a_reader_outlasts_a_resize_and_a_detach(it):
+    def reads():
+        for node in it.hosts:
+            node.run("dd", "if=/dev/drbd0", "of=/dev/null", "bs=4k", "count=1", "iflag=direct")
+
+    with held(it.alpha, "exec 3</dev/drbd0"), held(it.beta, "exec 3</dev/drbd0"), held(it.hosts[-1], "exec 3</dev/drbd0"):
+        reads()
+        for size in ("300M", "310M") if it.count > 2 else ():  # a pair needs a Primary for that
+            it.alpha.run("drbdadm", "resize", f"--size={size}", "r0")
+            it.in_sync()
+            reads()
+        it.beta.run("drbdadm", "detach", "r0")
+        reads()
+        it.beta.run("drbdadm", "attach", "r0")
+        it.in_sync()
+        reads()
 
 
 def of_the_nodes_that_mount_at_once_at_most_one_succeeds(it):
@@ -222,9 +299,11 @@ def program():
         it.count = int(sys.argv[2])
         failed = run_scenarios([
             the_option_is_switched_online, mount_promotes_and_umount_demotes, of_the_nodes_that_mount_at_once_at_most_one_succeeds,
+            mount_waits_for_a_scanner_on_the_old_primary_but_not_for_a_writer,
             a_reader_refuses_a_promotion_and_loses_its_cache_by_a_forced_one,
             a_forced_demotion_keeps_the_device_and_its_holder_cannot_promote_again, a_new_engine_still_demotes_after_the_last_close,
-            random_users_never_see_or_write_back_old_data, down_removes_the_device_unless_it_is_open], it, is_story=True)
+            random_users_never_see_or_write_back_old_data, the_image_of_a_frozen_file_system_has_no_stale_page,
+            a_reader_outlasts_a_resize_and_a_detach, down_removes_the_device_unless_it_is_open], it, is_story=True)
         for node in it.hosts if failed else ():
             print(f"# {node.name}:\n{node.try_run('tail', '-n25', LOG).stdout}")
         return 1 if failed else 0

@@ -29,6 +29,18 @@ struct use_story : mesh_story {
     bool reads(unsigned id) { return use(id, operation::read) == fate::done; }
     bool writes(unsigned id) { return use(id, operation::write) == fate::done; }
     void close(unsigned id) { nodes[id]->device_in_use = false; }
+
+    void grow_on(unsigned id) {
+        const std::uint64_t before = nodes[id]->device_size(0);
+        for (unsigned each = 0; each < settings.disks; ++each) {
+            nodes[each]->grow_device(0, nodes[each]->data_disk(0).sectors() + 512);
+        }
+        assert_done(await([&](const auto& done) {
+            engine(id).resize(0, nodes[id]->properties_now(0), {}, done);
+        }));
+        all_equal();
+        assert_true(nodes[id]->device_size(0) > before);
+    }
 };
 
 const std::array topologies{hosts(2, 0, options::node_count::off), hosts(2, 1), hosts(3)};
@@ -104,6 +116,65 @@ void a_cache_from_before_a_partition_is_not_written_back(void**) {
     }
 }
 
+void a_reader_outlasts_a_resize(void**) {
+    for (const mesh_settings& given : {hosts(2), hosts(2, 1), hosts(3)}) {
+        for (unsigned reader = 0; reader < given.disks + given.clients; ++reader) {
+            use_story it(given);
+            assert_true(it.reads(reader));
+            for (const unsigned id : {0U, 1U}) {
+                it.grow_on(id);
+                assert_true(it.reads(reader));
+            }
+            assert_true(it.writes(reader));
+        }
+    }
+}
+
+void a_reader_outlasts_the_loss_and_the_return_of_its_disk(void**) {
+    for (const mesh_settings& given : topologies) {
+        for (const bool by_error : {false, true}) {
+            use_story it(given);
+            assert_true(it.reads(1));
+            if (by_error) {
+                it.nodes[1]->data_disk(0).faults.read_error_permille = 1000;
+            } else {
+                assert_done(it.detach(1));
+            }
+            assert_true(it.reads(1));
+            it.calm_down();
+            assert_true(it.disk_of(1) == state::disk::diskless && it.reads(1));
+            it.nodes[1]->data_disk(0).faults = {};
+            it.adjust(1);
+            it.calm_down();
+            assert_done(it.invalidate(1));
+            assert_true(it.reads(1));
+            it.all_equal();
+            assert_true(it.writes(1));
+        }
+    }
+}
+
+void a_diskless_reader_outlasts_the_read_error_of_a_peer(void**) {
+    use_story it(hosts(3, 1));
+    assert_true(it.reads(3));
+    it.nodes[0]->data_disk(0).faults.read_error_permille = 1000;
+    assert_true(it.reads(3));
+    it.calm_down();
+    assert_true(it.disk_of(0) == state::disk::diskless && it.reads(3));
+}
+
+void a_pair_reader_is_stale_after_a_peer_has_written_alone(void**) {
+    use_story it(topologies[0]);
+    assert_true(it.reads(1));
+    it.cut_off(0, true);
+    assert_true(it.writes(0));
+    it.close(0);
+    it.calm_down();
+    it.between(0, 1).faults.cut = false;
+    it.all_equal();
+    assert_false(it.reads(1));
+}
+
 void of_two_nodes_that_mount_at_once_one_succeeds(void**) {
     for (const mesh_settings& given : topologies) {
         for (instant delay = 0; delay < replica::milliseconds(8); delay += 200'000) {
@@ -155,6 +226,47 @@ void a_write_waits_for_the_other_primary_until_the_timeout(void**) {
     }
 }
 
+void a_first_read_waits_for_a_primary_that_has_only_readers(void**) {
+    for (mesh_settings given : topologies) {
+        for (const unsigned timeout_ds : {20U, 100U}) {
+            given.each.resource.auto_promote_timeout_ds = timeout_ds;
+            use_story it(given);
+            assert_true(it.writes(0));
+            it.nodes[0]->has_only_readers = true;
+            it.events.after(replica::seconds(8), [&it] { it.close(0); });
+            const instant start = it.events.now();
+            assert_int_equal(it.reads(it.size() - 1), timeout_ds == 100);
+            assert_in_range(it.events.now() - start, replica::seconds(2),
+                            replica::deciseconds(timeout_ds + 1));
+        }
+    }
+}
+
+void a_first_read_fails_at_once_beside_a_primary_that_stays(void**) {
+    for (const mesh_settings& given : topologies) {
+        for (const bool by_command : {false, true}) {
+            use_story it(given);
+            assert_true(it.writes(0) && (!by_command || it.promote(0).ok));
+            it.nodes[0]->has_only_readers = by_command;
+            const instant start = it.events.now();
+            assert_false(it.reads(1));
+            assert_in_range(it.events.now() - start, 0, replica::milliseconds(50));
+        }
+    }
+}
+
+void a_mount_does_not_share_the_answer_to_an_earlier_scanner(void**) {
+    for (instant delay = 0; delay < replica::milliseconds(8); delay += 200'000) {
+        use_story it;
+        assert_true(it.writes(0));
+        it.submit(1, 0, mesh_world::operation::read, 0, 8);
+        it.run_for(delay);
+        it.nodes[0]->has_only_readers = true;
+        it.events.after(replica::milliseconds(500), [&it] { it.close(0); });
+        assert_true(it.reads(1));
+    }
+}
+
 void no_write_passes_without_quorum(void**) {
     use_story it;
     it.cut_off(1, true);
@@ -194,10 +306,17 @@ int main() {
         cmocka_unit_test(a_reader_refuses_a_promotion_unless_it_is_forced),
         cmocka_unit_test(an_isolated_reader_drops_its_cache_before_another_node_writes),
         cmocka_unit_test(a_cache_from_before_a_partition_is_not_written_back),
+        cmocka_unit_test(a_reader_outlasts_a_resize),
+        cmocka_unit_test(a_reader_outlasts_the_loss_and_the_return_of_its_disk),
+        cmocka_unit_test(a_diskless_reader_outlasts_the_read_error_of_a_peer),
+        cmocka_unit_test(a_pair_reader_is_stale_after_a_peer_has_written_alone),
         cmocka_unit_test(of_two_nodes_that_mount_at_once_one_succeeds),
         cmocka_unit_test(a_write_that_has_failed_promotes_nobody),
         cmocka_unit_test(the_log_names_the_cause_of_failed_reads_once),
         cmocka_unit_test(a_write_waits_for_the_other_primary_until_the_timeout),
+        cmocka_unit_test(a_first_read_waits_for_a_primary_that_has_only_readers),
+        cmocka_unit_test(a_first_read_fails_at_once_beside_a_primary_that_stays),
+        cmocka_unit_test(a_mount_does_not_share_the_answer_to_an_earlier_scanner),
         cmocka_unit_test(no_write_passes_without_quorum),
         cmocka_unit_test(a_hung_probe_counts_as_an_opener_and_blocks_no_command),
         cmocka_unit_test(the_target_of_a_migration_reads_beside_the_source),
