@@ -48,7 +48,22 @@ void history::wake_up() {
     }
     // All volumes: the first may connect each time before another one is refused.
     const auto connected = [this] { return seen_.connected(0) && seen_.connected(1); };
-    if (!world_.run_until(connected, 10 * second) && going_on()) {
+    // A source that missed the end of its resync yields to DRBD. A simulated DRBD refuses it once,
+    // because that node takes the source for DRBD too.
+    const auto refused_one_that_yields = [this](unsigned side) {
+        const auto other = at(1 - side).state();
+        return !world_.net.dialect.marked && !world_.net.dialect.is_numbered() &&
+               at(side).status().peers[only_peer].parted == replica::parting::split_brain &&
+               other.connection == connection::wf_connection && other.disk == state::disk::outdated;
+    };
+    bool is_connected = world_.run_until(connected, 10 * second);
+    for (unsigned side = 0; side < 2 && !is_connected && going_on(); ++side) {
+        if (refused_one_that_yields(side)) {
+            connect(side);
+            is_connected = world_.run_until(connected, 10 * second);
+        }
+    }
+    if (!is_connected && going_on()) {
         settle_split_brain();
         if (world_.net.dialect.version_max < 91) {
             // Old versions can't correct the end of an interrupted resync: the way out is an

@@ -32,8 +32,10 @@ bool observer::left_marks(unsigned side) const {
         const auto stored = read_superblock(at(side).metadata_at(number));
         // Nodes with numbers can't tell each other that a disk has only failed to store an end.
         const bool may_have_failed = settings_.dialect.is_numbered() && errors_[side] != 0;
-        if ((fell_[side] || may_have_failed) && stored.uuids.bitmap != 0 &&
-            stored.uuids.bitmap != stored.unbroken_sync) {
+        // DRBD 8.4 does not send what its disk says of the resync, so its peer must distrust it.
+        const bool can_tell = settings_.dialect.marked || settings_.dialect.is_numbered();
+        const bool is_unbroken = can_tell && stored.uuids.bitmap == stored.unbroken_sync;
+        if ((fell_[side] || may_have_failed) && stored.uuids.bitmap != 0 && !is_unbroken) {
             return true;
         }
     }

@@ -131,6 +131,30 @@ void a_peer_that_does_not_know_the_rule_is_not_told(void**) {
     it.expect_split_brain();
 }
 
+// The simulated peer still reports the split brain, because it takes the source for DRBD.
+void beside_drbd_a_source_reports_a_split_brain_only_if_it_has_written_alone(void**) {
+    for (const bool has_written : {false, true}) {
+        syncing_pair it;
+        it.target_finishes();
+        if (has_written) {
+            it.write(story::a, 0, 0, 8, true);
+            it.wait_quiet();
+        }
+        it.nodes[story::a]->crash(false);
+        it.b_goes_on();
+        it.net.dialect.marked = false;
+        std::string decision;
+        it.nodes[story::a]->on_log = [&decision](unsigned, std::string_view line) {
+            decision = line.find("uuid_compare()") != std::string_view::npos ? line : decision;
+        };
+        it.a_returns();
+        it.wait([&decision] { return !decision.empty(); }, "A decides");
+        it.nodes[story::a]->on_log = nullptr;
+        assert_true(decision.find(has_written ? "Split brain" : "Becoming sync target") !=
+                    std::string::npos);
+    }
+}
+
 // Whoever hears it may give up the other copy at once.
 void a_target_that_says_it_is_good_comes_back_so(void**) {
     syncing_pair it;
@@ -447,6 +471,7 @@ int main() {
         cmocka_unit_test(so_is_what_it_writes_alone_after_its_crash),
         cmocka_unit_test(a_target_that_has_not_finished_lacks_what_is_marked),
         cmocka_unit_test(a_peer_that_does_not_know_the_rule_is_not_told),
+        cmocka_unit_test(beside_drbd_a_source_reports_a_split_brain_only_if_it_has_written_alone),
         cmocka_unit_test(a_target_that_says_it_is_good_comes_back_so),
         cmocka_unit_test(a_primary_that_gets_its_disk_back_outdated_has_changed_nothing),
         cmocka_unit_test(a_source_that_lost_its_cache_does_not_overwrite_who_has_stayed),

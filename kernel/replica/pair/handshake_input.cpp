@@ -14,6 +14,13 @@ static bool attaches_disk(const peer_volume& target) {
     return target.connected() && target.state.peer_disk == disk::diskless;
 }
 
+// DRBD 8.4 cannot be told of an unbroken resync. But if it has gone on from our generation, it
+// becomes the source anyway, and this node need not take its own leftover marks for changes.
+static bool drbd_has_gone_on(const peer_volume& target, const state::handshake_input& input) {
+    return !input.peer_is_lockstep && !target.peer.is_numbered() && !input.peer.discard_my_data &&
+           state::identity(input.self.uuids.current) == state::identity(input.peer.uuids.bitmap);
+}
+
 state::peer_state_facts volume_handshake::facts_of(const peer_volume& target,
                                                    const wire::state_word& word) const {
     state::peer_state_facts facts;
@@ -73,6 +80,7 @@ state::handshake_input volume_handshake::input_of(const peer_volume& target,
     input.features = peer_.link.rules.features;
     input.resolve_conflicts = peer_.link.resolve_conflicts;
     input.peer_is_lockstep = peer_.handshake.peer_is_lockstep();
+    input.self.sync_is_unbroken |= drbd_has_gone_on(target, input) && own.sync_is_unbroken();
     input.survivor_counts = (peer_.handshake.peer_rules() & rule_survivor_counts) != 0;
     if ((peer_.handshake.peer_rules() & rule_never_synced) != 0) {
         input.device_bits = own.bits.bits();
