@@ -324,7 +324,8 @@ void process::helper_called(const replica::helper_call& call) {
 }
 
 void process::helper_ended(const replica::helper_call& call, int exit_code) {
-    if (call.name == "fence-peer" && !state::fence_answer_of(exit_code) && target_ != nullptr) {
+    if (call.name.starts_with("fence-") && !state::fence_answer_of(exit_code) &&
+        target_ != nullptr) {
         target_->count_fence_peer_failure();
     }
     std::optional<std::uint32_t> minor;

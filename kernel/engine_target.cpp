@@ -35,7 +35,8 @@ control::snapshot target::look() const {
     for (const auto& each : log_.lines()) {
         seen.log.push_back({each.time_us, std::string(each.text())});
     }
-    seen.fence_peer_failures = fence_peer_failures_ + helpers_.retries();
+    seen.fence_peer_failures = fence_peer_failures_;
+    seen.tracks_written_options = true;
     keeper_.probe();
     if (keeper_.is_gone()) {
         seen.keeper_fault = "has died";
@@ -104,7 +105,8 @@ void target::dispatch(const request& what, on_reply done) {
         });
         break;
     case command::restart_fence_handlers:
-        helpers_.restart_unlimited();
+        helpers_.cancel_unlimited(); // they fail, and so are called again
+        resource_.repeat_failed_fencing();
         done({});
         break;
     case command::resource_options:

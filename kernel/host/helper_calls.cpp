@@ -79,44 +79,13 @@ void helper_calls::run(const replica::helper_call& call, const helper_facts& fac
         const auto environment = helper_environment(settings_, call, facts);
         job.arguments.insert(job.arguments.end(), environment.begin(), environment.end());
     }
-    start({call.id, std::move(job), shown, std::move(ended)}, call.unlimited);
-}
-
-// drbdadm exits with 20 if it cannot start the handler; a shell adds 128 to a fatal signal.
-static bool was_interrupted(const keeper_answer& got, int exit_code) {
-    return got.ok() ? exit_code == 20 || exit_code > 128 ||
-                          (got.values.size() >= 2 && !got.values[1].empty())
-                    : got.error != EPIPE;
-}
-
-void helper_calls::start(const invocation& what, bool is_unlimited) {
-    const std::uint64_t number = keeper_.call(what.job, [this, what](const keeper_answer& got) {
-        const int exit_code = exit_code_of(got, what.shown);
-        if (unlimited_.erase(what.id) != 0 && was_interrupted(got, exit_code)) {
-            retry(what);
-        } else {
-            what.ended(exit_code);
-        }
-    });
-    if (is_unlimited) {
-        unlimited_[what.id] = number;
-    }
-}
-
-void helper_calls::retry(const invocation& what) {
-    log_(log_level::warning, what.shown + " ended without an answer; it is called again");
-    ++retries_;
-    interrupted_[what.id] = {what, true};
-    loop_.clear_timer(retry_);
-    loop_.set_timer(retry_, loop_.now() + second);
-}
-
-void helper_calls::retry_due(timer& self) {
-    helper_calls& calls = static_cast<retry_timer&>(self).of;
-    while (!calls.interrupted_.empty()) {
-        const auto [what, is_awaited] =
-            std::move(calls.interrupted_.extract(calls.interrupted_.begin()).mapped());
-        is_awaited ? calls.start(what, true) : what.ended(0);
+    const std::uint64_t number = keeper_.call(
+        job, [this, id = call.id, shown, ended = std::move(ended)](const keeper_answer& got) {
+            unlimited_.erase(id);
+            ended(exit_code_of(got, shown));
+        });
+    if (call.unlimited) {
+        unlimited_[call.id] = number;
     }
 }
 
@@ -138,16 +107,13 @@ int helper_calls::exit_code_of(const keeper_answer& got, const std::string& show
     return value;
 }
 
-void helper_calls::restart_unlimited() {
+void helper_calls::cancel_unlimited() {
     for (const auto& [id, number] : unlimited_) {
         keeper_.cancel(number);
     }
 }
 
 void helper_calls::limit(std::uint64_t id) {
-    if (const auto waiting = interrupted_.find(id); waiting != interrupted_.end()) {
-        waiting->second.second = false;
-    }
     const auto found = unlimited_.find(id);
     if (found == unlimited_.end()) {
         return;

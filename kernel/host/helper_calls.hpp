@@ -58,51 +58,28 @@ public:
     using on_log = std::function<void(replica::log_level, const std::string&)>;
     using on_ended = std::function<void(int exit_code)>;
 
-    helper_calls(event_loop& loop, keeper& keeper, helper_settings settings, on_log log)
-        : loop_(loop), keeper_(keeper), settings_(std::move(settings)), log_(std::move(log)) {}
-    ~helper_calls() { loop_.clear_timer(retry_); }
+    helper_calls(keeper& keeper, helper_settings settings, on_log log)
+        : keeper_(keeper), settings_(std::move(settings)), log_(std::move(log)) {}
     helper_calls(const helper_calls&) = delete;
     helper_calls& operator=(const helper_calls&) = delete;
 
     void rename_resource(std::string name) { settings_.resource = std::move(name); }
 
     // `ended` is called later, exactly once; exit_code as DRBD counts it: 0 also for a handler that
-    // was killed by a signal, is missing, or disabled. A handler without a time limit holds up all
-    // I/O, so it is called again after a second if it was killed or could not be started.
+    // was killed by a signal, is missing, or disabled.
     void run(const replica::helper_call& call, const helper_facts& facts, on_ended ended);
     // The time limit of handlers begins now for a call that was made without.
     void limit(std::uint64_t id);
-    // Kills the handlers without a time limit, and calls them again.
-    void restart_unlimited();
-    std::uint32_t retries() const { return retries_; }
+    // Kills the handlers without a time limit.
+    void cancel_unlimited();
 
 private:
-    struct invocation {
-        std::uint64_t id = 0;
-        keeper_call job;
-        std::string shown;
-        on_ended ended;
-    };
-
-    struct retry_timer : timer {
-        explicit retry_timer(helper_calls& of_) : timer(retry_due), of(of_) {}
-        helper_calls& of;
-    };
-
-    static void retry_due(timer& self);
-    void start(const invocation& what, bool is_unlimited);
-    void retry(const invocation& what);
     int exit_code_of(const keeper_answer& got, const std::string& shown) const;
 
-    event_loop& loop_;
     keeper& keeper_;
     helper_settings settings_;
     on_log log_;
     std::map<std::uint64_t, std::uint64_t> unlimited_; // calls of the replica; the keeper's number
-    std::map<std::uint64_t, std::pair<invocation, bool>>
-        interrupted_; // true: I/O still waits for it
-    std::uint32_t retries_ = 0;
-    retry_timer retry_{*this};
 };
 
 } // namespace lockstep::host

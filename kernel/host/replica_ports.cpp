@@ -28,7 +28,7 @@ log_severity severity_of(replica::log_level level) {
 
 replica_ports::replica_ports(const parts& use, port_hooks& hooks)
     : loop_(use.loop), log_(use.log), hooks_(hooks),
-      helpers_(use.loop, use.companion, use.helpers,
+      helpers_(use.companion, use.helpers,
                [this](replica::log_level level, const std::string& text) { log(level, text); }),
       disks_(use.loop, use.companion, use.claims, use.disks,
              [this](replica::disk_request& request, int error) {

@@ -1,6 +1,7 @@
 #include "kernel/replica/resource.hpp"
 
 #include "kernel/replica/machinery.hpp"
+#include "kernel/replica/pair/control.hpp"
 #include "kernel/replica/status_view.hpp"
 
 namespace lockstep::replica {
@@ -28,6 +29,16 @@ void resource::disk_done(disk_request& request, int error) {
 
 void resource::helper_done(std::uint64_t id, int exit_code) {
     machinery_->helpers.finished(id, exit_code);
+    machinery_->settle();
+}
+
+void resource::repeat_failed_fencing() {
+    if (machinery_->mesh) {
+        machinery_->mesh->fence.repeat_at = 0;
+        machinery_->mesh->is_due = true;
+    } else {
+        machinery_->pair->fencing.repeat_failed();
+    }
     machinery_->settle();
 }
 

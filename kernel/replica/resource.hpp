@@ -92,6 +92,8 @@ public:
     // --- events of the outside world ---
     void disk_done(disk_request& request, int error);
     void helper_done(std::uint64_t id, int exit_code);
+    // Ends the pause before a fence handler that has failed is called again.
+    void repeat_failed_fencing();
     // When expire() wants to be called next; `never` if not at all. Changes with every event.
     instant next_deadline() const;
     void expire();

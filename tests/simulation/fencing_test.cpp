@@ -46,10 +46,29 @@ void a_broken_handler_leaves_frozen_what_is_frozen(void**) {
         }
         it.wait_quiet();
         it.expect(!it.frozen(), "thawed");
-        assert_int_equal(it.called(it.a, "fence-peer"), 1);
+        const unsigned calls = it.called(it.a, "fence-peer");
+        it.run_for(20 * second);
+        assert_int_equal(it.called(it.a, "fence-peer"), code == 6 ? 1 : calls);
         it.net.faults.cut = false;
         it.converge();
     }
+}
+
+void a_broken_handler_is_called_again_until_it_answers(void**) {
+    fenced_pair it;
+    it.handler_exits(it.a, "fence-peer", 10);
+    it.lose_link();
+    it.write_frozen();
+    it.run_for(60 * second);
+    const unsigned calls = it.called(it.a, "fence-peer");
+    assert_in_range(calls, 8, 20);
+    it.nodes[it.a]->machine().repeat_failed_fencing();
+    it.handler_exits(it.a, "fence-peer", 4);
+    assert_int_equal(it.called(it.a, "fence-peer"), calls + 1);
+    it.run_for(9 * second);
+    it.expect(!it.frozen() && it.quiet(), "thawed");
+    it.net.faults.cut = false;
+    it.converge();
 }
 
 // It can't become Outdated while Primary: it is demoted, and what was frozen is not kept.
@@ -65,6 +84,9 @@ void by_force_it_is_demoted_with_errors(void**) {
     });
     it.expect(demoted.ok && it.quiet(), "demoted, and nobody waits");
     assert_int_equal(it.writes_failed, 1);
+    const unsigned calls = it.called(it.a, "fence-peer");
+    it.run_for(20 * second);
+    assert_int_equal(it.called(it.a, "fence-peer"), calls);
     it.net.faults.cut = false;
     it.converge();
 }
@@ -341,6 +363,7 @@ int main() {
     const CMUnitTest tests[] = {
         cmocka_unit_test(a_lost_link_freezes_until_3_4_5_or_7),
         cmocka_unit_test(a_broken_handler_leaves_frozen_what_is_frozen),
+        cmocka_unit_test(a_broken_handler_is_called_again_until_it_answers),
         cmocka_unit_test(by_force_it_is_demoted_with_errors),
         cmocka_unit_test(so_it_is_while_suspended_by_hand),
         cmocka_unit_test(exit_6_keeps_a_primary_frozen_until_it_is_demoted),

@@ -67,11 +67,25 @@ void each_exit_code_has_its_meaning(void**) {
         it.kill(2);
         const bool consents = code == 3 || code == 4 || code == 5 || code == 7;
         assert_true(it.write(0) == (consents ? fate::done : fate::waits));
-        assert_string_equal(calls(it, 0).c_str(), "fence-peer 3;");
+        const std::string made = calls(it, 0);
+        assert_true(consents || code == 6 ? made == "fence-peer 3;"
+                                          : made.starts_with("fence-peer 3;fence-peer 3;"));
         it.adjust(2);
         assert_true(it.write(0) == fate::done);
         it.all_equal();
     }
+}
+
+void a_broken_handler_is_called_again_until_it_answers(void**) {
+    mesh_story it(fenced());
+    answers(it, 0, 10);
+    it.kill(2);
+    assert_true(it.write(0) == fate::waits);
+    it.run_for(replica::seconds(60));
+    answers(it, 0, 4);
+    assert_true(it.write(0) == fate::done);
+    it.run_for(replica::seconds(60));
+    assert_string_equal(calls(it, 0).c_str(), "fence-peer 3;");
 }
 
 void resource_only_asks_and_does_not_wait(void**) {
@@ -126,7 +140,7 @@ void an_answer_is_void_when_the_peer_was_back_meanwhile(void**) {
     it.kill(2);
     it.adjust(2);
     it.all_equal();
-    answers(it, 0, 1);
+    answers(it, 0, 6);
     it.kill(2);
     assert_true(it.write(0) == fate::waits);
     assert_string_equal(calls(it, 0).c_str(), "fence-peer 3;");
@@ -190,7 +204,7 @@ void a_candidate_calls_a_slow_handler_once(void**) {
 
 void a_refusal_is_asked_about_again_when_another_disk_is_good(void**) {
     mesh_story it(fenced(options::fencing::resource_only));
-    answers(it, 0, 1);
+    answers(it, 0, 6);
     it.kill(1);
     it.kill(2);
     answers(it, 0, 4);
@@ -297,6 +311,7 @@ int main() {
         cmocka_unit_test(in_drbd_9_mode_a_promotion_outlasts_its_handler),
         cmocka_unit_test(beside_drbd_9_a_demotion_waits_for_unfence_peer),
         in_both_languages(each_exit_code_has_its_meaning),
+        in_both_languages(a_broken_handler_is_called_again_until_it_answers),
         in_both_languages(resource_only_asks_and_does_not_wait),
         in_both_languages(resume_io_and_force_overrule_the_handler),
         in_both_languages(a_primary_that_was_refused_gives_way_without_a_split_brain),

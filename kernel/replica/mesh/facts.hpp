@@ -206,7 +206,10 @@ struct fence_facts {
     std::uint64_t term = 0;    // counts the candidacies: an answer is for one of them
     node_mask current = 0;     // the nodes with all data, at the last look
     node_mask refused = 0;     // fence-peer has failed for these
-    node_mask unfenced = 0;    // of the current ones: unfence-peer was called
+    node_mask unanswered = 0;  // of the refused ones: the handler is broken, and is called again
+    instant repeat_at = 0;
+    unsigned failures = 0;  // in a row
+    node_mask unfenced = 0; // of the current ones: unfence-peer was called
 };
 
 struct resource_facts {

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "kernel/replica/handler_retry.hpp"
 #include "kernel/replica/mesh/engine_restart.hpp"
 #include "kernel/replica/mesh/leader.hpp"
 #include "kernel/replica/mesh/terms.hpp"
@@ -95,7 +96,18 @@ void call_handler(peer& other, const char* name, const char* reason,
 
 void fence_peer(peer& other, const char* reason) {
     call_handler(other, "fence-peer", reason, [&other](int exit_code) {
+        fence_facts& fence = other.all.mesh->fence;
+        fence.unanswered &= ~bit_of_peer(other);
+        if (state::fence_answer_of(exit_code)) {
+            fence.failures = 0;
+        } else if (is_primary(other.all)) {
+            fence.unanswered |= bit_of_peer(other);
+            fence.repeat_at =
+                other.all.now() +
+                handler_retry_pause(fence.failures++, is_frozen_by_fencing(other.all));
+        }
         if (gives_consent(other.all, exit_code)) {
+            fence.refused &= ~bit_of_peer(other);
             other.each_volume([](peer_volume& each) {
                 each.mesh->must_be_fenced = false;
                 each.mesh->is_fenced = true;
@@ -104,12 +116,27 @@ void fence_peer(peer& other, const char* reason) {
         } else {
             other.log(log_level::error,
                       fmt::format("not fenced: the fence-peer handler returned {}", exit_code));
-            other.all.mesh->fence.refused |= bit_of_peer(other);
+            fence.refused |= bit_of_peer(other);
         }
         if (auto& candidacy = other.all.mesh->candidacy) {
             candidacy->since = other.all.now();
         }
     });
+}
+
+bool is_call_due(const peer& other) {
+    const fence_facts& fence = other.all.mesh->fence;
+    if ((fence.refused & bit_of_peer(other)) == 0) {
+        return true;
+    }
+    if ((fence.unanswered & bit_of_peer(other)) == 0) {
+        return false;
+    }
+    if (other.all.now() < fence.repeat_at) {
+        other.all.mesh->alarm.arm_earlier(fence.repeat_at);
+        return false;
+    }
+    return true;
 }
 
 // A good disk that follows us no more can bring those up to date that have left.
@@ -211,8 +238,7 @@ void drive_fencing(machinery& all) {
     }
     fence_facts& fence = all.mesh->fence;
     for (peer* each : all.peers) {
-        if (!fence.handler_runs && is_unfenced_and_away(*each) &&
-            (fence.refused & bit_of_peer(*each)) == 0) {
+        if (!fence.handler_runs && is_unfenced_and_away(*each) && is_call_due(*each)) {
             fence_peer(*each, "peer-lost");
         }
     }

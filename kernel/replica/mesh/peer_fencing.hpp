@@ -5,6 +5,8 @@
 // Each call names the nodes that have all data, and a handler may store that set as it is. So one
 // runs at a time: else an older set could be stored last.
 //
+// A Primary calls a handler that gave no valid answer again, with growing pauses.
+//
 // An answer does not change the quorum, and without a quorum nothing is asked: the side that can't
 // go on would bar the one that can.
 #pragma once

@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "kernel/replica/handler_retry.hpp"
 #include "kernel/replica/pair/control.hpp"
 #include "kernel/state/fence_answer.hpp"
 
@@ -36,7 +37,8 @@ bool own_is_good(const volume& target) {
 } // namespace
 
 fencing::fencing(machinery& all)
-    : all_(all), peer_overdue_(all.clock, [this] { ask_if_still_lost(); }) {}
+    : all_(all), peer_overdue_(all.clock, [this] { ask_if_still_lost(); }),
+      repeat_(all.clock, [this] { repeat_failed(); }) {}
 
 options::fencing fencing::policy() const {
     auto strictest = options::fencing::dont_care;
@@ -165,13 +167,32 @@ void fencing::pose(subject about, std::string_view reason, std::function<void(co
     call.name = about == subject::peer ? "fence-peer" : "fence-disk";
     call.reason = reason;
     call.unlimited = !waited_for;
-    question added{about, condition(about), 0, waited_for, {}};
+    question added{about, reason, condition(about), 0, waited_for, {}};
     if (waited_for) {
         added.waiting.push_back(std::move(done));
     }
     added.helper = all_.helpers.call_with_id(
         std::move(call), [this](std::uint64_t id, int exit_code) { answered(id, exit_code); });
     questions_.push_back(std::move(added));
+}
+
+void fencing::schedule_repeat(const question& failed) {
+    failed_reason(failed.about) = failed.reason;
+    repeat_.arm_earlier(all_.now() +
+                        handler_retry_pause(failures_++, all_.common.suspended_fencing));
+}
+
+// After a demotion or resume-io, a repaired handler must not fence the peer any more.
+void fencing::repeat_failed() {
+    for (const subject about : all_subjects) {
+        const std::string_view reason = std::exchange(failed_reason(about), {});
+        const bool is_open = about == subject::peer ? !all_.peer.link.up && needs_answer() &&
+                                                          policy() != options::fencing::dont_care
+                                                    : of(about) == standing::open;
+        if (!reason.empty() && is_open && all_.common.role == role::primary && !superseded_) {
+            pose(about, reason, {});
+        }
+    }
 }
 
 void fencing::limit(question& which) {
@@ -186,6 +207,8 @@ void fencing::limit(question& which) {
 void fencing::change_condition(subject about) {
     ++condition(about);
     of(about) = standing::good;
+    failed_reason(about) = {};
+    failures_ = 0;
     for (question& each : questions_) {
         if (each.about == about) {
             limit(each);
@@ -385,9 +408,17 @@ void fencing::answered(std::uint64_t helper, int exit_code) {
     questions_.erase(found);
     const std::string_view said = meaning(exit_code);
     if (said.empty()) {
-        all_.log(log_level::error, fmt::format("fence-peer helper broken, returned {}: I/O stays "
-                                               "frozen until resume-io or connect",
-                                               exit_code));
+        const bool repeats = all_.common.role == role::primary && ended.waiting.empty() &&
+                             ended.condition == condition(ended.about);
+        all_.log(
+            log_level::error,
+            fmt::format("fence-peer helper broken, returned {}{}", exit_code,
+                        repeats
+                            ? ": it is called again until it answers, or until resume-io or connect"
+                            : ""));
+        if (repeats) {
+            schedule_repeat(ended);
+        }
     } else if (ended.condition != condition(ended.about) ||
                (ended.about == subject::peer &&
                 (all_.peer.is_connected() || all_.pair->handshake.state_sent()))) {

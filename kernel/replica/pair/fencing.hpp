@@ -26,6 +26,7 @@
 //   7      shot                          Outdated                              go on
 //   other  the handler is broken         nothing: frozen I/O stays frozen      stay frozen
 //
+// A broken handler is called again, with growing pauses, while the Primary needs its answer.
 // A Primary can't become Outdated: after 6 it stays frozen until it is demoted.
 //
 // An answer counts only for the condition for which it was asked. The condition changes, and every
@@ -75,6 +76,9 @@ public:
     bool has_unconfirmed_disk() const;
     void confirm_disks(std::function<void(bool)> done);
 
+    // Repeats the questions whose handler has failed, if they are still open.
+    void repeat_failed();
+
     // The answer to that question before it is asked, from who would have been asked.
     void peer_is_excluded();
 
@@ -123,6 +127,7 @@ private:
 
     struct question {
         subject about;
+        std::string_view reason; // static storage
         std::uint64_t condition;
         std::uint64_t helper;
         bool limited;
@@ -136,6 +141,7 @@ private:
     void end_superseded();
     void disk_lost(subject about, std::string_view reason);
     void answered(std::uint64_t helper, int exit_code);
+    void schedule_repeat(const question& failed);
     void take_peer_answer(int exit_code);
     void take_peer_for(state::disk what);
     void go_on_from_refused_writes();
@@ -147,10 +153,16 @@ private:
     bool usable_disk() const;
 
     standing& of(subject about) { return standing_[static_cast<std::size_t>(about)]; }
+    std::string_view& failed_reason(subject about) {
+        return failed_reasons_[static_cast<std::size_t>(about)];
+    }
     std::uint64_t& condition(subject about) { return conditions_[static_cast<std::size_t>(about)]; }
 
     machinery& all_;
     timer peer_overdue_; // after engine_replaced()
+    timer repeat_;
+    std::array<std::string_view, all_subjects.size()> failed_reasons_{}; // empty: nothing to repeat
+    unsigned failures_ = 0;                                              // in a row
     std::array<standing, all_subjects.size()> standing_{};
     std::array<std::uint64_t, all_subjects.size()> conditions_{};
     std::vector<question> questions_; // whose handlers run

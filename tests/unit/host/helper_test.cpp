@@ -119,9 +119,9 @@ struct stage {
         settings.program = program;
         settings.resource = "r0";
         settings.limit_ms = limit_ms;
-        helper_calls calls(
-            *loop, *keeper_, settings,
-            [this](replica::log_level, const std::string& text) { lines.push_back(text); });
+        helper_calls calls(*keeper_, settings, [this](replica::log_level, const std::string& text) {
+            lines.push_back(text);
+        });
         replica::helper_call call;
         call.name = "pri-on-incon-degr";
         call.for_volume = true;
@@ -174,9 +174,9 @@ void a_handler_without_a_limit_gets_one_when_nobody_waits_any_more(void**) {
     settings.program = on.directory + "/script";
     settings.resource = "r0";
     settings.limit_ms = 200;
-    helper_calls calls(
-        *on.loop, *on.keeper_, settings,
-        [&on](replica::log_level, const std::string& text) { on.lines.push_back(text); });
+    helper_calls calls(*on.keeper_, settings, [&on](replica::log_level, const std::string& text) {
+        on.lines.push_back(text);
+    });
     replica::helper_call call;
     call.id = 5;
     call.name = "fence-peer";
