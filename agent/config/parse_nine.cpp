@@ -67,6 +67,11 @@ bool parser::parse_statement_of_9(resource& owner) {
         parse_mesh(owner);
         return true;
     }
+    if (state_.from_show && token_.text == options::shows_written_statement) {
+        owner.shows_written_defaults = true;
+        expect(';');
+        return true;
+    }
     if (token_.text == "template-file") {
         parse_template_file(owner);
         return true;

@@ -154,6 +154,9 @@ struct resource {
     // It is configured as in DRBD 9, even if it has fewer than two connections.
     bool has_drbd_9_form = false;
 
+    // Of `drbdsetup show`: it lists the options of options::written_options also at their default.
+    bool shows_written_defaults = false;
+
     bool is_mesh() const { return has_drbd_9_form || !connections.empty(); }
 };
 

@@ -11,6 +11,7 @@
 #include "agent/drbdadm/difference.hpp"
 #include "agent/drbdadm/exit_code.hpp"
 #include "kernel/base/text_file.hpp"
+#include "kernel/options/table.hpp"
 
 namespace lockstep::drbdadm {
 
@@ -25,6 +26,7 @@ run_outcome show(const session& run, const config::resource& owner) {
     run_request request;
     request.words = run.backend.show(owner);
     request.resource = owner.name;
+    request.environment = {fmt::format("{}=yes", options::show_written_variable)};
     request.standard_output = output::capture;
     request.standard_error = output::hide; // it says so if there is no such resource
     request.reports_failure = false;

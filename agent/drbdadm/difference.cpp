@@ -59,7 +59,8 @@ bool same_place(const config::volume& wanted, const config::volume& running) {
            (wanted.meta_disk == running.meta_disk && wanted.meta_index == running.meta_index);
 }
 
-volume_difference compare_volume(const config::volume& wanted, const config::volume& running) {
+volume_difference compare_volume(const config::volume& wanted, const config::volume& running,
+                                 bool shows_written) {
     volume_difference out;
     out.wanted = &wanted;
     out.running = &running;
@@ -82,6 +83,10 @@ volume_difference compare_volume(const config::volume& wanted, const config::vol
                 ? !drbdadm::same_options(options::object::disk, wanted.disk_options,
                                          running.disk_options)
                 : !same_options(options::section::disk, wanted.disk_options, running.disk_options);
+        out.disk_options |= shows_written &&
+                            !same_written(wanted.is_in_mesh ? options::rows(options::object::disk)
+                                                            : options::rows(options::section::disk),
+                                          wanted.disk_options, running.disk_options);
     }
     return out;
 }
@@ -104,7 +109,8 @@ volume_difference old_volume(const config::volume& running) {
 
 // Both lists are sorted by number.
 std::vector<volume_difference> compare_volumes(const std::vector<config::volume>& wanted,
-                                               const std::vector<config::volume>& running) {
+                                               const std::vector<config::volume>& running,
+                                               bool shows_written) {
     std::vector<volume_difference> out;
     auto left = wanted.begin();
     auto right = running.begin();
@@ -114,7 +120,7 @@ std::vector<volume_difference> compare_volumes(const std::vector<config::volume>
         } else if (right == running.end() || left->number < right->number) {
             out.push_back(new_volume(*left++));
         } else {
-            out.push_back(compare_volume(*left++, *right++));
+            out.push_back(compare_volume(*left++, *right++, shows_written));
         }
     }
     return out;
@@ -168,12 +174,13 @@ resource_difference compare(const config::resource& wanted, const config::resour
     if (running == nullptr) {
         out.new_resource = true;
         out.connect = true;
-        out.volumes = compare_volumes(wanted.me->volumes, {});
+        out.volumes = compare_volumes(wanted.me->volumes, {}, false);
         return out;
     }
     static const std::vector<config::volume> none;
     out.volumes =
-        compare_volumes(wanted.me->volumes, running->me == nullptr ? none : running->me->volumes);
+        compare_volumes(wanted.me->volumes, running->me == nullptr ? none : running->me->volumes,
+                        running->shows_written_defaults);
     if (wanted.is_mesh()) {
         out.resource_options = !same_options(options::object::resource, wanted.resource_options,
                                              running->resource_options);

@@ -94,7 +94,8 @@ bool needs_name(const config::option_list& wanted, const mesh_peer& peer,
 }
 
 void plan_peer(const session& run, const config::resource& owner, const mesh_peer& peer,
-               const config::connection* running, std::vector<mesh_step>& into) {
+               const config::connection* running, bool shows_written,
+               std::vector<mesh_step>& into) {
     if (!plan_paths(run, owner, peer, running, into)) {
         running = nullptr;
     } else if (const auto wanted = connection_options(owner, peer);
@@ -109,9 +110,11 @@ void plan_peer(const session& run, const config::resource& owner, const mesh_pee
     }
     for (const config::volume& row : owner.me->volumes) {
         const config::option_list wanted = peer_device_options(row, peer);
-        if (!same_options(options::object::peer_device, wanted,
-                          running != nullptr ? volume_options(*running, row.number)
-                                             : config::option_list{})) {
+        const config::option_list present =
+            running != nullptr ? volume_options(*running, row.number) : config::option_list{};
+        if (!same_options(options::object::peer_device, wanted, present) ||
+            ((running == nullptr || shows_written) &&
+             !same_written(options::rows(options::object::peer_device), wanted, present))) {
             into.push_back(
                 {stage::disk_prerequisite,
                  for_peer(run, "peer-device-options", owner,
@@ -222,7 +225,8 @@ std::vector<mesh_step> plan_peers(const session& run, const config::resource& ow
     for (const mesh_peer& each : peers_of(owner)) {
         const auto found =
             std::ranges::find(connections, each.node_id, &config::connection::peer_node_id);
-        plan_peer(run, owner, each, found != connections.end() ? &*found : nullptr, steps);
+        plan_peer(run, owner, each, found != connections.end() ? &*found : nullptr,
+                  running != nullptr && running->shows_written_defaults, steps);
     }
     return steps;
 }

@@ -79,6 +79,14 @@ option_list peer_device_options(const config::volume& row, const mesh_peer& peer
     return options_for(options::object::peer_device, all);
 }
 
+bool same_written(std::span<const options::option_row> rows, const option_list& wanted,
+                  const option_list& running) {
+    return std::ranges::all_of(rows, [&](const options::option_row& row) {
+        return row.written == nullptr || (config::find_option(wanted, row.name) == nullptr) ==
+                                             (config::find_option(running, row.name) == nullptr);
+    });
+}
+
 bool same_options(options::object of, const option_list& wanted, const option_list& running) {
     const auto value_in = [of](const option_list& list, const options::option_row& row) {
         const option_list kept = options_for(of, list);

@@ -28,5 +28,8 @@ config::option_list peer_device_options(const config::volume& row, const mesh_pe
 config::option_list volume_options(const config::connection& of, unsigned volume);
 bool same_options(options::object of, const config::option_list& wanted,
                   const config::option_list& running);
+// Whether both lists have the same of those options whose written default differs from no value.
+bool same_written(std::span<const options::option_row> rows, const config::option_list& wanted,
+                  const config::option_list& running);
 
 } // namespace lockstep::drbdadm

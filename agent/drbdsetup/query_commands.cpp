@@ -1,6 +1,7 @@
 #include "agent/drbdsetup/query_commands.hpp"
 
 #include <algorithm>
+#include <cstdlib>
 
 #include <fmt/format.h>
 
@@ -12,6 +13,7 @@
 #include "agent/drbdsetup/show_text.hpp"
 #include "agent/drbdsetup/status_text.hpp"
 #include "kernel/format/superblock.hpp"
+#include "kernel/options/table.hpp"
 
 namespace lockstep::drbdsetup {
 
@@ -170,10 +172,10 @@ int run_show(const session& now) {
         }
         found.resources.push_back(std::move(*state));
     }
-    now.terminal.print(
-        now.asked.has("json")
-            ? show_json(found.resources, now.asked.has("show-defaults"))
-            : show_text(found.resources, now.asked.has("show-defaults"), only_minor));
+    now.terminal.print(now.asked.has("json")
+                           ? show_json(found.resources, now.asked.has("show-defaults"))
+                           : show_text(found.resources, now.asked.has("show-defaults"), only_minor,
+                                       std::getenv(options::show_written_variable) != nullptr));
     return found.exit_code;
 }
 

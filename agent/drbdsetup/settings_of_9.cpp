@@ -11,7 +11,8 @@ shown_settings settings_of_9(options::object of, const std::vector<control::opti
         const auto found = std::ranges::find(given, row.name, &control::option_setting::name);
         // drbdadm has other defaults for these, and would set them again at each adjust.
         const bool is_always_told = row.name == "auto-promote" || row.name == "transport";
-        if (found != given.end() && (found->value != row.default_text || is_always_told)) {
+        if (found != given.end() &&
+            (found->value != row.default_text || is_always_told || row.written != nullptr)) {
             all.push_back({&row, found->value, false});
         } else if (with_defaults && row.name != "tls") { // drbd-utils before 9.26 can't parse it
             all.push_back({&row, std::string(row.default_text), true});

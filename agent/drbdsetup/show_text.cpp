@@ -12,7 +12,8 @@ namespace {
 
 class shown {
 public:
-    explicit shown(bool with_defaults) : with_defaults_(with_defaults) {}
+    shown(bool with_defaults, bool for_adjust)
+        : with_defaults_(with_defaults), for_adjust_(for_adjust) {}
 
     void line(std::string_view text) {
         text_.append(depth_ * 4, ' ');
@@ -22,6 +23,12 @@ public:
     void open(std::string_view head) {
         line(fmt::format("{} {{", head));
         ++depth_;
+    }
+    void open_resource(std::string_view name, const control::snapshot& from) {
+        open(fmt::format("resource {}", name));
+        if (for_adjust_ && from.tracks_written_options) {
+            line(fmt::format("{};", options::shows_written_statement));
+        }
     }
     void close() {
         --depth_;
@@ -52,6 +59,7 @@ public:
 
 private:
     bool with_defaults_;
+    bool for_adjust_;
     std::string text_;
     std::size_t depth_ = 0;
 };
@@ -84,7 +92,7 @@ void show_volume(shown& out, const control::volume_snapshot& from) {
 
 void show_resource(shown& out, const control::snapshot& from,
                    std::optional<std::uint32_t> only_minor) {
-    out.open(fmt::format("resource {}", from.resource));
+    out.open_resource(from.resource, from);
     out.section("options", options::settings(from.options));
     if (from.has_net) {
         out.section("net", options::settings(from.net));
@@ -132,7 +140,7 @@ void show_connection(shown& out, const control::snapshot& from,
 }
 
 void show_numbered(shown& out, const control::snapshot& from, const control::numbered_node& node) {
-    out.open(fmt::format("resource {}", options::quoted(from.resource)));
+    out.open_resource(options::quoted(from.resource), from);
     out.section_if_any(
         "options", settings_of_9(options::object::resource, node.settings, out.with_defaults()));
     out.open("_this_host");
@@ -165,8 +173,8 @@ void show_numbered(shown& out, const control::snapshot& from, const control::num
 } // namespace
 
 std::string show_text(const std::vector<control::snapshot>& resources, bool with_defaults,
-                      std::optional<std::uint32_t> only_minor) {
-    shown out(with_defaults);
+                      std::optional<std::uint32_t> only_minor, bool for_adjust) {
+    shown out(with_defaults, for_adjust);
     for (const control::snapshot& each : resources) {
         if (out.text().ends_with("}\n")) {
             out.separate();

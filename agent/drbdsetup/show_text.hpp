@@ -11,7 +11,9 @@
 namespace lockstep::drbdsetup {
 
 // only_minor: of the volumes only this one. Nothing configured is an empty text.
+// for_adjust: see options::show_written_variable.
 std::string show_text(const std::vector<control::snapshot>& resources, bool with_defaults,
-                      std::optional<std::uint32_t> only_minor = std::nullopt);
+                      std::optional<std::uint32_t> only_minor = std::nullopt,
+                      bool for_adjust = false);
 
 } // namespace lockstep::drbdsetup

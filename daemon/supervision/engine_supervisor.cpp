@@ -249,7 +249,8 @@ void engine_supervisor::examine_disk(const snapshot& state, const volume_snapsho
             {"disk", resource_,
              fmt::format("the disk {} {}", volume.backing_device, hung_disk_words), check_disk});
         if (volume.disk_silent_ms >= disk_dropped_after_ms && volume.disk.disk_timeout_ds == 0 &&
-            has_good_peer(state, volume) && !context.peer_disk_hangs) {
+            !volume.disk.written.disk_timeout && has_good_peer(state, volume) &&
+            !context.peer_disk_hangs) {
             disk.attached = volume;
             disk.has_hung = true;
             disk.attach_until = arbiter::never;

@@ -203,8 +203,18 @@ std::vector<setting> without_defaults(std::vector<setting> all) {
 
 } // namespace
 
+std::string_view unset_text(const option_row& row) {
+    return row.written != nullptr ? "(unset)" : row.default_text;
+}
+
 result<> set(disk_options& into, std::string_view name, std::string_view text) {
-    return set_in(disk_bindings, section::disk, into, name, text);
+    const option_row* const row = find(section::disk, name);
+    if (row == nullptr || row->written == nullptr) {
+        return set_in(disk_bindings, section::disk, into, name, text);
+    }
+    const bool is_written = text != unset_text(*row);
+    return set_in(disk_bindings, section::disk, into, name, is_written ? text : row->default_text)
+        .map([&] { into.written.*row->written = is_written; });
 }
 
 result<> set(net_options& into, std::string_view name, std::string_view text) {
@@ -242,7 +252,11 @@ std::string get(const resource_options& from, std::string_view name) {
 }
 
 std::vector<setting> settings(const disk_options& from) {
-    return settings_of(section::disk, from);
+    std::vector<setting> all = settings_of(section::disk, from);
+    for (setting& each : all) {
+        each.is_default &= each.row->written == nullptr || !(from.written.*each.row->written);
+    }
+    return all;
 }
 
 std::vector<setting> settings(const net_options& from) {

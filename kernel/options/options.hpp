@@ -44,6 +44,18 @@ enum class read_balancing : std::uint8_t {
     striping_1m,
 };
 
+// These options have DRBD's meaning with any written value, also the default. While they are unset,
+// Lockstep chooses.
+struct written_options {
+    bool al_extents = false;
+    bool c_max_rate = false;
+    bool c_min_rate = false;
+    bool disk_timeout = false;
+    bool rs_discard_granularity = false;
+
+    bool operator==(const written_options&) const = default;
+};
+
 // disk {}: one per volume.
 struct disk_options {
     options::on_io_error on_io_error = on_io_error::detach;
@@ -69,6 +81,7 @@ struct disk_options {
     // Kept for `show` and adjust only; the table says why they change nothing here.
     std::uint32_t max_bio_bvecs = 0;
     bool disable_write_same = false;
+    written_options written;
 
     bool operator==(const disk_options&) const = default;
 };

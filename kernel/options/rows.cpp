@@ -120,6 +120,11 @@ constexpr option_row clamped(option_row row) {
     return row;
 }
 
+constexpr option_row tracked(bool written_options::*written, option_row row) {
+    row.written = written;
+    return row;
+}
+
 constexpr option_row meaningless(option_row row, std::string_view reason) {
     row.effect = meaningless_here;
     row.reason = reason;
@@ -158,9 +163,10 @@ constexpr std::array disk_rows{
                "Resync speed while the dynamic controller is off."),
     number_row(D, "resync-after", "-1", -1, 1048575, '1', "",
                "Resync this device only after that minor; -1 depends on none."),
-    clamped(number_row(D, "al-extents", "1237", 67, 65534, '1', "",
-                       "Number of 4 MiB extents that may be hot at the same time. With the "
-                       "default, busy regions beyond them get write-intent marks.")),
+    tracked(&written_options::al_extents,
+            clamped(number_row(D, "al-extents", "1237", 67, 65534, '1', "",
+                               "Number of 4 MiB extents that may be hot at the same time. While it "
+                               "is unset, busy regions beyond them get write-intent marks."))),
     boolean_row(D, "al-updates", "yes", "Keep the activity log up to date on disk."),
     boolean_row(D, "discard-zeroes-if-aligned", "yes",
                 "Free space on disks that do not promise zeroes there; no: write zeroes instead."),
@@ -172,18 +178,24 @@ constexpr std::array disk_rows{
                "Delay that the resync controller aims at when c-fill-target is 0."),
     number_row(D, "c-fill-target", "100s", 0, 1048576, 's', "bytes",
                "Resync data in flight that the controller aims at."),
-    number_row(D, "c-max-rate", "102400k", 250, 4194304, 'k', rate,
-               "Upper limit of the resync controller."),
-    number_row(D, "c-min-rate", "250k", 0, 4194304, 'k', rate,
-               "Application I/O throttles a resync to this speed; 0: no throttling. With the "
-               "default, a resync takes the idle time, and 15 % of the busy time."),
-    number_row(D, "disk-timeout", "0", 0, 6000, '1', tenths,
-               "Detach when the backing device answers later than this; 0 waits for ever."),
+    tracked(&written_options::c_max_rate,
+            number_row(D, "c-max-rate", "102400k", 250, 4194304, 'k', rate,
+                       "Upper limit of the resync controller. While it is unset, ranges that need "
+                       "no transfer do not count.")),
+    tracked(&written_options::c_min_rate,
+            number_row(D, "c-min-rate", "250k", 0, 4194304, 'k', rate,
+                       "Application I/O throttles a resync to this speed; 0: no throttling. While "
+                       "it is unset, a resync takes the idle time, and 15 % of the busy time.")),
+    tracked(&written_options::disk_timeout,
+            number_row(D, "disk-timeout", "0", 0, 6000, '1', tenths,
+                       "Detach when the backing device answers later than this; 0 waits for ever. "
+                       "While it is unset, lockstepd detaches a hung disk after 30 s.")),
     word_row(D, "read-balancing", "prefer-local", read_balancing_words,
              "Which replica answers reads."),
-    number_row(D, "rs-discard-granularity", "0", 0, 1048576, '1', "",
-               "Resync zeroed areas of at least this many bytes as discards; 0: 256 KiB between "
-               "Lockstep nodes, else never."),
+    tracked(&written_options::rs_discard_granularity,
+            number_row(D, "rs-discard-granularity", "0", 0, 1048576, '1', "",
+                       "Resync zeroed areas of at least this many bytes as discards; 0: never. "
+                       "While it is unset, Lockstep nodes use 256 KiB.")),
 };
 
 constexpr std::array net_rows{

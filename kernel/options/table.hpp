@@ -51,6 +51,8 @@ struct option_row {
     // A number outside of the range becomes the nearest one inside, as DRBD does it: files of 8.3
     // have values that were in range then.
     bool clamped = false;
+    // Where disk_options records that it was written; null if the default is the same as no value.
+    bool written_options::*written = nullptr;
 };
 
 // Every row of a section, in the order of `drbdsetup show`.
@@ -79,6 +81,14 @@ result<std::string> normalise(const option_row& row, std::string_view text);
 // True if both mean the same: "1M" and "1024k". Text that is not valid equals only itself.
 bool same_value(const option_row& row, std::string_view a, std::string_view b);
 
+// The text that makes set() take the option back, as if it had never been written.
+std::string_view unset_text(const option_row& row);
+
+// The environment variable that makes `drbdsetup show` print the statement, for each engine that
+// tells an unset option from its written default. Other parsers do not know the statement.
+inline constexpr const char* show_written_variable = "LOCKSTEP_SHOW_WRITTEN";
+inline constexpr std::string_view shows_written_statement = "_shows_written_defaults";
+
 result<> set(disk_options& into, std::string_view name, std::string_view text);
 result<> set(net_options& into, std::string_view name, std::string_view text);
 result<> set(resource_options& into, std::string_view name, std::string_view text);
@@ -91,7 +101,7 @@ std::string get(const resource_options& from, std::string_view name);
 struct setting {
     const option_row* row; // static storage
     std::string text;      // normalised, without quotes
-    bool is_default;
+    bool is_default;       // false for a default that counts as written
 };
 
 // All options, in the order of `drbdsetup show`; those that differ from their default only.

@@ -79,7 +79,7 @@ class Engine:
         self.create_metadata("v08")
         self.setup("new-resource", "r0")
         self.setup("new-minor", "r0", "0", "0")
-        self.setup("attach", "0", self.image, self.image, "internal", "--al-extents=1237",
+        self.setup("attach", "0", self.image, self.image, "internal",
                    "--c-max-rate=4096M", "--c-min-rate=0", "--c-fill-target=4M")
 
     def setup(self, *words, check=True):

@@ -23,7 +23,7 @@ class Replica(Engine):
             self.setup("new-peer", "r0", peer, f"--_name=n{peer}", "--protocol=C", "--max-buffers=8192")
             self.setup("new-path", "r0", peer, f"127.0.0.1{self.node_id}:7880", f"127.0.0.1{peer}:7880")
             self.setup("peer-device-options", "r0", peer, "0", "--c-max-rate=4096M", "--c-fill-target=4M")
-        self.setup("attach", "0", self.image, self.image, "internal", "--al-extents=1237")
+        self.setup("attach", "0", self.image, self.image, "internal")
         for peer in peers:
             self.setup("connect", "r0", peer)
 

@@ -1,4 +1,5 @@
 // The defaults on a volume that is much larger than the activity log, with two and three hosts.
+#include "kernel/options/table.hpp"
 #include "mesh_story.hpp"
 
 namespace {
@@ -145,9 +146,10 @@ void a_demotion_leaves_no_mark(void**) {
 }
 
 void sequential_writes_and_a_chosen_al_extents_mark_no_region(void**) {
-    for (const bool is_sequential : {true, false}) {
+    for (const std::string_view extents : {"", "1000", "1237"}) {
+        const bool is_sequential = extents.empty();
         mesh_settings given = large(2);
-        given.each.disk.al_extents = is_sequential ? given.each.disk.al_extents : 1000;
+        assert_true(is_sequential || options::set(given.each.disk, "al-extents", extents));
         large_volume it(given);
         for (std::uint64_t count = 0; count < 100; ++count) {
             it.write_at(count * (is_sequential ? 4 : 8) * mib);
@@ -203,11 +205,29 @@ void zeroes_cross_the_link_as_ranges(void**) {
     assert_true(all_zero(block));
 }
 
+void a_written_rs_discard_granularity_of_0_copies_zeroes(void**) {
+    mesh_settings given = large(2);
+    given.each.device_sectors = 34 * mib;
+    assert_true(options::set(given.each.disk, "rs-discard-granularity", "0").has_value());
+    large_volume it(given, false);
+    assert_true(it.run_until([&] { return it.is_in_sync(); }, seconds(60)));
+    assert_true(it.received_kib(1) >= 32 << 10);
+}
+
+void a_written_c_max_rate_also_limits_what_is_not_transferred(void**) {
+    mesh_settings given = large(2);
+    assert_true(options::set(given.each.disk, "c-max-rate", "100M").has_value());
+    large_volume it(given, false);
+    const auto before = it.marked_kib(0, 1);
+    it.run_for(seconds(2));
+    assert_in_range(before - it.marked_kib(0, 1), 1, 250 << 10);
+}
+
 // KiB of the first sync in four seconds, beside a write every `interval`.
-std::uint64_t resync_kib(instant interval, std::uint32_t min_rate_kib = 250) {
+std::uint64_t resync_kib(instant interval, std::string_view min_rate = {}) {
     mesh_settings given = large(2);
     given.each.disk.c_max_rate_kib = 50'000;
-    given.each.disk.c_min_rate_kib = min_rate_kib;
+    assert_true(min_rate.empty() || options::set(given.each.disk, "c-min-rate", min_rate));
     large_volume it(given, false);
     for (const auto& each : it.nodes) {
         each->data_disk(0).faults.latency_max = milliseconds(20); // the resync keeps them busy
@@ -226,7 +246,8 @@ void a_resync_takes_the_idle_time_and_a_share_of_the_rest(void**) {
     const std::uint64_t idle = resync_kib(seconds(4));
     assert_in_range(resync_kib(milliseconds(200)), idle * 7 / 10, idle * 11 / 10);
     assert_in_range(resync_kib(0), idle / 100, idle * 7 / 10);
-    assert_in_range(resync_kib(milliseconds(50), 500), 1, idle / 20);
+    assert_in_range(resync_kib(milliseconds(50), "500"), 1, idle / 20);
+    assert_in_range(resync_kib(milliseconds(50), "250"), 1, idle / 20);
 }
 
 } // namespace
@@ -244,6 +265,8 @@ int main() {
         cmocka_unit_test(restart_engine_does_not_wait_for_a_hung_disk),
         cmocka_unit_test(a_burst_of_misses_marks_the_neighbouring_regions_too),
         cmocka_unit_test(a_demotion_leaves_no_mark),
+        cmocka_unit_test(a_written_rs_discard_granularity_of_0_copies_zeroes),
+        cmocka_unit_test(a_written_c_max_rate_also_limits_what_is_not_transferred),
         cmocka_unit_test(sequential_writes_and_a_chosen_al_extents_mark_no_region),
         cmocka_unit_test(the_resync_after_a_crash_copies_only_what_differs<2>),
         cmocka_unit_test(the_resync_after_a_crash_copies_only_what_differs<3>),

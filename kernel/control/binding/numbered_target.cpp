@@ -52,7 +52,7 @@ bool is_for_engine(object of, const options::option_row& row) {
            (of == object::resource && row.effect == options::effect::acts);
 }
 
-// All options of the object that an engine has in that section: as they are kept, or their default.
+// All options of the object that an engine has in that section: as they are kept, or unset.
 void add_settings(request& into, options::section where, object of, const setting_list& kept) {
     for (const options::option_row& row : options::rows(of)) {
         if (row.section != where || !is_for_engine(of, row)) {
@@ -60,7 +60,7 @@ void add_settings(request& into, options::section where, object of, const settin
         }
         const auto given = std::ranges::find(kept, row.name, &option_setting::name);
         into.settings.push_back(
-            {std::string(row.name), given == kept.end() ? std::string(row.default_text)
+            {std::string(row.name), given == kept.end() ? std::string(options::unset_text(row))
                                                         : options::for_engine(row, given->value)});
     }
 }

@@ -69,7 +69,7 @@ result<Options> changed_options(options::section where, Options current, bool se
         const options::option_row& row = *each.row;
         if (set_defaults && row.at_run_time) {
             const result<> done =
-                apply(current, {std::string(row.name), std::string(row.default_text)});
+                apply(current, {std::string(row.name), std::string(options::unset_text(row))});
             if (!done) {
                 return tl::unexpected<error>(done.error());
             }

@@ -166,6 +166,7 @@ struct snapshot {
     std::string keeper_fault;             // in words; empty while it answers
     std::uint32_t keeper_silent_ms = 0;
     std::uint32_t fence_peer_failures = 0; // calls of that handler that gave no valid answer
+    bool tracks_written_options = false;   // false: the engine is too old for written_options
     std::vector<volume_snapshot> volumes;  // by volume number
     std::vector<log_line> log; // its last errors, warnings and notices, the oldest first
 

@@ -1,5 +1,6 @@
 // The snapshot as JSON. One table for both directions: each number, flag and text of a volume is
-// named once. Options travel by their 8.4 names, those that differ from their default only.
+// named once. Options travel by their 8.4 names, without those that are unset or at a default
+// that means the same.
 #include <tuple>
 
 #include "kernel/control/protocol/message_json.hpp"
@@ -89,6 +90,7 @@ constexpr auto resource_table = std::make_tuple(
     named{"link-waiting-for", &snapshot::link_waits_for},
     named{"keeper-pid", &snapshot::keeper_pid}, named{"keeper-fault", &snapshot::keeper_fault},
     named{"keeper-silent-ms", &snapshot::keeper_silent_ms},
+    named{"tracks-written-options", &snapshot::tracks_written_options},
     named{"fence-peer-failures", &snapshot::fence_peer_failures});
 
 constexpr auto peer_table = std::make_tuple(named{"name", &numbered_peer::name});

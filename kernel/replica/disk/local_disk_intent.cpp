@@ -20,7 +20,8 @@ std::uint64_t region_of(std::uint32_t extent) {
 // The marks are on disk only while the superblock says Primary, so only a crash leaves them there.
 bool local_disk::may_mark_intent() const {
     static const std::uint32_t default_extents = options::disk_options{}.al_extents;
-    return owner_.options.al_extents == default_extents && owner_.move == nullptr &&
+    return owner_.options.al_extents == default_extents && !owner_.options.written.al_extents &&
+           owner_.move == nullptr &&
            (no_intent_until_ == 0 || context_.now() >= no_intent_until_) &&
            super.has(format::md_flag::primary_ind) && says_primary() &&
            std::ranges::all_of(context_.peers, [](const peer* each) {

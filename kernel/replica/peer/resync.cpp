@@ -59,7 +59,7 @@ peer_volume* resync_runner::still(const run_id& run) const {
 void resync_runner::configure_pace(peer_volume& target) {
     options::disk_options wanted = target.sync_options();
     const bool has_gate = wanted.c_min_rate_kib == options::disk_options{}.c_min_rate_kib &&
-                          is_resync_running(target.state.connection);
+                          !wanted.written.c_min_rate && is_resync_running(target.state.connection);
     if (has_gate != target.run.gate.has_value()) {
         target.run.gate = has_gate ? std::optional(resync_gate{}) : std::nullopt;
     }

@@ -1,4 +1,4 @@
-// With the default c-min-rate, a resync uses the time that the application leaves idle.
+// While c-min-rate is unset, a resync uses the time that the application leaves idle.
 //
 // The gate is open while the application has no request under way. A resync that delays those
 // requests makes them last longer, and so closes the gate for longer. Beside an application that is

@@ -86,6 +86,7 @@ private:
     std::int64_t delay_steps_ = 0;
     std::int64_t fill_target_ = 0;
     std::uint32_t max_rate_kib_ = 0;
+    bool max_rate_is_set_ = false;
     std::uint32_t resync_rate_kib_ = 0;
     std::int64_t window_ = 0;
 

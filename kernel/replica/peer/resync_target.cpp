@@ -161,7 +161,8 @@ wire::digest resync_runner::checksum_of(const_byte_span data) const {
 
 // Without rs-discard-granularity, a Lockstep peer is asked in all large requests.
 bool resync_runner::asks_for_zeroes(const peer_volume& target, std::uint32_t size) const {
-    if (target.own.options.rs_discard_granularity == 0) {
+    if (target.own.options.rs_discard_granularity == 0 &&
+        !target.own.options.written.rs_discard_granularity) {
         return size >= zero_range_bytes_min && peer_.link.rules.checks_integrity &&
                peer_.link.rules.has_thin_resync();
     }

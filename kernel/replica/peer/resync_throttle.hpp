@@ -2,7 +2,7 @@
 // that the application hardly notices them. Both ends apply it: the target to what it asks for (by
 // way of resync_pace), the source to what it answers, since only it sees its own reads and writes.
 //
-// With the default c-min-rate, resync_gate.hpp takes its place for a resync.
+// While c-min-rate is unset, resync_gate.hpp takes its place for a resync.
 //
 // DRBD 8.4 looks at the average of the last seconds and then stops altogether for a while; here the
 // rate is paid out evenly.

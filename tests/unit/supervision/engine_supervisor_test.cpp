@@ -68,6 +68,13 @@ void the_last_good_disk_is_never_detached(void**) {
     assert_int_equal(it.count(action::detach_disk, 1), 1);
 }
 
+void a_written_disk_timeout_of_0_waits_for_ever(void**) {
+    watched it;
+    it.volume().disk_silent_ms = 30'000;
+    it.volume().disk.written.disk_timeout = true;
+    assert_int_equal(it.count(action::detach_disk, 1), 0);
+}
+
 void a_disk_that_a_person_detached_stays_detached(void**) {
     watched it;
     it.volume().state.disk = state::disk::diskless;
@@ -135,6 +142,7 @@ int main() {
         cmocka_unit_test(a_silent_engine_is_killed_only_if_lockstepd_manages_it),
         cmocka_unit_test(a_dead_engine_is_restarted_after_its_services_have_stopped),
         cmocka_unit_test(the_last_good_disk_is_never_detached),
+        cmocka_unit_test(a_written_disk_timeout_of_0_waits_for_ever),
         cmocka_unit_test(a_disk_that_a_person_detached_stays_detached),
         cmocka_unit_test(a_disk_that_keeps_failing_is_given_up),
         cmocka_unit_test(one_stall_is_not_slow_but_many_are),
