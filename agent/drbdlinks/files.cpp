@@ -12,6 +12,7 @@
 
 #include <fmt/format.h>
 
+#include "kernel/base/private_lock.hpp"
 #include "kernel/base/text_file.hpp"
 
 namespace lockstep::drbdlinks {
@@ -82,7 +83,13 @@ result<configuration> read_configuration(const std::string& file) {
 }
 
 owned_fd lock_configuration(const std::string& file) {
-    owned_fd fd(::open(file.c_str(), O_RDONLY | O_CLOEXEC));
+    // Any user who can read the file could lock it, so only other users than root lock the file
+    // itself.
+    std::error_code ignored;
+    owned_fd fd = ::geteuid() == 0
+                      ? open_private_lock(fmt::format(
+                            "drbdlinks-{:x}", fs::hash_value(fs::weakly_canonical(file, ignored))))
+                      : owned_fd(::open(file.c_str(), O_RDONLY | O_CLOEXEC));
     while (fd.valid() && ::flock(fd.get(), LOCK_EX) != 0 && errno == EINTR) {
     }
     return fd;

@@ -23,6 +23,7 @@
 #include <fmt/format.h>
 
 #include "agent/drbdmeta/console.hpp"
+#include "kernel/base/private_lock.hpp"
 
 extern char** environ;
 
@@ -100,6 +101,36 @@ answer ask_drbdsetup(unsigned minor) {
     return reply;
 }
 
+bool is_writable_by_root_only(const owned_fd& file) {
+    struct stat status = {};
+    return file.valid() && ::fstat(file.get(), &status) == 0 && status.st_uid == 0 &&
+           (status.st_mode & (S_IWGRP | S_IWOTH)) == 0;
+}
+
+// The tools take write locks only. Any user who can read the file can take a read lock.
+result<> wait_for_lock(const owned_fd& file, const std::string& path, bool ignores_readers) {
+    using namespace std::chrono_literals;
+    struct flock whole = {};
+    whole.l_type = F_WRLCK;
+    const auto deadline = std::chrono::steady_clock::now() + 1s;
+    while (::fcntl(file.get(), F_SETLK, &whole) != 0) {
+        if (errno != EINTR && errno != EAGAIN && errno != EACCES) {
+            return stop(20, fmt::format("fcntl({},...): {}\n", path, std::strerror(errno)));
+        }
+        struct flock holder = whole;
+        ::fcntl(file.get(), F_GETLK, &holder);
+        if (ignores_readers && holder.l_type == F_RDLCK) {
+            return {};
+        }
+        if (std::chrono::steady_clock::now() >= deadline) {
+            return stop(20,
+                        fmt::format("lock on {} currently held by pid:{}\n", path, holder.l_pid));
+        }
+        std::this_thread::sleep_for(20ms);
+    }
+    return {};
+}
+
 } // namespace
 
 std::optional<unsigned> minor_of(const std::string& device) {
@@ -118,37 +149,26 @@ std::optional<unsigned> minor_of(const std::string& device) {
     return {};
 }
 
-minor_lock::minor_lock(minor_lock&& other) noexcept : fd_(std::exchange(other.fd_, -1)) {}
-
-minor_lock::~minor_lock() {
-    if (fd_ >= 0) {
-        ::close(fd_);
-    }
-}
-
 result<minor_lock> minor_lock::take(unsigned minor) {
-    using namespace std::chrono_literals;
-    const std::string path = fmt::format("{}/drbd-{}-{}", lock_directory, drbd_major, minor);
-    minor_lock lock(::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600));
-    if (lock.fd_ < 0) {
+    const std::string name = fmt::format("drbd-{}-{}", drbd_major, minor);
+    minor_lock lock;
+    lock.private_ = open_private_lock(name);
+    const bool has_private = lock.private_.valid();
+    if (auto taken =
+            has_private ? wait_for_lock(lock.private_, private_lock_path(name), false) : result<>{};
+        !taken) {
+        return tl::unexpected(taken.error());
+    }
+    const std::string path = fmt::format("{}/{}", lock_directory, name);
+    lock.shared_.reset(
+        ::open(path.c_str(), O_RDWR | O_CREAT | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC, 0600));
+    if (has_private && !is_writable_by_root_only(lock.shared_)) {
+        return lock;
+    }
+    if (!lock.shared_.valid()) {
         return stop(20, fmt::format("open({}): {}\n", path, std::strerror(errno)));
     }
-    struct flock whole = {};
-    whole.l_type = F_WRLCK;
-    const auto deadline = std::chrono::steady_clock::now() + 1s;
-    while (::fcntl(lock.fd_, F_SETLK, &whole) != 0) {
-        if (errno != EINTR && errno != EAGAIN && errno != EACCES) {
-            return stop(20, fmt::format("fcntl({},...): {}\n", path, std::strerror(errno)));
-        }
-        if (std::chrono::steady_clock::now() >= deadline) {
-            struct flock holder = whole;
-            ::fcntl(lock.fd_, F_GETLK, &holder);
-            return stop(20,
-                        fmt::format("lock on {} currently held by pid:{}\n", path, holder.l_pid));
-        }
-        std::this_thread::sleep_for(20ms);
-    }
-    return lock;
+    return wait_for_lock(lock.shared_, path, has_private).map([&lock] { return std::move(lock); });
 }
 
 result<bool> is_attached(unsigned minor) {

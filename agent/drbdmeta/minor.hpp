@@ -6,6 +6,7 @@
 #include <string>
 
 #include "kernel/base/error.hpp"
+#include "kernel/base/owned_fd.hpp"
 
 namespace lockstep::drbdmeta {
 
@@ -13,21 +14,18 @@ namespace lockstep::drbdmeta {
 // otherwise.
 std::optional<unsigned> minor_of(const std::string& device);
 
-// Holds the lock file of a minor, the one that drbd-utils use as well, until destruction.
+// Holds the locks of a minor until destruction: a private one, and the one in /var/lock that
+// drbd-utils and earlier versions use. Root ignores the second if another user could hold it.
 class minor_lock {
 public:
     // Waits a second for another holder. Errors: exit 20.
     static result<minor_lock> take(unsigned minor);
 
-    minor_lock(minor_lock&& other) noexcept;
-    minor_lock& operator=(minor_lock&&) = delete;
-    minor_lock(const minor_lock&) = delete;
-    minor_lock& operator=(const minor_lock&) = delete;
-    ~minor_lock();
-
 private:
-    explicit minor_lock(int fd) : fd_(fd) {}
-    int fd_;
+    minor_lock() = default;
+
+    owned_fd private_;
+    owned_fd shared_;
 };
 
 // Asks drbdsetup for the disk state. No drbdsetup, no module or no such minor: not attached.

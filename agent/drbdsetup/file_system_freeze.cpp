@@ -18,6 +18,8 @@
 
 #include <fmt/format.h>
 
+#include "kernel/base/private_lock.hpp"
+
 namespace lockstep::drbdsetup {
 
 namespace {
@@ -25,8 +27,8 @@ namespace {
 constexpr int freeze_timeout_ms = 60000;
 constexpr std::chrono::seconds thaw_timeout{3};
 
-std::string lock_path(unsigned minor) {
-    return fmt::format("/var/lock/lockstep-freeze-{}", minor);
+owned_fd open_freeze_lock(unsigned minor) {
+    return open_private_lock(fmt::format("freeze-{}", minor));
 }
 
 // Only mounts of this device are opened, because another file system may hang.
@@ -58,8 +60,7 @@ void detach_from_caller(int parent) {
 }
 
 void freeze_until_parent_closes(unsigned minor, dev_t device) {
-    const owned_fd lock(
-        ::open(lock_path(minor).c_str(), O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600));
+    const owned_fd lock = open_freeze_lock(minor);
     ::flock(lock.get(), LOCK_SH | LOCK_NB);
     const owned_fd mount = open_mount_point(device);
     const bool is_frozen = ::ioctl(mount.get(), FIFREEZE, 0) == 0;
@@ -115,7 +116,7 @@ result<owned_fd> freeze_file_system(unsigned minor) {
 }
 
 void wait_for_thaw(unsigned minor) {
-    const owned_fd lock(::open(lock_path(minor).c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC));
+    const owned_fd lock = open_freeze_lock(minor);
     const auto end = std::chrono::steady_clock::now() + thaw_timeout;
     while (::flock(lock.get(), LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK &&
            std::chrono::steady_clock::now() < end) {

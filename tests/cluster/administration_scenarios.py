@@ -251,6 +251,22 @@ def one_minor_is_worked_on_by_one_at_a_time(pair):
         holder.wait()
 
 
+def another_user_cannot_hold_a_lock_that_root_needs(pair):
+    pair.configure()
+    node = pair.alpha
+    node.shell("chmod 1777 /run/lock; rm -f /run/lock/drbd-147-0; mkdir -p /tmp/shared")
+    node.write("/etc/drbdlinks.conf", "mountpoint('/tmp/shared')\n")
+    held = ("import fcntl, sys; f = open('/run/lock/drbd-147-0', 'w'); fcntl.lockf(f, fcntl.LOCK_EX); "
+            "g = open('/etc/drbdlinks.conf'); fcntl.flock(g, fcntl.LOCK_EX); "
+            "print('held', flush=True); sys.stdin.readline()")
+    with subprocess.Popen(node.command("setpriv", "--reuid=65534", "--regid=65534", "--clear-groups", "python3", "-c", held),
+                          stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as holder:
+        expect(holder.stdout.readline() == "held\n", "the locks could not be taken")
+        node.shell("drbdadm -- --force create-md r0 && drbdadm up r0 && drbdadm down r0")
+        node.run("timeout", "20", "drbdlinks", "stop")
+    node.run("rm", "/run/lock/drbd-147-0")
+
+
 def a_resource_lives_step_by_step(pair):
     pair.configure()
     for node in pair.both:
@@ -526,6 +542,7 @@ SCENARIOS = [
     a_partition_table_in_the_way_survives,
     a_disk_that_shrank_is_not_attached, metadata_that_make_no_sense_are_not_attached,
     disks_of_drbd_9_go_on_as_a_pair,
+    another_user_cannot_hold_a_lock_that_root_needs,
     one_minor_is_worked_on_by_one_at_a_time, a_resource_lives_step_by_step,
     the_init_script_waits_for_the_peer_and_promotes_whom_the_file_names,
     adjust_does_as_little_as_it_can, options_are_set_and_put_back, a_disk_is_taken_and_given,
