@@ -259,7 +259,13 @@ void parser::parse_connection_host() {
         next();
     }
     if (token_.kind == token_kind::word && token_.text == "via") {
-        if (next().text != "outside-address") {
+        next();
+        if (word() == key::proxy) {
+            stop(here(), "'via proxy' in a connection is not supported\n\tRemove it, so that the "
+                         "hosts connect directly; for a slow link, use protocol A with "
+                         "on-congestion pull-ahead. A pair without connection sections can have "
+                         "'proxy on HOST { ... }' in its host sections.");
+        } else if (token_.text != "outside-address") {
             expected("outside-address");
         } else {
             found.outside = parse_plain_address();

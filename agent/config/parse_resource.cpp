@@ -210,6 +210,16 @@ void parser::finish_resource(resource& owner, int start_line, bool is_common) {
     if (state_.from_show) {
         return apply_peer_options(owner);
     }
+    if (owner.stacked_on_one && owner.is_mesh()) {
+        state_.diag.error(
+            owner.start,
+            fmt::format("in resource {}: a stacked resource with several connections or paths is "
+                        "not supported\n\tGive each stacked-on-top-of section one address that "
+                        "moves with the lower Primary, or replace the stack by one resource with a "
+                        "connection-mesh of all hosts.",
+                        owner.name));
+        return;
+    }
     apply_connection_hosts(owner);
     for (const auto& host : owner.hosts) {
         inherit_volumes(owner, *host);
@@ -259,7 +269,10 @@ void parser::inherit_volumes(const resource& owner, host_section& host) {
             to->meta_index = from.meta_index;
         }
     }
-    for (const volume& row : host.volumes) {
+    for (volume& row : host.volumes) {
+        if (!row.meta_disk && !row.diskless() && host.stacked_on.empty()) {
+            row.meta_disk = row.meta_index = "internal"; // as in drbd-utils 9
+        }
         if (!row.meta_disk || row.internal_metadata()) {
             continue;
         }
@@ -294,9 +307,6 @@ void parser::check_complete(const resource& owner, const host_section& host) {
         }
         if (!row.disk) {
             missing(owner, host, "disk");
-        }
-        if (!row.meta_disk && !row.diskless()) {
-            missing(owner, host, "meta-disk");
         }
     }
     if (any_implicit && any_other) {

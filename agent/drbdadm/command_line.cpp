@@ -82,6 +82,8 @@ std::vector<std::pair<std::string, int>> setup_options() {
     out.emplace_back("auto-promote-timeout", required_argument);
     out.emplace_back("consistent", no_argument);
     out.emplace_back("uptodate", no_argument);
+    out.emplace_back("peers-outdated", no_argument); // drbdmeta refuses these two, with a remedy
+    out.emplace_back("rotate-uuids", no_argument);
     return out;
 }
 

@@ -233,7 +233,8 @@ result<subject> find_subject(const session& run, const std::string& name) {
     if (!what.needs_volume && !what.each_volume && on.row != nullptr) {
         // The engine may name a resource by one of its minors, and so may who looks for the file.
         const bool by_minor = what.dumps() && name.compare(0, 6, "minor-") == 0;
-        if (!on.row->implicit && what.action != action::handler && !by_minor) {
+        if (!on.row->implicit && what.action != action::handler &&
+            what.action != action::sh_resource && !by_minor) {
             return fail(fmt::format("{} operates on whole resources, but you specified a specific "
                                     "volume!",
                                     what.name),

@@ -169,6 +169,12 @@ result<> take_option(int option, const std::string& value, invocation& into,
     case 'T':
         into.initial_flags |= format::md_flag::consistent | format::md_flag::was_up_to_date;
         return {};
+    case 'P':
+        return stop(10, "--peers-outdated is not supported. Leave it out, and promote this node "
+                        "without its peers by drbdadm primary --force.\n");
+    case 'R':
+        return stop(10, "--rotate-uuids is not supported. Leave it out, and run drbdadm "
+                        "new-current-uuid after the attach.\n");
     case 'b': {
         const auto mode = read_bitmap_mode(value);
         if (!mode) {
@@ -185,7 +191,7 @@ result<> take_option(int option, const std::string& value, invocation& into,
 result<> read_options(int argc, char** argv, invocation& into, option_values& values) {
     int ignore_sanity_checks = 0;
     int dry_run = 0;
-    const std::array<option, 15> known = {{
+    const std::array<option, 17> known = {{
         {"ignore-sanity-checks", no_argument, &ignore_sanity_checks, 1},
         {"dry-run", no_argument, &dry_run, 1},
         {"tentative", no_argument, &dry_run, 1},
@@ -199,6 +205,8 @@ result<> read_options(int argc, char** argv, invocation& into, option_values& va
         {"initial-current-uuid", required_argument, nullptr, 'U'},
         {"consistent", no_argument, nullptr, 'C'},
         {"uptodate", no_argument, nullptr, 'T'},
+        {"peers-outdated", no_argument, nullptr, 'P'},
+        {"rotate-uuids", no_argument, nullptr, 'R'},
         {"output-format", required_argument, nullptr, 'O'},
         {nullptr, 0, nullptr, 0},
     }};

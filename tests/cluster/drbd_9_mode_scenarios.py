@@ -95,6 +95,8 @@ def disks_with_the_same_first_uuid_need_no_sync(mesh):
     mesh.take_down()
     ended(mesh.alpha.try_run("drbdadm", "create-md", "--force", "--uptodate", "r0"), 10, "need --initial-current-uuid")
     ended(mesh.alpha.try_run("drbdadm", "create-md", "--force", "--initial-current-uuid=xyz", "r0"), 10, "hexadecimal")
+    for option in ("--peers-outdated", "--rotate-uuids"):
+        ended(mesh.alpha.try_run("drbdadm", "create-md", "--force", option, "r0"), 10, f"{option} is not supported")
     mesh.each("sh", "-c", "drbdadm create-md --force --initial-current-uuid=C1E400DA7000DA7A --uptodate r0 && drbdadm up r0")
     mesh.in_sync()
     mesh.alpha.run("drbdadm", "primary", "r0")

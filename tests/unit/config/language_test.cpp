@@ -152,8 +152,10 @@ void a_diskless_node_needs_and_inherits_no_disk(void**) {
     assert_true(found.first().hosts[1]->volumes[0].disk == "/dev/s");
     assert_good(read("resource r {\n" + host("alpha", "1", "device minor 1; disk none;") +
                      host("beta", "2", "device minor 1; disk /dev/s; meta-disk internal;") + "}"));
-    assert_error(read("resource r {\n" + host("alpha", "1", "device minor 1; disk /dev/s;") + "}"),
-                 "x.conf:2: in resource r, on alpha { ... }: 'meta-disk' keyword missing.");
+    const reading silent =
+        read("resource r {\n" + host("alpha", "1", "device minor 1; disk /dev/s;") + "}");
+    assert_good(silent);
+    assert_true(silent.first().hosts[0]->volumes[0].internal_metadata());
 }
 
 void node_ids_are_0_to_31_and_complete_or_absent(void**) {

@@ -249,7 +249,6 @@ void volumes_are_explicit_or_implicit_but_not_both(void**) {
 void what_a_host_lacks_is_named(void**) {
     const reading found = read("resource r {\n on a { device minor 1; } }");
     assert_error(found, "x.conf:2: in resource r, on a { ... }: 'disk' keyword missing.");
-    assert_error(found, "'meta-disk' keyword missing.");
     assert_error(found, "'address' keyword missing.");
 }
 
