@@ -13,7 +13,7 @@ void option_elements(writer& out, const option_list& list) {
     for (const option& row : list) {
         if (row.value) {
             out.line(fmt::format("<option name=\"{}\" value=\"{}\"/>", xml_text(row.name),
-                                 row.verbatim ? *row.value : xml_text(*row.value)));
+                                 xml_text(*row.value)));
         } else {
             out.line(fmt::format("<option name=\"{}\"/>", xml_text(row.name)));
         }

@@ -14,4 +14,7 @@ std::string xml_text(std::string_view text);
 // A backslash before everything but letters, digits and %+-./:=@_
 std::string shell_word(std::string_view text);
 
+// For a message: the word, or its first 80 bytes and "...".
+std::string excerpt(std::string_view word);
+
 } // namespace lockstep::config

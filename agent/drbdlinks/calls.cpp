@@ -2,10 +2,12 @@
 
 #include <algorithm>
 #include <charconv>
+#include <climits>
 #include <optional>
 
 #include <fmt/format.h>
 
+#include "agent/config/escape.hpp"
 #include "kernel/base/lookalike.hpp"
 #include "kernel/base/text_file.hpp"
 
@@ -70,7 +72,7 @@ private:
         while (begins_name(peek()) && (begins_name(peek(length)) || is_digit(peek(length)))) {
             ++length;
         }
-        return fmt::format("'{}'", text_.substr(at_, length));
+        return fmt::format("'{}'", config::excerpt(text_.substr(at_, length)));
     }
     tl::unexpected<error> refuse(std::string what, std::string remedy = {}) const {
         if (const auto seen = lookalike_at(text_.substr(std::min(at_, text_.size())))) {
@@ -116,7 +118,8 @@ private:
         while (begins_name(peek()) || (at_ > begin && is_digit(peek()))) {
             ++at_;
         }
-        return std::string(text_.substr(begin, at_ - begin));
+        // No valid name is long enough to be cut, so a long one only reaches a message.
+        return config::excerpt(text_.substr(begin, at_ - begin));
     }
 
     // A string that stands alone is what Python has for a comment of several lines.
@@ -208,7 +211,14 @@ private:
 
     result<value> next_value() {
         if (begins_string()) {
-            return strings().map([](std::string text) { return value{std::move(text)}; });
+            return strings().and_then([this](std::string text) -> result<value> {
+                if (text.size() >= PATH_MAX) {
+                    return refuse(fmt::format("the string '{}' is longer than any path",
+                                              config::excerpt(text)),
+                                  fmt::format("Use fewer than {} bytes", PATH_MAX));
+                }
+                return value{std::move(text)};
+            });
         }
         if (begins_name(peek())) {
             const std::string word = name();

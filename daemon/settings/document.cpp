@@ -11,6 +11,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "agent/config/escape.hpp"
 #include "agent/config/nearest.hpp"
 #include "kernel/base/lookalike.hpp"
 #include "kernel/base/owned_fd.hpp"
@@ -85,13 +86,24 @@ private:
             }
             case piece::kind::close:
             case piece::kind::end:
-                return fail(fmt::format("the statement '{}' does not end", of.name()), of.where,
-                            "add the missing ;");
+                return fail(
+                    fmt::format("the statement '{}' does not end", config::excerpt(of.name())),
+                    of.where, "add the missing ;");
             }
         }
     }
 
     result<piece> take() {
+        auto next = take_of_any_length();
+        if (next && next->word.size() > word_bytes_max) {
+            return fail(fmt::format("the word '{}' has {} bytes", config::excerpt(next->word),
+                                    next->word.size()),
+                        place(), fmt::format("use at most {}", word_bytes_max));
+        }
+        return next;
+    }
+
+    result<piece> take_of_any_length() {
         skip_blanks();
         if (text_.empty()) {
             return piece{};
@@ -206,7 +218,8 @@ result<bool> flag_of(const statement& of) {
         return tl::unexpected(value.error());
     }
     if (*value != "yes" && *value != "no") {
-        return fail(fmt::format("'{}' is yes or no, not '{}'", of.name(), *value), of.where);
+        return fail(fmt::format("'{}' is yes or no, not '{}'", of.name(), config::excerpt(*value)),
+                    of.where);
     }
     return *value == "yes";
 }
@@ -220,16 +233,16 @@ result<std::uint64_t> number_of(const statement& of, std::uint64_t low, std::uin
     const char* const end = value->data() + value->size();
     const auto [at, code] = std::from_chars(value->data(), end, number);
     if (code != std::errc() || at != end || number < low || number > high) {
-        return fail(
-            fmt::format("'{}' is a number from {} to {}, not '{}'", of.name(), low, high, *value),
-            of.where);
+        return fail(fmt::format("'{}' is a number from {} to {}, not '{}'", of.name(), low, high,
+                                config::excerpt(*value)),
+                    of.where);
     }
     return number;
 }
 
 tl::unexpected<error> unknown_word(const statement& of, std::span<const std::string_view> known) {
     const std::string_view meant = config::nearest(of.name(), known);
-    return fail(fmt::format("'{}' means nothing here", of.name()), of.where,
+    return fail(fmt::format("'{}' means nothing here", config::excerpt(of.name())), of.where,
                 meant.empty() ? fmt::format("known are: {}", fmt::join(known, " "))
                               : fmt::format("did you mean '{}'?", meant));
 }

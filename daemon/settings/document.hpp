@@ -33,6 +33,8 @@ struct statement {
 
 // Blocks within blocks, no deeper than this.
 constexpr int depth_max = 8;
+// Linux passes no longer argument to a program.
+constexpr std::size_t word_bytes_max = std::size_t{128} << 10U;
 
 // `file`: for messages only. An error names the place.
 result<std::vector<statement>> parse_document(std::string_view text, const std::string& file);

@@ -4,9 +4,11 @@ can't is named.
 
 usage: broken_files_test.py DRBDADM [NAME...]
 """
+import pathlib
 import sys
+from xml.etree import ElementTree
 
-from bench import equal, run_tests, within
+from bench import SHOW, equal, run_tests, within
 
 MESH = "connection-mesh { hosts alpha beta gamma; }"
 
@@ -75,6 +77,56 @@ def a_missing_last_brace_is_said_and_the_resource_is_there(bench):
     done = bench.run("up", "r1")
     equal(done.returncode, 0)
     within("without the last } of resource r1", done.stderr)
+
+
+def replace_in_file(it, old, new):
+    file = pathlib.Path(it.config)
+    file.write_bytes(file.read_bytes().replace(old, new))
+
+
+def metadata_are_internal_unless_the_file_says_otherwise(bench):
+    replace_in_file(bench, b"meta-disk internal;", b"")
+    equal(bench.run("sh-md-dev", "r0", "r1").stdout, "/dev/sda0\n/dev/sda1\n/dev/m\n")
+
+
+def sh_resource_takes_a_volume(bench):
+    equal(bench.run("sh-resource", "r1/1", "minor-10").stdout, "r1\nr1\n")
+
+
+def what_drbd_9_has_and_lockstep_lacks_is_named(bench):
+    bench.configure("connection { host alpha address 10.0.0.1:1 via proxy on alpha { } host beta; }")
+    within("'via proxy' in a connection is not supported", bench.run("dump", "r0").stderr)
+    bench.configure(common="""resource top { device minor 5;
+        stacked-on-top-of r0 { node-id 0; } on gamma { node-id 1; disk /dev/a; }
+        connection { path { host alpha address 10.1.0.1:1; host gamma address 10.1.0.3:1; }
+                     path { host beta address 10.1.0.2:1; host gamma address 10.1.0.3:1; } } }""")
+    done = bench.run("dump", "r0")
+    within("a stacked resource with several connections or paths is not supported", done.stderr)
+    equal((done.returncode, "names host" in done.stderr), (0, False))
+
+
+def dump_xml_is_well_formed_with_any_bytes(bench):
+    for secret, wanted in ((b"gr\xfcn", "gr\xfcn"), (b"gr\xc3\xbcn", "gr\xfcn"), (b"a\x01\xed\xa0\x80", "a\ufffd\xed\xa0\x80")):
+        bench.configure('net { shared-secret "SECRET"; } startup { become-primary-on "a&b"; }')
+        replace_in_file(bench, b"SECRET", secret)
+        replace_in_file(bench, b"on beta { address 10.0.0.2", b'on "a&b" { address 10.0.0.2')
+        tree = ElementTree.fromstring(bench.run("dump-xml").stdout)
+        equal(tree.find(".//option[@name='shared-secret']").get("value"), wanted)
+
+
+def a_huge_word_is_quoted_in_part(bench):
+    for form in ("%s", 'net { shared-secret "%s"; }', "net { max-buffers %s; }"):
+        bench.configure(form % ("a" * 15_000_000))
+        done = bench.run("dump")
+        equal((done.returncode, len(done.stderr) < 1000), (10, True))
+
+
+def adjust_leaves_a_written_default_to_an_engine_that_cannot_show_it(bench):
+    bench.configure("disk { al-extents 1237; }")
+    shown = SHOW % {"net": "", "peer": "10.0.0.2:7789", "disk": ""}
+    for statement, wanted in (("", ""), ("_shows_written_defaults;", "r0\n")):
+        bench.answer("show", shown.replace("options { }", statement))
+        equal(bench.run("sh-list-adjustable", "r0").stdout, wanted)
 
 
 if __name__ == "__main__":

@@ -100,12 +100,21 @@ void characters_that_only_look_like_others_are_named(void**) {
     expect("link('\u2018a')", "link(\u2018a,)@f:1 ");
 }
 
+void a_huge_word_is_quoted_in_part(void**) {
+    const std::string huge(15'000'000, 'a');
+    for (const std::string& text :
+         {huge, "link(" + huge + ")", "link() " + huge, "link('" + huge + "')"}) {
+        assert_in_range(told(text).size(), 80, 600);
+    }
+}
+
 } // namespace
 
 int main() {
     const CMUnitTest tests[] = {
         cmocka_unit_test(calls_are_read_as_python_reads_them),
         cmocka_unit_test(strings_are_those_of_python),
+        cmocka_unit_test(a_huge_word_is_quoted_in_part),
         cmocka_unit_test(programs_are_refused_with_the_way_out),
         cmocka_unit_test(slips_are_named_with_their_place),
         cmocka_unit_test(characters_that_only_look_like_others_are_named),

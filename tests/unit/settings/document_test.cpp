@@ -90,6 +90,15 @@ void what_editors_and_web_pages_leave_behind_is_skipped_or_named(void**) {
     assert_string_equal(name->at(0).words.at(2).c_str(), "a\u00a0b");
 }
 
+void a_huge_word_is_quoted_in_part(void**) {
+    const std::string huge(15'000'000, 'a');
+    for (const std::string& text : {huge + ";", "say \"" + huge + "\";", huge.substr(0, 5000)}) {
+        const auto read = parse_document(text, "f");
+        assert_false(read.has_value());
+        assert_in_range(read.error().text().size(), 80, 300);
+    }
+}
+
 } // namespace
 
 int main() {
@@ -97,6 +106,7 @@ int main() {
         cmocka_unit_test(words_blocks_quotes_and_comments),
         cmocka_unit_test(what_is_wrong_is_named_with_its_place),
         cmocka_unit_test(values_are_checked),
+        cmocka_unit_test(a_huge_word_is_quoted_in_part),
         cmocka_unit_test(a_file_that_is_not_there_is_empty),
         cmocka_unit_test(what_editors_and_web_pages_leave_behind_is_skipped_or_named),
     };
