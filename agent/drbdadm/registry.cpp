@@ -50,10 +50,17 @@ void remember(const std::string& link, const std::string& path) {
 
 } // namespace
 
-std::string registry_directory() {
+// An engine passes the variable to its handlers also if it has the default directory.
+std::optional<std::string> separate_runtime_directory() {
     const char* given = ::getenv("LOCKSTEP_RUNTIME_DIRECTORY");
-    return given != nullptr && given[0] == '/' ? std::string(given) + "/configurations"
-                                               : "/var/run/drbd";
+    return given != nullptr && given[0] == '/' && std::string_view(given) != "/run/lockstep"
+               ? std::optional<std::string>(given)
+               : std::nullopt;
+}
+
+std::string registry_directory() {
+    const auto separate = separate_runtime_directory();
+    return separate ? *separate + "/configurations" : "/var/run/drbd";
 }
 
 void register_minor(unsigned minor, const std::string& path) {

@@ -8,6 +8,9 @@
 
 namespace lockstep::drbdadm {
 
+// $LOCKSTEP_RUNTIME_DIRECTORY, unless it is the default.
+std::optional<std::string> separate_runtime_directory();
+
 // $LOCKSTEP_RUNTIME_DIRECTORY/configurations where engines are kept apart by that variable, which
 // they pass on to their handlers; else /var/run/drbd, as drbd-utils has it.
 std::string registry_directory();
