@@ -7,6 +7,7 @@
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
 
+#include "agent/drbdadm/last_valid.hpp"
 #include "daemon/corosync/cluster_settings.hpp"
 #include "daemon/log.hpp"
 #include "daemon/loop/timer.hpp"
@@ -125,6 +126,7 @@ int main(int argc, char** argv) {
     program.add_option("--log-file", log.file, "as well as to syslog");
     CLI11_PARSE(program, argc, argv);
     std::signal(SIGPIPE, SIG_IGN);
+    ::setenv(drbdadm::use_last_valid_variable, "yes", 1);
     log.blackbox = settings.state_directory + "/blackbox";
     if (const auto opened = daemon::open_log(log); !opened) {
         fmt::print(stderr, "lockstepd: {}\n", opened.error().text());

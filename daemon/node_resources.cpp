@@ -57,8 +57,9 @@ result<> node_daemon::reload() {
 
 result<> node_daemon::serve_resources() {
     const auto* const own = cluster_.find(cluster_.self);
-    const auto configured =
-        read_resources(settings_.config_file, own != nullptr ? own->name : std::string());
+    const bool is_starting = supervisor_ == nullptr;
+    const auto configured = (is_starting ? read_resources_or_last_valid : read_resources)(
+        settings_.config_file, own != nullptr ? own->name : std::string());
     if (!configured) {
         return tl::unexpected(configured.error());
     }
@@ -79,7 +80,7 @@ result<> node_daemon::serve_resources() {
     }
     score_delay_ = read->score_delay();
     watchdog_ = read->watchdog();
-    if (!configured->unusable.empty()) {
+    if (!configured->errors.empty()) {
         log_error(fmt::format("{}: resources with errors stay as they were\n{}",
                               settings_.config_file, configured->errors));
     }

@@ -40,7 +40,7 @@ void node_daemon::start_supervision() {
     supervisor_ = std::make_unique<node_supervisor>(
         loop_,
         node_supervisor::parts{cluster_, *resources_, *responsive_, notes_.maintenance, watchdog_,
-                               store_.path(), settings_.drbdadm,
+                               store_.path(), settings_.drbdadm, settings_.config_file,
                                [this](const auto& what) { return send_if_understood(what); },
                                fence_handler_waits, fence_if_possible, [this] { reload(); },
                                [this]() -> fencing::fencer& { return *fencer_; },

@@ -214,6 +214,12 @@ void node_supervisor::examine_node() {
                  "Check its address and password; lockstep status there shows the error"});
         }
     }
+    std::set<std::string> served;
+    for (const auto& [name, resource] : use_.resources.all()) {
+        served.insert(name);
+    }
+    std::ranges::copy(configuration_.poll(std::move(served), node().ports.now()),
+                      std::back_inserter(node_faults_));
     if (const auto fed = watchdog_.feed(use_.watchdog); !fed) {
         node_faults_.push_back({"watchdog", "", fed.error().text()});
     }

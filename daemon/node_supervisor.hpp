@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "daemon/configuration_watch.hpp"
 #include "daemon/corosync/cluster_settings.hpp"
 #include "daemon/fencing/facts.hpp"
 #include "daemon/fencing/fencer.hpp"
@@ -35,6 +36,7 @@ public:
         const std::string& watchdog;
         std::string state_directory;
         std::string drbdadm;
+        std::string config_file;
         std::function<bool(const supervision::message&)> broadcast; // false: not possible now
         std::function<bool(const std::string&)> fence_handler_waits;
         std::function<void(node_id)> fence_if_possible;
@@ -84,6 +86,7 @@ private:
     probes::directory_probe directory_;
     probes::crash_loop crash_loop_;
     probes::watchdog watchdog_;
+    configuration_watch configuration_{use_.config_file};
     std::vector<supervision::fault> node_faults_;
     std::map<std::pair<node_id, std::string>, arbiter::instant> disconnected_since_;
     std::map<node_id, arbiter::instant> fence_again_at_;

@@ -8,6 +8,7 @@
 #include "agent/config/local_address.hpp"
 #include "agent/config/reader.hpp"
 #include "agent/config/resolve.hpp"
+#include "agent/drbdadm/last_valid.hpp"
 
 namespace lockstep::daemon {
 
@@ -61,6 +62,35 @@ result<> read_for(const std::string& node_name, const std::string& file, config:
     return {};
 }
 
+configured_resource summary_of(const config::resource& of) {
+    return {of.name,         of.peer != nullptr ? of.peer->names : std::vector<std::string>{},
+            protects(of),    says(of.net_options, "allow-two-primaries", "yes"),
+            other_hosts(of), has_disk(*of.me),
+            of.is_mesh()};
+}
+
+// Each resource of this node, from the file or else from its last valid copy. An error: the file is
+// unusable, and there is no copy.
+template <class Visit>
+result<> visit_as_handler(const std::string& file, const std::string& node_name, Visit visit) {
+    const drbdadm::node_configuration present = drbdadm::read_as_handler(file, node_name);
+    for (const auto& each : present.doc.resources) {
+        if (present.find(each->name) != nullptr) {
+            visit(*each);
+        }
+    }
+    bool is_usable = present.found.usable();
+    drbdadm::last_valid_copies copies(node_name);
+    for (const std::string& name : drbdadm::last_valid_copies::resources()) {
+        if (const auto* const saved =
+                present.find(name) == nullptr ? copies.find(name, file) : nullptr) {
+            visit(*saved);
+            is_usable = true;
+        }
+    }
+    return is_usable ? result<>{} : fail(present.found.text(config::severity::error), file);
+}
+
 // The volume's word comes first.
 std::string on_io_error_of(const config::resource& resource, const config::volume& disk) {
     for (const config::option_list* const each : {&disk.disk_options, &resource.disk_options}) {
@@ -86,10 +116,7 @@ result<configured_resources> read_resources(const std::string& file, const std::
             continue;
         }
         config::select_peer(*each, std::nullopt, false, found);
-        const auto* const peer = each->peer;
-        known.all.push_back({each->name, peer != nullptr ? peer->names : std::vector<std::string>{},
-                             protects(*each), says(each->net_options, "allow-two-primaries", "yes"),
-                             other_hosts(*each), has_disk(*each->me), each->is_mesh()});
+        known.all.push_back(summary_of(*each));
     }
     if (!found.usable()) {
         return fail(found.text(), file, "drbdadm dump shows what is read");
@@ -103,42 +130,52 @@ result<configured_resources> read_resources(const std::string& file, const std::
     return known;
 }
 
+result<configured_resources> read_resources_or_last_valid(const std::string& file,
+                                                          const std::string& node_name) {
+    auto read = read_resources(file, node_name);
+    configured_resources known = read.value_or(configured_resources{});
+    drbdadm::last_valid_copies copies(node_name);
+    for (const std::string& name : drbdadm::last_valid_copies::resources()) {
+        // An error between two sections is blamed on the first, and hides the second.
+        const bool is_hidden = !known.errors.empty() && drbdadm::may_be_up(name) &&
+                               std::ranges::count(known.all, name, &configured_resource::name) == 0;
+        const config::resource* const saved =
+            !read || known.unusable.contains(name) || is_hidden ? copies.find(name, file) : nullptr;
+        if (saved != nullptr) {
+            known.all.push_back(summary_of(*saved));
+            known.unusable.erase(name);
+        }
+    }
+    if (!read && known.all.empty()) {
+        return read;
+    }
+    known.errors = read ? read->errors : read.error().text();
+    return known;
+}
+
 result<std::set<std::string>> resources_with_handler(const std::string& file,
                                                      const std::string& node_name,
                                                      const std::string& handler) {
-    config::document read;
-    config::diagnostics found;
-    if (auto done = read_for(node_name, file, read, found); !done) {
-        return tl::unexpected(done.error());
-    }
     std::set<std::string> all;
-    for (const auto& each : read.resources) {
-        if (!each->ignored && each->me != nullptr &&
-            config::find_option(each->handlers, handler) != nullptr) {
-            all.insert(each->name);
-        }
-    }
-    return all;
+    return visit_as_handler(file, node_name,
+                            [&](const config::resource& each) {
+                                if (config::find_option(each.handlers, handler) != nullptr) {
+                                    all.insert(each.name);
+                                }
+                            })
+        .map([&all] { return all; });
 }
 
 on_io_error_table read_on_io_error(const std::string& file, const std::string& node_name) {
-    config::document read;
-    config::diagnostics found;
     on_io_error_table all;
-    if (!read_for(node_name, file, read, found)) {
-        return all;
-    }
-    for (const auto& resource : read.resources) {
-        if (resource->me == nullptr) {
-            continue;
-        }
-        for (const config::volume& disk : resource->me->volumes) {
+    const auto visited = visit_as_handler(file, node_name, [&all](const config::resource& each) {
+        for (const config::volume& disk : each.me->volumes) {
             if (!disk.diskless()) {
-                all[{resource->name, disk.number}] = on_io_error_of(*resource, disk);
+                all[{each.name, disk.number}] = on_io_error_of(each, disk);
             }
         }
-    }
-    return all;
+    });
+    return visited ? all : on_io_error_table{};
 }
 
 } // namespace lockstep::daemon

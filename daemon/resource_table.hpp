@@ -36,7 +36,12 @@ struct configured_resources {
 // An error: the file cannot be read, or is wrong as a whole.
 result<configured_resources> read_resources(const std::string& file, const std::string& node_name);
 
-// Those of them for which the file has that handler now.
+// For a daemon that starts: a resource that the file's errors affect comes from its last valid
+// copy.
+result<configured_resources> read_resources_or_last_valid(const std::string& file,
+                                                          const std::string& node_name);
+
+// Those of them for which drbdadm would find that handler now.
 result<std::set<std::string>> resources_with_handler(const std::string& file,
                                                      const std::string& node_name,
                                                      const std::string& handler);

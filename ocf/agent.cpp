@@ -2,10 +2,12 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <cstdlib>
 #include <thread>
 
 #include <fmt/format.h>
 
+#include "agent/drbdadm/last_valid.hpp"
 #include "daemon/control/client.hpp"
 #include "ocf/promotion_score.hpp"
 #include "ocf/validation.hpp"
@@ -40,6 +42,10 @@ bool needs_configuration(action what) {
 
 bool begins_something(action what) {
     return what == action::start || what == action::promote || what == action::validate_all;
+}
+
+bool is_failover_step(action what) {
+    return what == action::promote || what == action::demote || what == action::stop;
 }
 
 // Pacemaker waits for each of them on the way of a service to its next node.
@@ -96,7 +102,7 @@ result<> agent::prepare() {
         auto read = read_configuration(how_.with.config_file, how_.with.resource, how_.node);
         if (read) {
             configured_ = std::move(*read);
-        } else {
+        } else if (!is_failover_step(how_.what) || !use_last_valid(read.error())) {
             misconfigured_ = read.error();
             // The file of another node may have it: Pacemaker would stop it there, too.
             if (how_.by_pacemaker) {
@@ -121,6 +127,16 @@ result<> agent::prepare() {
         return tl::unexpected(*misconfigured_);
     }
     return check_two_primaries(how_, *configured_);
+}
+
+bool agent::use_last_valid(const error& of_file) {
+    configured_ = read_last_valid(how_.with.config_file, how_.with.resource, how_.node);
+    if (configured_) {
+        log(fmt::format("{} uses the last valid configuration: {}", how_.with.resource,
+                        of_file.text()));
+        ::setenv(drbdadm::use_last_valid_variable, "yes", 1);
+    }
+    return configured_.has_value();
 }
 
 // An engine that does not answer may be busy: it is asked again as long as there is time. A monitor

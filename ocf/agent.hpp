@@ -20,6 +20,7 @@ public:
 
 private:
     result<> prepare();
+    bool use_last_valid(const error& of_file);
     result<resource_state> look() const;
     result<int> follow_course();
     result<int> end_course(const step& last, const resource_state& now);

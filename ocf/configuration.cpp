@@ -7,6 +7,7 @@
 #include "agent/config/local_address.hpp"
 #include "agent/config/reader.hpp"
 #include "agent/config/resolve.hpp"
+#include "agent/drbdadm/last_valid.hpp"
 #include "ocf/call.hpp"
 
 namespace lockstep::ocf {
@@ -22,6 +23,21 @@ std::string first_error(const config::diagnostics& found) {
     const auto error =
         std::ranges::find(all, config::severity::error, &config::diagnostic::severity);
     return error == all.end() ? std::string() : first_line(error->text);
+}
+
+configured_resource summary_of(const config::resource& configured) {
+    configured_resource known;
+    known.stacked = configured.stacked;
+    known.is_mesh = configured.is_mesh();
+    const config::option* const two =
+        config::find_last_option(configured.net_options, "allow-two-primaries");
+    known.two_primaries = two != nullptr && two->value.value_or("yes") != "no";
+    for (const auto& host : configured.hosts) {
+        if (host.get() != configured.me && configured.hosts.size() > 2 && !known.is_mesh) {
+            known.peers_to_choose.insert(host->names.begin(), host->names.end());
+        }
+    }
+    return known;
 }
 
 } // namespace
@@ -56,18 +72,14 @@ result<configured_resource> read_configuration(const std::string& file, const st
             "by a location constraint",
             configured == nullptr ? code_configured : code_installed);
     }
-    configured_resource known;
-    known.stacked = configured->stacked;
-    known.is_mesh = configured->is_mesh();
-    const config::option* const two =
-        config::find_last_option(configured->net_options, "allow-two-primaries");
-    known.two_primaries = two != nullptr && two->value.value_or("yes") != "no";
-    for (const auto& host : configured->hosts) {
-        if (host.get() != configured->me && configured->hosts.size() > 2 && !known.is_mesh) {
-            known.peers_to_choose.insert(host->names.begin(), host->names.end());
-        }
-    }
-    return known;
+    return summary_of(*configured);
+}
+
+std::optional<configured_resource>
+read_last_valid(const std::string& file, const std::string& resource, const std::string& node) {
+    drbdadm::last_valid_copies copies(node);
+    const config::resource* const saved = copies.find(resource, file);
+    return saved != nullptr ? std::optional(summary_of(*saved)) : std::nullopt;
 }
 
 } // namespace lockstep::ocf

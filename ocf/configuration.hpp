@@ -1,6 +1,7 @@
 // What drbd.conf says of the resource, as far as the agent has to know it.
 #pragma once
 
+#include <optional>
 #include <set>
 #include <string>
 
@@ -19,5 +20,9 @@ struct configured_resource {
 // An error has the exit code: whatever is wrong, other nodes may have a better file.
 result<configured_resource> read_configuration(const std::string& file, const std::string& resource,
                                                const std::string& node);
+
+// From the last valid version of the file; empty if none was saved.
+std::optional<configured_resource>
+read_last_valid(const std::string& file, const std::string& resource, const std::string& node);
 
 } // namespace lockstep::ocf

@@ -18,6 +18,7 @@ FOREIGN = re.compile(r"(?<![\w.])/(home|work|farm)/[a-z]|https?://(deb|security|
 # Parsers of bytes that others wrote, and the fuzz target that each must have.
 FUZZERS = {
     "daemon/outlook/cluster_status.hpp": "outlook/cluster_status_fuzz.cpp",
+    "agent/config/file_snapshot.hpp": "config/fuzz_config.cpp",
     "agent/config/reader.hpp": "config/fuzz_config.cpp",
     "agent/drbdlinks/calls.hpp": "drbdlinks/calls_fuzz.cpp",
     "agent/drbdmeta/dump_parser.hpp": "format/dump_text_fuzz.cpp",

@@ -11,6 +11,8 @@ namespace lockstep::config {
 struct source_file {
     std::string name;
     std::string path;
+    std::string text{};
+    unsigned statement = 0; // counts the include and template-file statements up to its own
 };
 
 // `file` lives as long as the document that was parsed from it; null stands for no place.

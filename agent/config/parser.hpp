@@ -30,6 +30,8 @@ struct parse_state {
     // Set by an error after which the rest means nothing: every token from then on is the end.
     bool stopped = false;
     std::set<std::string> told = {}; // options of which it was said that they have no effect
+    unsigned file_statements = 0;    // include and template-file, so far
+    const file_snapshot* snapshot = nullptr; // takes the place of the file system
 };
 
 // Which words a section of options takes.
@@ -78,7 +80,7 @@ private:
     void parse_usage_count();
     void parse_skip();
     void parse_include();
-    void include_file(const std::string& name, bool by_pattern);
+    void include_file(const std::string& name, bool by_pattern, unsigned statement);
     void parse_template_file(resource& owner);
     void parse_template(resource& owner); // the file's own text
     void parse_new_resource();

@@ -1,5 +1,6 @@
 #include "agent/config/reader.hpp"
 
+#include <algorithm>
 #include <cerrno>
 #include <climits>
 #include <cstdlib>
@@ -77,10 +78,24 @@ bool first_time(parse_state& state, const std::string& path) {
     return state.seen.insert(known == nullptr ? path : known).second;
 }
 
-void parse_into(parse_state& state, const std::string& name, const std::string& path,
-                std::string_view text) {
-    state.doc.files.push_back(std::make_unique<source_file>(source_file{name, path}));
-    parser(state, *state.doc.files.back(), text).parse_top_level();
+void parse_into(parse_state& state, source_file read) {
+    const source_file& file =
+        *state.doc.files.emplace_back(std::make_unique<source_file>(std::move(read)));
+    parser(state, file, file.text).parse_top_level();
+}
+
+result<source_file> read_template(const parse_state& state, const std::string& name,
+                                  const source_file& from) {
+    if (state.snapshot != nullptr) {
+        const auto& all = state.snapshot->files;
+        const auto saved = std::ranges::find(all, state.file_statements, &source_file::statement);
+        return saved != all.end() ? result<source_file>(*saved) : fail("it was not saved");
+    }
+    const std::string path =
+        absolute_path(name.front() == '/' ? name : directory_of(from.path) + name);
+    return read_path(path, name).map([&](std::string text) {
+        return source_file{name, path, std::move(text), state.file_statements};
+    });
 }
 
 } // namespace
@@ -103,6 +118,15 @@ void parser::parse_include() {
     if (state_.stopped || pattern.empty()) {
         return;
     }
+    const unsigned statement = ++state_.file_statements;
+    if (state_.snapshot != nullptr) {
+        for (const source_file& saved : state_.snapshot->files) {
+            if (saved.statement == statement) {
+                parse_into(state_, saved);
+            }
+        }
+        return;
+    }
     const auto names = expand(directory_of(file_.path), pattern);
     if (!names) {
         return stop(statement_, names.error().what);
@@ -111,11 +135,11 @@ void parser::parse_include() {
         state_.diag.error(statement_, fmt::format("Failed to open include file '{}'.", pattern));
     }
     for (const std::string& name : *names) {
-        include_file(name, is_pattern(pattern));
+        include_file(name, is_pattern(pattern), statement);
     }
 }
 
-void parser::include_file(const std::string& name, bool by_pattern) {
+void parser::include_file(const std::string& name, bool by_pattern, unsigned statement) {
     if (state_.depth >= deepest_include) {
         return stop(statement_, "Includes nested too deeply");
     }
@@ -134,7 +158,7 @@ void parser::include_file(const std::string& name, bool by_pattern) {
         return;
     }
     ++state_.depth;
-    parse_into(state_, name, path, *text);
+    parse_into(state_, {name, path, *text, statement});
     --state_.depth;
 }
 
@@ -146,19 +170,19 @@ void parser::parse_template_file(resource& owner) {
     if (state_.stopped || name.empty()) {
         return;
     }
-    const std::string path =
-        absolute_path(name.front() == '/' ? name : directory_of(file_.path) + name);
-    const auto text = read_path(path, name);
-    if (!text) {
+    ++state_.file_statements;
+    auto read = read_template(state_, name, file_);
+    if (!read) {
         state_.diag.error(statement_, fmt::format("Failed to open template file '{}': {}", name,
-                                                  text.error().what));
+                                                  read.error().what));
         return;
     }
-    state_.doc.files.push_back(std::make_unique<source_file>(source_file{name, path}));
+    const source_file& file =
+        *state_.doc.files.emplace_back(std::make_unique<source_file>(std::move(*read)));
     // Nothing in it competes with what the other files define.
     parse_state apart{state_.doc, state_.diag, false, {}, {}, {}, state_.depth, false};
-    owner.template_path = path;
-    parser(apart, *state_.doc.files.back(), *text).parse_template(owner);
+    owner.template_path = file.path;
+    parser(apart, file, file.text).parse_template(owner);
     state_.stopped = apart.stopped;
 }
 
@@ -204,7 +228,15 @@ result<> reader::read_file(const std::string& name) {
 
 void reader::read_text(const std::string& name, const std::string& path, std::string_view text) {
     first_time(*state_, path);
-    parse_into(*state_, name, path, without_byte_order_mark(text));
+    parse_into(*state_, {name, path, std::string(without_byte_order_mark(text))});
+    state_->doc.set_aside();
+}
+
+void reader::read_snapshot(const file_snapshot& saved) {
+    state_->doc.is_drbd_9_mode = saved.is_drbd_9_mode;
+    state_->snapshot = &saved;
+    parse_into(*state_, saved.files.front());
+    state_->snapshot = nullptr;
     state_->doc.set_aside();
 }
 

@@ -10,6 +10,7 @@
 #include <string_view>
 
 #include "agent/config/diagnostics.hpp"
+#include "agent/config/file_snapshot.hpp"
 #include "agent/config/tree.hpp"
 #include "kernel/base/error.hpp"
 
@@ -33,6 +34,9 @@ public:
     // The same for text in memory; `path` is what messages and `dump` call it, and includes are
     // relative to its directory.
     void read_text(const std::string& name, const std::string& path, std::string_view text);
+
+    // The same for files that were read earlier. No file is opened.
+    void read_snapshot(const file_snapshot& saved);
 
     // A file that is not read where a later one includes it (`--config-to-exclude`).
     void exclude(const std::string& name);

@@ -128,6 +128,17 @@ result<> load_configuration(session& run, const std::string& file) {
     return resolve(run);
 }
 
+result<> load_snapshot(session& run, const config::file_snapshot& saved) {
+    const config::version_numbers driver = run.doc.driver_version;
+    run.doc = {};
+    run.found = {};
+    run.doc.driver_version = driver;
+    config::reader(run.doc, run.found).read_snapshot(saved);
+    run.config_path = run.doc.files.front()->path;
+    run.forgiving = true;
+    return run.found.usable() ? resolve(run) : invalid();
+}
+
 bool verify_address(session& run, const config::resource& owner) {
     if (run.doc.global.disable_ip_verification || run.request.dry_run == 1 ||
         !run.request.what->verifies_addresses || owner.ignored ||

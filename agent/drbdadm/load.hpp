@@ -1,6 +1,7 @@
 // Finds, reads and resolves the configuration of a run.
 #pragma once
 
+#include "agent/config/file_snapshot.hpp"
 #include "agent/drbdadm/session.hpp"
 
 namespace lockstep::drbdadm {
@@ -15,6 +16,9 @@ result<std::string> choose_config_file(const request& what, bool for_8_3);
 // Reads and resolves everything into the session. Messages are in session.found; the error, if
 // any, has the exit code and may have no text of its own.
 result<> load_configuration(session& run, const std::string& file);
+
+// Replaces what the session has read by the saved files.
+result<> load_snapshot(session& run, const config::file_snapshot& saved);
 
 // Where an address of this host is configured that no interface has, that is an error, unless
 // disable-ip-verification says otherwise. False if it was one.

@@ -14,7 +14,9 @@
 #include "agent/drbdadm/actions.hpp"
 #include "agent/drbdadm/driver_version.hpp"
 #include "agent/drbdadm/exit_code.hpp"
+#include "agent/drbdadm/fallback.hpp"
 #include "agent/drbdadm/handlers.hpp"
+#include "agent/drbdadm/last_valid.hpp"
 #include "agent/drbdadm/load.hpp"
 #include "agent/drbdadm/programs.hpp"
 
@@ -409,17 +411,38 @@ bool ends_with(std::string_view text, std::string_view end) {
     return text.size() >= end.size() && text.substr(text.size() - end.size()) == end;
 }
 
+result<> load_file_or_copy(session& run) {
+    const auto file = choose_config_file(run.request, run.layout_83);
+    result<> loaded =
+        file.and_then([&run](const std::string& path) { return load_configuration(run, path); });
+    print_hints(run);
+    print_diagnostics(run);
+    const auto saved = fallback_for(run, file.value_or("/etc/drbd.conf"), loaded.has_value());
+    if (!saved) {
+        return loaded;
+    }
+    if (!loaded && !loaded.error().what.empty()) {
+        fmt::print(stderr, "{}\n", loaded.error().what);
+    }
+    fmt::print(stderr,
+               "{0} has no valid section for {1} on this host, so its last valid version is used. "
+               "Correct the file.\n",
+               saved->files.front().path, run.request.names.front());
+    ::setenv(use_last_valid_variable, "yes", 1); // for the drbdadm that a handler runs
+    loaded = load_snapshot(run, *saved);
+    if (loaded) {
+        run.found.forget_texts(); // their line numbers are of the old files
+    }
+    print_diagnostics(run);
+    return loaded;
+}
+
 int run_request_of(const request& asked, const config::version_numbers& driver) {
     const bool calls_8_3 = ends_with(asked.program, "-83") || is_8_3(driver);
     const auto names = find_programs(asked);
     if (!names) {
         fmt::print(stderr, "{}\n", names.error().text());
         return names.error().code;
-    }
-    const auto file = choose_config_file(asked, calls_8_3);
-    if (!file) {
-        fmt::print(stderr, "{}\n", file.error().text());
-        return file.error().code;
     }
     session run{asked,
                 {},
@@ -434,15 +457,14 @@ int run_request_of(const request& asked, const config::version_numbers& driver) 
                 runner({}),
                 {}};
     run.doc.driver_version = driver;
-    const auto loaded = load_configuration(run, *file);
-    print_hints(run);
-    print_diagnostics(run);
-    if (!loaded) {
+    if (const auto loaded = load_file_or_copy(run); !loaded) {
         return failed(run, loaded.error());
     }
     run.runner = runner(settings_of(run.request, run.doc.global));
     warn_of_missing_handlers(run);
-    return perform_request(run);
+    const int code = perform_request(run);
+    save_if_applied(run);
+    return code;
 }
 
 } // namespace

@@ -140,6 +140,16 @@ add_test(NAME bad_surroundings
          COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/bad_surroundings_scenarios.py
                  ${CMAKE_BINARY_DIR}/stage)
 set_tests_properties(bad_surroundings PROPERTIES LABELS cluster TIMEOUT 300)
+foreach(topology IN ITEMS pair three)
+  add_test(NAME broken_file_${topology} COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/broken_file_scenarios.py
+                                                ${CMAKE_BINARY_DIR}/stage ${topology})
+  set_tests_properties(broken_file_${topology} PROPERTIES LABELS cluster TIMEOUT 600)
+endforeach()
+foreach(hosts IN ITEMS 2 3)
+  add_test(NAME written_defaults_${hosts} COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/written_defaults_scenarios.py
+                                                  ${CMAKE_BINARY_DIR}/stage ${hosts})
+  set_tests_properties(written_defaults_${hosts} PROPERTIES LABELS cluster TIMEOUT 300)
+endforeach()
 add_test(NAME handlers
          COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/handler_scenarios.py
                  ${CMAKE_BINARY_DIR}/stage)

@@ -198,6 +198,37 @@ def a_handler_that_crashes_or_is_missing_leaves_io_frozen(pair):
         pair.in_sync()
 
 
+def a_failed_handler_is_called_again_from_the_last_valid_file(pair):
+    pair.fresh(primary=pair.alpha, **STONITH)
+    pair.alpha.shell("cp /etc/drbd.conf /tmp/good.conf; sed -i 's/ping-int/ping-itn/' /etc/drbd.conf")
+    pair.answers(pair.alpha, "fence-peer", 1)
+    pair.beta.link(False)
+    try:
+        pair.called(pair.alpha, "fence-peer")
+        until(lambda: "helper broken, returned 1:" in pair.alpha.run("cat", LOG), "the failure")
+        expect(pair.frozen(), "not frozen")
+        pair.answers(pair.alpha, "fence-peer", 4)
+        until(lambda: not pair.frozen(), "I/O resumes")
+    finally:
+        pair.alpha.run("cp", "/tmp/good.conf", "/etc/drbd.conf")
+        pair.beta.link(True)
+    pair.in_sync()
+
+
+def handlers_read_the_file_that_started_the_resource(pair):
+    pair.fresh(**STONITH)
+    pair.alpha.shell("set -e; drbdadm down r0; cp /etc/drbd.conf /tmp/own.conf; drbdadm -c /tmp/own.conf up r0")
+    pair.in_sync()
+    pair.alpha.run("drbdadm", "primary", "r0")
+    pair.answers(pair.alpha, "fence-peer", 4)
+    pair.beta.link(False)
+    try:
+        within({"DRBD_CONF": "/tmp/own.conf"}, pair.called(pair.alpha, "fence-peer"))
+    finally:
+        pair.beta.link(True)
+    pair.in_sync()
+
+
 def a_handler_that_hangs_is_killed_with_all_that_it_started(pair):
     pair.fresh(primary=pair.alpha)
     pair.beta.run("touch", "/tmp/waits.before-resync-target")
@@ -376,6 +407,8 @@ SCENARIOS = [
     commands_do_not_wait_for_a_fence_peer_that_waits,
     an_engine_is_replaced_while_a_handler_of_the_dead_one_waits,
     a_handler_that_crashes_or_is_missing_leaves_io_frozen,
+    a_failed_handler_is_called_again_from_the_last_valid_file,
+    handlers_read_the_file_that_started_the_resource,
     a_handler_that_hangs_is_killed_with_all_that_it_started,
     a_failed_disk_of_the_peer_is_asked_about,
     our_own_failed_disk_is_asked_about_if_the_handler_knows_reasons,

@@ -188,6 +188,17 @@ def without_a_configuration_it_is_found_stopped_and_can_be_stopped(pair):
     pair.alpha.run("mv", "/etc/drbd.conf.away", "/etc/drbd.conf")
 
 
+def a_running_resource_is_promoted_despite_an_error_in_the_file(pair):
+    answers(pair.alpha, "start", 0)
+    pair.in_sync()
+    pair.alpha.shell("sed -i.good '1i glboal { }' /etc/drbd.conf")
+    try:
+        for action, code in (("promote", 0), ("monitor", 8), ("demote", 0), ("stop", 0), ("start", 5)):
+            answers(pair.alpha, action, code)
+    finally:
+        pair.alpha.run("mv", "/etc/drbd.conf.good", "/etc/drbd.conf")
+
+
 def a_mistake_in_the_cluster_does_not_keep_it_from_stopping(pair):
     answers(pair.alpha, "start", 0)
     answers(pair.alpha, "start", 6, "drbdconf", drbdconf="/etc/$(reboot)")
@@ -300,6 +311,7 @@ SCENARIOS = [
     start_waits_for_the_peer_as_long_as_it_is_told, start_can_leave_the_network_to_promote,
     a_device_in_use_is_named_and_stays, an_engine_that_is_busy_is_waited_for,
     without_a_configuration_it_is_found_stopped_and_can_be_stopped,
+    a_running_resource_is_promoted_despite_an_error_in_the_file,
     a_mistake_in_the_cluster_does_not_keep_it_from_stopping,
     news_of_a_start_bring_the_connection_back, who_is_left_out_can_outdate_itself,
     a_whole_primary_can_take_constraints_away, reload_does_what_the_file_says_now,

@@ -51,6 +51,11 @@ bool uses_stacking(const document& doc) {
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     const std::string_view text(reinterpret_cast<const char*>(data), size);
+    if (const auto saved = decode_snapshot(text)) {
+        document doc;
+        diagnostics found;
+        reader(doc, found).read_snapshot(*saved);
+    }
     if (includes(text)) {
         return 0;
     }

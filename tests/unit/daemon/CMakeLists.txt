@@ -4,6 +4,6 @@ lockstep_test(daemon_request_test SOURCES request_test.cpp DEPENDS daemon/contro
 # Of the program's own sources.
 lockstep_test(daemon_resource_table_test
               SOURCES resource_table_test.cpp ${CMAKE_SOURCE_DIR}/daemon/resource_table.cpp
-              DEPENDS kernel/base agent/config)
+              DEPENDS kernel/base agent/config agent/drbdadm)
 target_include_directories(daemon_resource_table_test
                            PRIVATE ${CMAKE_BINARY_DIR}/rooms/lockstepd)
