@@ -3,15 +3,15 @@ find_package(CLI11 REQUIRED)
 pkg_check_modules(LIBSYSTEMD REQUIRED IMPORTED_TARGET libsystemd)
 set(own ${CMAKE_BINARY_DIR}/rooms/lockstepd/daemon)
 file(MAKE_DIRECTORY ${own})
-foreach(header configuration_watch disk_report log missing_handlers node_daemon node_supervisor
+foreach(header blocked_daemon configuration_watch daemon_runner disk_report log missing_handlers node_daemon node_supervisor
         pacemaker_follower random
         resource_table service_manager status)
   file(CREATE_LINK ${CMAKE_CURRENT_SOURCE_DIR}/${header}.hpp ${own}/${header}.hpp SYMBOLIC)
 endforeach()
 
-add_executable(lockstepd configuration_watch.cpp disk_report.cpp lockstepd.cpp log.cpp
+add_executable(lockstepd blocked_daemon.cpp configuration_watch.cpp daemon_runner.cpp disk_report.cpp lockstepd.cpp log.cpp
                missing_handlers.cpp node_daemon.cpp node_fencing.cpp node_requests.cpp
-               node_pacemaker.cpp node_resources.cpp pacemaker_follower.cpp random.cpp
+               node_corosync.cpp node_pacemaker.cpp node_resources.cpp pacemaker_follower.cpp random.cpp
                node_supervision.cpp node_supervisor.cpp resource_table.cpp service_manager.cpp status.cpp)
 target_include_directories(lockstepd PRIVATE ${CMAKE_BINARY_DIR}/rooms/lockstepd)
 target_compile_definitions(lockstepd PRIVATE LOCKSTEP_VERSION="${PROJECT_VERSION}")

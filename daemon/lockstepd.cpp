@@ -1,17 +1,12 @@
 // The quorum-aware daemon of a node. Stays in the foreground: whoever starts it looks after it.
-#include <chrono>
 #include <csignal>
-#include <memory>
-#include <utility>
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
 
 #include "agent/drbdadm/last_valid.hpp"
-#include "daemon/corosync/cluster_settings.hpp"
+#include "daemon/daemon_runner.hpp"
 #include "daemon/log.hpp"
-#include "daemon/loop/timer.hpp"
-#include "daemon/node_daemon.hpp"
 #include "kernel/base/process_protection.hpp"
 
 namespace {
@@ -23,52 +18,10 @@ std::int32_t stop(std::int32_t, void* loop) {
     return 0;
 }
 
-// Begins when corosync is there, and tries until it is.
-class starter {
-public:
-    starter(qb_loop_t* loop, daemon::daemon_settings settings)
-        : loop_(loop), settings_(std::move(settings)), again_(loop, [this] { begin(); }) {
-        begin();
-    }
-
-    bool failed() const { return failed_; }
-
-    // A signal: the configuration is to be read again.
-    static std::int32_t reload(std::int32_t, void* self) {
-        const auto& daemon = static_cast<starter*>(self)->daemon_;
-        if (daemon) {
-            daemon->reload(); // says itself how that went
-        }
-        return 0;
-    }
-
-private:
-    void begin() {
-        auto cluster = corosync::read_cluster_settings();
-        if (!cluster) {
-            if (!std::exchange(told_, true)) {
-                daemon::log_error(cluster.error().text());
-            }
-            again_.set(std::chrono::seconds(1));
-            return;
-        }
-        auto started = daemon::node_daemon::start(loop_, settings_, *std::move(cluster));
-        if (started) {
-            daemon_ = *std::move(started);
-            return;
-        }
-        daemon::log_error(started.error().text());
-        failed_ = true;
-        qb_loop_stop(loop_);
-    }
-
-    qb_loop_t* const loop_;
-    const daemon::daemon_settings settings_;
-    bool told_ = false;
-    bool failed_ = false;
-    daemon::loop_timer again_;
-    std::unique_ptr<daemon::node_daemon> daemon_;
-};
+std::int32_t reload(std::int32_t, void* runner) {
+    static_cast<daemon::daemon_runner*>(runner)->reload();
+    return 0;
+}
 
 int run(const daemon::daemon_settings& settings) {
     qb_loop_t* const loop = qb_loop_create();
@@ -77,9 +30,9 @@ int run(const daemon::daemon_settings& settings) {
     qb_loop_signal_add(loop, QB_LOOP_HIGH, SIGINT, loop, stop, &handles[1]);
     bool failed = false;
     {
-        starter it(loop, settings);
+        daemon::daemon_runner it(loop, settings);
         qb_loop_signal_handle reloads = {};
-        qb_loop_signal_add(loop, QB_LOOP_MED, SIGHUP, &it, starter::reload, &reloads);
+        qb_loop_signal_add(loop, QB_LOOP_MED, SIGHUP, &it, reload, &reloads);
         if (!it.failed()) {
             qb_loop_run(loop);
         }

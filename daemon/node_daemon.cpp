@@ -27,41 +27,28 @@ arbiter::instant clock_now() {
 } // namespace
 
 node_daemon::node_daemon(qb_loop_t* loop, daemon_settings settings, state_directory store,
-                         corosync::cluster_settings cluster)
-    : loop_(loop), settings_(std::move(settings)), store_(std::move(store)),
+                         corosync::cluster_settings cluster, owner by)
+    : loop_(loop), owner_(std::move(by)), settings_(std::move(settings)), store_(std::move(store)),
       cluster_(std::move(cluster)), defer_(loop, [this] { run_deferred(); }),
       timer_(loop, [this] { arbiter_->timer(); }),
-      store_again_(loop, [this] { arbiter_->retry(); }),
-      resources_timer_(loop,
-                       [this] {
-                           resources_wake_ = arbiter::never;
-                           resources_->timer();
-                       }),
-      manager_(loop) {}
+      store_again_(loop, [this] { arbiter_->retry(); }), resources_timer_(loop, [this] {
+          resources_wake_ = arbiter::never;
+          resources_->timer();
+      }) {}
 
-node_daemon::~node_daemon() {
-    manager_.stopping();
-}
-
-result<std::unique_ptr<node_daemon>> node_daemon::start(qb_loop_t* loop, daemon_settings settings,
-                                                        corosync::cluster_settings cluster) {
-    auto store = state_directory::open(settings.state_directory);
-    if (!store) {
-        return tl::unexpected(store.error());
-    }
-    std::unique_ptr<node_daemon> made(
-        new node_daemon(loop, std::move(settings), *std::move(store), std::move(cluster)));
-    if (auto begun = made->begin(); !begun) {
+result<std::unique_ptr<node_daemon>>
+node_daemon::start(qb_loop_t* loop, daemon_settings settings, state_directory store,
+                   const std::optional<arbiter::ledger_state>& kept,
+                   corosync::cluster_settings cluster, owner by) {
+    std::unique_ptr<node_daemon> made(new node_daemon(loop, std::move(settings), std::move(store),
+                                                      std::move(cluster), std::move(by)));
+    if (auto begun = made->begin(kept); !begun) {
         return tl::unexpected(begun.error());
     }
     return made;
 }
 
-result<> node_daemon::begin() {
-    const auto kept = store_.load();
-    if (!kept) {
-        return tl::unexpected(kept.error());
-    }
+result<> node_daemon::begin(const std::optional<arbiter::ledger_state>& kept) {
     const auto standby = store_.standby();
     if (!standby) {
         return tl::unexpected(standby.error());
@@ -70,7 +57,7 @@ result<> node_daemon::begin() {
         log_error(each);
     }
     arbiter::arbiter_ports& ports = *this;
-    arbiter_ = std::make_unique<arbiter::arbiter>(cluster_.self, *kept, random_identity(), ports);
+    arbiter_ = std::make_unique<arbiter::arbiter>(cluster_.self, kept, random_identity(), ports);
     engines::command_settings commands;
     commands.drbdadm = settings_.drbdadm;
     commands.drbdsetup = settings_.drbdsetup;
@@ -114,7 +101,7 @@ result<> node_daemon::begin() {
     if (*standby) {
         log_notice("this node is on standby, and runs no resources: lockstep online ends that");
     }
-    manager_.ready();
+    owner_.manager.ready();
     return {};
 }
 

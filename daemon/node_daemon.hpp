@@ -46,6 +46,8 @@ struct daemon_settings {
     std::uint32_t boot_limit_ms = 120'000;
 };
 
+node_names node_names_of(const corosync::cluster_settings& cluster);
+
 class node_daemon final : arbiter::arbiter_ports,
                           node_ports,
                           corosync::process_group_user,
@@ -53,13 +55,22 @@ class node_daemon final : arbiter::arbiter_ports,
                           engines::event_stream_user,
                           control_user {
 public:
+    struct owner {
+        service_manager& manager;
+        std::function<void()> restart; // replaces this object, after the caller has returned
+    };
+
+    // `kept`: the state in `store`, which has adopted the names of `cluster`.
     // An error: what it needs to begin is not there, and nothing was begun.
-    static result<std::unique_ptr<node_daemon>> start(qb_loop_t* loop, daemon_settings settings,
-                                                      corosync::cluster_settings cluster);
-    ~node_daemon() override;
+    static result<std::unique_ptr<node_daemon>>
+    start(qb_loop_t* loop, daemon_settings settings, state_directory store,
+          const std::optional<arbiter::ledger_state>& kept, corosync::cluster_settings cluster,
+          owner by);
 
     // Reads the configuration again. An error: it is as it was.
     result<> reload();
+    // Reads corosync's settings again. False: this daemon must not join the group under them.
+    bool follow_corosync();
 
 private:
     // Who asked for something, and waits until it is done.
@@ -73,8 +84,8 @@ private:
     };
 
     node_daemon(qb_loop_t* loop, daemon_settings settings, state_directory store,
-                corosync::cluster_settings cluster);
-    result<> begin();
+                corosync::cluster_settings cluster, owner by);
+    result<> begin(const std::optional<arbiter::ledger_state>& kept);
 
     // arbiter_ports
     void broadcast(const arbiter::message& what) override;
@@ -103,6 +114,7 @@ private:
     void note(const std::string& line) override;
 
     // corosync::process_group_user
+    bool may_join() override { return follow_corosync(); }
     void configured(const node_set& members) override;
     void alone() override;
     void delivered(node_id from, const_byte_span bytes) override;
@@ -124,6 +136,7 @@ private:
     // Resources.
     result<> serve_resources();
     void serve(const configured_resource& configured, const resource_policy& policy, bool dropped);
+    void warn_of_unknown_host(const std::string& resource, const std::vector<std::string>& names);
     std::optional<node_id> node_called(const std::vector<std::string>& names) const;
     std::set<std::string> resources_with(const std::string& handler) const;
     void look_at_all();
@@ -138,6 +151,7 @@ private:
 
     // Supervision.
     void start_supervision();
+    arbiter::instant corosync_stall_limit() const;
     void members_changed(const node_set& members);
     bool group_supervises() const;
     void send(const supervision::message& what);
@@ -185,6 +199,7 @@ private:
     void look_at_waiting();
 
     qb_loop_t* const loop_;
+    const owner owner_;
     const daemon_settings settings_;
     state_directory store_;
     corosync::cluster_settings cluster_;
@@ -215,12 +230,12 @@ private:
     std::chrono::milliseconds score_delay_{};
     std::unique_ptr<control_server> server_;
     std::string watchdog_;
+    std::vector<supervision::fault> unknown_hosts_; // of drbd.conf, which corosync does not list
     supervision::kept_notes notes_;
     loop_timer save_notes_{loop_, [this] { save_notes(); }};
     std::map<std::string, supervision::failover_timer> failovers_;
     std::unique_ptr<supervision::responsive_group> responsive_;
     std::unique_ptr<node_supervisor> supervisor_;
-    service_manager manager_;
 };
 
 } // namespace lockstep::daemon

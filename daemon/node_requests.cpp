@@ -19,14 +19,6 @@ constexpr const char* not_open =
     "no majority of the voting nodes is online, or the cluster has no record yet: see lockstep "
     "status; on the first node of a new cluster run lockstep init";
 
-std::string log_text() {
-    auto text = nlohmann::json::array();
-    for (const log_line& each : last_log_lines()) {
-        text.push_back({{"time-ms", each.time_ms}, {"error", each.is_error}, {"text", each.text}});
-    }
-    return text.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
-}
-
 // It is refused, or takes its effect, by what the record says.
 bool is_of_record(verb what) {
     switch (what) {

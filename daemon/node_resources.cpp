@@ -46,12 +46,12 @@ private:
 // --- which there are ---
 
 result<> node_daemon::reload() {
-    manager_.reloading();
+    owner_.manager.reloading();
     auto done = serve_resources();
     log_notice(
         done ? "the configuration was read again"
              : fmt::format("the previous configuration stays in effect: {}", done.error().text()));
-    manager_.ready();
+    owner_.manager.ready();
     return done;
 }
 
@@ -84,6 +84,7 @@ result<> node_daemon::serve_resources() {
         log_error(fmt::format("{}: resources with errors stay as they were\n{}",
                               settings_.config_file, configured->errors));
     }
+    unknown_hosts_.clear();
     std::set<std::string> names = configured->unusable;
     for (const configured_resource& each : configured->all) {
         names.insert(each.name);
@@ -102,6 +103,7 @@ void node_daemon::serve(const configured_resource& configured, const resource_po
         log_error(fmt::format("resource {}: its other host ({}) is no node of corosync's "
                               "nodelist: nothing is done for it",
                               configured.name, fmt::join(configured.peer_names, " ")));
+        warn_of_unknown_host(configured.name, configured.peer_names);
         return;
     }
     if (!configured.protects) {
@@ -122,8 +124,15 @@ void node_daemon::serve(const configured_resource& configured, const resource_po
     terms.arbitration.automatic = policy.by == promotion::self;
     terms.arbitration.peer_boots_within = settings_.boot_limit_ms * millisecond;
     for (const configured_host& each : configured.mesh) {
-        terms.arbitration.mesh.push_back(
-            {node_called(each.names).value_or(0), 1U << each.node_id, each.has_disk});
+        const auto node = node_called(each.names);
+        if (!node) {
+            log_error(fmt::format("resource {}: its host {} is not in corosync's nodelist, so it "
+                                  "takes no part in a failover",
+                                  configured.name, fmt::join(each.names, " ")));
+            warn_of_unknown_host(configured.name, each.names);
+        }
+        // Such a host still counts for the engines' quorum. No node of corosync has the id 0.
+        terms.arbitration.mesh.push_back({node.value_or(0), 1U << each.node_id, each.has_disk});
     }
     terms.arbitration.is_single_host = configured.is_mesh && configured.mesh.empty();
     terms.has_disk = configured.has_disk;
@@ -136,6 +145,17 @@ void node_daemon::serve(const configured_resource& configured, const resource_po
     terms.protects = configured.protects;
     terms.two_primaries = configured.two_primaries;
     resources_->serve(std::move(terms));
+}
+
+void node_daemon::warn_of_unknown_host(const std::string& resource,
+                                       const std::vector<std::string>& names) {
+    unknown_hosts_.push_back(
+        {"configuration", resource,
+         fmt::format(
+             "the host {} of drbd.conf is not in corosync's nodelist, so it cannot take over",
+             fmt::join(names, " ")),
+         "Add it to corosync.conf on all nodes, and run corosync-cfgtool -R",
+         supervision::severity::degraded});
 }
 
 std::optional<node_id> node_daemon::node_called(const std::vector<std::string>& names) const {

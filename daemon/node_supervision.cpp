@@ -20,7 +20,7 @@ void node_daemon::start_supervision() {
     }
     notes_ = notes.value_or(supervision::kept_notes{});
     responsive_ = std::make_unique<supervision::responsive_group>(
-        cluster_.self, std::chrono::nanoseconds(2 * cluster_.detection).count(),
+        cluster_.self, corosync_stall_limit(),
         supervision::responsive_group::hooks{
             [this](const auto& what) { send(what); },
             [this](const node_set& members) { members_changed(members); }});
@@ -38,13 +38,17 @@ void node_daemon::start_supervision() {
         }
     };
     supervisor_ = std::make_unique<node_supervisor>(
-        loop_,
-        node_supervisor::parts{cluster_, *resources_, *responsive_, notes_.maintenance, watchdog_,
-                               store_.path(), settings_.drbdadm, settings_.config_file,
-                               [this](const auto& what) { return send_if_understood(what); },
-                               fence_handler_waits, fence_if_possible, [this] { reload(); },
-                               [this]() -> fencing::fencer& { return *fencer_; },
-                               [this] { return group_ != nullptr ? group_->corosync_pid() : 0; }});
+        loop_, node_supervisor::parts{
+                   cluster_, *resources_, *responsive_, notes_.maintenance, watchdog_,
+                   unknown_hosts_, store_.path(), settings_.drbdadm, settings_.config_file,
+                   [this](const auto& what) { return send_if_understood(what); },
+                   fence_handler_waits, fence_if_possible, [this] { reload(); },
+                   [this]() -> fencing::fencer& { return *fencer_; },
+                   [this] { return group_ != nullptr ? group_->corosync_pid() : 0; }});
+}
+
+arbiter::instant node_daemon::corosync_stall_limit() const {
+    return static_cast<arbiter::instant>(std::chrono::nanoseconds(2 * cluster_.detection).count());
 }
 
 void node_daemon::send(const supervision::message& what) {

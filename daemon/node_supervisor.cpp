@@ -52,16 +52,27 @@ void log_changes(const node_health& before, const node_health& after) {
 node_supervisor::node_supervisor(qb_loop_t* loop, parts use)
     : loop_(loop), use_(std::move(use)), directory_(loop, use_.state_directory),
       scheduling_(tick_interval), tick_(loop, [this] { tick(); }) {
+    follow_node_list();
+    publish();
+    tick_.set(std::chrono::nanoseconds(tick_interval));
+}
+
+void node_supervisor::follow_node_list() {
+    auto before = std::exchange(others_, {});
     probes::network_watch::addresses addresses;
     for (const corosync::cluster_node& each : use_.cluster.nodes) {
-        if (each.id != use_.cluster.self) {
-            others_.emplace(each.id, other_node{{each.address, use_.cluster.port}});
-            addresses[each.address] = each.id;
+        if (each.id == use_.cluster.self) {
+            continue;
+        }
+        addresses[each.address] = each.id;
+        const std::string address = fmt::format("{}:{}", each.address, use_.cluster.port);
+        if (auto known = before.extract(each.id); known && known.mapped().address == address) {
+            others_.insert(std::move(known));
+        } else {
+            others_.emplace(each.id, other_node{address, {each.address, use_.cluster.port}});
         }
     }
     cluster_network_.set_targets(addresses);
-    publish();
-    tick_.set(std::chrono::nanoseconds(tick_interval));
 }
 
 // A member may have returned with another version, or after it was fenced.
@@ -244,6 +255,14 @@ node_health node_supervisor::own_health() const {
     own.standby = use_.resources.is_leaving();
     own.maintenance = use_.maintenance;
     own.faults = node_faults_;
+    // A resource without a record may be replicated to a host outside the cluster on purpose.
+    for (const supervision::fault& each : use_.unknown_hosts) {
+        const auto& records = node().arbiter.book().state().resources;
+        if (const auto found = records.find(each.resource);
+            found != records.end() && !found->second.removed) {
+            own.faults.push_back(each);
+        }
+    }
     if (crash_loop_.is_suspected()) {
         own.faults.push_back({"lockstepd", "",
                               "the previous lockstepd died within seconds of its start",

@@ -34,6 +34,7 @@ public:
         supervision::responsive_group& group;
         const std::set<std::string>& maintenance;
         const std::string& watchdog;
+        const std::vector<supervision::fault>& unknown_hosts;
         std::string state_directory;
         std::string drbdadm;
         std::string config_file;
@@ -47,6 +48,8 @@ public:
 
     node_supervisor(qb_loop_t* loop, parts use);
 
+    // After a change of the nodes or their addresses in parts::cluster.
+    void follow_node_list();
     void group_changed(const node_set& members);
     void corosync_changed(const node_set& nodes);
     void received(node_id from, const supervision::node_health& what);
@@ -59,6 +62,7 @@ public:
 
 private:
     struct other_node {
+        std::string address;
         probes::host_probe probe;
         arbiter::instant unreachable_at = arbiter::never;
         arbiter::instant answers_until = 0;

@@ -5,6 +5,8 @@
 
 #include <nlohmann/json.hpp>
 
+#include "daemon/log.hpp"
+
 namespace lockstep::daemon {
 
 namespace {
@@ -167,17 +169,21 @@ json fencing_of(const fencing::fencing_facts& facts) {
     return all;
 }
 
+json fault_of(const std::string& node, const supervision::fault& what) {
+    return object{{"node", node},
+                  {"part", what.part},
+                  {"resource", what.resource},
+                  {"text", what.text},
+                  {"remedy", what.remedy},
+                  {"ended", what.level == supervision::severity::recovered}};
+}
+
 json faults_of(const status_sources& from, bool warnings) {
     using supervision::severity;
     json all = json::array();
     for (const auto& [node, what] : from.supervisor.faults()) {
         if (warnings == (what.level != severity::failed)) {
-            all.emplace_back(object{{"node", from.cluster.name_of(node)},
-                                    {"part", what.part},
-                                    {"resource", what.resource},
-                                    {"text", what.text},
-                                    {"remedy", what.remedy},
-                                    {"ended", what.level == severity::recovered}});
+            all.push_back(fault_of(from.cluster.name_of(node), what));
         }
     }
     return all;
@@ -202,6 +208,36 @@ json history_of(const std::deque<supervision::failover>& history) {
 
 std::string history_text(const std::deque<supervision::failover>& history) {
     return history_of(history).dump(-1, ' ', false, json::error_handler_t::replace);
+}
+
+std::string log_text() {
+    auto text = nlohmann::json::array();
+    for (const log_line& each : last_log_lines()) {
+        text.push_back({{"time-ms", each.time_ms}, {"error", each.is_error}, {"text", each.text}});
+    }
+    return text.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+}
+
+// It shows no record, because the names of its nodes would be wrong.
+std::string blocked_status_text(const corosync::cluster_settings& cluster,
+                                const arbiter::ledger_state& state,
+                                const supervision::fault& fault) {
+    const std::string name = cluster.name_of(cluster.self);
+    json text = {
+        {"node", cluster.self}, {"name", name},     {"majority", false},        {"view", 0},
+        {"votes", false},       {"standby", false}, {"fencing", fencing_of({})}};
+    for (const char* const list :
+         {"members", "last-nodes", "faults", "warnings", "history", "resources"}) {
+        text[list] = json::array();
+    }
+    text["faults"].push_back(fault_of(name, fault));
+    for (const auto& [resource, record] : state.resources) {
+        if (!record.removed) {
+            text["resources"].emplace_back(
+                object{{"name", resource}, {"nodes", json::array()}, {"maintenance", false}});
+        }
+    }
+    return text.dump(-1, ' ', false, json::error_handler_t::replace);
 }
 
 std::string status_text(const status_sources& from) {

@@ -29,6 +29,11 @@ struct status_sources {
 };
 
 std::string status_text(const status_sources& from);
+// Of a daemon that does not use `state`, for the reason that `fault` gives.
+std::string blocked_status_text(const corosync::cluster_settings& cluster,
+                                const arbiter::ledger_state& state,
+                                const supervision::fault& fault);
+std::string log_text();
 std::string history_text(const std::deque<supervision::failover>& history);
 
 } // namespace lockstep::daemon

@@ -41,6 +41,7 @@ FUZZERS = {
     "daemon/scores/attributes.hpp": "cib/cib_fuzz.cpp",
     "daemon/settings/document.hpp": "settings/settings_document_fuzz.cpp",
     "daemon/store/kept_file.hpp": "store/kept_file_fuzz.cpp",
+    "daemon/store/node_names.hpp": "store/node_names_fuzz.cpp",
     "daemon/supervision/messages.hpp": "supervision/messages_fuzz.cpp",
     "daemon/xml/xml.hpp": "fencing/cluster_conf_fuzz.cpp",
     "kernel/control/protocol/reply.hpp": "control/message_fuzz.cpp",

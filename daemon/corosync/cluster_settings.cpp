@@ -191,12 +191,7 @@ std::vector<std::string> warnings(const cluster_settings& of) {
     return all;
 }
 
-result<cluster_settings> read_cluster_settings() {
-    open_map map;
-    if (map.outcome() != CS_OK) {
-        return fail("can't read corosync's settings: " + outcome_text(map.outcome()), "libcmap",
-                    "start corosync on this node, or wait until it has started");
-    }
+static result<cluster_settings> read_once(open_map& map) {
     cluster_settings out;
     out.name = map.text("totem.cluster_name").value_or("");
     const auto own = map.number("nodelist.local_node_pos");
@@ -225,6 +220,23 @@ result<cluster_settings> read_cluster_settings() {
         return tl::unexpected(good.error());
     }
     return out;
+}
+
+result<cluster_settings> read_cluster_settings() {
+    open_map map;
+    if (map.outcome() != CS_OK) {
+        return fail("can't read corosync's settings: " + outcome_text(map.outcome()), "libcmap",
+                    "start corosync on this node, or wait until it has started");
+    }
+    // Each key takes a call of its own, and corosync may reload between two of them.
+    auto previous = read_once(map);
+    for (;;) {
+        auto next = read_once(map);
+        if (!next || (previous && *previous == *next)) {
+            return next;
+        }
+        previous = std::move(next);
+    }
 }
 
 } // namespace lockstep::corosync

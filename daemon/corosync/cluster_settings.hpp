@@ -17,6 +17,8 @@ struct cluster_node {
     std::string name;    // empty: corosync.conf gives none
     std::string address; // ring0_addr
     std::uint32_t votes = 1;
+
+    friend bool operator==(const cluster_node&, const cluster_node&) = default;
 };
 
 // As the section "quorum" has them: what is not written there is false.
@@ -28,6 +30,8 @@ struct quorum_options {
     bool auto_tie_breaker = false;
     bool allow_downscale = false;
     std::string device; // its model; empty: none
+
+    friend bool operator==(const quorum_options&, const quorum_options&) = default;
 };
 
 struct cluster_settings {
@@ -44,12 +48,14 @@ struct cluster_settings {
     std::optional<arbiter::node_id> named(const std::string& word) const;
     // For people: its name, or its number where it has none.
     std::string name_of(arbiter::node_id id) const;
+
+    friend bool operator==(const cluster_settings&, const cluster_settings&) = default;
 };
 
 // What an administrator should know of these options: a sentence each.
 std::vector<std::string> warnings(const cluster_settings& of);
 
-// Asks corosync, once.
+// Asks corosync. The result is never a mixture of the settings before and after a reload.
 result<cluster_settings> read_cluster_settings();
 
 } // namespace lockstep::corosync

@@ -82,7 +82,7 @@ void process_group::join() {
             return;
         }
         at = "cpg_join";
-        code = enter();
+        code = user_.may_join() ? enter() : CS_ERR_TRY_AGAIN;
     }
     if (code == CS_OK) {
         return;

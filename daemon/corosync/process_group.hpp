@@ -24,6 +24,9 @@ using arbiter::node_set;
 class process_group_user {
 public:
     virtual ~process_group_user() = default;
+    // Before each attempt to join, because a restarted corosync may have other node ids. After
+    // false it is asked again in a second.
+    virtual bool may_join() { return true; }
     // Processes of these nodes are in the group, this one among them. Once for each that came or
     // went: a daemon that was restarted makes two configurations, the last of the same nodes.
     virtual void configured(const node_set& members) = 0;

@@ -119,6 +119,8 @@ private:
     void of_totem(std::string_view key, std::string_view text) {
         if (key == "token") {
             made_.token = milliseconds(number(key, text));
+        } else if (key == "cluster_name") {
+            made_.cluster_name = text;
         } else if (key == "token_coefficient") {
             made_.token_coefficient = milliseconds(number(key, text));
         } else if (key == "consensus") {

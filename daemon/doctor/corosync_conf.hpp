@@ -30,6 +30,7 @@ struct corosync_conf {
     std::optional<std::chrono::milliseconds> consensus;
     std::optional<std::chrono::milliseconds> join;
     std::string transport = "knet";
+    std::string cluster_name;
 
     bool counts_votes = false; // there is a provider
     bool two_node = false;

@@ -334,6 +334,30 @@ private:
                     made_.recorded.insert(name);
                 }
             }
+            check_node_ids(**state);
+        }
+    }
+
+    void check_node_ids(const arbiter::ledger_state& state) {
+        const auto stored = state_directory::names_in(from_.state_directory);
+        if (!stored) {
+            refuse(stored.error());
+        }
+        if (!stored || !made_.corosync) {
+            return;
+        }
+        node_names current{made_.corosync->cluster_name, 0, {}};
+        for (const doctor::corosync_node& each : made_.corosync->nodes) {
+            current.nodes.push_back({each.id, each.name, each.address});
+            if (each.name == made_.host && is_root_on_that_host()) {
+                current.self = each.id;
+            }
+        }
+        if (const auto conflict =
+                find_id_conflict(*stored, current, state, from_.state_directory)) {
+            into_.error(from_.corosync,
+                        "lockstepd does not vote or act with this file, because " + conflict->what,
+                        conflict->remedy);
         }
     }
 

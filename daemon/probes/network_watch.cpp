@@ -10,6 +10,7 @@ void network_watch::set_targets(const addresses& wanted) {
         if (!paths_.contains(address)) {
             paths_.emplace(address, path{node, echo_probe(address)});
         }
+        paths_.at(address).node = node;
     }
 }
 

@@ -49,6 +49,7 @@ public:
     // Everything is looked at anew.
     void look();
 
+    void set_detection(std::chrono::nanoseconds detection) { node_.detection = detection; }
     void leave(departure how);
     void forget(asker who);
 

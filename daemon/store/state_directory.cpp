@@ -52,6 +52,13 @@ result<std::optional<arbiter::ledger_state>> load_from(const kept_file& file,
     return *std::move(state);
 }
 
+constexpr const char* remedy_of_names =
+    "check that corosync.conf still gives each node its previous id, and remove the file";
+
+kept_file names_file_in(int directory, const std::string& path) {
+    return {directory, path, "nodes", node_names_bytes_max, remedy_of_names};
+}
+
 } // namespace
 
 state_directory::state_directory(std::string path, owned_fd directory, owned_fd lock)
@@ -59,7 +66,8 @@ state_directory::state_directory(std::string path, owned_fd directory, owned_fd 
       state_(state_in(directory_.get(), path_)),
       dropped_(directory_.get(), path_, dropped_name, dropped_bytes_max, remedy_of_dropped),
       standby_(directory_.get(), path_, standby_name, standby_bytes_max, remedy_of_standby),
-      notes_(directory_.get(), path_, "notes", notes_bytes_max, "remove the file") {}
+      notes_(directory_.get(), path_, "notes", notes_bytes_max, "remove the file"),
+      names_file_(names_file_in(directory_.get(), path_)) {}
 
 result<state_directory> state_directory::open(const std::string& path) {
     if (::mkdir(path.c_str(), 0700) != 0 && errno != EEXIST) {
@@ -80,7 +88,55 @@ result<state_directory> state_directory::open(const std::string& path) {
         return fail_errno(errno, "another daemon uses this state directory", path,
                           "stop the other lockstepd, or use another state directory");
     }
-    return state_directory(path, std::move(directory), std::move(lock));
+    auto names = names_in(path);
+    if (!names) {
+        return tl::unexpected(names.error());
+    }
+    state_directory opened(path, std::move(directory), std::move(lock));
+    opened.names_ = *std::move(names);
+    return opened;
+}
+
+result<node_names> state_directory::names_in(const std::string& path) {
+    const owned_fd directory{::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
+    if (!directory.valid()) {
+        return fail_errno(errno, "can't open the state directory", path);
+    }
+    const auto content = names_file_in(directory.get(), path).load();
+    if (!content) {
+        return tl::unexpected(content.error());
+    }
+    if (!*content) {
+        return node_names{};
+    }
+    auto names =
+        parse_node_names({reinterpret_cast<const char*>((*content)->data()), (*content)->size()});
+    if (!names) {
+        return fail(names.error().what, path + "/nodes", remedy_of_names);
+    }
+    return names;
+}
+
+std::optional<error> state_directory::adopt_names(const node_names& current,
+                                                  const arbiter::ledger_state& state) {
+    if (auto conflict = find_id_conflict(names_, current, state, path_)) {
+        return conflict;
+    }
+    node_names next = names_to_store(names_, current, state);
+    are_names_saved_ &= next == names_;
+    names_ = std::move(next);
+    (void)save_names(); // save() repeats a failed attempt, and reports it
+    return std::nullopt;
+}
+
+result<> state_directory::save_names() {
+    if (are_names_saved_) {
+        return {};
+    }
+    const std::string text = encode_node_names(names_);
+    auto saved = names_file_.save(std::as_bytes(std::span(text)));
+    are_names_saved_ = saved.has_value();
+    return saved;
 }
 
 result<std::optional<arbiter::ledger_state>> state_directory::load() const {
@@ -99,7 +155,7 @@ result<std::optional<arbiter::ledger_state>> state_directory::look_into(const st
 }
 
 result<> state_directory::save(const arbiter::ledger_state& state, std::uint8_t format) {
-    return state_.save(arbiter::encode(state, format));
+    return save_names().and_then([&] { return state_.save(arbiter::encode(state, format)); });
 }
 
 // Names, each ended by a line feed, which no name holds.

@@ -10,6 +10,7 @@
 #include "daemon/arbiter/codec.hpp"
 #include "daemon/arbiter/record.hpp"
 #include "daemon/store/kept_file.hpp"
+#include "daemon/store/node_names.hpp"
 #include "kernel/base/error.hpp"
 #include "kernel/base/owned_fd.hpp"
 
@@ -30,6 +31,12 @@ public:
     result<> save(const arbiter::ledger_state& state,
                   std::uint8_t format = arbiter::state_format());
 
+    // Returns the conflict if `state` was stored for other nodes. Otherwise it stores these names,
+    // at the latest before the next state. State of a release that stored no names fits any.
+    std::optional<error> adopt_names(const node_names& current, const arbiter::ledger_state& state);
+    // For a program that does not hold the directory. Empty if no names are stored.
+    static result<node_names> names_in(const std::string& path);
+
     // The resources whose link was dropped for a promotion, and is to be connected again.
     result<std::set<std::string>> dropped() const;
     // Those named become members of that set, or are none any more; the others stay as they are.
@@ -47,6 +54,7 @@ public:
 
 private:
     state_directory(std::string path, owned_fd directory, owned_fd lock);
+    result<> save_names();
 
     std::string path_;
     owned_fd directory_;
@@ -55,6 +63,9 @@ private:
     kept_file dropped_;
     kept_file standby_;
     kept_file notes_;
+    kept_file names_file_; // apart from the state, so that older releases can read that
+    node_names names_;
+    bool are_names_saved_ = true;
 };
 
 } // namespace lockstep::daemon

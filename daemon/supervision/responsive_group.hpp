@@ -35,6 +35,7 @@ public:
     void received(node_id from, const message& what);
     // Once per heartbeat_interval.
     void beat();
+    void set_corosync_limit(instant limit) { corosync_limit_ = limit; }
 
     node_set members() const;
     const node_set& silent() const { return excluded_; }
@@ -44,7 +45,7 @@ private:
     bool has_old_member() const;
 
     const node_id self_;
-    const instant corosync_limit_;
+    instant corosync_limit_;
     const hooks calls_;
     node_set joined_;
     node_set excluded_;

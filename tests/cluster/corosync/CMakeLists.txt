@@ -34,3 +34,9 @@ add_test(NAME two_nodes
          COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/../two_nodes_scenarios.py
                  ${CMAKE_BINARY_DIR}/stage)
 set_tests_properties(two_nodes PROPERTIES LABELS cluster TIMEOUT 300)
+
+foreach(name IN ITEMS corosync_change)
+  add_test(NAME ${name}
+           COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/../${name}_scenarios.py ${CMAKE_BINARY_DIR}/stage)
+  set_tests_properties(${name} PROPERTIES LABELS cluster TIMEOUT 400)
+endforeach()

@@ -1,4 +1,5 @@
 lockstep_test(daemon_state_directory_test SOURCES state_directory_test.cpp DEPENDS daemon/store)
+lockstep_test(daemon_node_names_test SOURCES node_names_test.cpp DEPENDS daemon/store)
 lockstep_test(daemon_request_test SOURCES request_test.cpp DEPENDS daemon/control)
 
 # Of the program's own sources.
