@@ -29,6 +29,10 @@ blocked_daemon::start(qb_loop_t* loop, const error& conflict,
     return made;
 }
 
+void blocked_daemon::problem(const std::string& what) {
+    log_error(what);
+}
+
 void blocked_daemon::asked(client_number who, const request& what) {
     switch (what.what) {
     case verb::status:

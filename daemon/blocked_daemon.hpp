@@ -24,6 +24,7 @@ private:
 
     void asked(client_number who, const request& what) override;
     void left(client_number /*who*/) override {}
+    void problem(const std::string& what) override;
 
     std::string reason_;
     std::string status_;

@@ -5,11 +5,10 @@
 #include <functional>
 #include <memory>
 #include <optional>
-#include <vector>
+#include <utility>
 
+#include "daemon/control/channel.hpp"
 #include "daemon/control/request.hpp"
-
-struct qb_ipcc_connection;
 
 namespace lockstep::daemon {
 
@@ -30,14 +29,10 @@ public:
                          const std::function<void()>& late = {});
 
 private:
-    struct disconnecting {
-        void operator()(qb_ipcc_connection* connection) const;
-    };
+    explicit control_client(std::unique_ptr<control_channel> channel)
+        : channel_(std::move(channel)) {}
 
-    explicit control_client(qb_ipcc_connection* to);
-
-    std::unique_ptr<qb_ipcc_connection, disconnecting> to_;
-    std::vector<char> buffer_;
+    std::unique_ptr<control_channel> channel_;
 };
 
 } // namespace lockstep::daemon

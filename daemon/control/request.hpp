@@ -14,8 +14,8 @@ constexpr const char* service_name = "lockstepd";
 constexpr std::uint32_t votes_max = 1000; // of a node
 // Of a text; a status of a thousand resources takes a half of it.
 constexpr std::size_t text_bytes_max = 1 << 20;
-// Of one from or to an engine's handler. Memory of three times that is shared with each program
-// that asks, and when a node dies there is one for each resource.
+// Of a request, and of an answer to an engine's handler. libqb shares three times that memory with
+// each program that asks, and when a node dies there is one for each resource.
 constexpr std::size_t short_text_bytes_max = 8 << 10;
 
 enum class verb : std::uint8_t {

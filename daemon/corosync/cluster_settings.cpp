@@ -11,6 +11,7 @@
 #include <fmt/format.h>
 
 #include "daemon/corosync/outcome.hpp"
+#include "kernel/base/peer_user.hpp"
 
 namespace lockstep::corosync {
 
@@ -29,6 +30,10 @@ public:
     open_map& operator=(const open_map&) = delete;
 
     int outcome() const { return outcome_; }
+    bool is_roots() const {
+        int descriptor = -1;
+        return cmap_fd_get(handle_, &descriptor) == CS_OK && is_peer_root(descriptor);
+    }
 
     // None: there is no such key. What else goes wrong is kept for failure().
     std::optional<std::string> text(const std::string& key) {
@@ -227,6 +232,11 @@ result<cluster_settings> read_cluster_settings() {
     if (map.outcome() != CS_OK) {
         return fail("can't read corosync's settings: " + outcome_text(map.outcome()), "libcmap",
                     "start corosync on this node, or wait until it has started");
+    }
+    if (!map.is_roots()) {
+        return fail("a process that is not root's listens in place of corosync, and is ignored",
+                    "@cmap",
+                    "end the process that ss -xlp shows for that name, and start corosync");
     }
     // Each key takes a call of its own, and corosync may reload between two of them.
     auto previous = read_once(map);

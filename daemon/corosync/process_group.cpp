@@ -11,6 +11,7 @@
 
 #include "daemon/corosync/outcome.hpp"
 #include "kernel/base/check.hpp"
+#include "kernel/base/peer_user.hpp"
 
 namespace lockstep::corosync {
 
@@ -107,6 +108,11 @@ int process_group::connect(const char*& at) {
     if (code != CS_OK) {
         handle_ = 0;
         return code;
+    }
+    at = "the user of its socket";
+    if (int descriptor = -1;
+        cpg_fd_get(handle_, &descriptor) != CS_OK || !is_peer_root(descriptor)) {
+        return CS_ERR_BAD_HANDLE;
     }
     at = "cpg_local_get";
     code = cpg_local_get(handle_, &self_);

@@ -25,6 +25,13 @@ void watched_descriptor::ignore() {
     }
 }
 
+void watched_descriptor::call_when_writable(bool wanted) {
+    if (watched_ && std::exchange(wants_writable_, wanted) != wanted) {
+        qb_loop_poll_mod(loop_, QB_LOOP_MED, descriptor_, wanted ? POLLIN | POLLOUT : POLLIN, this,
+                         dispatch);
+    }
+}
+
 std::int32_t watched_descriptor::dispatch(std::int32_t, std::int32_t, void* self) {
     // A copy: the function may end this object, and with it itself.
     const auto call = static_cast<watched_descriptor*>(self)->readable_;

@@ -25,6 +25,8 @@ public:
     int descriptor() const { return descriptor_; }
     // What is at its end would be readable for ever.
     void ignore();
+    // Whether the function is also called while the descriptor can be written to.
+    void call_when_writable(bool wanted);
 
 private:
     static std::int32_t dispatch(std::int32_t descriptor, std::int32_t events, void* self);
@@ -33,6 +35,7 @@ private:
     const int descriptor_;
     const std::function<void()> readable_;
     bool watched_ = false;
+    bool wants_writable_ = false;
     int refusal_ = 0;
 };
 

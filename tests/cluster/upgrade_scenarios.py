@@ -49,6 +49,7 @@ def writes_go_on(it, account):
 def install(it, node, stage, in_place):
     """The steps of doc/upgrades.md."""
     node.run("cp", "-a", "--remove-destination", f"{stage}/usr", "/")
+    node.run("lockstep", "status")  # the tools of one version reach the daemon of the other
     node.run("pkill", "-x", "lockstepd")
     it.running.pop(node).process.wait(30 * SLOWNESS)
     it.start_daemon(node)
