@@ -7,6 +7,7 @@
 #include "agent/drbdadm/last_valid.hpp"
 #include "daemon/daemon_runner.hpp"
 #include "daemon/log.hpp"
+#include "daemon/process/descriptor_limit.hpp"
 #include "kernel/base/process_protection.hpp"
 
 namespace {
@@ -87,6 +88,9 @@ int main(int argc, char** argv) {
     }
     for (const std::string& missing : protect_process()) {
         daemon::log_notice(missing);
+    }
+    if (const auto raised = daemon::raise_descriptor_limit(); !raised) {
+        daemon::log_error(raised.error().text());
     }
     lock_code();
     const int code = run(settings);

@@ -1,4 +1,5 @@
 #include "daemon/process/child_process.hpp"
+#include "daemon/process/descriptor_limit.hpp"
 #include "kernel/base/process_protection.hpp"
 
 #include <fcntl.h>
@@ -141,6 +142,7 @@ int spawn(const program& what, int input, int output, int complaints, pid_t& pid
     if (what.is_service) {
         for_service.emplace();
     }
+    const original_descriptor_limit for_child;
     const int code = ::posix_spawnp(&pid, words[0].c_str(), &actions, &attributes,
                                     pointers(words).data(), pointers(environment).data());
     ::posix_spawn_file_actions_destroy(&actions);
