@@ -3,8 +3,8 @@ find_package(CLI11 REQUIRED)
 pkg_check_modules(LIBSYSTEMD REQUIRED IMPORTED_TARGET libsystemd)
 set(own ${CMAKE_BINARY_DIR}/rooms/lockstepd/daemon)
 file(MAKE_DIRECTORY ${own})
-foreach(header blocked_daemon configuration_watch daemon_runner disk_report log missing_handlers node_daemon node_supervisor
-        pacemaker_follower random
+foreach(header blocked_daemon configuration_watch daemon_runner disk_report log missing_handlers node_daemon
+        node_supervisor pacemaker_follower random repeat_limit
         resource_table service_manager status)
   file(CREATE_LINK ${CMAKE_CURRENT_SOURCE_DIR}/${header}.hpp ${own}/${header}.hpp SYMBOLIC)
 endforeach()

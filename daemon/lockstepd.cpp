@@ -31,6 +31,11 @@ int run(const daemon::daemon_settings& settings) {
     qb_loop_signal_add(loop, QB_LOOP_HIGH, SIGINT, loop, stop, &handles[1]);
     bool failed = false;
     {
+        daemon::loop_timer log_timer(loop, [&log_timer] {
+            daemon::end_log_period();
+            log_timer.set(daemon::log_period);
+        });
+        log_timer.set(daemon::log_period);
         daemon::daemon_runner it(loop, settings);
         qb_loop_signal_handle reloads = {};
         qb_loop_signal_add(loop, QB_LOOP_MED, SIGHUP, &it, reload, &reloads);

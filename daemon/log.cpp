@@ -6,7 +6,10 @@
 #include <chrono>
 #include <csignal>
 
+#include <fmt/format.h>
 #include <qb/qblog.h>
+
+#include "daemon/repeat_limit.hpp"
 
 namespace lockstep::daemon {
 
@@ -25,6 +28,11 @@ std::string& blackbox() {
     return path;
 }
 
+repeat_limit& repeats() {
+    static repeat_limit limit;
+    return limit;
+}
+
 void log(int priority, const std::string& line) {
     qb_log_from_external_source("lockstepd", "lockstepd", "%s", static_cast<std::uint8_t>(priority),
                                 0, 0, line.c_str());
@@ -36,8 +44,11 @@ void log(int priority, const std::string& line) {
     }
 }
 
+// libqb's own lines have no limit, so only the flight recorder gets them.
 void enable(std::int32_t target) {
-    qb_log_filter_ctl(target, QB_LOG_FILTER_ADD, QB_LOG_FILTER_FILE, "*", LOG_INFO);
+    qb_log_filter_ctl(target, QB_LOG_FILTER_CLEAR_ALL, QB_LOG_FILTER_FILE, "*", LOG_TRACE);
+    qb_log_filter_ctl(target, QB_LOG_FILTER_ADD, QB_LOG_FILTER_FUNCTION,
+                      target == QB_LOG_BLACKBOX ? "*" : "lockstepd", LOG_INFO);
     qb_log_ctl(target, QB_LOG_CONF_ENABLED, QB_TRUE);
 }
 
@@ -54,6 +65,7 @@ extern "C" void write_blackbox(int signal) {
 result<> open_log(const log_targets& targets) {
     qb_log_init("lockstepd", LOG_DAEMON, LOG_INFO);
     qb_log_format_set(QB_LOG_SYSLOG, "%b");
+    enable(QB_LOG_SYSLOG);
     if (targets.standard_error) {
         qb_log_format_set(QB_LOG_STDERR, "%t %7p %b");
         enable(QB_LOG_STDERR);
@@ -78,15 +90,26 @@ result<> open_log(const log_targets& targets) {
 }
 
 void close_log() {
+    end_log_period();
     qb_log_fini();
 }
 
 void log_error(const std::string& line) {
-    log(LOG_ERR, line);
+    if (repeats().admits(line)) {
+        log(LOG_ERR, line);
+    }
 }
 
 void log_notice(const std::string& line) {
-    log(LOG_NOTICE, line);
+    if (repeats().admits(line)) {
+        log(LOG_NOTICE, line);
+    }
+}
+
+void end_log_period() {
+    for (const auto& [line, count] : repeats().end_period()) {
+        log(LOG_NOTICE, fmt::format("suppressed {} repetitions of: {}", count, line));
+    }
 }
 
 const std::deque<log_line>& last_log_lines() {

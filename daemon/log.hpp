@@ -2,6 +2,7 @@
 // lines are kept for `lockstep log`; libqb's flight recorder is written when the daemon dies.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <deque>
 #include <string>
@@ -27,6 +28,10 @@ void close_log();
 
 void log_error(const std::string& line);
 void log_notice(const std::string& line);
+
+// A line is logged only so often within this period. Call end_log_period() after each.
+constexpr std::chrono::seconds log_period{60};
+void end_log_period();
 
 // The last thousand, the oldest first.
 const std::deque<log_line>& last_log_lines();
