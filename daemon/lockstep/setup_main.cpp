@@ -141,7 +141,7 @@ void add_conversion(CLI::App& program, conversion_options& into) {
 
 // What is there already is somebody's work.
 result<> write_new(const std::string& file, const std::string& text) {
-    if (std::filesystem::exists(file)) {
+    if (std::error_code code; std::filesystem::exists(file, code)) {
         return fail("it is there already", file, "name another directory with --to");
     }
     std::ofstream to(file);

@@ -7,8 +7,10 @@
 
 #include <algorithm>
 #include <array>
+#include <cerrno>
 #include <chrono>
 #include <cstdlib>
+#include <cstring>
 #include <filesystem>
 #include <map>
 #include <optional>
@@ -61,7 +63,16 @@ public:
     }
 
 private:
-    void refuse(const error& why) { into_.error(why.where, why.what, why.remedy); }
+    void refuse(const error& why) {
+        const bool needs_root = ::geteuid() != 0 && why.what.ends_with(std::strerror(EACCES));
+        into_.error(why.where, why.what, needs_root ? "run lockstep doctor as root" : why.remedy);
+    }
+
+    // A file behind a directory that this user cannot enter may exist, and reading it says so.
+    static bool is_missing(const std::string& path) {
+        std::error_code code;
+        return !std::filesystem::exists(path, code) && !code;
+    }
 
     bool is_root_on_that_host() const {
         std::array<char, 256> here = {};
@@ -153,7 +164,7 @@ private:
     }
 
     void read_corosync() {
-        if (!std::filesystem::exists(from_.corosync)) {
+        if (is_missing(from_.corosync)) {
             return;
         }
         const auto text = read_file_unchanged(from_.corosync);
@@ -211,7 +222,7 @@ private:
         constexpr std::chrono::seconds answers_within{10};
         auto read = cib::query(answers_within);
         if (!read && std::getenv("CIB_file") == nullptr) {
-            if (!std::filesystem::exists(pacemaker_file)) {
+            if (is_missing(pacemaker_file)) {
                 return;
             }
             read = read_file_unchanged(pacemaker_file).and_then([](const std::string& text) {
@@ -290,7 +301,7 @@ private:
     // What systemd says of the units that are named as services.
     void note_units() {
         made_.drbd_service_is_disabled =
-            std::filesystem::exists("/run/systemd/system") && !starts_at_boot("drbd") &&
+            !is_missing("/run/systemd/system") && !starts_at_boot("drbd") &&
             std::ranges::any_of(made_.by_lockstepd, [](const std::string& resource) {
                 return !starts_at_boot("drbd@" + resource);
             });
