@@ -30,8 +30,8 @@ result<> node_daemon::find_devices(const std::vector<settings::statement>& docum
     calls.note = log_notice;
     calls.problem = log_error;
     calls.found_off = [this](node_id node) { arbiter_->fenced(node, true); };
-    fencer_ = std::make_unique<fencing::fencer>(loop_, *std::move(plan), std::move(names),
-                                                std::move(calls));
+    fencer_ = std::make_unique<fencing::fencer>(loop_, *std::move(plan), cluster_.self,
+                                                std::move(names), std::move(calls));
     if (corosync_ != nullptr && corosync_->now()) {
         fencer_->members(corosync_->now()->nodes);
     }

@@ -76,7 +76,12 @@ result<agent_metadata> parse_agent_metadata(std::string_view text, const std::st
     }
     for (const xmlNode* list : elements(root, "actions")) {
         for (const xmlNode* each : elements(list, "action")) {
-            made.actions.insert(attribute(each, "name").value_or(""));
+            const std::string name = attribute(each, "name").value_or("");
+            made.actions.insert(name);
+            if (name == "on") {
+                made.is_on_automatic = attribute(each, "automatic") == "1";
+                made.is_on_run_by_target = attribute(each, "on_target") == "1";
+            }
         }
     }
     made.parameters.erase("");
@@ -112,24 +117,29 @@ std::vector<std::string> misfits(const agent_metadata& agent, const device& of,
 
 power possible(power action, const agent_metadata* agent) {
     const bool can = agent == nullptr || agent->actions.empty() ||
-                     agent->actions.contains(std::string(name_of(action)));
+                     (agent->actions.contains("reboot") && !agent->needs_unfencing());
     return action == power::reboot && !can ? power::off : action;
 }
 
 std::string input_of(const device& of, const device_use& use, const std::string& node, power action,
                      const agent_metadata* agent) {
+    return input_of(of, use, node, name_of(action), agent);
+}
+
+std::string input_of(const device& of, const device_use& use, const std::string& node,
+                     std::string_view action, const agent_metadata* agent) {
     agent_options all = merged(of.options, use.options);
     if (agent != nullptr && is_required(*agent, plug) && !all.contains(plug) &&
         !all.contains(port)) {
         all[plug] = node;
     }
     all["nodename"] = node;
-    all["action"] = name_of(action);
+    all["action"] = action;
     return lines_of(all);
 }
 
-std::string input_to_monitor(const device& of) {
-    agent_options all = of.options;
+std::string input_to_monitor(const device& of, const agent_options& added) {
+    agent_options all = merged(of.options, added);
     all["action"] = "monitor";
     return lines_of(all);
 }

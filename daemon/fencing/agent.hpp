@@ -21,6 +21,10 @@ struct agent_metadata {
     };
     std::map<std::string, parameter> parameters;
     std::set<std::string> actions;
+    bool is_on_automatic = false;     // a node needs the action `on` before it joins
+    bool is_on_run_by_target = false; // only a node itself may run it
+
+    bool needs_unfencing() const { return is_on_automatic || is_on_run_by_target; }
 };
 
 // What the action `metadata` prints. `agent`: for messages only.
@@ -31,13 +35,15 @@ result<agent_metadata> parse_agent_metadata(std::string_view text, const std::st
 std::vector<std::string> misfits(const agent_metadata& agent, const device& of,
                                  const std::vector<device_use>& uses);
 
-// An agent that only cuts a node off from its storage has no `reboot`.
+// An agent that only cuts a node off from its storage gets no `reboot`, which would undo that.
 power possible(power action, const agent_metadata* agent);
 
 // What the agent reads: a line NAME=VALUE for each option. `agent`: none if it is not known.
 std::string input_of(const device& of, const device_use& use, const std::string& node, power action,
                      const agent_metadata* agent);
-std::string input_to_monitor(const device& of);
+std::string input_of(const device& of, const device_use& use, const std::string& node,
+                     std::string_view action, const agent_metadata* agent);
+std::string input_to_monitor(const device& of, const agent_options& added = {});
 
 // Exit code 2 means that the device works and its outlet is off. With an error message it means
 // bad arguments instead, such as a missing key file.

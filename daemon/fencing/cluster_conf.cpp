@@ -90,17 +90,23 @@ private:
         for (const xmlNode* fence : elements(of, "fence")) {
             for (const xmlNode* way : elements(fence, "method")) {
                 method level{attribute(way, "name").value_or(""), {}};
-                for (const xmlNode* use : elements(way, "device")) {
-                    level.uses.push_back(
-                        {required(use, "name"), options(use), std::nullopt, place_of(use, file_)});
-                }
+                add_uses(way, level.uses);
                 // Editors leave methods behind that were never filled.
                 if (!level.uses.empty()) {
                     made.fencing.methods.push_back(std::move(level));
                 }
             }
         }
+        for (const xmlNode* unfence : elements(of, "unfence")) {
+            add_uses(unfence, made.fencing.unfence);
+        }
         return made;
+    }
+
+    void add_uses(const xmlNode* parent, std::vector<device_use>& to) {
+        for (const xmlNode* use : elements(parent, "device")) {
+            to.push_back({required(use, "name"), options(use), std::nullopt, place_of(use, file_)});
+        }
     }
 
     static agent_options options(const xmlNode* of) {

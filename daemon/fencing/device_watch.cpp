@@ -31,8 +31,9 @@ std::vector<device_use> uses_of(const plan& all, const std::string& device) {
 
 } // namespace
 
-device_watch::device_watch(qb_loop_t* loop, const plan& settings, hooks calls)
-    : loop_(loop), plan_(settings), calls_(std::move(calls)),
+device_watch::device_watch(qb_loop_t* loop, const plan& settings, const unfencing& own_access,
+                           hooks calls)
+    : loop_(loop), plan_(settings), unfencing_(own_access), calls_(std::move(calls)),
       later_(loop,
              [this] {
                  at_ = 0;
@@ -54,10 +55,11 @@ void device_watch::pause(bool still) {
     if (std::exchange(paused_, still) == still) {
         return;
     }
-    if (still) {
+    if (still && is_checking_) {
         overdue_.cancel();
         run_.reset();
-    } else if (!later_.is_set()) {
+    }
+    if (!later_.is_set()) {
         next();
     }
 }
@@ -67,8 +69,25 @@ const agent_metadata* device_watch::metadata(const std::string& agent) const {
     return found != agents_.end() && found->second ? &*found->second : nullptr;
 }
 
+bool device_watch::is_unchecked(const std::string& device) const {
+    const auto at = static_cast<std::size_t>(plan_.find_device(device) - plan_.devices.data());
+    return plan_.monitor_interval.count() != 0 && !usual_times_.contains(at);
+}
+
+std::vector<device_facts> device_watch::facts() const {
+    std::vector<device_facts> all = facts_;
+    for (device_facts& each : all) {
+        if (std::string obstacle = unfencing_.obstacle(each.name);
+            !obstacle.empty() && !unfencing_.is_under_way(each.name)) {
+            each.is = health::broken;
+            each.complaint = std::move(obstacle);
+        }
+    }
+    return all;
+}
+
 void device_watch::next() {
-    if (paused_ || run_) {
+    if (run_) {
         return;
     }
     for (const device& each : plan_.devices) {
@@ -77,8 +96,11 @@ void device_watch::next() {
             return;
         }
     }
-    if (plan_.monitor_interval.count() == 0) {
+    if (paused_ || plan_.monitor_interval.count() == 0) {
         return;
+    }
+    while (at_ < plan_.devices.size() && !unfencing_.obstacle(plan_.devices[at_].name).empty()) {
+        ++at_;
     }
     if (at_ < plan_.devices.size()) {
         ask_device(plan_.devices[at_]);
@@ -88,6 +110,7 @@ void device_watch::next() {
 }
 
 void device_watch::ask_agent(const device& of) {
+    is_checking_ = false;
     run_ = std::make_unique<agent_run>(
         loop_, of.agent, "action=metadata\n", plan_.limit,
         [this, agent = of.agent](const auto& end) {
@@ -99,6 +122,11 @@ void device_watch::ask_agent(const device& of) {
             } else if (end.exit_code) {
                 calls_.note(fmt::format(
                     "{} does not say which options it has: they are not checked", agent));
+            }
+            for (const device& each : plan_.devices) {
+                if (each.agent == agent) {
+                    calls_.described(each);
+                }
             }
             run_.reset();
             next();
@@ -127,12 +155,20 @@ void device_watch::ask_device(const device& of) {
     const auto usual = usual_times_.find(at_);
     overdue_.set(usual != usual_times_.end() ? 2 * usual->second + overdue_margin
                                              : first_check_overdue);
-    run_ = std::make_unique<agent_run>(loop_, of.agent, input_to_monitor(of), plan_.limit,
-                                       [this](const agent_end& end) {
-                                           found(at_, end);
-                                           run_.reset();
-                                           next();
-                                       });
+    is_checking_ = true;
+    // The monitor of fence_scsi does not access the disks, but the status of this node does.
+    const auto own_status = unfencing_.status_input(of.name);
+    run_ = std::make_unique<agent_run>(
+        loop_, of.agent, own_status.value_or(input_to_monitor(of)), plan_.limit,
+        [this, is_status = own_status.has_value()](const agent_end& end) {
+            if (is_status) {
+                found(at_, end.exit_code == 0, status_complaint(end));
+            } else {
+                found(at_, is_good_monitor(end.exit_code, end.has_complained), end.complaint);
+            }
+            run_.reset();
+            next();
+        });
 }
 
 // The agent runs on until its limit, and a late success withdraws this report.
@@ -149,8 +185,7 @@ void device_watch::report_overdue() {
 }
 
 // One failure may be a session that somebody else had.
-void device_watch::found(std::size_t at, const agent_end& end) {
-    const bool good = is_good_monitor(end.exit_code, end.has_complained);
+void device_watch::found(std::size_t at, bool good, const std::string& complaint) {
     overdue_.cancel();
     if (good) {
         auto& usual = usual_times_[at];
@@ -164,10 +199,10 @@ void device_watch::found(std::size_t at, const agent_end& end) {
     device_facts& facts = facts_[at];
     const health before = std::exchange(facts.is, good ? health::good : health::broken);
     facts.monitored = std::time(nullptr);
-    facts.complaint = good ? misfits_[at] : end.complaint;
+    facts.complaint = good ? misfits_[at] : complaint;
     if (!good && before != health::broken) {
         calls_.problem(fmt::format("fence device {} does not work, so it can't fence its nodes: {}",
-                                   facts.name, end.complaint));
+                                   facts.name, complaint));
     } else if (good && before == health::broken) {
         calls_.note(fmt::format("fence device {} works again", facts.name));
     }

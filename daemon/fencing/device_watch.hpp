@@ -15,6 +15,7 @@
 #include "daemon/fencing/agent_run.hpp"
 #include "daemon/fencing/facts.hpp"
 #include "daemon/fencing/plan.hpp"
+#include "daemon/fencing/unfencing.hpp"
 
 namespace lockstep::fencing {
 
@@ -23,12 +24,13 @@ public:
     struct hooks {
         std::function<void(const std::string&)> note;
         std::function<void(const std::string&)> problem;
+        std::function<void(const device&)> described; // its agent was asked for its metadata
     };
 
-    // `settings` lives longer. It begins when the loop runs.
-    device_watch(qb_loop_t* loop, const plan& settings, hooks calls);
+    // `settings` and `own_access` live longer. It begins when the loop runs.
+    device_watch(qb_loop_t* loop, const plan& settings, const unfencing& own_access, hooks calls);
 
-    // While a device is needed it is left alone.
+    // While a device is needed it is left alone. Agents are still asked for their metadata.
     void pause(bool still);
     // Unless a check is under way.
     void check_now() {
@@ -38,18 +40,22 @@ public:
     }
     // None: not known (yet).
     const agent_metadata* metadata(const std::string& agent) const;
-    const std::vector<device_facts>& facts() const { return facts_; }
+    bool was_described(const std::string& agent) const { return agents_.contains(agent); }
+    // Checks are on, and the device has passed none so far.
+    bool is_unchecked(const std::string& device) const;
+    std::vector<device_facts> facts() const;
 
 private:
     void next();
     void ask_agent(const device& of);
     void ask_device(const device& of);
     void report_overdue();
-    void found(std::size_t at, const agent_end& end);
+    void found(std::size_t at, bool good, const std::string& complaint);
     void tell_misfits(const std::string& agent);
 
     qb_loop_t* const loop_;
     const plan& plan_;
+    const unfencing& unfencing_;
     const hooks calls_;
     std::vector<device_facts> facts_; // in the order of the plan's devices
     std::vector<std::string> misfits_;
@@ -57,6 +63,7 @@ private:
     std::size_t at_ = 0;                                          // the device that is next
     bool again_ = false;                                          // it has failed once
     bool paused_ = false;
+    bool is_checking_ = false; // run_ asks a device, and not for metadata
     daemon::loop_timer later_;
     daemon::loop_timer overdue_;
     std::chrono::steady_clock::time_point asked_at_;

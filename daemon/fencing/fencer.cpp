@@ -11,6 +11,7 @@
 #include "daemon/fencing/device_watch.hpp"
 #include "daemon/fencing/node_fencing.hpp"
 #include "daemon/fencing/pacemaker.hpp"
+#include "daemon/fencing/unfencing.hpp"
 
 namespace lockstep::fencing {
 
@@ -54,7 +55,7 @@ struct fencing_job {
 };
 
 struct fencer::parts {
-    parts(qb_loop_t* in, plan given, std::map<node_id, std::string> nodes, hooks to,
+    parts(qb_loop_t* in, plan given, node_id self, std::map<node_id, std::string> nodes, hooks to,
           std::string client);
 
     void tell_mistakes();
@@ -66,6 +67,7 @@ struct fencer::parts {
     void begin(node_id node);
     void begin_pacemaker(node_id node);
     void begin_own(node_id node);
+    void resume_jobs();
     void settle(node_id node, const outcome& what);
     void over(node_id node);
     void turned_off(const std::string& name);
@@ -77,6 +79,7 @@ struct fencer::parts {
     const std::map<node_id, std::string> names;
     const hooks calls;
     daemon::loop_timer at_start;
+    unfencing own_access;
     device_watch devices;
     std::unique_ptr<pacemaker> cluster_manager;
     std::map<node_id, std::unique_ptr<fencing_job>> jobs;
@@ -88,11 +91,21 @@ struct fencer::parts {
     clock::time_point joined = clock::now();
 };
 
-fencer::parts::parts(qb_loop_t* in, plan given, std::map<node_id, std::string> nodes, hooks to,
-                     std::string client)
+fencer::parts::parts(qb_loop_t* in, plan given, node_id self, std::map<node_id, std::string> nodes,
+                     hooks to, std::string client)
     : loop(in), settings(std::move(given)), names(std::move(nodes)), calls(std::move(to)),
       at_start(in, [this] { tell_mistakes(); }),
-      devices(in, settings, {calls.note, calls.problem}) {
+      own_access(in, settings, names.at(self),
+                 {[this](const std::string& agent) { return devices.metadata(agent); }, calls.note,
+                  calls.problem,
+                  [this] {
+                      devices.check_now();
+                      resume_jobs();
+                  }}),
+      devices(in, settings, own_access, {calls.note, calls.problem, [this](const device& of) {
+                                             own_access.described(of);
+                                             resume_jobs();
+                                         }}) {
     at_start.set({});
     if (settings.pacemaker) {
         cluster_manager = std::make_unique<pacemaker>(
@@ -200,11 +213,19 @@ void fencer::parts::begin_own(node_id node) {
     calls.note(fmt::format("fencing node {}, as {} says", fenced->name, settings.source));
     devices.pause(true);
     node_fencing::hooks to;
-    to.metadata = [this](const std::string& agent) { return devices.metadata(agent); };
     to.problem = calls.problem;
     to.settled = [this, node](const outcome& what) { settle(node, what); };
     to.over = [this, node] { over(node); };
-    jobs.at(node)->own = std::make_unique<node_fencing>(loop, settings, *fenced, std::move(to));
+    jobs.at(node)->own =
+        std::make_unique<node_fencing>(loop, settings, devices, own_access, *fenced, std::move(to));
+}
+
+void fencer::parts::resume_jobs() {
+    for (const auto& [node, job] : jobs) {
+        if (job->own) {
+            job->own->device_may_be_ready();
+        }
+    }
 }
 
 // Once for each job. Who is told may ask again, which waits for the end of this one.
@@ -265,6 +286,9 @@ bool fencer::parts::is_off(node_id node) const {
 
 void fencer::parts::members(const node_set& now) {
     const node_set before = std::exchange(present, now);
+    own_access.membership_changed(2 * now.size() > names.size(),
+                                  !std::ranges::includes(before, now));
+    resume_jobs();
     for (const node_id each : now) {
         if (before.contains(each)) {
             continue;
@@ -282,10 +306,10 @@ void fencer::parts::members(const node_set& now) {
 
 // --- the class itself ---
 
-fencer::fencer(qb_loop_t* loop, plan settings, std::map<node_id, std::string> names, hooks calls,
-               std::string stonith_client)
-    : parts_(std::make_unique<parts>(loop, std::move(settings), std::move(names), std::move(calls),
-                                     std::move(stonith_client))) {}
+fencer::fencer(qb_loop_t* loop, plan settings, node_id self, std::map<node_id, std::string> names,
+               hooks calls, std::string stonith_client)
+    : parts_(std::make_unique<parts>(loop, std::move(settings), self, std::move(names),
+                                     std::move(calls), std::move(stonith_client))) {}
 
 fencer::~fencer() = default;
 

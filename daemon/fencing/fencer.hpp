@@ -38,8 +38,8 @@ public:
     // `stonith_client`: the program lockstep-stonith; empty: the one that is installed with this
     // one. `names`: of the nodes of the cluster, as corosync and Pacemaker know them. What in the
     // plan can't work is a problem() soon after: nothing is called before this returns.
-    fencer(qb_loop_t* loop, plan settings, std::map<node_id, std::string> names, hooks calls,
-           std::string stonith_client = {});
+    fencer(qb_loop_t* loop, plan settings, node_id self, std::map<node_id, std::string> names,
+           hooks calls, std::string stonith_client = {});
     // Agents that are at work are killed, and nobody is told.
     ~fencer();
 

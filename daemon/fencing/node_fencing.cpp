@@ -13,10 +13,11 @@ constexpr std::chrono::seconds pause_between_rounds{2};
 
 } // namespace
 
-node_fencing::node_fencing(qb_loop_t* loop, const plan& settings, const fenced_node& node,
-                           hooks calls)
-    : loop_(loop), plan_(settings), node_(node.name), calls_(std::move(calls)),
-      course_(node, settings.action, settings.retries), later_(loop, [this] {
+node_fencing::node_fencing(qb_loop_t* loop, const plan& settings, const device_watch& devices,
+                           const unfencing& own_access, const fenced_node& node, hooks calls)
+    : loop_(loop), plan_(settings), watch_(devices), unfencing_(own_access), node_(node.name),
+      calls_(std::move(calls)), course_(node, settings.action, settings.retries),
+      later_(loop, [this] {
           if (const course_step* const what = course_.next()) {
               run(*what);
           } else {
@@ -51,31 +52,94 @@ outcome node_fencing::result() const {
     return {true, how, fmt::format("turned off by {}", how)};
 }
 
+void node_fencing::device_may_be_ready() {
+    if (std::exchange(is_waiting_, false)) {
+        later_.set({});
+    }
+}
+
 void node_fencing::run(const course_step& what) {
-    const device& fence_device = *plan_.find_device(what.use.device);
-    const agent_metadata* const known = calls_.metadata(fence_device.agent);
-    const power action = possible(what.action, known);
+    const device& used = *plan_.find_device(what.use.device);
+    if (!watch_.was_described(used.agent) || unfencing_.is_under_way(used.name)) {
+        is_waiting_ = true;
+        return;
+    }
     if (std::exchange(method_, what.method) != what.method) {
         devices_.clear();
     }
-    run_ = std::make_unique<agent_run>(
-        loop_, fence_device.agent, input_of(fence_device, what.use, node_, action, known),
-        plan_.limit,
-        [this, name = fmt::format("{}/{}: {}", what.method, fence_device.name, name_of(action))](
-            const agent_end& end) { ended(name, end); });
+    if (what.action == power::on) {
+        switch_node(what);
+    } else if (const std::string obstacle = unfencing_.obstacle(used.name); !obstacle.empty()) {
+        ended(obstacle);
+    } else if (watch_.is_unchecked(used.name)) {
+        check_device(what);
+    } else {
+        switch_node(what);
+    }
+}
+
+// An agent that does not reach its device may take the node for off already.
+void node_fencing::check_device(const course_step& what) {
+    run_agent(what, input_to_monitor(*plan_.find_device(what.use.device), what.use.options),
+              [this, &what](const agent_end& end) {
+                  if (is_good_monitor(end.exit_code, end.has_complained)) {
+                      switch_node(what);
+                  } else {
+                      ended("the device has never passed its check: " + end.complaint);
+                  }
+              });
 }
 
 // Nothing but the agent's own word of success counts.
-void node_fencing::ended(const std::string& what, const agent_end& end) {
-    const bool good = end.exit_code == 0;
-    if (good && !course_.is_off()) {
-        devices_.push_back(course_.next()->use.device);
-    } else if (!good) {
-        failures_.push_back(fmt::format("{}: {}", what, end.complaint));
+void node_fencing::switch_node(const course_step& what) {
+    const device& used = *plan_.find_device(what.use.device);
+    const agent_metadata* const known = watch_.metadata(used.agent);
+    const bool is_storage =
+        unfencing_.applies_to(used.name) || (known != nullptr && known->needs_unfencing());
+    // The node unfences itself when it rejoins, unless the plan has an `on` that we may run.
+    if (is_storage && what.action == power::on &&
+        (what.use.action != power::on || (known != nullptr && known->is_on_run_by_target))) {
+        ended({});
+        return;
+    }
+    const power action =
+        is_storage && what.action == power::reboot ? power::off : possible(what.action, known);
+    run_agent(what, input_of(used, what.use, node_, action, known),
+              [this, &what, action](const agent_end& end) {
+                  auto own_status = unfencing_.status_input(what.use.device);
+                  if (end.exit_code != 0) {
+                      ended(fmt::format("{}: {}", name_of(action), end.complaint));
+                  } else if (own_status && action == power::off) {
+                      check_own_access(what, *std::move(own_status));
+                  } else {
+                      ended({});
+                  }
+              });
+}
+
+// Of two nodes that fence each other, at most one is still unfenced after its success.
+void node_fencing::check_own_access(const course_step& what, std::string input) {
+    run_agent(what, std::move(input), [this](const agent_end& end) {
+        ended(end.exit_code == 0 ? "" : "status: " + status_complaint(end));
+    });
+}
+
+void node_fencing::run_agent(const course_step& what, std::string input,
+                             std::function<void(const agent_end&)> done) {
+    run_ = std::make_unique<agent_run>(loop_, plan_.find_device(what.use.device)->agent,
+                                       std::move(input), plan_.limit, std::move(done));
+}
+
+void node_fencing::ended(const std::string& failure) {
+    const course_step& what = *course_.next();
+    if (failure.empty() && !course_.is_off()) {
+        devices_.push_back(what.use.device);
+    } else if (!failure.empty()) {
+        failures_.push_back(fmt::format("{}/{}: {}", what.method, what.use.device, failure));
         calls_.problem(fmt::format("fencing of node {}: {}", node_, failures_.back()));
         devices_.clear();
     }
-    course_.ended(good);
+    course_.ended(failure.empty());
     run_.reset();
     next();
 }

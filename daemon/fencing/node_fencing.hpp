@@ -9,16 +9,16 @@
 #include "daemon/fencing/agent.hpp"
 #include "daemon/fencing/agent_run.hpp"
 #include "daemon/fencing/course.hpp"
+#include "daemon/fencing/device_watch.hpp"
 #include "daemon/fencing/outcome.hpp"
 #include "daemon/fencing/plan.hpp"
+#include "daemon/fencing/unfencing.hpp"
 
 namespace lockstep::fencing {
 
 class node_fencing {
 public:
     struct hooks {
-        // None if it is not known.
-        std::function<const agent_metadata*(const std::string&)> metadata;
         std::function<void(const std::string&)> problem;
         // The node is off, or nothing is left to be tried.
         std::function<void(const outcome&)> settled;
@@ -27,17 +27,29 @@ public:
         std::function<void()> over;
     };
 
-    // `settings` lives longer. Begins at once; the hooks are called when the loop runs.
-    node_fencing(qb_loop_t* loop, const plan& settings, const fenced_node& node, hooks calls);
+    // All references live longer. Begins at once; the hooks are called when the loop runs.
+    node_fencing(qb_loop_t* loop, const plan& settings, const device_watch& devices,
+                 const unfencing& own_access, const fenced_node& node, hooks calls);
+
+    // A step waits for the metadata of its agent, and for an unfencing that is under way.
+    void device_may_be_ready();
 
 private:
     void next();
     outcome result() const;
     void run(const course_step& what);
-    void ended(const std::string& what, const agent_end& end);
+    void check_device(const course_step& what);
+    void switch_node(const course_step& what);
+    void check_own_access(const course_step& what, std::string input);
+    void run_agent(const course_step& what, std::string input,
+                   std::function<void(const agent_end&)> done);
+    // `failure`: empty after a success.
+    void ended(const std::string& failure);
 
     qb_loop_t* const loop_;
     const plan& plan_;
+    const device_watch& watch_;
+    const unfencing& unfencing_;
     const std::string node_;
     const hooks calls_;
     course course_;
@@ -45,6 +57,7 @@ private:
     std::string method_;
     std::vector<std::string> failures_; // since all began anew
     bool settled_ = false;
+    bool is_waiting_ = false;
     daemon::loop_timer later_;
     std::unique_ptr<agent_run> run_;
 };

@@ -116,20 +116,27 @@ result<> complete(plan& made) {
         }
         actions_of[each.name] = *action;
     }
+    std::vector<device_use*> uses;
     for (fenced_node& node : made.nodes) {
         for (method& way : node.methods) {
             for (device_use& use : way.uses) {
-                if (made.find_device(use.device) == nullptr) {
-                    return unknown_device(made, use);
-                }
-                const auto action = take_action(use.options, use.where);
-                const auto checked = check_options(use.options, use.where);
-                if (!action || !checked) {
-                    return tl::unexpected(!action ? action.error() : checked.error());
-                }
-                use.action = *action ? *action : actions_of[use.device];
+                uses.push_back(&use);
             }
         }
+        for (device_use& use : node.unfence) {
+            uses.push_back(&use);
+        }
+    }
+    for (device_use* const use : uses) {
+        if (made.find_device(use->device) == nullptr) {
+            return unknown_device(made, *use);
+        }
+        const auto action = take_action(use->options, use->where);
+        const auto checked = check_options(use->options, use->where);
+        if (!action || !checked) {
+            return tl::unexpected(!action ? action.error() : checked.error());
+        }
+        use->action = *action ? *action : actions_of[use->device];
     }
     auto named = check_names(made.devices, "fence device");
     return named ? check_names(made.nodes, "node") : named;

@@ -43,7 +43,8 @@ struct fenced_node {
     std::vector<method> methods; // in the order in which they are tried
     // The others wait so long before they fence it: it wins where two fence each other.
     std::chrono::seconds delay{};
-    std::string where; // FILE:LINE
+    std::string where;                 // FILE:LINE
+    std::vector<device_use> unfence{}; // the node itself runs `on` for them, as cluster.conf says
 };
 
 struct plan {

@@ -35,7 +35,7 @@ add_test(NAME two_nodes
                  ${CMAKE_BINARY_DIR}/stage)
 set_tests_properties(two_nodes PROPERTIES LABELS cluster TIMEOUT 300)
 
-foreach(name IN ITEMS corosync_change local_user)
+foreach(name IN ITEMS corosync_change local_user storage_fencing)
   add_test(NAME ${name}
            COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/../${name}_scenarios.py ${CMAKE_BINARY_DIR}/stage)
   set_tests_properties(${name} PROPERTIES LABELS cluster TIMEOUT 400)

@@ -47,7 +47,8 @@ public:
         calls.note = [](const std::string& text) { say("note " + text); };
         calls.problem = [](const std::string& text) { say("problem " + text); };
         calls.found_off = [](arbiter::node_id node) { say(fmt::format("off {}", node)); };
-        fencer_ = std::make_unique<fencing::fencer>(loop, std::move(settings), names, calls);
+        fencer_ = std::make_unique<fencing::fencer>(loop, std::move(settings), cluster.self, names,
+                                                    calls);
         corosync::membership_user& to = *this;
         corosync_ = std::make_unique<corosync::membership>(loop, to);
         look_.set({});

@@ -4,6 +4,7 @@
 #include <filesystem>
 #include <string>
 
+#include "daemon/fencing/cluster_conf.hpp"
 #include "unit/fencing/world.hpp"
 
 namespace {
@@ -150,6 +151,81 @@ void a_broken_device_is_told_before_it_is_needed(void**) {
     contains(its.notes, "fence device bad works again");
 }
 
+void a_device_that_has_never_passed_its_check_proves_nothing(void**) {
+    world its;
+    its.settings.monitor_interval = 3600s;
+    its.node_called("beta", {"blind", "good"});
+    its.put("blind.monitor", "echo no such outlet >&2; exit 1");
+    its.start();
+    assert_string_equal(its.fenced(2).how.c_str(), "m2/good");
+    contains(its.problems, "m1/blind: the device has never passed its check: exit code 1: no such");
+    assert_true(its.log().find("blind:reboot") == std::string::npos);
+}
+
+// --- storage fencing ---
+
+// The device "disk" fences both nodes, each by the plug of its name.
+void use_storage_agent(world& its, const std::string& attributes) {
+    std::string script = agent_script;
+    const std::string no_actions = "<actions/>";
+    script.replace(script.find(no_actions), no_actions.size(),
+                   "<actions><action name=\"on\" " + attributes +
+                       R"(/><action name="off"/><action name="status"/></actions>)");
+    its.put("agent", script);
+    for (const char* const name : {"alpha", "beta"}) {
+        its.node_called(name, {"disk"});
+        its.settings.nodes.back().methods[0].uses[0].options["plug"] = name;
+    }
+}
+
+void fencing_waits_for_unfencing_and_never_lets_the_victim_in(void**) {
+    world its;
+    use_storage_agent(its, R"(automatic="1" on_target="1")");
+    its.device_called("power");
+    its.put("plain", agent_script);
+    ::chmod((its.directory / "plain").c_str(), 0700);
+    its.settings.devices.back().agent = its.directory / "plain";
+    its.settings.nodes[1].methods[0].uses.push_back({"power", {}, power::off, "f:4"});
+    its.start().members({1, 2});
+    assert_true(its.fenced(2).done);
+    its.until([&] { return !its.under_test->facts().nodes.at(1).at_work; });
+    assert_string_equal(its.log().c_str(), "alpha:on beta:off alpha:status power:off ");
+}
+
+void a_device_is_not_used_after_a_failed_unfencing(void**) {
+    world its;
+    use_storage_agent(its, R"(automatic="1")");
+    its.put("alpha.on", "echo no such disk >&2; exit 1");
+    its.start().members({1, 2});
+    contains(its.fenced(2).text, "unfencing of this node failed: exit code 1: no such disk");
+    assert_true(its.under_test->facts().devices.at(0).is == health::broken);
+    assert_string_equal(its.log().c_str(), "alpha:on ");
+}
+
+void an_unfencing_that_outlasts_the_majority_is_void(void**) {
+    world its;
+    use_storage_agent(its, R"(automatic="1")");
+    its.put("alpha.on", "sleep 1000");
+    its.start().members({1, 2});
+    its.until([&] { return its.log() == "alpha:on "; });
+    its.under_test->members({1});
+    contains(its.fenced(2).text, "needs a majority");
+    assert_string_equal(its.log().c_str(), "alpha:on ");
+}
+
+void the_unfence_section_of_cluster_conf_is_run(void**) {
+    world its;
+    its.node_called("alpha", {"port"});
+    const auto read = parse_cluster_conf(R"(<cluster><clusternodes><clusternode name="alpha">
+        <unfence><device name="port" plug="7" action="on"/></unfence></clusternode></clusternodes>
+        <fencedevices><fencedevice name="port" agent="x"/></fencedevices></cluster>)",
+                                         "c");
+    its.settings.nodes[0].unfence = read->nodes.at(0).fencing.unfence;
+    its.start().members({1, 2});
+    its.until([&] { return !its.notes.empty(); });
+    assert_string_equal(its.log().c_str(), "7:on ");
+}
+
 // --- Pacemaker ---
 
 void pacemaker_is_asked_first_and_never_beside_us(void**) {
@@ -278,6 +354,11 @@ int main() {
         cmocka_unit_test(questions_for_one_node_are_one_and_nodes_do_not_wait_for_each_other),
         cmocka_unit_test(a_node_that_is_back_in_time_is_left_alone),
         cmocka_unit_test(a_broken_device_is_told_before_it_is_needed),
+        cmocka_unit_test(a_device_that_has_never_passed_its_check_proves_nothing),
+        cmocka_unit_test(fencing_waits_for_unfencing_and_never_lets_the_victim_in),
+        cmocka_unit_test(a_device_is_not_used_after_a_failed_unfencing),
+        cmocka_unit_test(an_unfencing_that_outlasts_the_majority_is_void),
+        cmocka_unit_test(the_unfence_section_of_cluster_conf_is_run),
         cmocka_unit_test(pacemaker_is_asked_first_and_never_beside_us),
         cmocka_unit_test(pacemaker_is_asked_for_what_it_does_by_itself),
         cmocka_unit_test(without_an_answer_of_pacemaker_it_is_our_device),

@@ -109,7 +109,7 @@ struct world {
         calls.problem = [this](const std::string& text) { problems += text + "\n"; };
         calls.found_off = [this](node_id node) { found_off.insert(node); };
         under_test = std::make_unique<fencer>(
-            loop, settings, std::map<node_id, std::string>{{1, "alpha"}, {2, "beta"}}, calls,
+            loop, settings, 1, std::map<node_id, std::string>{{1, "alpha"}, {2, "beta"}}, calls,
             directory / "client");
         return *under_test;
     }
