@@ -72,6 +72,9 @@ result<agent_metadata> parse_agent_metadata(std::string_view text, const std::st
             auto& parameter = made.parameters[attribute(each, "name").value_or("")];
             parameter.required = attribute(each, "required") == "1";
             parameter.instead_of = attribute(each, "obsoletes").value_or("");
+            for (const xmlNode* content : elements(each, "content")) {
+                parameter.has_default = !attribute(content, "default").value_or("").empty();
+            }
         }
     }
     for (const xmlNode* list : elements(root, "actions")) {
@@ -107,7 +110,8 @@ std::vector<std::string> misfits(const agent_metadata& agent, const device& of,
         }
         for (const auto& [name, parameter] : agent.parameters) {
             const bool is_ours = name == "action" || name == plug || name == port;
-            if (parameter.required && !is_ours && !is_given(agent, name, options)) {
+            if (parameter.required && !parameter.has_default && !is_ours &&
+                !is_given(agent, name, options)) {
                 found.insert(fmt::format("it needs the option '{}'", name));
             }
         }

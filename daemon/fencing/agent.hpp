@@ -17,6 +17,7 @@ namespace lockstep::fencing {
 struct agent_metadata {
     struct parameter {
         bool required = false;
+        bool has_default = false;
         std::string instead_of; // its old name, which is taken too
     };
     std::map<std::string, parameter> parameters;

@@ -60,12 +60,23 @@ void their_options_are_known(void**) {
     }
 }
 
+void an_option_with_a_default_is_not_missing(void**) {
+    world its;
+    its.settings.devices.push_back(
+        {"pve", "fence_pve", {{"ip", "127.0.0.1"}, {"nonsense", "x"}}, "f:1"});
+    its.start();
+    its.until([&] { return !its.problems.empty(); });
+    assert_string_equal(its.under_test->facts().devices.at(0).complaint.c_str(),
+                        "it has no option 'nonsense'");
+}
+
 } // namespace
 
 int main() {
     const CMUnitTest tests[] = {
         cmocka_unit_test(an_agent_turns_a_node_off),
         cmocka_unit_test(their_options_are_known),
+        cmocka_unit_test(an_option_with_a_default_is_not_missing),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }
