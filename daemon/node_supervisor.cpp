@@ -188,9 +188,11 @@ void node_supervisor::examine_resources() {
         wants_reload |= watch.take_reload_request();
         peers.insert(watch.peer_addresses().begin(), watch.peer_addresses().end());
         if (resource->escalated() >= escalation::watchdog && watchdog_.starve()) {
-            log_error(fmt::format("resource {}: the watchdog resets this node, because the "
-                                  "services cannot be stopped",
-                                  name));
+            const auto timeout_s = watchdog_.facts()->timeout_s;
+            log_error(fmt::format(
+                "resource {}: the watchdog resets this node, because the "
+                "services cannot be stopped{}",
+                name, timeout_s ? fmt::format("; its time-out is {} s", *timeout_s) : ""));
         }
     }
     replication_network_.set_targets(peers);
@@ -231,8 +233,22 @@ void node_supervisor::examine_node() {
     }
     std::ranges::copy(configuration_.poll(std::move(served), node().ports.now()),
                       std::back_inserter(node_faults_));
+    feed_watchdog();
+}
+
+void node_supervisor::feed_watchdog() {
+    const auto before = watchdog_.facts();
     if (const auto fed = watchdog_.feed(use_.watchdog); !fed) {
         node_faults_.push_back({"watchdog", "", fed.error().text()});
+    }
+    const auto& armed = watchdog_.facts();
+    if (armed && armed != before) {
+        log_notice(armed->text());
+    }
+    if (armed && !armed->defect().empty() && !watchdog_.is_starved()) {
+        node_faults_.push_back({"watchdog", "", armed->defect(),
+                                "Change the options of its driver, or use softdog",
+                                supervision::severity::degraded});
     }
 }
 

@@ -59,6 +59,7 @@ public:
     std::vector<supervision::node_fault> faults() const;
     // The last report of each node, also of those that have left.
     const std::map<node_id, supervision::node_health>& health() const { return health_; }
+    const std::optional<probes::watchdog_facts>& watchdog() const { return watchdog_.facts(); }
 
 private:
     struct other_node {
@@ -78,6 +79,7 @@ private:
     void time_replication_faults();
     void examine_resources();
     void examine_node();
+    void feed_watchdog();
     void fence_stuck_nodes();
     supervision::node_health own_health() const;
     bool disk_hangs_elsewhere(const std::string& resource) const;

@@ -254,6 +254,13 @@ std::string status_text(const status_sources& from) {
                             {"nodes", from.membership->nodes}};
     }
     text["fencing"] = fencing_of(from.fencing);
+    if (const auto& armed = from.supervisor.watchdog()) {
+        text["watchdog"] =
+            object{{"device", armed->device},
+                   {"timeout-s", armed->timeout_s ? json(*armed->timeout_s) : json()},
+                   {"nowayout", armed->nowayout ? json(*armed->nowayout) : json()},
+                   {"explanation", armed->text()}};
+    }
     if (const auto* const record = book.committed_cluster()) {
         text["nodes"] = cluster_nodes(from, *record);
     } else {

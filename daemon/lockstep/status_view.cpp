@@ -128,6 +128,9 @@ std::string fault_lines(const json& all, const std::string& resource) {
 std::string text_of_status(const json& all, const std::map<std::string, std::string>& sentences) {
     const node_names names = names_of(all);
     std::string out = head(all) + broken_devices(all.at("fencing")) + fault_lines(all, "");
+    if (all.contains("watchdog")) {
+        out += fmt::format("  {}\n", text(all.at("watchdog"), "explanation"));
+    }
     for (const json& entry : all.at("resources")) {
         out += fmt::format("{}:\n", text(entry, "name"));
         out += entry.contains("record") ? record_line(entry.at("record"), names)

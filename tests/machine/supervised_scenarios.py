@@ -50,6 +50,8 @@ def the_daemons_start_with_a_watchdog(pair):
     pair.alpha.run("mkfs.ext4 -q /dev/drbd0 && lockstep --wait 120 create r0 --in-sync alpha", 300)
     until_served(pair.alpha)
     same(pair.alpha.run("cat /sys/class/watchdog/watchdog0/state"), "active\n")
+    status = pair.alpha.run("lockstep status")
+    expect("watchdog /dev/watchdog: time-out 45 s; a stop of lockstepd disarms it" in status, status)
 
 
 def buffered_writes_go_on_while_the_oom_killer_works(pair):
