@@ -96,6 +96,7 @@ def copied_state_is_refused_until_it_is_deleted(it):
     it.gamma.shell(f"kill $(pidof lockstepd); rm {STATE}/*")
     same(refusing.process.wait(10 * SLOWNESS), 0)
     it.start_daemon(it.gamma)
+    until(lambda: it.status(it.gamma)["votes"], "gamma votes again")
     it.until_record(it.gamma, primary=1, in_sync=[1, 2])
 
 
