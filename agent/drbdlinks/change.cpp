@@ -142,20 +142,25 @@ int stop(const invocation& how, const configuration& of, const console& to) {
     int worst = 0;
     for (auto next = of.links.rbegin(); next != of.links.rend(); ++next) {
         const link& each = *next;
-        const auto done =
-            look(each, how.suffix, false)
-                .and_then([&](const view& seen) { return plan_stop(each, how.suffix, seen); })
-                .and_then([&](const std::vector<step>& steps) {
-                    if (steps.empty()) {
-                        to.remark(1, fmt::format("{} is down", each.source));
-                    }
-                    return carry_out(steps, [&](const step& one) {
-                        to.remark(2, one.text());
-                        changed = true;
-                    });
-                });
+        std::string warning;
+        const auto done = look(each, how.suffix, false)
+                              .and_then([&](const view& seen) {
+                                  warning = warning_of_stop(each, how.suffix, seen);
+                                  return plan_stop(each, how.suffix, seen);
+                              })
+                              .and_then([&](const std::vector<step>& steps) {
+                                  if (steps.empty() && warning.empty()) {
+                                      to.remark(1, fmt::format("{} is down", each.source));
+                                  }
+                                  return carry_out(steps, [&](const step& one) {
+                                      to.remark(2, one.text());
+                                      changed = true;
+                                  });
+                              });
         if (!done) {
             worst = std::max(worst, to.complain(done.error()));
+        } else if (!warning.empty()) {
+            to.warn(warning);
         }
     }
     if (changed) {

@@ -77,6 +77,19 @@ result<at_source> look_at_source(const link& at, const file_status& status) {
     return is_place(at.source, status) ? at_source::our_place : at_source::something;
 }
 
+// `sed -i` on the destination of a bind mount leaves the mount with the deleted file.
+void look_at_foreign(const link& at, const std::string& kept, const file_status& source,
+                     view& seen) {
+    file_status destination = {};
+    seen.is_mount = !S_ISLNK(source.st_mode) && is_mounted(at.source).value_or(false);
+    seen.is_stale_mount = seen.is_mount && ::stat(at.destination.c_str(), &destination) == 0 &&
+                          destination.st_dev == source.st_dev;
+    seen.free_name = kept + "-replaced";
+    for (unsigned number = 2; exists(seen.free_name); ++number) {
+        seen.free_name = fmt::format("{}-replaced-{}", kept, number);
+    }
+}
+
 bool needs_label(const link& at, const std::string& kept, const view& seen) {
     const bool is_up = condition_of(at, seen) == condition::up;
     const auto wanted = selinux_context(seen.kept == with_suffix::nothing ? at.source : kept);
@@ -103,6 +116,9 @@ result<view> look(const link& at, const std::string& suffix, bool labels) {
         }
         seen.source = *what;
         seen.is_directory = S_ISDIR((*source)->st_mode);
+        if (seen.source == at_source::something && *beside) {
+            look_at_foreign(at, kept, **source, seen);
+        }
     }
     seen.needs_label = labels && needs_label(at, kept, seen);
     return seen;

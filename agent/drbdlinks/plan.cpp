@@ -11,7 +11,7 @@ tl::unexpected<error> refuse_foreign(const link& of, const std::string& suffix) 
     return fail(
         fmt::format("{} is not what drbdlinks has put there, and {} exists", of.source, kept),
         of.where,
-        fmt::format("Look at both. Move {} away, and call drbdlinks again to go on with {}",
+        fmt::format("Look at both. Move {} away, or let drbdlinks stop do that and restore {}",
                     of.source, kept),
         code_refused);
 }
@@ -59,6 +59,21 @@ std::string trouble_of(const link& of, const std::string& suffix, const view& se
     return fmt::format("{} does not lead to {}", of.source, of.destination);
 }
 
+std::string warning_of_stop(const link& of, const std::string& suffix, const view& seen) {
+    if (seen.kept == with_suffix::nothing || seen.source != at_source::something ||
+        seen.is_stale_mount) {
+        return {};
+    }
+    if (seen.is_mount) {
+        return fmt::format("another file system is mounted over {0}, so {0}{1} is not restored: "
+                           "unmount it, and run drbdlinks stop again",
+                           of.source, suffix);
+    }
+    return fmt::format("another program has replaced {}; its version is kept as {}. If the service "
+                       "needs these changes, copy them to {} on the active node",
+                       of.source, seen.free_name, of.destination);
+}
+
 result<std::vector<step>> plan_start(const link& of, const std::string& suffix, const view& seen,
                                      at_destination there) {
     if (of.bind && there == at_destination::nothing) {
@@ -101,7 +116,7 @@ result<std::vector<step>> plan_stop(const link& of, const std::string& suffix, c
     }
     const step remove_place = {
         seen.is_directory ? action::remove_directory : action::remove_file, of.source, {}};
-    switch (seen.source) {
+    switch (seen.is_stale_mount ? at_source::our_mount : seen.source) {
     case at_source::nothing:
         break;
     case at_source::our_link:
@@ -115,7 +130,11 @@ result<std::vector<step>> plan_stop(const link& of, const std::string& suffix, c
         steps.push_back(remove_place);
         break;
     case at_source::something:
-        return refuse_foreign(of, suffix);
+        if (seen.is_mount) {
+            return steps;
+        }
+        steps.push_back({action::rename, of.source, seen.free_name});
+        break;
     }
     const std::string kept = of.source + suffix;
     if (seen.kept == with_suffix::absence) {

@@ -11,9 +11,11 @@
 //   the link          original or mark  (is up)                   remove, bring back
 //   place of a mount  original or mark  mount                     remove, bring back
 //   the mount         original or mark  (is up)                   unmount, remove, bring back
-//   anything else     original or mark  refused                   refused
+//   anything else     original or mark  refused                   set aside, bring back
 //
 // "link" is for bind mounts: make a place, mount. "bring back" is for a mark: remove it.
+// A stop must not fail for something foreign, which endangers no data: cluster managers would fence
+// the node. Only a foreign mount cannot be set aside, and stays.
 #pragma once
 
 #include <cstdint>
@@ -38,6 +40,10 @@ struct view {
     with_suffix kept = with_suffix::nothing;
     bool is_directory = false; // the place or the mount at the source
     bool needs_label = false;  // a link there lacks the SELinux context of what stood there
+    // Of something else at the source:
+    bool is_mount = false;
+    bool is_stale_mount = false; // it is ours, but the destination was replaced later
+    std::string free_name{};     // to which it can be renamed
 };
 
 enum class condition : std::uint8_t { down, up, broken };
@@ -45,6 +51,9 @@ enum class condition : std::uint8_t { down, up, broken };
 condition condition_of(const link& of, const view& seen);
 // For one that is broken: what is wrong with it, in a sentence.
 std::string trouble_of(const link& of, const std::string& suffix, const view& seen);
+
+// What a stop has to tell about something foreign at the source; else empty.
+std::string warning_of_stop(const link& of, const std::string& suffix, const view& seen);
 
 // Errors: what is there can't be told from something that is not drbdlinks' own.
 result<std::vector<step>> plan_start(const link& of, const std::string& suffix, const view& seen,

@@ -129,13 +129,17 @@ void what_fails_is_taken_back(void**) {
 void what_it_did_not_make_stays(void**) {
     const link of = {"/a", "/s/a", false, "f:1"};
     for (const with_suffix kept : {with_suffix::absence, with_suffix::original}) {
-        const view seen = {at_source::something, kept};
+        view seen = {at_source::something, kept};
+        seen.free_name = "/a.free";
         assert_true(condition_of(of, seen) == condition::broken);
-        for (const auto& steps :
-             {plan_start(of, suffix, seen, at_destination::file), plan_stop(of, suffix, seen)}) {
-            assert_false(steps.has_value());
-            assert_non_null(std::strstr(steps.error().text().c_str(), "Move /a away"));
-        }
+        const auto refused = plan_start(of, suffix, seen, at_destination::file);
+        assert_non_null(std::strstr(refused.error().text().c_str(), "Move /a away"));
+        const auto steps = plan_stop(of, suffix, seen);
+        assert_int_equal(steps->size(), 2);
+        assert_true(steps->front() == (step{action::rename, "/a", "/a.free"}));
+        seen.is_mount = true;
+        assert_true(plan_stop(of, suffix, seen)->empty());
+        assert_false(warning_of_stop(of, suffix, seen).empty());
     }
 }
 

@@ -207,15 +207,31 @@ def check_what_it_did_not_make(b):
     os.unlink(PGSQL)
     write(PGSQL, "written by somebody")
     status, start, stop = b.run("status"), b.run("start"), b.run("stop")
-    b.check("a file in place of a link is never deleted, and named",
-            start.returncode == stop.returncode == 1 and read(PGSQL) == "written by somebody"
-            and read(f"{PGSQL}.drbdlinks") == "local" and f"Move {PGSQL} away" in stop.stderr
-            and status.returncode == 1, status, start, stop)
-    b.check("the other links are stopped nevertheless", read(f"{HTTPD}/conf") == "local", stop)
+    kept = f"{PGSQL}.drbdlinks-replaced"
+    b.check("a file in place of a link fails status and start",
+            status.returncode == start.returncode == 1 and f"Move {PGSQL} away" in start.stderr,
+            status, start)
+    b.check("stop keeps that file, restores the original, warns and succeeds",
+            stop.returncode == 0 and read(kept) == "written by somebody" and read(PGSQL) == "local"
+            and kept in stop.stderr, stop)
+    b.check("the other links are stopped too", read(f"{HTTPD}/conf") == "local", stop)
+    b.run("start")
     os.unlink(PGSQL)
-    done = b.run("stop")
-    b.check("when it is moved away stop goes on", done.returncode == 0 and read(PGSQL) == "local",
-            done)
+    write(PGSQL, "written later")
+    stop = b.run("stop")
+    b.check("a second such file does not replace the first",
+            stop.returncode == 0 and read(kept) == "written by somebody"
+            and read(f"{kept}-2") == "written later", stop)
+
+    b.prepare("usebindmount(1)", f"link('{PGSQL}')")
+    b.run("start")
+    shared = b.run("list").stdout.split()[1]
+    write(f"{shared}.new", "edited")
+    os.rename(f"{shared}.new", shared)
+    status, stop = b.run("status"), b.run("stop")
+    b.check("a bind mount whose destination was replaced is degraded, and is stopped",
+            (status.returncode, stop.returncode) == (1, 0) and read(PGSQL) == "local"
+            and read(shared) == "edited", status, stop)
 
 
 def context(path):
