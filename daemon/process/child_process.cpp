@@ -1,5 +1,6 @@
 #include "daemon/process/child_process.hpp"
 #include "daemon/process/descriptor_limit.hpp"
+#include "daemon/process/printable.hpp"
 #include "kernel/base/process_protection.hpp"
 
 #include <fcntl.h>
@@ -164,7 +165,19 @@ bool read_all(int descriptor, Take take) {
     }
 }
 
+tl::unexpected<error> not_started(int code, std::string what, std::string name = {}) {
+    auto failure = fail_errno(code, std::move(what), std::move(name));
+    failure.value().code = code;
+    return failure;
+}
+
 } // namespace
+
+bool is_shortage(int errno_value) {
+    // ENOSPC is what epoll reports for its limit of watches.
+    return errno_value == EMFILE || errno_value == ENFILE || errno_value == ENOMEM ||
+           errno_value == EAGAIN || errno_value == ENOSPC;
+}
 
 std::string child_end::text() const {
     std::string said = complaint;
@@ -189,24 +202,26 @@ result<std::unique_ptr<child_process>> child_process::start(qb_loop_t* loop, con
     const std::string& name = what.words.at(0);
     owned_descriptor input;
     if (const int code = open_input(what.input, input); code != 0) {
-        return fail_errno(code, "no standard input for a program", name);
+        return not_started(code, "no standard input for a program", name);
     }
     pipe_ends output;
     pipe_ends complaints;
     for (pipe_ends* each : {&output, &complaints}) {
         if (const int code = each->open(); code != 0) {
-            return fail_errno(code, "no pipe to a program", name);
+            return not_started(code, "no pipe to a program", name);
         }
     }
     pid_t pid = 0;
     if (const int code = spawn(what, input.get(), output.write.get(), complaints.write.get(), pid);
         code != 0) {
-        return fail_errno(code, "the program could not be started", name);
+        return not_started(code, "the program could not be started", name);
     }
     std::unique_ptr<child_process> made(new child_process(loop, pid, std::move(calls)));
+    // This frees a descriptor, so that a program that has started is not killed for lack of one.
+    ::close(input.release());
     const int exits = static_cast<int>(::syscall(SYS_pidfd_open, pid, 0));
     if (exits < 0) {
-        return fail_errno(errno, "the end of a program can't be waited for", name);
+        return not_started(errno, "the end of a program can't be waited for", name);
     }
     if (const auto refused = made->watch(exits, output.read.release(), complaints.read.release())) {
         return tl::unexpected(*refused);
@@ -228,7 +243,7 @@ std::optional<error> child_process::watch(int exits, int output, int complaints)
         std::make_unique<watched_descriptor>(loop_, complaints, [this] { read_complaints(); });
     for (const auto* each : {&exits_, &output_, &complaints_}) {
         if ((*each)->refusal() != 0) {
-            return fail_errno((*each)->refusal(), "the main loop does not take a descriptor")
+            return not_started((*each)->refusal(), "the main loop does not take a descriptor")
                 .value();
         }
     }
@@ -287,7 +302,7 @@ void child_process::exited() {
         end.exit_code = WEXITSTATUS(status);
     }
     end.too_late = too_late_ && !end.exit_code;
-    end.complaint = std::move(complaint_);
+    end.complaint = printable(complaint_);
     const auto call = std::move(calls_.ended);
     call(end);
 }

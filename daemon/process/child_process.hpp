@@ -24,10 +24,13 @@ struct program {
     bool is_service = false; // it gets the system's locale, and no protection from the OOM killer
 };
 
+// The errno value means that this process or the system lacks descriptors, memory or processes.
+bool is_shortage(int errno_value);
+
 struct child_end {
     std::optional<int> exit_code; // none: it was killed, or nobody knows
     bool too_late = false;        // killed for that
-    std::string complaint;        // what it wrote to its standard error: the beginning
+    std::string complaint;        // the beginning of its standard error, made printable
     std::string text() const;     // "exit code 10: no such resource"
 };
 
@@ -40,7 +43,7 @@ public:
         std::function<void(const child_end&)> ended;
     };
 
-    // None of the hooks is called before this returns.
+    // None of the hooks is called before this returns. The code of an error is an errno value.
     static result<std::unique_ptr<child_process>> start(qb_loop_t* loop, const program& what,
                                                         hooks calls);
     // Kills it if it has not ended; nobody is told.
