@@ -60,7 +60,7 @@ set(LOCKSTEP_ROOMS
     agent/divergence
     daemon/settings daemon/xml
     daemon/arbiter daemon/placement
-    daemon/loop daemon/process
+    daemon/loop daemon/process daemon/mounts
     daemon/cib daemon/corosync daemon/engines daemon/fencing daemon/promoter
     daemon/store daemon/control daemon/handlers daemon/fence_handlers daemon/scores
     daemon/resources daemon/address daemon/supervision daemon/probes daemon/outlook agent/monitoring
@@ -79,7 +79,7 @@ endforeach()
 
 # All that is installed, and nothing else.
 add_custom_target(programs DEPENDS lockstep-engine lockstep-notify lockstep-scope drbdadm drbdlinks drbdmeta
-                  drbdsetup lockstepd lockstep lockstep-address)
+                  drbdsetup lockstepd lockstep lockstep-address lockstep-unmount)
 if(NOT LOCKSTEP_CORE)
   add_dependencies(programs lockstep-fence-handler lockstep-promotion-scores lockstep-stonith lockstep-ocf-drbd
                    lockstep-exporter check_drbd drbdmon lockstep-setup lockstep-scrub lockstep-divergence manual)

@@ -40,7 +40,7 @@ progress() {
 # For the preset `demo`.
 core_packages="build-essential cmake ninja-build pkg-config ccache
   libfmt-dev libexpected-dev libxxhash-dev libcli11-dev nlohmann-json3-dev liburing-dev libqb-dev
-  libssl-dev libblkid-dev libcpg-dev libquorum-dev libcmap-dev libsystemd-dev libxml2-dev"
+  libssl-dev libblkid-dev libmount-dev libcpg-dev libquorum-dev libcmap-dev libsystemd-dev libxml2-dev"
 build_packages="$core_packages libmicrohttpd-dev libncurses-dev libcmocka-dev librapidcheck-dev xz-utils
   pacemaker-dev libfuse3-dev"
 run_packages="python3 iproute2 util-linux mount e2fsprogs procps psmisc kmod

@@ -1,0 +1,66 @@
+// lockstep-unmount: see unmount_program.hpp.
+#include <fcntl.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstdio>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include "daemon/mounts/device_sync.hpp"
+#include "daemon/mounts/mount_removal.hpp"
+#include "daemon/mounts/processes.hpp"
+#include "daemon/mounts/unmount_program.hpp"
+#include "kernel/base/owned_fd.hpp"
+
+namespace {
+
+using namespace lockstep;
+using namespace lockstep::mounts;
+
+int complain(const std::string& text) {
+    fmt::print(stderr, "{}\n", text);
+    return exit_failed;
+}
+
+int print(int proc, const removal_report& report) {
+    for (std::string each : report.removed) {
+        // A line break in a path must not start a line that names a process to be killed.
+        std::ranges::replace(each, '\n', '?');
+        fmt::print("{}{}\n", removed_label, each);
+    }
+    for (const pid_t each : report.users) {
+        fmt::print("{}{} {}\n", user_label, each, name_of_process(proc, each));
+    }
+    if (report.refusals.empty()) {
+        return 0;
+    }
+    complain(fmt::format("{}", fmt::join(report.refusals, "; ")));
+    return report.is_busy ? exit_busy : exit_failed;
+}
+
+} // namespace
+
+int main(int argc, char** argv) try {
+    const std::string verb = argc > 2 ? argv[1] : "";
+    const std::vector<std::string> objects(argv + std::min(argc, 2), argv + argc);
+    const owned_fd proc(::open("/proc", O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+    if (!proc.valid()) {
+        return complain(fail_errno(errno, "cannot open /proc").value().text());
+    }
+    if (verb == "device") {
+        return print(proc.get(), mount_removal(proc.get()).remove_devices(objects));
+    }
+    if (verb == "mount" && objects.size() == 1) {
+        return print(proc.get(), mount_removal(proc.get()).remove_mount(std::stoull(objects[0])));
+    }
+    if (verb == "sync") {
+        const auto synced = sync_devices(proc.get(), objects, sync_limit);
+        return synced ? 0 : complain(synced.error().text());
+    }
+    return complain("usage: lockstep-unmount device DEVICE... | mount ID | sync DEVICE...");
+} catch (const std::exception& problem) {
+    std::fprintf(stderr, "lockstep-unmount: %s\n", problem.what());
+    return exit_failed;
+}

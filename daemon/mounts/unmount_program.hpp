@@ -1,0 +1,26 @@
+// The interface of the program lockstep-unmount, which does all that may wait for a device.
+//
+//   device DEVICE...   Syncs their file systems, and removes all their mounts in all mount
+//                      namespaces, and the mounts below these.
+//   mount ID           Removes one mount of the caller's namespace, and the mounts below it.
+//   sync DEVICE...     Syncs the file systems on these devices and on those stacked on them, and
+//                      gives up after sync_limit.
+//
+// The program tries once and kills no process. Its output has a line for each removed mount and
+// for each process that prevents a removal. The reason for a failure goes to standard error.
+#pragma once
+
+#include <chrono>
+#include <string_view>
+
+namespace lockstep::mounts {
+
+constexpr int exit_busy = 1;   // a later attempt may succeed
+constexpr int exit_failed = 2; // waiting will not help
+
+constexpr std::string_view removed_label = "unmounted ";
+constexpr std::string_view user_label = "user "; // followed by the PID, a blank and a description
+
+constexpr std::chrono::seconds sync_limit{10};
+
+} // namespace lockstep::mounts
