@@ -43,6 +43,8 @@ result<> kernel_address::set_lifetime(std::chrono::seconds lifetime) {
         ifaddrmsg address;
         rtattr times_header;
         ifa_cacheinfo times;
+        rtattr flags_header;
+        std::uint32_t flags;
         rtattr local_header;
         std::array<std::byte, 16> local;
     } request = {};
@@ -55,6 +57,9 @@ result<> kernel_address::set_lifetime(std::chrono::seconds lifetime) {
     request.times_header = {RTA_LENGTH(sizeof request.times), IFA_CACHEINFO};
     request.times.ifa_prefered = request.times.ifa_valid =
         static_cast<std::uint32_t>(lifetime.count());
+    request.flags_header = {RTA_LENGTH(sizeof request.flags), IFA_FLAGS};
+    // Otherwise the node's route to its IPv6 network would get this lifetime too.
+    request.flags = family_ == AF_INET6 ? IFA_F_NOPREFIXROUTE : 0;
     request.local_header = {static_cast<std::uint16_t>(RTA_LENGTH(size())), IFA_LOCAL};
     request.local = bytes_;
     struct {

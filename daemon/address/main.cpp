@@ -1,6 +1,7 @@
 // lockstep-address LOCK_FILE RESOURCE ADDRESS PREFIX INTERFACE: see
 // daemon/promoter/address_guard.hpp.
 #include <fcntl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -9,6 +10,7 @@
 
 #include "agent/drbdsetup/engine_client.hpp"
 #include "daemon/address/kernel_address.hpp"
+#include "daemon/promoter/address_network.hpp"
 #include "daemon/promoter/service_settings.hpp"
 #include "kernel/base/process_protection.hpp"
 
@@ -51,10 +53,15 @@ bool is_still_primary(const std::string& resource) {
 
 bool note_round(int lock_file) {
     const auto now = steady_clock::now();
-    return ::pwrite(lock_file, &now, sizeof now, 0) == sizeof now;
+    const std::chrono::nanoseconds time = now.time_since_epoch();
+    const std::array<timespec, 2> times = {{{0, UTIME_OMIT}, {time / 1s, (time % 1s).count()}}};
+    // Unlike the content, the modification time needs no free space.
+    return ::pwrite(lock_file, &now, sizeof now, 0) == sizeof now ||
+           ::futimens(lock_file, times.data()) == 0;
 }
 
-int guard(const std::string& resource, daemon::kernel_address& address, int lock_file) {
+int guard(const std::string& resource, daemon::kernel_address& address,
+          const promoter::address_network& network, int lock_file) {
     while (note_round(lock_file)) {
         const auto asked = steady_clock::now();
         const bool is_confirmed = is_still_primary(resource);
@@ -64,6 +71,9 @@ int guard(const std::string& resource, daemon::kernel_address& address, int lock
         if (is_confirmed && left > 0s && !address.set_lifetime(left)) {
             break; // the daemon starts this program again, which then reports the error
         }
+        if (is_confirmed) {
+            (void)network.prepare(); // the daemon's monitor does the same, and logs an error
+        }
         std::this_thread::sleep_until(asked + (is_confirmed ? 750ms : 250ms));
     }
     return 1;
@@ -71,7 +81,9 @@ int guard(const std::string& resource, daemon::kernel_address& address, int lock
 
 // The parent returns only when the child holds the lock, by which the daemon finds it.
 result<int> start(const std::vector<std::string>& words) {
-    daemon::kernel_address address(words[2], static_cast<unsigned>(std::stoul(words[3])), words[4]);
+    const auto prefix = static_cast<unsigned>(std::stoul(words[3]));
+    daemon::kernel_address address(words[2], prefix, words[4]);
+    const promoter::address_network network({words[1], words[2], prefix, words[4]});
     const owned_fd lock(::open(words[0].c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600));
     std::array<int, 2> ready{};
     if (!lock.valid() || !note_round(lock.get()) || ::pipe(ready.data()) != 0) {
@@ -91,7 +103,7 @@ result<int> start(const std::vector<std::string>& words) {
         return fail_errno(errno, "cannot lock", words[0]);
     }
     protect_process();
-    return guard(words[1], address, lock.get());
+    return guard(words[1], address, network, lock.get());
 }
 
 } // namespace

@@ -1,13 +1,13 @@
 #include "daemon/promoter/address_guard.hpp"
 
 #include <fcntl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <csignal>
-#include <filesystem>
 #include <utility>
 
-#include "kernel/base/owned_fd.hpp"
+#include "daemon/promoter/step_program.hpp"
 #include "kernel/control/protocol/runtime_directory.hpp"
 
 namespace lockstep::promoter {
@@ -24,21 +24,35 @@ address_guard::address_guard(qb_loop_t* loop, const service_address& address,
                              std::function<void(const std::string&)> log)
     : address_(address), log_(std::move(log)),
       lock_file_(control::runtime_directory().root() + "/address-" + address.address),
-      starter_(loop), check_(loop, [this] { keep_running(); }) {}
+      starter_(loop), check_(loop, [this] { keep_running(); }) {
+    lock(); // at a takeover, /run may have no inode left
+}
+
+int address_guard::lock() const {
+    if (struct stat status{}; ::fstat(lock_.get(), &status) != 0 || status.st_nlink == 0) {
+        lock_.reset(::open(lock_file_.c_str(), O_RDONLY | O_CREAT | O_CLOEXEC, 0600));
+    }
+    return lock_.get();
+}
 
 pid_t address_guard::pid() const {
-    const owned_fd file(::open(lock_file_.c_str(), O_RDONLY | O_CLOEXEC));
     struct flock holder = {};
     holder.l_type = F_WRLCK;
-    return ::fcntl(file.get(), F_GETLK, &holder) == 0 && holder.l_type != F_UNLCK ? holder.l_pid
-                                                                                  : 0;
+    return ::fcntl(lock(), F_GETLK, &holder) == 0 && holder.l_type != F_UNLCK ? holder.l_pid : 0;
 }
 
 bool address_guard::is_stalled() const {
-    const owned_fd file(::open(lock_file_.c_str(), O_RDONLY | O_CLOEXEC));
-    std::chrono::steady_clock::time_point last_round;
-    return ::read(file.get(), &last_round, sizeof last_round) == sizeof last_round &&
-           std::chrono::steady_clock::now() - last_round > guard_stalled_after;
+    using std::chrono::steady_clock;
+    steady_clock::time_point last_round;
+    if (::pread(lock(), &last_round, sizeof last_round, 0) != sizeof last_round) {
+        struct stat status {};
+        if (::fstat(lock(), &status) != 0) {
+            return false;
+        }
+        last_round = steady_clock::time_point(std::chrono::seconds(status.st_mtim.tv_sec) +
+                                              std::chrono::nanoseconds(status.st_mtim.tv_nsec));
+    }
+    return steady_clock::now() - last_round > guard_stalled_after;
 }
 
 void address_guard::kill() const {
@@ -47,10 +61,10 @@ void address_guard::kill() const {
     }
 }
 
-void address_guard::start(std::function<void(const std::string&)> started) {
+void address_guard::start(std::function<void(const step_end&)> started) {
     if (!has_lease(address_) || is_running()) {
         keep_running();
-        started({});
+        started({step_end::kind::done, {}});
     } else {
         if (check_.is_set()) { // a monitor has noticed it before the timer
             restart_.note();
@@ -77,11 +91,9 @@ void address_guard::keep_running() {
 void address_guard::launch() {
     kill();
     check_.cancel();
-    std::error_code ignored;
-    const auto daemon = std::filesystem::read_symlink("/proc/self/exe", ignored);
     starter_.run(
-        {{daemon.parent_path().parent_path() / "lib/lockstep/lockstep-address", lock_file_,
-          address_.resource, address_.address, std::to_string(address_.prefix), address_.interface},
+        {{helper_program("lockstep-address"), lock_file_, address_.resource, address_.address,
+          std::to_string(address_.prefix), address_.interface},
          {},
          {},
          guard_starts_within},
@@ -92,7 +104,11 @@ void address_guard::launch() {
                                                    " expire: " + end.how.text();
             check_.set(runs ? guard_check_interval : guard_starts_within);
             if (started_) {
-                std::exchange(started_, nullptr)(failure);
+                using kind = step_end::kind;
+                std::exchange(started_, nullptr)({runs                  ? kind::done
+                                                  : end.lacks_resources ? kind::not_attempted
+                                                                        : kind::failed,
+                                                  failure});
             } else if (!runs) {
                 log_(failure);
             }

@@ -11,6 +11,8 @@
 #include "daemon/promoter/program_slot.hpp"
 #include "daemon/promoter/recent_event.hpp"
 #include "daemon/promoter/service_settings.hpp"
+#include "daemon/promoter/step_sequence.hpp"
+#include "kernel/base/owned_fd.hpp"
 
 namespace lockstep::promoter {
 
@@ -19,9 +21,8 @@ public:
     address_guard(qb_loop_t* loop, const service_address& address,
                   std::function<void(const std::string&)> log);
 
-    // Also replaces a program that dies or hangs, until stop(). `started` gets the reason of a
-    // failure, or an empty text.
-    void start(std::function<void(const std::string&)> started);
+    // Also replaces a program that dies or hangs, until stop().
+    void start(std::function<void(const step_end&)> started);
     void forget_caller() { started_ = nullptr; }
     void stop();
     bool is_running() const { return pid() != 0 && !is_stalled(); }
@@ -30,15 +31,19 @@ public:
 private:
     void keep_running();
     void launch();
+    int lock() const;
     pid_t pid() const;
     bool is_stalled() const;
     void kill() const;
 
     const service_address& address_;
     const std::function<void(const std::string&)> log_;
-    // The program locks this file, and stores the monotonic time of its last round in it.
+    // The program locks this file, and stores the monotonic time of its last round in it. If
+    // /run is full, the file stays empty, and its modification time is that time.
     const std::string lock_file_;
-    std::function<void(const std::string&)> started_;
+    // It stays open, so that the guard also works while the daemon lacks descriptors.
+    mutable owned_fd lock_;
+    std::function<void(const step_end&)> started_;
     program_slot starter_;
     daemon::loop_timer check_;
     recent_event restart_;

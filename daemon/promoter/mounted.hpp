@@ -1,29 +1,28 @@
-// Whether a step's filesystem is mounted, and who uses it.
+// Judges a mount step by the mount table, without waiting for its device.
 #pragma once
 
+#include <optional>
+#include <span>
 #include <string>
-#include <vector>
 
-#include <sys/types.h>
-
+#include "daemon/mounts/mount_table.hpp"
 #include "daemon/promoter/service_settings.hpp"
 #include "daemon/promoter/step_sequence.hpp"
 
 namespace lockstep::promoter {
 
-// Without waiting for its device. `failed`: it is mounted, but read-only against the step's
-// options, or from a device that was there before under this name.
-step_end look_at_mount(const mount_step& mount);
-
-// The directory with all links followed, as the kernel names it; as it is if that fails.
-std::string real_directory(const std::string& directory);
-
-struct process_name {
-    pid_t pid = 0;
-    std::string name; // empty if it has ended
+struct mount_finding {
+    // `failed`: the step's mount exists, but is covered, dead, stale or unexpectedly read-only.
+    // `impossible`: something else is mounted there.
+    step_end state;
+    std::optional<mounts::mount_id> id{}; // of the step's mount
+    bool is_of_root_file_system = false;
 };
-// What fuser(1) printed: numbers.
-std::vector<process_name> users_in(const std::string& printed);
-std::string text_of(const std::vector<process_name>& users); // "bash (123), vi (124)"
+
+mount_finding look_at_mount(const mount_step& mount);
+
+// Whether the stop of a step removes all mounts of its device, and not only its own. That is the
+// task of the first step that mounts the device, as the later ones may be restarted without it.
+bool releases_device(const service_step& step, std::span<const service_step> chain);
 
 } // namespace lockstep::promoter

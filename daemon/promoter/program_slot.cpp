@@ -58,6 +58,7 @@ void program_slot::begin() {
     program_end end;
     end.how.complaint = child.error().text();
     end.is_missing = true;
+    end.lacks_resources = daemon::is_shortage(child.error().code);
     tell(end);
 }
 

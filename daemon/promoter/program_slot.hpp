@@ -18,7 +18,8 @@ public:
         std::string printed;
         // It was killed and does not end: it waits for a device, and may do its work yet.
         bool is_stuck = false;
-        bool is_missing = false; // it could not even be started
+        bool is_missing = false;      // it could not even be started
+        bool lacks_resources = false; // that was for lack of descriptors, memory or processes
     };
     using on_end = std::function<void(const program_end&)>;
 

@@ -32,7 +32,7 @@ service_chain::service_chain(qb_loop_t* loop, std::vector<service_step> steps, h
             next_.set({});
         };
         runners_.push_back(
-            std::make_unique<step_runner>(loop, steps_[at], std::move(runner_hooks)));
+            std::make_unique<step_runner>(loop, steps_[at], steps_, std::move(runner_hooks)));
     }
 }
 
@@ -100,6 +100,7 @@ chain_facts service_chain::facts() const {
     all.waits_until = sequence_.waits_until(now);
     for (std::size_t at = 0; at < steps_.size(); ++at) {
         step_facts& step = all.steps.emplace_back(sequence_.at(at));
+        step.obstacle = runners_[at]->obstacle();
         step.was_slow = runners_[at]->was_slow();
         step.lease_was_restarted = runners_[at]->lease_was_restarted();
     }

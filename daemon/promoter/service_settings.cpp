@@ -213,11 +213,15 @@ result<> read_address(const statement& of, const std::string& resource, service_
     step.address = service_address{resource, address, prefix, of.words[2]};
     step.after_settling = true;
     step.stop_limit = std::min(step.stop_limit, address_stop_limit);
-    step.what = agent_step{
+    agent_step agent{
         "heartbeat",
         "IPaddr2",
         std::move(instance),
         {{"ip", address}, {"cidr_netmask", std::to_string(prefix)}, {"nic", of.words[2]}}};
+    if (is_six) {
+        agent.parameters.emplace_back("noprefixroute", "true"); // see address_network.hpp
+    }
+    step.what = std::move(agent);
     return {};
 }
 

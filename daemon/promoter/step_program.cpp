@@ -1,6 +1,7 @@
 #include "daemon/promoter/step_program.hpp"
 
 #include <algorithm>
+#include <filesystem>
 #include <string_view>
 
 #include <fmt/format.h>
@@ -173,7 +174,16 @@ daemon::program program_for(const service_step& step, verb what, bool is_probe,
     return made;
 }
 
+std::string helper_program(const std::string& name) {
+    std::error_code ignored;
+    const auto self = std::filesystem::read_symlink("/proc/self/exe", ignored);
+    return self.parent_path().parent_path() / "lib/lockstep" / name;
+}
+
 step_end end_of(const service_step& step, verb what, const program_slot::program_end& end) {
+    if (end.lacks_resources) {
+        return {kind::not_attempted, end.how.complaint};
+    }
     if (end.is_stuck) {
         return {kind::failed, "it was killed for taking too long, and does not end: it waits for a "
                               "device"};

@@ -1,14 +1,12 @@
 #include "daemon/promoter/step_runner.hpp"
 
-#include <algorithm>
-#include <csignal>
 #include <filesystem>
 #include <utility>
 
-#include <unistd.h>
-
 #include <fmt/format.h>
 
+#include "daemon/process/printable.hpp"
+#include "daemon/promoter/mounted.hpp"
 #include "daemon/promoter/step_program.hpp"
 
 namespace lockstep::promoter {
@@ -16,93 +14,114 @@ namespace lockstep::promoter {
 namespace {
 
 using kind = step_end::kind;
-using std::chrono::milliseconds;
 using std::chrono::steady_clock;
 
-constexpr milliseconds try_again_after{250};
-// Users are asked to end first.
-constexpr std::chrono::seconds kill_after{3};
+constexpr std::chrono::milliseconds attempt_again_after{500};
 constexpr std::chrono::seconds answers_within{10}; // systemd, of what it knows
 
 } // namespace
 
-step_runner::step_runner(qb_loop_t* loop, const service_step& step, hooks calls)
+step_runner::step_runner(qb_loop_t* loop, const service_step& step,
+                         std::span<const service_step> chain, hooks calls)
     : step_(step), calls_(std::move(calls)), slot_(loop),
-      main_processes_(loop, calls_.may_have_failed), try_again_(loop, [this] { unmount(); }) {
+      main_processes_(loop, calls_.may_have_failed), try_again_(loop, [this] { attempt(); }) {
     if (step.address) {
-        guard_.emplace(loop, *step.address, calls_.said);
+        guard_.emplace(loop, *step.address, [this](const std::string& line) { log(line); });
+        network_.emplace(*step.address);
+    }
+    if (std::holds_alternative<mount_step>(step.what)) {
+        mount_stop_.emplace(loop, step, chain, slot_,
+                            mount_stop::hooks{[this](const step_end& how) { tell(how); },
+                                              [this](const std::string& line) { log(line); }});
     }
 }
 
 void step_runner::run(verb what, bool is_probe) {
     what_ = what;
+    is_probe_ = is_probe;
     began_ = steady_clock::now();
     try_again_.cancel();
+    if (mount_stop_) {
+        mount_stop_->cancel();
+    }
+    attempt();
+}
+
+void step_runner::attempt() {
     if (guard_) {
         guard_->forget_caller();
     }
-    if (what == verb::stop) {
+    if (what_ == verb::stop) {
         main_processes_.stop();
         if (guard_) {
             guard_->stop();
+            update_network(network_->prepare_removal());
         }
-    } else if (what == verb::look && guard_ && guard_->is_running()) {
+    } else if (what_ == verb::look && guard_ && guard_->is_running()) {
         tell({kind::done, {}}); // the address is absent only while the engine may not serve
         return;
     }
     if (const auto* const mount = std::get_if<mount_step>(&step_.what)) {
-        switch (what) {
+        switch (what_) {
         case verb::look:
-            tell(look_at_mount(*mount));
+            tell(look_at_mount(*mount).state);
             return;
         case verb::start:
             start_mount(*mount);
             return;
         case verb::stop:
-            stop_until_ = steady_clock::now() + step_.stop_limit;
-            kill_from_ =
-                steady_clock::now() + std::min<milliseconds>(kill_after, step_.stop_limit / 2);
-            refusal_.clear();
-            users_.clear();
-            // An earlier umount may still write to the device, though nothing is mounted any more.
-            slot_.run({{}, {}, {}, left()}, [this](const program_slot::program_end& end) {
-                if (end.is_stuck) {
-                    tell(end_of(step_, what_, end));
-                } else {
-                    unmount();
-                }
-            });
+            mount_stop_->begin();
             return;
         }
     }
     const auto* const unit = std::get_if<unit_step>(&step_.what);
-    if (unit != nullptr && (what != verb::look || is_probe)) {
-        ask_about_unit(unit->unit, is_probe);
+    if (unit != nullptr && (what_ != verb::look || is_probe_)) {
+        ask_about_unit(unit->unit);
     } else {
-        run_program(is_probe);
+        run_program();
     }
 }
 
-void step_runner::ask_about_unit(const std::string& name, bool is_probe) {
+void step_runner::postpone(const std::string& reason) {
+    if (std::exchange(obstacle_, daemon::printable_line(reason)).empty()) {
+        log(fmt::format("{} cannot be {} at present: {}", step_.name,
+                        what_ == verb::look    ? "monitored"
+                        : what_ == verb::start ? "started"
+                                               : "stopped",
+                        reason));
+    }
+    const auto limit = what_ == verb::start ? step_.start_limit : step_.stop_limit;
+    if (what_ == verb::look || steady_clock::now() < began_ + limit) {
+        try_again_.set(attempt_again_after);
+    } else {
+        finish({kind::failed, reason});
+    }
+}
+
+void step_runner::ask_about_unit(const std::string& name) {
     slot_.run({question_about(name), {}, {}, answers_within},
-              [this, name, is_probe](const program_slot::program_end& end) {
+              [this](const program_slot::program_end& end) {
+                  if (end.lacks_resources) {
+                      postpone(end.how.complaint);
+                      return;
+                  }
                   unit_ = parse_collective_unit(end.printed);
                   if (unit_.runs_nothing && what_ == verb::start) {
                       const std::string members = members_text(unit_);
-                      calls_.said(fmt::format(
-                          "{} runs nothing itself{}", step_.name,
-                          members.empty() ? ", and whether the service runs is not known: name the "
+                      log(fmt::format("{} runs nothing itself{}", step_.name,
+                                      members.empty()
+                                          ? ", and whether the service runs is not known: name the "
                                             "unit that runs it in lockstep.conf"
                                           : fmt::format("; {} is started, watched and stopped: "
                                                         "name that in lockstep.conf",
                                                         members)));
                   }
-                  run_program(is_probe);
+                  run_program();
               });
 }
 
-void step_runner::run_program(bool is_probe) {
-    slot_.run(program_for(step_, what_, is_probe, unit_),
+void step_runner::run_program() {
+    slot_.run(program_for(step_, what_, is_probe_, unit_),
               [this](const program_slot::program_end& end) { tell(end_of(step_, what_, end)); });
 }
 
@@ -116,25 +135,58 @@ void step_runner::time_monitor() {
 }
 
 void step_runner::tell(const step_end& how) {
-    if (what_ == verb::look && how.how != kind::failed) {
+    if (how.how == kind::not_attempted) {
+        postpone(how.reason);
+        return;
+    }
+    if (what_ == verb::look && how.how != kind::failed && obstacle_.empty()) {
         time_monitor();
+    }
+    if (network_ && how.how == kind::done && what_ != verb::stop) {
+        update_network(network_->prepare());
+    } else if (network_ && (how.how == kind::done || (how.how == kind::not_running && is_probe_))) {
+        update_network(network_->release()); // the address may have expired without a daemon
     }
     if (how.how == kind::done && what_ != verb::stop) {
         if (const auto* const unit = std::get_if<unit_step>(&step_.what)) {
             main_processes_.watch(unit_.members.empty() ? std::vector{unit->unit} : unit_.members);
         } else if (guard_) {
             // The other nodes rely on the expiry, so a permanent address must not stay.
-            guard_->start([this](const std::string& failure) {
-                calls_.ended(what_, {failure.empty() ? kind::done : kind::failed, failure});
+            guard_->start([this](const step_end& started) {
+                if (started.how == kind::not_attempted) {
+                    postpone(started.reason);
+                    return;
+                }
+                if (started.how == kind::done && what_ == verb::start) {
+                    network_->announce();
+                }
+                finish(started);
             });
             return;
         }
     }
-    calls_.ended(what_, how);
+    finish(how);
+}
+
+void step_runner::finish(const step_end& how) {
+    obstacle_.clear();
+    calls_.ended(what_, {how.how, daemon::printable_line(how.reason)});
+}
+
+void step_runner::log(const std::string& line) const {
+    calls_.said(daemon::printable_line(line));
+}
+
+// The address itself works, so this is no reason to move the service.
+void step_runner::update_network(const result<>& changed) {
+    const std::string problem = changed ? "" : changed.error().text();
+    if (std::exchange(network_problem_, problem) != problem && !changed) {
+        log(fmt::format("{}: {}", step_.name, problem));
+    }
 }
 
 void step_runner::start_mount(const mount_step& mount) {
-    const step_end found = look_at_mount(mount);
+    const step_end found = look_at_mount(mount).state;
     if (found.how != kind::not_running) {
         tell(found);
         return;
@@ -142,82 +194,12 @@ void step_runner::start_mount(const mount_step& mount) {
     std::error_code code;
     std::filesystem::create_directories(mount.directory, code); // mount says what is wrong with it
     slot_.run(program_for(step_, verb::start, false),
-              [this](const program_slot::program_end& end) { tell(end_of(step_, what_, end)); });
-}
-
-milliseconds step_runner::left() const {
-    const auto until = std::chrono::duration_cast<milliseconds>(stop_until_ - steady_clock::now());
-    return std::max(until, milliseconds(1));
-}
-
-// Nothing that others have mounted there.
-bool step_runner::is_unmounted() const {
-    const kind now = look_at_mount(std::get<mount_step>(step_.what)).how;
-    return now == kind::not_running || now == kind::impossible;
-}
-
-void step_runner::unmount() {
-    if (is_unmounted()) {
-        tell({kind::done, {}});
-        return;
-    }
-    slot_.run({{"umount", std::get<mount_step>(step_.what).directory}, {}, {}, left()},
-              [this](const program_slot::program_end& end) { unmounted(end); });
-}
-
-void step_runner::unmounted(const program_slot::program_end& end) {
-    if (!end.is_stuck && is_unmounted()) {
-        tell({kind::done, {}});
-    } else if (!end.is_stuck && end.how.too_late && !users_.empty()) {
-        give_up();
-    } else if (end.how.too_late || end.is_missing) {
-        tell(end_of(step_, what_, end));
-    } else {
-        refusal_ = end.how.text();
-        find_users();
-    }
-}
-
-// -M: never those of the filesystem below, if it is not mounted any more.
-void step_runner::find_users() {
-    const auto& mount = std::get<mount_step>(step_.what);
-    slot_.run({{"fuser", "-M", "-m", mount.directory}, {}, {}, left()},
-              [this](const program_slot::program_end& end) { busy(end); });
-}
-
-void step_runner::busy(const program_slot::program_end& fuser) {
-    const std::vector<process_name> users = users_in(fuser.printed);
-    const std::string text =
-        fuser.is_missing ? "an unknown process: install the package psmisc to identify it"
-        : users.empty()  ? "no process: is it exported by NFS, or has it a loop device or swap?"
-                         : text_of(users);
-    // One that was killed has not found all.
-    if (!fuser.how.too_late && std::exchange(users_, text) != text) {
-        calls_.said(fmt::format("{} is in use by {}{}", step_.name, text,
-                                step_.kill_users && !users.empty() ? ": they are killed" : ""));
-    }
-    if (steady_clock::now() + try_again_after >= stop_until_) {
-        give_up();
-        return;
-    }
-    if (step_.kill_users) {
-        kill(users);
-    }
-    try_again_.set(try_again_after);
-}
-
-void step_runner::give_up() {
-    tell({kind::failed,
-          fmt::format("{}; in use by {}", refusal_, users_.empty() ? "somebody" : users_)});
-}
-
-void step_runner::kill(const std::vector<process_name>& users) const {
-    const int how = steady_clock::now() >= kill_from_ ? SIGKILL : SIGTERM;
-    for (const process_name& each : users) {
-        if (each.pid > 1 && each.pid != ::getpid()) {
-            ::kill(each.pid, how);
-        }
-    }
+              [this, &mount](const program_slot::program_end& end) {
+                  // mount also fails if it has mounted, but cannot note that in a full /run.
+                  const bool is_mounted = end.how.exit_code.value_or(0) != 0 &&
+                                          look_at_mount(mount).state.how == kind::done;
+                  tell(is_mounted ? step_end{kind::done, {}} : end_of(step_, what_, end));
+              });
 }
 
 } // namespace lockstep::promoter

@@ -57,6 +57,9 @@ struct step_end {
         failed,
         // What it needs is not installed here, or its settings are wrong: nothing was begun.
         impossible,
+        // The daemon lacked the resources to run it, which says nothing about the service. The
+        // step's runner tries again, so a sequence never gets this.
+        not_attempted,
     } how = kind::failed;
     std::string reason; // if not done; for people
 };
@@ -75,6 +78,7 @@ struct step_facts {
     step_state state = step_state::unknown;
     unsigned restarts = 0; // in place, lately
     std::string problem;   // why it failed last, since the chain was asked to start
+    std::string obstacle;  // why the daemon cannot run its programs at present
     // Both within the last minute:
     bool was_slow = false;            // a monitor took much longer than usual
     bool lease_was_restarted = false; // lockstep-address had died or hung

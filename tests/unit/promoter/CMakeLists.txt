@@ -5,7 +5,8 @@ lockstep_test(promoter_sequence_test SOURCES step_sequence_test.cpp DEPENDS daem
 if(NOT LOCKSTEP_SANITIZE)
   add_executable(service_chain_probe service_chain_probe.cpp)
   target_link_libraries(service_chain_probe PRIVATE daemon_promoter fmt::fmt)
+  add_dependencies(service_chain_probe lockstep-unmount)
 endif()
 lockstep_program_test(promoter_services
                       COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/services_test.py
-                              $<TARGET_FILE:service_chain_probe>)
+                              $<TARGET_FILE:service_chain_probe> $<TARGET_FILE:lockstep-unmount>)

@@ -2,7 +2,7 @@
 resource-agents, commands and an address. systemctl and drbdlinks are stand-ins: they keep what was
 asked of them in a file.
 
-    services_test.py PROBE [NAME...]     prints TAP; NAME: only tests that have it in theirs
+    services_test.py PROBE LOCKSTEP-UNMOUNT [NAME...]     prints TAP; NAME: only tests that have it in theirs
 
 All of it is in namespaces of its own, which take what is left along, also if the test is killed.
 """
@@ -10,6 +10,7 @@ All of it is in namespaces of its own, which take what is left along, also if th
 import contextlib
 import os
 import re
+import resource
 import shutil
 import stat
 import subprocess
@@ -18,7 +19,8 @@ import tempfile
 import threading
 import time
 
-PROBE = os.path.abspath(sys.argv[1])
+PROBE = "/mnt/sbin/probe"  # it finds UNMOUNT as an installed daemon does
+UNMOUNT = "/mnt/lib/lockstep/lockstep-unmount"
 INSIDE = "LOCKSTEP_TEST_INSIDE"
 
 # "start X" makes X run, "stop X" ends it; everything that was asked is kept. A unit with a file X.members
@@ -64,7 +66,7 @@ class Chain:
         with open(path, "w", encoding="utf-8") as file:
             file.write(f"services {{ {text} }}\n")
         self.lines, self.changed = [], threading.Condition()
-        self.process = subprocess.Popen([PROBE, path], env=bench.environment, text=True, bufsize=1,
+        self.process = subprocess.Popen([PROBE, path], env=bench.environment, encoding="utf-8", bufsize=1,
                                         stdin=subprocess.PIPE, stdout=subprocess.PIPE)
         bench.cleanup.callback(self.end)
         self.reader = threading.Thread(target=self.read, daemon=True)
@@ -135,6 +137,23 @@ class Bench:
                               stderr=subprocess.DEVNULL)
         return device
 
+    def process(self, *words, **options):
+        """It has run its shell commands, and waits."""
+        made = subprocess.Popen([*words[:-1], "sh", "-ec", f"{words[-1]}; echo; exec sleep 1000"],
+                                stdout=subprocess.PIPE, **options)
+        self.cleanup.callback(made.wait)
+        self.cleanup.callback(made.kill)
+        with made.stdout:
+            equal(made.stdout.readline(), b"\n")
+        return made
+
+    def mounted(self, text=""):
+        """A running chain that begins with a mount: the chain, the device and the directory."""
+        device, data = self.disk(), f"{self.path}/data"
+        chain = self.chain(f"monitor-interval 1; mount {device} {data} ext4; {text}")
+        equal(chain.ask("start 0"), "running")
+        return chain, device, data
+
     def asked(self):
         """Of systemctl and drbdlinks, but for looks."""
         path = f"{self.path}/asked"
@@ -157,6 +176,15 @@ def equal(found, expected):
 def within(part, whole):
     if part not in whole:
         raise AssertionError(f"{part!r} is not in {whole!r}")
+
+
+def is_released(device):
+    """No namespace has it mounted."""
+    try:
+        os.close(os.open(device, os.O_RDONLY | os.O_EXCL))
+    except OSError:
+        return False
+    return True
 
 
 # --- tests ---
@@ -369,6 +397,135 @@ def a_filesystem_of_others_stays(bench):
     equal(os.path.ismount(data), True)
 
 
+def a_stop_removes_all_mounts_of_the_device_and_those_below(bench):
+    chain, device, data = bench.mounted()
+    run("sh", "-ec", f"""cd {bench.path}; mkdir data/www data/tmp 'w w' again
+        mount --bind data/www 'w w'; mount {device} again; mount -t tmpfs none data/tmp
+        mount -t tmpfs none data""")
+    bystander = bench.process("unshare", "--mount", "true")
+    bench.process("unshare", "--mount", f"mount -t tmpfs none {bench.path}/again/www")
+    user = bench.process("unshare", "--mount", f"cd '{bench.path}/w w'")
+    equal(chain.ask("stop"), "stopped")
+    equal(is_released(device), True)
+    equal((bystander.poll(), user.wait(5)), (None, -15))
+    chain.wait(f"said mount {data}: also unmounted {bench.path}/w w")
+
+
+def the_source_of_a_recursive_bind_mount_below_keeps_its_mounts_and_users(bench):
+    chain, device, data = bench.mounted()
+    run("sh", "-ec", f"""cd {bench.path}; mkdir host data/jail; mount -t tmpfs none host
+        mount --make-shared host; mkdir host/pts; mount -t tmpfs none host/pts
+        mount --rbind host data/jail""")
+    bench.cleanup.callback(run, "umount", "--lazy", f"{bench.path}/host")
+    outside, inside = bench.process(f"cd {bench.path}/host"), bench.process(f"cd {data}/jail/pts")
+    equal(chain.ask("stop"), "stopped")
+    equal((is_released(device), os.path.ismount(f"{bench.path}/host/pts")), (True, True))
+    equal((outside.poll(), inside.wait(5)), (None, -15))
+
+
+def a_mount_that_cannot_be_removed_is_named_at_once_and_the_files_are_synced(bench):
+    chain, device, data = bench.mounted()
+    holder = bench.process("unshare", "--user", "--map-root-user", "--mount", "true")
+    with open(f"{data}/file", "w", encoding="ascii") as file:
+        file.write("cached")
+    within(f"in the mount namespace of sleep ({holder.pid})", chain.ask("stop"))
+    within("cached", run("debugfs", "-R", "cat file", run("losetup", "-nO", "BACK-FILE", device).strip()))
+    holder.kill()
+    holder.wait()
+    equal(chain.ask("stop"), "stopped")
+
+
+def a_sync_reaches_a_file_system_that_was_unmounted_lazily(bench):
+    _, device, data = bench.mounted("monitor-interval 0;")
+    bench.process(f"cd {data}; printf cached >file; umount --lazy {data}")
+    run(UNMOUNT, "sync", device)
+    run("sh", "-ec", f"cp {run('losetup', '-nO', 'BACK-FILE', device).strip()} {bench.path}/copy")
+    subprocess.run(["e2fsck", "-p", f"{bench.path}/copy"], check=False, stdout=subprocess.DEVNULL)
+    within("cached", run("debugfs", "-R", "cat file", f"{bench.path}/copy"))
+
+
+def a_process_with_only_a_socket_or_a_mapping_is_a_user(bench):
+    chain, device, data = bench.mounted()
+    for code in ("held = socket.socket(socket.AF_UNIX); held.bind(sys.argv[1] + '/socket')",
+                 "file = os.open(sys.argv[1] + '/map', os.O_RDWR | os.O_CREAT); "
+                 "held = mmap.mmap(file, os.write(file, b'x')); os.closerange(3, 99)"):
+        user = subprocess.Popen([sys.executable, "-uc", f"import mmap, os, socket, sys, time; {code}; "
+                                 "print(); time.sleep(1000)", data], stdout=subprocess.PIPE)
+        bench.cleanup.callback(user.wait)
+        bench.cleanup.callback(user.kill)
+        user.stdout.readline()
+    equal(chain.ask("stop"), "stopped")
+    equal(is_released(device), True)
+
+
+def a_bind_mount_is_restarted_without_its_source(bench):
+    data, www = f"{bench.path}/data", f"{bench.path}/www"
+    chain, device, _ = bench.mounted(f"""
+        command www {{ start "mkdir {data}/www"; stop true; monitor "test -d {data}/www"; }}
+        mount {data}/www {www} none bind;""")
+    chain.end()
+    user = bench.process(f"cd {data}")
+    chain = bench.chain(f"monitor-interval 1; mount {device} {data} ext4; mount {data}/www {www} none bind;")
+    equal(chain.ask("start 0"), "running")
+    equal([line for line in chain.lines if line.startswith("said")], [])
+    bench.process(f"cd {www}")
+    run("sh", "-ec", f"cd {data}; mkdir new; touch new/file; mv -T new www")
+    chain.wait(f"said mount {www} failed: {data}/www was replaced .*")
+    chain.wait("running", 1)
+    equal((os.listdir(www), user.poll()), (["file"], None))
+    equal(chain.ask("stop"), "stopped")
+    equal(is_released(device), True)
+
+
+def a_covered_mount_fails_and_is_mounted_again_on_top(bench):
+    device, outer = bench.disk(), f"{bench.path}/data"
+    inner = bench.chain(f"monitor-interval 1; mount {device} {outer}/logs ext4;")
+    equal(inner.ask("start 0"), "running")
+    user = bench.process(f"cd {outer}/logs")
+    since = len(inner.lines)
+    cover, _, _ = bench.mounted()
+    inner.wait("said .* failed: another mount covers it", since)
+    equal(inner.wait("running|failed .*", since), "running")
+    equal((os.stat(f"{outer}/logs").st_dev, user.wait(5)), (os.stat(device).st_rdev, -15))
+    equal(inner.ask("stop"), "stopped")
+    equal((is_released(device), os.path.ismount(outer)), (True, True))
+    equal(cover.ask("stop"), "stopped")
+
+
+def an_image_file_is_mounted_and_recognized(bench):
+    image, data = f"{bench.path}/image", f"{bench.path}/data"
+    run("mkfs.ext4", "-q", image, "8M")
+    text = f"mount {image} {data} ext4 loop;"
+    equal(bench.chain(text).ask("start 0"), "running")
+    second = bench.chain(text)
+    equal((second.ask("start 0"), second.ask("stop")), ("running", "stopped"))
+    equal(os.path.ismount(data), False)
+
+
+def a_lack_of_descriptors_is_no_failure_of_the_services(bench):
+    chain, _, data = bench.mounted("restarts 0; unit a;")
+    limits = resource.prlimit(chain.process.pid, resource.RLIMIT_NOFILE)
+    resource.prlimit(chain.process.pid, resource.RLIMIT_NOFILE, (3, limits[1]))
+    for step in (f"mount {data}", "unit a.service"):
+        chain.wait(f"said {step} cannot be monitored at present: .*Too many open files")
+    equal([fact.rpartition(":")[2] for fact in chain.facts()], [" running restarts=0"] * 2)
+    since = len(chain.lines)
+    chain.process.stdin.write("stop\n")
+    until(lambda: chain.facts()[1].startswith("unit a.service: stopping"))
+    resource.prlimit(chain.process.pid, resource.RLIMIT_NOFILE, limits)
+    equal(chain.wait("stopped|failed .*", since), "stopped")
+    equal((os.path.ismount(data), bench.asked()), (False, ["start a.service", "stop a.service"]))
+
+
+def control_characters_of_a_service_are_replaced(bench):
+    with open(f"{bench.path}/output", "wb") as file:
+        file.write(b"\x1b[2J \xc2\x9b \x9b \r \xc3\xa4\nnext\n")
+    for stream, ending in (("1", ""), ("2", " next")):
+        chain = bench.chain(f"""restarts 0; command bad {{ stop true; monitor false;
+            start "cat {bench.path}/output >&{stream}; exit 1"; }}""")
+        equal(chain.ask("start 0"), f"failed command bad: exit code 1: ?[2J ?? ? ? \xe4{ending}")
+
+
 def until(condition, seconds=10):
     deadline = time.monotonic() + seconds
     while not condition():
@@ -385,7 +542,15 @@ TESTS = [a_whole_chain_goes_up_and_down, a_restarted_daemon_starts_and_stops_not
          a_stop_does_not_wait_for_a_hanging_start, what_agents_say_is_understood,
          users_of_a_busy_mount_are_told_and_killed, a_busy_mount_may_be_left_to_people,
          a_mount_that_is_no_good_any_more_is_seen,
-         a_device_that_was_replaced_is_mounted_anew, a_filesystem_of_others_stays]
+         a_device_that_was_replaced_is_mounted_anew, a_filesystem_of_others_stays,
+         a_stop_removes_all_mounts_of_the_device_and_those_below,
+         the_source_of_a_recursive_bind_mount_below_keeps_its_mounts_and_users,
+         a_mount_that_cannot_be_removed_is_named_at_once_and_the_files_are_synced,
+         a_sync_reaches_a_file_system_that_was_unmounted_lazily,
+         a_process_with_only_a_socket_or_a_mapping_is_a_user,
+         a_bind_mount_is_restarted_without_its_source, a_covered_mount_fails_and_is_mounted_again_on_top,
+         an_image_file_is_mounted_and_recognized, a_lack_of_descriptors_is_no_failure_of_the_services,
+         control_characters_of_a_service_are_replaced]
 
 
 def main():
@@ -393,11 +558,17 @@ def main():
         os.environ[INSIDE] = "1"
         os.execvp("unshare", ["unshare", "--mount", "--net", "--pid", "--fork", "--kill-child",
                               "--mount-proc", sys.executable, "-B", *sys.argv])
+    programs = [open(each, "rb") for each in sys.argv[1:3]]  # they may lie below /mnt
     run("mount", "-t", "tmpfs", "tmpfs", "/mnt")
     run("mount", "-t", "tmpfs", "tmpfs", "/run")
     os.mkdir("/run/resource-agents")
+    for source, target in zip(programs, (PROBE, UNMOUNT)):
+        os.makedirs(os.path.dirname(target))
+        with source, open(target, "wb") as copy:
+            shutil.copyfileobj(source, copy)
+        os.chmod(target, 0o755)
     tests = [each for each in TESTS
-             if len(sys.argv) < 3 or any(part in each.__name__ for part in sys.argv[2:])]
+             if len(sys.argv) < 4 or any(part in each.__name__ for part in sys.argv[3:])]
     print(f"1..{len(tests)}", flush=True)
     bad = 0
     for number, test in enumerate(tests, 1):
