@@ -36,6 +36,12 @@ struct boot_unit {
     std::string unit;
 };
 
+struct service_mount {
+    std::string where;
+    std::string resource;
+    std::string directory;
+};
+
 struct setup {
     std::string host;                            // uname -n
     config::document drbd;                       // resolved for that host
@@ -51,6 +57,7 @@ struct setup {
     std::vector<file_on_disk> files;             // whose content root acts on
     std::vector<idle_unit> idle_units;
     std::vector<boot_unit> boot_units;
+    std::vector<service_mount> mounts; // those of a resource are in the order of their start
     bool drbd_service_is_disabled = false;
 };
 

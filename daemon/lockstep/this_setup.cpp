@@ -28,6 +28,7 @@
 #include "daemon/fencing/agent_run.hpp"
 #include "daemon/fencing/settings.hpp"
 #include "daemon/lockstep/this_host.hpp"
+#include "daemon/mounts/mount_table.hpp"
 #include "daemon/process/run_to_end.hpp"
 #include "daemon/promoter/collective_unit.hpp"
 #include "daemon/resources/resource_policy.hpp"
@@ -309,6 +310,10 @@ private:
             for (const promoter::service_step& step : policies_.of(each->name).services) {
                 if (const auto* const unit = std::get_if<promoter::unit_step>(&step.what)) {
                     note_unit(step.where, unit->unit, false);
+                } else if (const auto* const mount =
+                               std::get_if<promoter::mount_step>(&step.what)) {
+                    made_.mounts.push_back(
+                        {step.where, each->name, mounts::real_path(mount->directory)});
                 }
             }
         }

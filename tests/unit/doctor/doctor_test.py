@@ -237,6 +237,19 @@ echo ConsistsOf=postgresql@15-main.service""")
     os.unlink(f"{ROOM}/programs/systemctl")
 
 
+def mounts_that_cover_each_other_are_named(case):
+    def services(resource, *directories):
+        mounts = "".join(f"mount /dev/drbd0 {each} ext4; " for each in directories)
+        return f"resource {resource} {{ services {{ {mounts}}} }}\n"
+    case.fresh().change("lockstep", "^", services("r0", "/srv/data/logs", "/srv/data", "/srv/database"))
+    case.finds("error", "lockstep:1: ", "covers /srv/data/logs", "mount /srv/data first")
+    case.fresh().change("lockstep", "^", services("r0", "/srv/data") + services("r1", "/srv/data/logs"))
+    case.texts["drbd"] += """resource r1 { device minor 1; disk /dev/sdc1; meta-disk internal;
+        on alpha { address 192.0.2.1:7790; } on beta { address 192.0.2.2:7790; } }"""
+    said = case.examine().stdout
+    assert "/srv/data/logs of resource r1 lies within /srv/data of resource r0" in said, said
+
+
 def a_file_that_corosync_refuses_is_an_error(case):
     _program("corosync", """grep -q 'provider: corosync_votequorum' || exit 0
 echo 'parse error in config: No multicast port' >&2; exit 8""")
