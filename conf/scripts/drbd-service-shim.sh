@@ -56,8 +56,20 @@ or_escalate() {
     return 1
 }
 
+# The sync has a time limit. It is left out where I/O is suspended, because it could only wait.
+synced() {
+    drbdsetup status "$resource" 2>/dev/null | grep -q suspended: && return 1
+    # shellcheck disable=SC2046 # a device for each volume
+    /usr/lib/lockstep/lockstep-unmount sync $(drbdadm sh-dev "$resource")
+}
+
+demoted_by_force() {
+    synced
+    demoted --force
+}
+
 forced() {
-    demoted || demoted --force
+    demoted || demoted_by_force
 }
 
 case $verb in
@@ -72,8 +84,9 @@ case $verb in
         ! is_running || exec drbdadm --skip-net adjust "$resource"
         ;;
     primary) exec drbdadm primary "$resource" ;;
+    sync) synced ;;
     secondary) demoted ;;
-    secondary-force) demoted --force ;;
+    secondary-force) demoted_by_force ;;
     secondary-secondary-force) forced ;;
     secondary-or-escalate) or_escalate demoted ;;
     secondary-secondary-force-or-escalate) or_escalate forced ;;

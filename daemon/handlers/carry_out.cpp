@@ -57,6 +57,11 @@ private:
 
     bool take(const step& what) {
         std::string trouble;
+        // After these two handlers the node's data are discarded, so a sync would save nothing.
+        if (what.what == action::demote && at_.what != handler::pri_lost &&
+            at_.what != handler::pri_lost_after_sb) {
+            run({"/usr/lib/drbd/scripts/drbd-service-shim.sh", "sync", at_.resource});
+        }
         switch (what.what) {
         case action::nothing:
             return true;

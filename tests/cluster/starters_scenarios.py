@@ -34,6 +34,20 @@ def stop_takes_all_down_whatever_the_file_says(pair):
     pair.alpha.shell("! grep drbd /proc/mounts")
 
 
+def stop_removes_other_mounts_and_a_forced_demotion_syncs_first(pair):
+    pair.fresh(primary=pair.alpha)
+    pair.alpha.shell("mkfs.ext4 -q /dev/drbd0 && mount /dev/drbd0 /mnt && echo cached >/mnt/file")
+    pair.alpha.run(SHIM, "secondary-secondary-force", "r0")
+    pair.alpha.run("umount", "/mnt")
+    ended(pair.beta.try_run("sh", "-c", "drbdadm primary r0 && mount /dev/drbd0 /mnt && cat /mnt/file"), 0, "cached")
+    pair.beta.shell("mkdir /mnt/below && mount -t tmpfs none /mnt/below")
+    with subprocess.Popen(pair.beta.command("unshare", "--mount", "sh", "-c", "echo there; read -r _"),
+                          stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as other:
+        expect(other.stdout.readline() == "there\n", "there is no second namespace")
+        pair.beta.run(INIT, "stop")
+    ended(pair.beta.try_run(INIT, "status"), 3)
+
+
 def the_secret_is_in_no_argument_and_no_error(pair):
     pair.fresh(net='cram-hmac-alg sha256; shared-secret "open sesame";')
     for start in ("drbdadm", "up", "r0"), (INIT, "start"):
@@ -143,6 +157,7 @@ def drbd_reactor_gets_what_its_promoter_asks_for(pair):
 
 SCENARIOS = [the_init_scripts_codes_are_those_of_the_standard, the_secret_is_in_no_argument_and_no_error,
              stop_takes_all_down_whatever_the_file_says, the_units_verbs_do_what_they_say,
+             stop_removes_other_mounts_and_a_forced_demotion_syncs_first,
              rgmanagers_agent_and_heartbeats_script_move_the_role,
              drbd_reactor_gets_what_its_promoter_asks_for]
 

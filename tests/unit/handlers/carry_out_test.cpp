@@ -88,6 +88,7 @@ void people_hear_what_was_done(void**) {
     const char* const text = "handlers { split-brain { notify mail root; then demote; } }";
     assert_int_equal(carry_out_by(text, handler::split_brain, node), 0);
     assert_string_equal(node.in_order().c_str(),
+                        "/usr/lib/drbd/scripts/drbd-service-shim.sh sync r0 | "
                         "drbdadm secondary --force r0 | log | sendmail -i -t");
     const std::string& mail = node.inputs.back();
     assert_true(mail.starts_with("To: root\nSubject: alpha: resource r0: split-brain\n\n"));
