@@ -14,6 +14,12 @@ void failover_timer::note_cause(const daemon::local_resource& resource,
                                 const daemon::node_situation& node) {
     const auto& reports = node.reports.of(resource.name());
     const auto found = reports.find(*from_);
+    std::string trouble = found != reports.end() ? found->second.trouble : "";
+    if (const std::size_t end = trouble.find(": ");
+        trouble.starts_with(daemon::forced_demotion_words) && end != std::string::npos) {
+        force_ = trouble.substr(0, end);
+        trouble.erase(0, end + 2);
+    }
     if (node.arbiter.is_off(*from_)) {
         cause_ = "the node was lost, and was fenced";
     } else if (!cause_.empty()) {
@@ -25,10 +31,10 @@ void failover_timer::note_cause(const daemon::local_resource& resource,
     } else if (resource.chosen().because == placement::rule::back) {
         cause_ = "the preferred node is eligible again";
     } else if (const auto& said = found->second; !said.able) {
-        cause_ = !said.trouble.empty() ? said.trouble
-                 : !said.running       ? "the engine died or hung"
-                 : !said.connected     ? "the node lost its replication links"
-                                       : "the node went on standby, or lost its quorum";
+        cause_ = !trouble.empty()  ? trouble
+                 : !said.running   ? "the engine died or hung"
+                 : !said.connected ? "the node lost its replication links"
+                                   : "the node went on standby, or lost its quorum";
     }
 }
 
@@ -58,11 +64,19 @@ failover_timer::observe(const daemon::local_resource& resource, const daemon::no
     if (!serves(resource.report())) {
         return std::nullopt;
     }
+    // A second Primary replaces the first only if the record says so.
+    const auto& reports = node.reports.of(resource.name());
+    if (const auto old = reports.find(*from_);
+        old != reports.end() && old->second.primary &&
+        (!resource.is_primary() || resource.terms().two_primaries)) {
+        return std::nullopt;
+    }
     const failover done{0,
                         resource.name(),
                         name_of(*from_),
                         name_of(node.self),
-                        cause_.empty() ? "the node was demoted" : cause_,
+                        (cause_.empty() ? "the node was demoted" : cause_) +
+                            (force_.empty() ? "" : "; the node was " + force_),
                         (promoting_ - noticed_) / millisecond,
                         (promoted_ - promoting_) / millisecond,
                         (now - promoted_) / millisecond};

@@ -22,6 +22,7 @@ private:
 
     std::optional<node_id> from_;
     std::string cause_;
+    std::string force_; // "demoted by force after a sync"
     instant noticed_ = arbiter::never;
     instant promoting_ = arbiter::never;
     instant promoted_ = arbiter::never;
