@@ -80,7 +80,8 @@ private:
         // Of a record: it is proposed upon each version until it is done.
         std::string resource; // or of the cluster
         std::function<void()> propose;
-        std::optional<arbiter::version> upon; // proposed last
+        std::optional<arbiter::version> upon;   // proposed last
+        std::function<std::string()> refusal{}; // why it will not be done; empty: it still may
     };
 
     node_daemon(qb_loop_t* loop, daemon_settings settings, state_directory store,
@@ -187,9 +188,13 @@ private:
     void fence_node(client_number who, node_id node);
     void explain_to(client_number who, const std::string& resource);
     void move(client_number who, const std::string& resource, node_id to);
-    void wait_for(client_number who, std::function<bool()> done);
+    void wait_for(client_number who, std::function<bool()> done,
+                  std::function<std::string()> refusal = {});
+    // Of one resource, or of all if its name is empty. A cancellation that is older than this
+    // call is ignored.
+    std::function<std::string()> cancelled_moves_on(node_id node, const std::string& resource);
     void change_record(client_number who, const std::string& resource, std::function<bool()> done,
-                       std::function<void()> propose);
+                       std::function<void()> propose, std::function<std::string()> refusal = {});
     void propose_again(waiting_change& change);
 
     // After whoever called has returned.

@@ -347,13 +347,16 @@ void node_daemon::move(client_number who, const std::string& resource, node_id t
                place->second.primary;
     };
     // Once it is in the record somebody else may want it elsewhere: they don't fight for it.
-    change_record(who, resource, done, [this, resource, to, accepted = false]() mutable {
+    auto propose = [this, resource, to, accepted = false]() mutable {
         const auto* const record = arbiter_->book().committed_resource(resource);
         accepted = accepted || (record != nullptr && record->preferred == to && record->moving);
         if (!accepted) {
             arbiter_->book().propose(resource, arbiter::move_to{to});
         }
-    });
+    };
+    const auto from = arbiter_->book().committed_resource(resource)->primary;
+    change_record(who, resource, done, std::move(propose),
+                  from ? cancelled_moves_on(*from, resource) : nullptr);
 }
 
 // Its resources go to others, or end; then the peers are left in good order: who outdates itself is
@@ -386,9 +389,10 @@ void node_daemon::set_leaving(client_number who, verb how) {
         server_->reply(who, {});
         return;
     }
-    wait_for(who, [this, how] {
-        return how == verb::leave ? resources_->has_left() : resources_->is_free();
-    });
+    wait_for(
+        who,
+        [this, how] { return how == verb::leave ? resources_->has_left() : resources_->is_free(); },
+        [this] { return resources_->cancelled_moves(); });
 }
 
 // The arbiter would demote the node again, and its new generation would be a split brain.
@@ -461,14 +465,17 @@ void node_daemon::fence_node(client_number who, node_id node) {
 
 // --- who waits for a change ---
 
-void node_daemon::wait_for(client_number who, std::function<bool()> done) {
-    waiting_.push_back({who, std::move(done), {}, {}, {}});
+void node_daemon::wait_for(client_number who, std::function<bool()> done,
+                           std::function<std::string()> refusal) {
+    waiting_.push_back({who, std::move(done), {}, {}, {}, std::move(refusal)});
     changed();
 }
 
 void node_daemon::change_record(client_number who, const std::string& resource,
-                                std::function<bool()> done, std::function<void()> propose) {
-    waiting_.push_back({who, std::move(done), resource, std::move(propose), {}});
+                                std::function<bool()> done, std::function<void()> propose,
+                                std::function<std::string()> refusal) {
+    waiting_.push_back(
+        {who, std::move(done), resource, std::move(propose), {}, std::move(refusal)});
     changed();
 }
 
@@ -494,6 +501,10 @@ void node_daemon::look_at_waiting() {
     std::erase_if(waiting_, [&](waiting_change& each) {
         if (each.done()) {
             answered.push_back({each.who, {}});
+            return true;
+        }
+        if (const std::string why = each.refusal ? each.refusal() : ""; !why.empty()) {
+            answered.push_back({each.who, {code_refused, why}});
             return true;
         }
         if (!each.propose) {

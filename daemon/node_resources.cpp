@@ -8,6 +8,7 @@
 
 #include "daemon/log.hpp"
 #include "daemon/node_daemon.hpp"
+#include "daemon/promoter/device_sync.hpp"
 
 namespace lockstep::daemon {
 
@@ -19,9 +20,12 @@ constexpr arbiter::instant millisecond = 1'000'000;
 // it may have them made anew.
 class chained_services final : public services {
 public:
-    chained_services(qb_loop_t* loop, const std::vector<promoter::service_step>& steps,
-                     promoter::service_chain::hooks calls, const node_ports& clock)
-        : chain_(loop, steps, std::move(calls)), clock_(clock) {}
+    chained_services(qb_loop_t* loop, const std::string& resource,
+                     const std::vector<promoter::service_step>& steps,
+                     promoter::service_chain::hooks calls,
+                     std::function<void(const result<>&)> synced, const node_ports& clock)
+        : chain_(loop, steps, std::move(calls)), sync_(loop, resource, steps),
+          synced_(std::move(synced)), clock_(clock) {}
 
     void start(arbiter::instant not_before) override {
         using promoter::service_chain;
@@ -34,10 +38,13 @@ public:
     }
     void stop() override { chain_.stop(); }
     void pause() override { chain_.pause(); }
+    void sync() override { sync_.run(synced_); }
     promoter::chain_facts facts() const override { return chain_.facts(); }
 
 private:
     promoter::service_chain chain_;
+    promoter::device_sync sync_;
+    const std::function<void(const result<>&)> synced_;
     const node_ports& clock_;
 };
 
@@ -258,8 +265,12 @@ node_daemon::make_services(const std::string& resource,
     calls.said = [resource](const std::string& line) {
         log_notice(fmt::format("resource {}: {}", resource, line));
     };
+    const auto synced = [tell](const result<>& how) {
+        tell([how](local_resource& local) { local.services_synced(how); });
+    };
     const node_ports& clock = *this;
-    return std::make_unique<chained_services>(loop_, steps, std::move(calls), clock);
+    return std::make_unique<chained_services>(loop_, resource, steps, std::move(calls), synced,
+                                              clock);
 }
 
 void node_daemon::wake_resources_at(arbiter::instant when) {

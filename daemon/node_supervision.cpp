@@ -182,14 +182,51 @@ void node_daemon::order_standby(client_number who, node_id node, bool standby) {
         return;
     }
     send(supervision::standby_order{node, standby});
-    wait_for(who, [this, node, standby] {
-        const auto found = supervisor_->health().find(node);
-        return found != supervisor_->health().end() && found->second.standby == standby &&
-               (!standby ||
-                std::ranges::none_of(arbiter_->book().state().resources, [node](const auto& each) {
-                    return each.second.primary == node;
-                }));
-    });
+    wait_for(
+        who,
+        [this, node, standby] {
+            const auto found = supervisor_->health().find(node);
+            return found != supervisor_->health().end() && found->second.standby == standby &&
+                   (!standby || std::ranges::none_of(arbiter_->book().state().resources,
+                                                     [node](const auto& each) {
+                                                         return each.second.primary == node;
+                                                     }));
+        },
+        standby ? cancelled_moves_on(node, {}) : nullptr);
+}
+
+std::function<std::string()> node_daemon::cancelled_moves_on(node_id node,
+                                                             const std::string& resource) {
+    const auto cancellations = [this, node, resource] {
+        std::map<std::string, std::string> found;
+        const auto health = supervisor_->health().find(node);
+        if (health == supervisor_->health().end()) {
+            return found;
+        }
+        for (const supervision::fault& each : health->second.faults) {
+            if (each.text.starts_with(move_cancelled_words) &&
+                (resource.empty() || each.resource == resource)) {
+                found[each.resource] = each.text;
+            }
+        }
+        return found;
+    };
+    return [this, node, resource, cancellations, old = cancellations()] {
+        const auto present = cancellations();
+        std::string text;
+        for (const auto& [name, record] : arbiter_->book().state().resources) {
+            if (record.primary != node || (!resource.empty() && name != resource)) {
+                continue;
+            }
+            if (!present.contains(name) ||
+                (old.contains(name) && old.at(name) == present.at(name))) {
+                return std::string();
+            }
+            text += fmt::format("{}resource {} on {}: {}", text.empty() ? "" : "\n", name,
+                                cluster_.name_of(node), present.at(name));
+        }
+        return text;
+    };
 }
 
 } // namespace lockstep::daemon

@@ -213,6 +213,10 @@ void node_supervisor::examine_node() {
              "writes to " + use_.state_directory + " take seconds, which delays a failover",
              "Check that disk and its load", supervision::severity::degraded});
     }
+    if (probes::is_full("/run")) {
+        node_faults_.push_back({"system-disk", "", "/run is full, so services may fail to start",
+                                "Check df /run and df -i /run there"});
+    }
     if (in_corosync_.empty() || use_.group.corosync_is_stalled()) {
         node_faults_.push_back(
             {"corosync", "",
@@ -289,6 +293,11 @@ node_health node_supervisor::own_health() const {
                           watch.found().faults.end());
     }
     for (const auto& [name, resource] : use_.resources.all()) {
+        if (!resource->cancelled_move().empty()) {
+            own.faults.push_back({"service", name, resource->cancelled_move(),
+                                  "Correct the cause, then repeat lockstep evict or standby",
+                                  supervision::severity::degraded});
+        }
         own.needs_fencing |= resource->escalated() == escalation::fencing;
         if (resource->terms().has_disk) {
             own.settings[name] = supervision::digest_of(resource->terms());

@@ -47,6 +47,16 @@ std::string what_it_waits_for(const std::string& resource) {
     return said && said->code == 0 ? daemon::explanation_for_people(said->text).value_or("") : "";
 }
 
+// The answer to a move cannot say this, because older clients accept no text with a success.
+void warn_of_force(const request& move) {
+    request what;
+    what.what = verb::status;
+    if (const auto said = daemon::ask(what, explained_within); said && said->code == 0) {
+        fmt::print(stderr, "{}",
+                   daemon::forced_demotions_for_people(said->text, move.resource).value_or(""));
+    }
+}
+
 int run(const request& what, const options& how) {
     std::string why;
     const auto said = daemon::ask(what, std::chrono::seconds(how.wait_s), [&] {
@@ -60,6 +70,10 @@ int run(const request& what, const options& how) {
     if (said->code != 0) {
         complain(said->text);
         return said->code;
+    }
+    if (what.what == verb::evict || what.what == verb::standby || what.what == verb::node_standby ||
+        what.what == verb::leave) {
+        warn_of_force(what);
     }
     if (said->text.empty()) {
         return 0;

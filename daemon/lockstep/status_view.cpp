@@ -205,6 +205,25 @@ result<std::string> explanation_for_people(std::string_view explanation) {
     return read(explanation, text_of_explanation);
 }
 
+result<std::string> forced_demotions_for_people(std::string_view status,
+                                                const std::string& resource) {
+    return read(status, [&](const json& all) {
+        std::string lines;
+        for (const json& entry : all.at("resources")) {
+            for (const json& node : entry.at("nodes")) {
+                // These are the forced_demotion_words of daemon/resources/planned_move.hpp.
+                if ((resource.empty() || text(entry, "name") == resource) &&
+                    text(node, "trouble").starts_with("demoted by force")) {
+                    lines +=
+                        fmt::format("lockstep: warning: resource {} on {} was {}\n",
+                                    text(entry, "name"), text(node, "name"), text(node, "trouble"));
+                }
+            }
+        }
+        return lines;
+    });
+}
+
 result<std::string> log_for_people(std::string_view log) {
     return read(log, text_of_log);
 }

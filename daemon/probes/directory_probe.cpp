@@ -1,5 +1,7 @@
 #include "daemon/probes/directory_probe.hpp"
 
+#include <sys/statvfs.h>
+
 namespace lockstep::probes {
 
 constexpr arbiter::instant probe_interval = 5 * supervision::second;
@@ -33,6 +35,13 @@ const std::string& directory_probe::poll(arbiter::instant now) {
                     }
                 });
     return fault_;
+}
+
+bool is_full(const char* directory) {
+    struct statvfs space {};
+    // A total of 0 means that there is no limit.
+    return ::statvfs(directory, &space) == 0 && ((space.f_blocks != 0 && space.f_bfree == 0) ||
+                                                 (space.f_files != 0 && space.f_ffree == 0));
 }
 
 } // namespace lockstep::probes

@@ -28,4 +28,7 @@ private:
     supervision::slowness speed_;
 };
 
+// No block or no inode is free.
+bool is_full(const char* directory);
+
 } // namespace lockstep::probes

@@ -59,6 +59,11 @@ void resource_watch::examine_steps(const daemon::local_resource& resource) {
             !resource.is_in_maintenance()) {
             found_.faults.push_back(
                 {"service", resource_, each.name + " has failed: " + each.problem, see_log});
+        } else if (!each.obstacle.empty()) {
+            found_.faults.push_back({"service", resource_,
+                                     "lockstepd cannot check " + each.name + ": " + each.obstacle,
+                                     "Check memory and the limits of lockstepd there",
+                                     supervision::severity::degraded});
         } else if (each.was_slow) {
             found_.faults.push_back(
                 {"service", resource_,

@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "daemon/process/printable.hpp"
 #include "daemon/resources/address_wait.hpp"
 
 namespace lockstep::daemon {
@@ -30,6 +31,7 @@ constexpr instant reconciled_within = 3 * second;
 constexpr instant taken_over_within = 10 * second;
 constexpr instant preferred_starts_within = 10 * second;
 constexpr unsigned promotions_tried = 3;
+constexpr instant demotion_repeated_after = second / 2;
 
 const char* why_promoting(const placement::local_situation& now) {
     if (now.asked_to_promote || now.chosen.because == placement::rule::moved) {
@@ -83,6 +85,10 @@ void local_resource::configure(resource_terms terms) {
     const bool was_mesh = is_mesh();
     terms_ = std::move(terms);
     doubt_.clear();
+    // A reload must not start another attempt of a standby or of move-back.
+    if (node_.leaving == departure::none && chosen().because != placement::rule::back) {
+        move_.reset();
+    }
     node_.arbiter.serve(terms_.arbitration);
     if (was_mesh != is_mesh() && engine_) {
         duty_.want_primary = false; // its arbiter is a new one
@@ -177,7 +183,7 @@ bool local_resource::is_able() const {
         engine_ && (engine_->primary || engine_->up_to_date || reconciled_by_ != never ||
                     (resource != nullptr && resource->may_follow_peer()));
     return has_data && engine_->running && !engine_->lacks_quorum && trouble().empty() &&
-           node_.leaving == departure::none;
+           (node_.leaving == departure::none || move_.is_cancelled());
 }
 
 // Without a majority the record as it was.
@@ -219,7 +225,7 @@ report::entry local_resource::report() const {
     if (probed_.maintenance && duty_.serve && entry.services != report::service_state::none) {
         entry.services = report::service_state::running; // for all that other nodes may assume
     }
-    entry.trouble = entry.able ? doubt_ : trouble();
+    entry.trouble = entry.able ? doubt_ : forced_ + trouble();
     if (entry.able && engine_->has_differences) {
         entry.trouble = "some blocks differ from a peer's; run lockstep scrub on the Primary";
     }
@@ -287,7 +293,7 @@ void local_resource::wake_at(instant& alarm, instant when) {
 
 instant local_resource::wakes() const {
     return std::min({again_at_, patient_until_, successor_late_at_, driver_.wakes(), reconciled_by_,
-                     hesitation_alarm_});
+                     hesitation_alarm_, demote_again_at_});
 }
 
 void local_resource::timer() {
@@ -296,10 +302,16 @@ void local_resource::timer() {
     };
     driver_.timer();
     if (is_due(again_at_)) {
-        could_not_step_down_ = false;
-        trouble_.clear();
-        serving_.reset();
+        if (is_giving_up()) {
+            wake_at(again_at_, node_.ports.now() + try_again_first);
+        } else {
+            could_not_step_down_ = false;
+            trouble_.clear();
+            forced_.clear();
+            serving_.reset();
+        }
     }
+    is_due(demote_again_at_);
     successor_is_late_ |= is_due(successor_late_at_);
     is_due(patient_until_);
     is_due(reconciled_by_);
@@ -312,7 +324,8 @@ placement::local_situation local_resource::situation() const {
     const auto lost = node_.majority_lost;
     placement::local_situation now;
     now.self = node_.self;
-    now.chosen = chosen();
+    now.chosen =
+        move_.is_cancelled() ? placement::choice{node_.self, placement::rule::stays} : chosen();
     now.majority = !lost || node_.ports.now() < *lost + majority_patience;
     now.decided = recorded != nullptr;
     now.holds = now.decided && recorded->primary == now.self;
@@ -320,7 +333,8 @@ placement::local_situation local_resource::situation() const {
     now.engine_primary = is_promoted();
     now.engine_connected = engine_ && (is_mesh() ? !engine_->lacks_quorum : engine_->connected);
     now.asked_to_promote = !promoting_.empty();
-    now.asked_to_demote = !demoting_.empty() || node_.leaving != departure::none;
+    now.asked_to_demote =
+        !demoting_.empty() || (node_.leaving != departure::none && !move_.is_cancelled());
     const auto* const role = node_.arbiter.resource(name());
     now.resigns = role != nullptr && role->resigns_by_hand() && (now.holds || !now.decided);
     now.was_wanted = duty_.want_primary;
@@ -371,6 +385,7 @@ void local_resource::look() {
         return; // nothing was heard of it yet
     }
     note_unreachable_primary();
+    follow_planned_move();
     const placement::local_situation now = situation();
     const placement::duty next = with_patience(placement::duty_of(now), now);
     if (next.want_primary != duty_.want_primary) {
@@ -386,13 +401,14 @@ void local_resource::look() {
         has_served_ = next.serve;
         escalated_ = escalation::none;
     }
-    if (!next.demote && std::exchange(could_not_step_down_, false)) {
+    if (!next.demote && std::exchange(could_not_step_down_, false) && forced_.empty()) {
         trouble_.clear(); // it may stay what it is
         again_at_ = never;
     }
     if (next.demote && engine_->lacks_quorum) {
         node_.arbiter.abandon(name()); // services that wait for the device would never stop
-    } else if (next.demote && !could_not_step_down_ && is_free_of_services()) {
+    } else if (next.demote && !could_not_step_down_ && demote_again_at_ == never &&
+               is_free_of_services()) {
         step_down();
     }
     if (node_.majority_lost && now.majority) {
@@ -461,12 +477,17 @@ void local_resource::services_failed(const promoter::chain_failure& how) {
     const char* const what = how.during == promoter::verb::start  ? "could not be started"
                              : how.during == promoter::verb::stop ? "could not be stopped"
                                                                   : "has failed";
+    const std::string because = fmt::format("{} {}: {}", how.step, what, how.reason);
+    if (how.during == promoter::verb::stop && is_planned_move()) {
+        cancel_move(because);
+        return;
+    }
     if (how.during != promoter::verb::stop) {
         doubt_ = fmt::format(
             "{} {}, and has not run there since; correct the cause, then run lockstep reload there",
             how.step, what);
     }
-    try_again_later(fmt::format("{} {}: {}", how.step, what, how.reason));
+    try_again_later(because);
     if (how.during == promoter::verb::stop && !was_to_run) {
         escalate();
     }
@@ -478,15 +499,58 @@ void local_resource::try_again_later(const std::string& because) {
         troubles_ = 0;
     }
     running_since_ = 0;
-    const instant pause = try_again_first * (1U << std::min(troubles_++, doublings_max));
-    node_.ports.problem(
-        fmt::format("resource {}: {}; tried again in {} s", name(), because, pause / second));
+    // Further failures during one pause are consequences of the first, and do not lengthen it.
+    if (again_at_ == never) {
+        wake_at(again_at_, now + try_again_first * (1U << std::min(troubles_++, doublings_max)));
+    }
+    node_.ports.problem(fmt::format("resource {}: {}; tried again in {} s", name(), because,
+                                    (again_at_ - std::min(again_at_, now) + second - 1) / second));
     trouble_ = because;
-    wake_at(again_at_, now + pause);
     look();
 }
 
 // --- to be primary no more ---
+
+bool local_resource::is_healthy_primary() const {
+    return is_serving() && engine_->running && !engine_->lacks_quorum && trouble().empty();
+}
+
+// Without services, whoever has the device open is its rightful user, and the move waits for them.
+bool local_resource::is_planned_move() const {
+    const placement::rule because = chosen().because;
+    return duty_.demote && is_healthy_primary() && !terms_.policy.services.empty() &&
+           (because == placement::rule::moved || because == placement::rule::back ||
+            node_.leaving != departure::none || !demoting_.empty());
+}
+
+void local_resource::follow_planned_move() {
+    if (!is_healthy_primary()) {
+        move_.reset();
+    }
+    if (const auto* const recorded = record();
+        recorded != nullptr && move_.follow(*recorded) && recorded->primary == node_.self) {
+        node_.arbiter.book().propose(name(), arbiter::claim{false, false});
+    }
+}
+
+void local_resource::cancel_move(const std::string& because) {
+    if (demoting_.empty()) {
+        move_.cancel(because);
+        node_.ports.problem(fmt::format("resource {}: {}", name(), move_.cancellation()));
+    }
+    for (const asker who : std::exchange(demoting_, {})) {
+        node_.ports.refuse(who, because);
+    }
+    serving_.reset();
+    look();
+}
+
+// A node that became eligible now would start its services again, and never reach their stop-limit.
+bool local_resource::is_giving_up() const {
+    const chain_state services = services_->facts().state;
+    return duty_.demote && (services == chain_state::looking || services == chain_state::stopping ||
+                            is_stepping_down_ || escalated_ == escalation::forced_demotion);
+}
 
 void local_resource::step_down() {
     if (std::exchange(is_stepping_down_, true)) {
@@ -509,11 +573,20 @@ void local_resource::stepped_down(const engines::command_end& how) {
     }
     node_.arbiter.steps_down(name(), false);
     const bool was_asked = !demoting_.empty();
+    const std::string because = "the engine was not demoted: " + printable_line(how.complaint);
+    if (!was_asked && is_planned_move()) {
+        if (!how.too_late && move_.note_refused_demotion()) {
+            wake_at(demote_again_at_, node_.ports.now() + demotion_repeated_after);
+        } else {
+            cancel_move(because);
+        }
+        return;
+    }
     for (const asker who : std::exchange(demoting_, {})) {
         node_.ports.refuse(who, how.complaint);
     }
     could_not_step_down_ = true;
-    try_again_later(fmt::format("the engine was not demoted: {}", how.complaint));
+    try_again_later(because);
     // Without services, whoever has the device open is its rightful user.
     if (!was_asked && !terms_.policy.services.empty()) {
         escalate();
@@ -530,19 +603,36 @@ void local_resource::escalate() {
         escalated_ = escalation::fencing;
     } else if (!duty_.demote) {
         escalated_ = escalation::watchdog;
-    } else {
+    } else if (escalated_ != escalation::forced_demotion && escalated_ != escalation::kill_engine) {
         escalated_ = escalation::forced_demotion;
-        node_.ports.problem(fmt::format("resource {}: the engine is demoted by force, so that "
-                                        "another node can take over",
-                                        name()));
-        node_.arbiter.steps_down(name(), true);
-        driver_.run(engines::command::demote_with_errors, [this](const engines::command_end& how) {
-            node_.arbiter.demoted(name());
-            escalated_ = how.good() ? escalated_ : escalation::kill_engine;
-            serving_.reset(); // a stop that waited for the device can succeed now
-            look();
-        });
+        services_->sync();
     }
+}
+
+void local_resource::services_synced(const result<>& how) {
+    if (escalated_ != escalation::forced_demotion) {
+        return;
+    }
+    if (!duty_.demote) {
+        escalated_ = escalation::none;
+        return;
+    }
+    forced_ = fmt::format("{} {}: ", forced_demotion_words,
+                          how ? "after a sync" : "without a complete sync");
+    node_.ports.problem(fmt::format(
+        "resource {}: the engine is demoted by force, so that another node can take over; {}",
+        name(), how ? "its file systems were synced" : how.error().text()));
+    // The others need some time to see this in the report.
+    wake_at(again_at_,
+            std::max(again_at_ == never ? 0 : again_at_, node_.ports.now() + try_again_first));
+    node_.ports.changed();
+    node_.arbiter.steps_down(name(), true);
+    driver_.run(engines::command::demote_with_errors, [this](const engines::command_end& end) {
+        node_.arbiter.demoted(name());
+        escalated_ = end.good() ? escalated_ : escalation::kill_engine;
+        serving_.reset(); // a stop that waited for the device can succeed now
+        look();
+    });
 }
 
 // --- what people want ---
@@ -581,12 +671,14 @@ void local_resource::leave_peer() {
 }
 
 void local_resource::depart() {
+    move_.reset();
     has_left_peer_ = false;
     successor_is_late_ = false;
     successor_late_at_ = never;
 }
 
 void local_resource::stay() {
+    move_.reset();
     successor_late_at_ = never;
     has_left_peer_ = false;
     node_.arbiter.part(name(), false);

@@ -14,6 +14,7 @@
 #include "daemon/placement/reports.hpp"
 #include "daemon/resources/engine_driver.hpp"
 #include "daemon/resources/node_ports.hpp"
+#include "daemon/resources/planned_move.hpp"
 #include "daemon/resources/resource_policy.hpp"
 
 namespace lockstep::daemon {
@@ -93,6 +94,7 @@ public:
     void services_run();
     void services_stopped();
     void services_failed(const promoter::chain_failure& how);
+    void services_synced(const result<>& how);
     // The record, the group or what others say has changed.
     void look();
     void timer();
@@ -131,6 +133,8 @@ public:
     const std::string& failure() const { return trouble_; } // of the services, or of a role change
     // The services are not known to work here, although the node is eligible again.
     const std::string& doubt() const { return doubt_; }
+    // Why the services stay here against a request; empty if they do not.
+    const std::string& cancelled_move() const { return move_.cancellation(); }
     bool is_in_maintenance() const { return probed_.maintenance; }
     bool must_step_down() const { return duty_.demote; }
     escalation escalated() const { return escalated_; }
@@ -148,6 +152,11 @@ private:
     arbiter::instant settled_at() const;
     void note_unreachable_primary();
     placement::duty with_patience(placement::duty due, const placement::local_situation& now);
+    bool is_healthy_primary() const;
+    bool is_planned_move() const;
+    void follow_planned_move();
+    void cancel_move(const std::string& because);
+    bool is_giving_up() const;
     void escalate();
     void step_down();
     void stepped_down(const engines::command_end& how);
@@ -174,6 +183,8 @@ private:
     bool successor_is_late_ = false; // and is not waited for
     std::string trouble_;            // why it can't run here for now
     std::string doubt_;
+    std::string forced_; // precedes the reported trouble after a forced demotion
+    planned_move move_;
     unsigned troubles_ = 0;
     arbiter::instant running_since_ = 0; // the services; 0: they do not run
     probed_facts probed_;
@@ -189,6 +200,7 @@ private:
 
     arbiter::instant again_at_ = arbiter::never;      // after a trouble
     arbiter::instant patient_until_ = arbiter::never; // without a majority
+    arbiter::instant demote_again_at_ = arbiter::never;
     arbiter::instant successor_late_at_ = arbiter::never;
     // In a mesh: its disk has been UpToDate a moment ago.
     arbiter::instant reconciled_by_ = arbiter::never;

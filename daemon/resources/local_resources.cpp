@@ -156,6 +156,20 @@ bool local_resources::has_left() const {
     return std::ranges::all_of(all_, [](const auto& each) { return each.second->has_left(); });
 }
 
+std::string local_resources::cancelled_moves() const {
+    std::string all;
+    for (const auto& [name, resource] : all_) {
+        if (!resource->cancelled_move().empty()) {
+            all += (all.empty() ? "resource " : "\nresource ") + name + ": " +
+                   resource->cancelled_move();
+        } else if (node_.leaving == departure::leaves ? !resource->has_left()
+                                                      : !resource->is_free()) {
+            return {};
+        }
+    }
+    return all;
+}
+
 bool local_resources::is_serving() const {
     return std::ranges::any_of(all_, [](const auto& each) { return each.second->is_serving(); });
 }

@@ -59,6 +59,8 @@ public:
     bool is_leaving() const { return node_.leaving != departure::none; }
     bool is_free() const;  // all of them are
     bool has_left() const; // likewise
+    // Why resources stay here, once all others have moved (and left their peers, if they are to).
+    std::string cancelled_moves() const;
     bool is_serving() const;
     // For the other daemons: what they do not know yet; of a new group all. None: nothing.
     std::optional<arbiter::report> news();

@@ -27,6 +27,8 @@ public:
     virtual void stop() = 0;
     // Neither monitors nor changes them until the next start() or stop().
     virtual void pause() = 0;
+    // Writes back the file systems within a time limit, then local_resource::services_synced().
+    virtual void sync() = 0;
     virtual promoter::chain_facts facts() const = 0;
 };
 

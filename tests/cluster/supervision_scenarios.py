@@ -5,13 +5,14 @@
 
 import functools
 import json
+import signal
 import sys
 
 import commit_log
 import matrix_faults as faults
 from browser import WIDTH, Browser
 from matrix_client import Client
-from matrix_cluster import DAEMON_LOG, TOPOLOGIES, MatrixCluster, processes_of
+from matrix_cluster import DAEMON_LOG, TOPOLOGIES, MatrixCluster, processes_of, send_signal
 from nodes import main, run_scenarios, until
 from page_scenarios import start_exporter
 from pair import ended, expect, same
@@ -39,6 +40,13 @@ def says(node, words):
 
 def served_by(client, node):
     until(lambda: client.until_served(60) is node, f"{node.name} serves", 60)
+
+
+def break_the_service(node):
+    """It dies, and its stop fails."""
+    node.run("touch", commit_log.STUCK)
+    send_signal(processes_of(node, "commit_log"), signal.SIGKILL)
+    until(lambda: not processes_of(node, "commit_log"), "the end of the service")
 
 
 def restart_daemon(node):
@@ -121,8 +129,7 @@ def a_failed_promotion_sets_no_hold(it, client):
 
 @scenario("fenced_pair", "fenced_three")
 def a_node_that_cannot_stop_its_service_is_fenced(it, client):
-    it.alpha.run("touch", commit_log.STUCK)
-    it.beta.run("lockstep", "evict", "r0")
+    break_the_service(it.alpha)
     served_by(client, it.beta)
     until(lambda: not it.alpha.is_up, "alpha is fenced")
     same([name for _, name, _ in it.switch.done], ["alpha"])
@@ -130,8 +137,7 @@ def a_node_that_cannot_stop_its_service_is_fenced(it, client):
 
 @scenario("pair", "tiebreaker")
 def without_a_device_a_failed_stop_ends_in_a_forced_demotion(it, client):
-    it.alpha.run("touch", commit_log.STUCK)
-    it.beta.run("lockstep", "evict", "r0")
+    break_the_service(it.alpha)
     served_by(client, it.beta)
     says(it.beta, "service fault on alpha")
     it.alpha.run("rm", commit_log.STUCK)
@@ -246,9 +252,8 @@ def a_node_whose_address_would_not_expire_does_not_serve(it, client):
 
 @scenario("fenced_pair")
 def the_fencing_after_a_failed_stop_is_repeated(it, client):
-    it.alpha.run("touch", commit_log.STUCK)
     with faults.switch_fails("broken")(it.alpha):
-        it.beta.run("lockstep", "evict", "r0")
+        break_the_service(it.alpha)
         until(lambda: "alpha is not fenced" in it.beta.read_file(DAEMON_LOG), "the fencing fails", 60)
     until(lambda: not it.alpha.is_up, "alpha is fenced", 40)
     served_by(client, it.beta)

@@ -199,9 +199,11 @@ daemon_process::make_services(const std::string& /*resource*/,
         world_.events, world_.random, services_,
         node_services::calls{
             tell(&daemon::local_resource::services_run),
-            tell(&daemon::local_resource::services_stopped), [this](const auto& how) {
+            tell(&daemon::local_resource::services_stopped),
+            [this](const auto& how) {
                 at_daemon([this, how] { resources_->find(resource)->services_failed(how); });
-            }});
+            },
+            [this] { at_daemon([this] { resources_->find(resource)->services_synced({}); }); }});
 }
 
 void daemon_process::wake_resources_at(arbiter::instant when) {

@@ -70,7 +70,8 @@ mesh_daemon::make_services(const std::string&, const std::vector<promoter::servi
         node_services::calls{
             [this] { resources_.find(resource)->services_run(); },
             [this] { resources_.find(resource)->services_stopped(); },
-            [this](const auto& how) { resources_.find(resource)->services_failed(how); }});
+            [this](const auto& how) { resources_.find(resource)->services_failed(how); },
+            [this] { resources_.find(resource)->services_synced({}); }});
 }
 
 void mesh_daemon::note(const std::string& line) {

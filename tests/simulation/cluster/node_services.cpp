@@ -35,6 +35,14 @@ void node_services::stop() {
     go(chain_state::stopping, chain_state::stopped, events_.now());
 }
 
+void node_services::sync() {
+    events_.at(events_.now() + millisecond, [this, asked = std::weak_ptr(asked_)] {
+        if (!asked.expired()) {
+            tell_.synced();
+        }
+    });
+}
+
 void node_services::go(chain_state through, chain_state to, instant from) {
     state_ = through;
     const instant takes = random_.percent(90) ? 50 * millisecond : 3 * second;

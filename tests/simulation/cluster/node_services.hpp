@@ -24,6 +24,7 @@ public:
         std::function<void()> running;
         std::function<void()> stopped;
         std::function<void(const promoter::chain_failure&)> failed;
+        std::function<void()> synced;
     };
 
     node_services(event_queue& events, random_source& random, service_programs& programs,
@@ -35,6 +36,7 @@ public:
     void start(arbiter::instant not_before) override;
     void stop() override;
     void pause() override { ++*asked_; }
+    void sync() override;
     promoter::chain_facts facts() const override;
 
 private:

@@ -28,6 +28,7 @@ struct resource_services final : daemon::services {
     }
     void stop() override { state = chain_state::stopping; }
     void pause() override { state = chain_state::unknown; }
+    void sync() override { ++syncs; }
     promoter::chain_facts facts() const override {
         promoter::chain_facts all;
         all.state = state;
@@ -36,6 +37,7 @@ struct resource_services final : daemon::services {
     }
     chain_state state = chain_state::unknown;
     instant address_at = 0;
+    unsigned syncs = 0;
 };
 
 // Node 1 of three; node 2 has the other replica.
@@ -90,7 +92,7 @@ struct node final : daemon::node_ports, arbiter::test::surroundings {
     void changed() override {}
     void refuse(daemon::asker /*who*/, const std::string& why) override { refusal = why; }
     void note(const std::string& /*line*/) override {}
-    void problem(const std::string& /*line*/) override {}
+    void problem(const std::string& line) override { last_problem = line; }
 
     // surroundings
     void command(node_id /*at*/, arbiter::engine_command what) override { due.push_back(what); }
@@ -146,11 +148,22 @@ struct node final : daemon::node_ports, arbiter::test::surroundings {
         settle();
     }
 
+    void services_fail(promoter::verb during) {
+        chain->state = chain_state::failed;
+        here->find(name)->services_failed({"step", during, "its reason"});
+        settle();
+    }
+    void report_to_itself() {
+        here->received(1, {false, {here->find(name)->report()}});
+        settle();
+    }
+
     arbiter::test::group daemons;
     instant clock = 100 * second;
     instant wakes = arbiter::never;
     bool dropped = false;
     std::string refusal;
+    std::string last_problem;
     arbiter::engine_facts engine;
     resource_services* chain = nullptr;
     std::deque<std::pair<engines::command, engines::engine_commands::on_end>> orders;
@@ -212,15 +225,7 @@ void a_demotion_that_failed_is_somebody_s_trouble(void**) {
     at.ends(command::demote, false);
     assert_string_equal(at.refusal.c_str(), "its reason");
     assert_string_equal(at.here->find(name)->trouble().c_str(), ""); // it may stay primary
-    at.here->leave(departure::standby);
-    at.services_end(chain_state::stopped);
-    at.ends(command::demote, false);
-    assert_string_equal(at.here->find(name)->trouble().c_str(),
-                        "the engine was not demoted: its reason");
-    assert_true(at.orders.empty());
-    at.after(20 * second); // twice as long as after the first time
-    at.services_end(chain_state::stopped);
-    at.ends(command::demote);
+    assert_int_equal(at.chain->state, chain_state::starting);
 }
 
 arbiter::report word_of_the_peer(bool primary) {
@@ -229,6 +234,86 @@ arbiter::report word_of_the_peer(bool primary) {
     its.running = its.up_to_date = its.connected = its.able = true;
     its.primary = primary;
     return {false, {its}};
+}
+
+void serve_beside_an_able_peer(node& at) {
+    at.is_promoted();
+    at.services_end(chain_state::running);
+    at.here->received(1, {true, {at.here->find(name)->report()}});
+    at.here->received(2, word_of_the_peer(false));
+}
+
+void a_move_whose_stop_fails_is_cancelled_and_can_be_repeated(void**) {
+    node at(true);
+    serve_beside_an_able_peer(at);
+    for (int round = 0; round < 2; ++round) {
+        at.daemons.at(2).book->propose(name, arbiter::move_to{2});
+        at.settle();
+        assert_int_equal(at.chain->state, chain_state::stopping);
+        at.services_fail(promoter::verb::stop);
+        assert_int_equal(at.chain->state, chain_state::starting);
+        assert_false(at.here->find(name)->record()->moving);
+        assert_true(at.here->find(name)->cancelled_move().ends_with("stopped: its reason"));
+        at.services_end(chain_state::running);
+        at.after(1000 * second);
+        assert_int_equal(at.chain->state, chain_state::running);
+    }
+    assert_true(at.orders.empty());
+    assert_int_equal(at.chain->syncs, 0);
+}
+
+void a_standby_whose_demotion_is_refused_keeps_the_services(void**) {
+    node at(true);
+    serve_beside_an_able_peer(at);
+    at.here->leave(departure::standby);
+    at.report_to_itself();
+    at.services_end(chain_state::stopped);
+    for (int attempt = 0; attempt < 4; ++attempt) {
+        at.ends(command::demote, false);
+        assert_true(at.orders.empty());
+        at.after(second);
+    }
+    assert_int_equal(at.chain->state, chain_state::starting);
+    assert_true(at.here->cancelled_moves().ends_with("the engine was not demoted: its reason"));
+    at.services_end(chain_state::running);
+    at.report_to_itself();
+    at.after(1000 * second);
+    assert_true(at.orders.empty());
+    at.here->leave(departure::standby);
+    at.services_end(chain_state::stopped);
+    at.ends(command::demote);
+}
+
+void a_failed_service_is_synced_before_it_is_demoted_by_force(void**) {
+    node at(true);
+    serve_beside_an_able_peer(at);
+    at.services_fail(promoter::verb::look);
+    at.report_to_itself();
+    at.after(100 * second); // a slow stop outlasts the pause after the failure
+    at.report_to_itself();
+    assert_int_equal(at.chain->state, chain_state::stopping);
+    at.services_fail(promoter::verb::stop);
+    assert_int_equal(at.chain->syncs, 1);
+    assert_true(at.orders.empty());
+    at.here->find(name)->services_synced({});
+    at.ends(command::demote_with_errors);
+    assert_true(at.here->find(name)->report().trouble.starts_with("demoted by force after a sync"));
+}
+
+void failures_in_a_row_do_not_lengthen_the_pause(void**) {
+    node at(true);
+    serve_beside_an_able_peer(at);
+    at.services_fail(promoter::verb::look);
+    at.report_to_itself();
+    at.services_fail(promoter::verb::stop);
+    at.here->find(name)->services_synced(tl::unexpected(error{"too many open files", {}, {}, 0}));
+    at.ends(command::demote_with_errors, false);
+    for (int again = 0; again < 7; ++again) {
+        at.services_fail(promoter::verb::stop);
+        assert_true(at.last_problem.ends_with("tried again in 10 s"));
+    }
+    assert_true(at.orders.empty());
+    assert_int_equal(at.chain->syncs, 1);
 }
 
 void a_node_that_leaves_waits_for_its_successor_and_not_for_ever(void**) {
@@ -298,6 +383,10 @@ int main() {
         cmocka_unit_test(a_demotion_by_hand_holds_while_the_record_is_being_changed),
         cmocka_unit_test(a_promotion_that_failed_is_tried_again_after_a_while),
         cmocka_unit_test(a_demotion_that_failed_is_somebody_s_trouble),
+        cmocka_unit_test(a_move_whose_stop_fails_is_cancelled_and_can_be_repeated),
+        cmocka_unit_test(a_standby_whose_demotion_is_refused_keeps_the_services),
+        cmocka_unit_test(a_failed_service_is_synced_before_it_is_demoted_by_force),
+        cmocka_unit_test(failures_in_a_row_do_not_lengthen_the_pause),
         cmocka_unit_test(a_node_that_leaves_waits_for_its_successor_and_not_for_ever),
         cmocka_unit_test(the_address_waits_for_the_report_of_a_node_that_has_rejoined),
         cmocka_unit_test(an_engine_that_still_sees_its_peer_pings_it_before_it_outdates),

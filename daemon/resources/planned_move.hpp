@@ -1,0 +1,41 @@
+// A move that an administrator or `move-back` has asked of a healthy Primary. If the Primary cannot
+// give up its device, it cancels the move and keeps the services, until a move is requested again.
+// Sans I/O.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "daemon/arbiter/record.hpp"
+
+namespace lockstep::daemon {
+
+// Other nodes recognize these beginnings: of a warning, and of a report's trouble.
+constexpr std::string_view move_cancelled_words = "the move was cancelled";
+constexpr std::string_view forced_demotion_words = "demoted by force";
+
+class planned_move {
+public:
+    // Returns true if the demotion should be tried again. udev opens a device for a moment after
+    // an unmount, and a state change of a peer may be under way.
+    bool note_refused_demotion();
+    void cancel(const std::string& reason);
+    void reset();
+
+    // Returns true if this node must claim its role again, which takes the move out of the record.
+    // A new move in the record ends the cancellation.
+    bool follow(const arbiter::resource_record& record);
+
+    bool is_cancelled() const { return !cancellation_.empty(); }
+    const std::string& cancellation() const { return cancellation_; }
+
+private:
+    std::string cancellation_;
+    unsigned cancellations_ = 0;
+    unsigned refused_demotions_ = 0;
+    bool was_moving_ = false;
+    std::optional<arbiter::version> claimed_upon_;
+};
+
+} // namespace lockstep::daemon
