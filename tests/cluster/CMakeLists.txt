@@ -24,6 +24,11 @@ foreach(topology IN ITEMS pair fenced_pair tiebreaker three fenced_three)
                                                 ${CMAKE_BINARY_DIR}/stage ${topology})
   set_tests_properties(supervision_${topology} PROPERTIES LABELS cluster TIMEOUT 900)
 endforeach()
+foreach(topology IN ITEMS pair three fenced_three)
+  add_test(NAME host_${topology} COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/host_scenarios.py
+                                         ${CMAKE_BINARY_DIR}/stage ${topology})
+  set_tests_properties(host_${topology} PROPERTIES LABELS cluster TIMEOUT 900)
+endforeach()
 add_test(NAME pair
          COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/pair_scenarios.py ${CMAKE_BINARY_DIR}/stage)
 set_tests_properties(pair PROPERTIES LABELS cluster TIMEOUT 400)
