@@ -167,7 +167,8 @@ def a_full_run_is_reported_and_does_not_prevent_a_takeover(it, client):
         node.run("lockstep", "reload")
     for node in it.replicas[1:]:
         node.shell(f"""set -e; ln -s /tmp/pid {commit_log.PID}
-            mount -o remount,size=1M /run; ! cat /dev/zero >/run/fill""")
+            mount -o remount,size=1M /run; ! cat /dev/zero >/run/fill
+            mount -o remount,nr_inodes=300 /run; ! seq -f /run/%g 300 | xargs touch""")
     it.alpha.power_off()
     heir = client.until_served(20)  # without an announcement the client would wait for its ARP cache
     says(heir, f"system-disk fault on {heir.name}: /run is full")
