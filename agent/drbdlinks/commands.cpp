@@ -116,6 +116,14 @@ int complain_of_mountpoint(verb what, const std::string& file, const console& to
                         what == verb::monitor ? code_monitor_no_mountpoint : code_no_mountpoint});
 }
 
+int start_or_stop(bool starts, const invocation& how, const configuration& of, const console& to) {
+    const int code = starts ? start(how, of, to) : stop(how, of, to);
+    if (code == 0) {
+        starts ? remember_started(how.file) : forget_started(how.file);
+    }
+    return code;
+}
+
 int carry_out(const invocation& how, const configuration& of, const console& to) {
     if (of.mountpoint.empty() && needs_mountpoint(how.what)) {
         return complain_of_mountpoint(how.what, how.file, to);
@@ -125,16 +133,15 @@ int carry_out(const invocation& how, const configuration& of, const console& to)
     const owned_fd lock = changes ? lock_configuration(how.file) : owned_fd();
     switch (how.what) {
     case verb::start:
-        return start(how, of, to);
     case verb::stop:
-        return stop(how, of, to);
+        return start_or_stop(how.what == verb::start, how, of, to);
     case verb::automatic: {
         const auto mounted = is_mounted(of.mountpoint);
         if (!mounted) {
             return to.complain(mounted.error());
         }
         to.remark(1, fmt::format("{} is {}mounted", of.mountpoint, *mounted ? "" : "not "));
-        return *mounted ? start(how, of, to) : stop(how, of, to);
+        return start_or_stop(*mounted, how, of, to);
     }
     case verb::status:
         return status(how, of, to);
@@ -186,6 +193,11 @@ int run_for_file(const invocation& how, console& to) {
     if (!read) {
         if (read.error().code == code_no_file) {
             return without_file(how, read.error(), to);
+        }
+        if (const auto started = read_started(how.file);
+            started && (how.what == verb::stop || how.what == verb::monitor)) {
+            to.warn(read.error().text() + "; using the configuration of the last start");
+            return carry_out(how, *started, to);
         }
         const int code = to.complain(read.error());
         return how.what == verb::validate ? code_not_configured : code;

@@ -62,11 +62,23 @@ result<> write_all(const owned_fd& fd, const std::string& text) {
     return ::fsync(fd.get()) == 0 ? result<>{} : fail_errno(errno, "can't write");
 }
 
-} // namespace
+// For files in /run that belong to one configuration.
+std::string name_for(const std::string& file) {
+    std::error_code ignored;
+    return fmt::format("drbdlinks-{:x}", fs::hash_value(fs::weakly_canonical(file, ignored)));
+}
 
-result<configuration> read_configuration(const std::string& file) {
+std::string started_copy_of(const std::string& file) {
+    return private_lock_path(name_for(file) + ".started");
+}
+
+std::vector<std::string> with_extra_files(const std::string& file) {
     std::vector<std::string> all = files_in(extra_directory, ".conf");
     all.insert(all.begin(), file);
+    return all;
+}
+
+result<configuration> read_files(const std::vector<std::string>& all) {
     std::vector<call> calls;
     for (const std::string& each : all) {
         const auto text = read_all(each);
@@ -82,14 +94,39 @@ result<configuration> read_configuration(const std::string& file) {
     return understand(calls);
 }
 
+} // namespace
+
+result<configuration> read_configuration(const std::string& file) {
+    return read_files(with_extra_files(file));
+}
+
+void remember_started(const std::string& file) {
+    std::string text;
+    for (const std::string& each : with_extra_files(file)) {
+        text += read_all(each).value_or("") + '\n';
+    }
+    const std::string copy = started_copy_of(file);
+    const std::string unfinished = copy + ".new";
+    const owned_fd fd(::open(unfinished.c_str(), O_CREAT | O_TRUNC | O_WRONLY | O_CLOEXEC, 0600));
+    if (!fd.valid() || !write_all(fd, text) || ::rename(unfinished.c_str(), copy.c_str()) != 0) {
+        ::unlink(unfinished.c_str());
+        forget_started(file);
+    }
+}
+
+void forget_started(const std::string& file) {
+    ::unlink(started_copy_of(file).c_str());
+}
+
+result<configuration> read_started(const std::string& file) {
+    return read_files({started_copy_of(file)});
+}
+
 owned_fd lock_configuration(const std::string& file) {
     // Any user who can read the file could lock it, so only other users than root lock the file
     // itself.
-    std::error_code ignored;
-    owned_fd fd = ::geteuid() == 0
-                      ? open_private_lock(fmt::format(
-                            "drbdlinks-{:x}", fs::hash_value(fs::weakly_canonical(file, ignored))))
-                      : owned_fd(::open(file.c_str(), O_RDONLY | O_CLOEXEC));
+    owned_fd fd = ::geteuid() == 0 ? open_private_lock(name_for(file))
+                                   : owned_fd(::open(file.c_str(), O_RDONLY | O_CLOEXEC));
     while (fd.valid() && ::flock(fd.get(), LOCK_EX) != 0 && errno == EINTR) {
     }
     return fd;

@@ -19,6 +19,12 @@ constexpr int code_no_file = 4; // of an error for a file that does not exist
 // The file with those of /etc/drbdlinks.d, sorted by name: these belong to every configuration.
 result<configuration> read_configuration(const std::string& file);
 
+// What the files said at the last start, kept in /run until the stop. An error in the files must
+// not make a cluster manager take running links for failed, or prevent their stop.
+void remember_started(const std::string& file);
+void forget_started(const std::string& file);
+result<configuration> read_started(const std::string& file);
+
 // Keeps other calls with the same file waiting as long as it lives.
 owned_fd lock_configuration(const std::string& file);
 

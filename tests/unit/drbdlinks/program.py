@@ -462,6 +462,19 @@ def check_places(b):
     b.check("several configurations on one machine do not touch each other", found == (3, 0), found)
 
 
+def check_error_after_start(b):
+    before = b.prepare()
+    good = read(CONFIG)
+    b.run("start")
+    write(CONFIG, good + "lnik('/etc/other')\n")
+    done = [b.run("monitor"), b.run("stop")]
+    write(CONFIG, good)
+    b.check("a typo after the start fails neither monitor nor stop, and is named",
+            all(each.returncode == 0 and "lnik" in each.stderr for each in done) and tree() == before, *done)
+    write(CONFIG, good + "lnik('/etc/other')\n")
+    b.check("the next start refuses it", b.run("start").returncode != 0)
+
+
 def main():
     program = os.path.abspath(sys.argv[1])
     surroundings.enter()
@@ -470,7 +483,7 @@ def main():
                   check_start_and_stop, check_absence, check_bind_mounts, check_what_it_did_not_make, check_selinux,
                   check_shared_mount, check_restarts, check_clean, check_mountpoint, check_status,
                   check_destinations, check_initialize, check_names, check_failures,
-                  check_places):
+                  check_places, check_error_after_start):
         check(bench)
     return bench.tap.end()
 
