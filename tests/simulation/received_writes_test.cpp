@@ -339,7 +339,9 @@ void after_a_break_the_peers_cache_may_still_be_lost(void**) {
 // It is on its way to B's disk when the link is lost, and ends in the next resync: what that one
 // has marked is of the Primary's later writes, too.
 void a_write_of_an_earlier_connection_settles_nothing(void**) {
-    slow_peer it(protocol::c);
+    auto settings = settings_with(protocol::c);
+    settings.net.timeout_ds = 600; // B does not reconnect while its disk has an overdue write
+    slow_peer it(settings, 40 * millisecond);
     const auto pause = [&](bool paused) {
         it.run([&](replica::on_outcome done) {
             auto& machine = it.nodes[it.a]->machine();
