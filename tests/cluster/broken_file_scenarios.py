@@ -41,7 +41,7 @@ def a_daemon_starts_and_restarts_an_engine(it, client):
     before = processes_of(it.beta, "lockstep-engine")
     send_signal(before, 9)
     until(lambda: set(processes_of(it.beta, "lockstep-engine")) - set(before), "a new engine", 60)
-    until(lambda: it.beta.ask("drbdadm", "dstate", "r0").startswith("UpToDate/UpToDate"), "beta is in sync", 60)
+    until(lambda: "UpToDate/UpToDate" in it.beta.ask("drbdadm", "dstate", "r0"), "beta is in sync", 60)
     same(it.beta.try_run("drbdadm", "adjust", "r0").returncode, 10)
     served_by(client, it.alpha)
     repair(it)

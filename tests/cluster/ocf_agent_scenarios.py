@@ -197,6 +197,7 @@ def a_running_resource_is_promoted_despite_an_error_in_the_file(pair):
             answers(pair.alpha, action, code)
     finally:
         pair.alpha.run("mv", "/etc/drbd.conf.good", "/etc/drbd.conf")
+    answers(pair.alpha, "start", 0)
 
 
 def a_mistake_in_the_cluster_does_not_keep_it_from_stopping(pair):
