@@ -1,5 +1,6 @@
 #include "kernel/device/front_ends.hpp"
 
+#include <cerrno>
 #include <deque>
 #include <map>
 #include <utility>
@@ -166,8 +167,12 @@ void front_ends_of_resource::publish(const volume_properties& properties, on_don
         return;
     }
     if (auto exported = nbd_.publish(properties); !exported) {
-        later([done = std::move(done), exported] { done(exported); });
-        return;
+        // A full /run must not prevent a takeover by those who use the block device.
+        if (found->device == nullptr || exported.error().code != ENOSPC) {
+            later([done = std::move(done), exported] { done(exported); });
+            return;
+        }
+        settings_.warn("NBD is not served until the next promotion: " + exported.error().text());
     }
     found->properties = properties;
     found->published = true;

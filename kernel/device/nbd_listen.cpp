@@ -73,6 +73,10 @@ result<owned_fd> listen_unix(const std::string& path) {
         ::bind(made.get(), reinterpret_cast<const sockaddr*>(&address), sizeof address);
     const int error = errno;
     ::umask(before);
+    if (bound != 0 && error == ENOSPC) {
+        return fail("cannot make the NBD socket: its file system is full", path,
+                    "free some space, and some inodes", ENOSPC);
+    }
     if (bound != 0) {
         return fail_errno(error, "cannot make the NBD socket", path,
                           "make its directory, writable for root");
