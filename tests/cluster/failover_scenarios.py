@@ -65,7 +65,7 @@ def a_daemon_is_killed_while_frozen_writes_wait_for_it(it):
     it.cut(CLUSTER, it.voter)
     it.expect(members(it.voter))
     it.power_off(it.secondary)
-    asks = "grep -q qb-request /proc/$(pidof -s lockstep)/maps"
+    asks = "pidof lockstep && ss -xH state established src /run/lockstepd/control | grep -q ."
     until(lambda: primary.try_run("bash", "-c", asks).returncode == 0, "fence-peer asks the daemon")
     it.kill(primary, "lockstepd")
     it.start_daemon(primary)
