@@ -28,6 +28,7 @@ from pair import expect, same
 
 DISK = 64 << 20
 HEARTBEAT_SCRIPT = "/etc/ha.d/resource.d/drbddisk"
+NEEDRESTART = ("/etc/needrestart", "/etc/needrestart/conf.d", "/etc/needrestart/conf.d/lockstep.conf")
 SOURCES = ("/etc/apt/sources.list.d/debian.sources", "/etc/apt/sources.list")
 RESOURCE = """resource r0 {
     on alpha {
@@ -209,12 +210,11 @@ def lintian_objects_only_to_the_maintainers_address(machine):
 def nothing_is_installed_outside_of_the_usual_places(machine):
     for each in machine.installed:
         expect(each.startswith(("/etc/drbd", "/etc/lockstep.conf", "/etc/ha.d", "/usr/"))
-               or each in ("/.", "/etc", "/usr", "/etc/init.d", "/etc/init.d/drbd"),
+               or each in ("/.", "/etc", "/usr", "/etc/init.d", "/etc/init.d/drbd", *NEEDRESTART),
                f"the package has {each}")
     conffiles = machine.run("dpkg-query --show -f '${Conffiles}' lockstep").split()[::2]
     for each in sorted(machine.installed):
-        if each in ("/etc/init.d/drbd", HEARTBEAT_SCRIPT) or (each.startswith(("/etc/drbd", "/etc/lockstep."))
-                                          and each.endswith("conf")):
+        if each in ("/etc/init.d/drbd", HEARTBEAT_SCRIPT) or (each.startswith("/etc/") and each.endswith(".conf")):
             expect(each in conffiles, f"{each} is no conffile: an upgrade would replace it")
 
 
@@ -245,7 +245,7 @@ def its_removal_leaves_conffiles_and_what_is_known_of_disks(machine):
     left = machine.files() - machine.before
     allowed = {"/etc/drbd.conf", "/etc/drbd.d", "/etc/drbd.d/global_common.conf",
                "/etc/drbdlinks.conf", "/etc/init.d/drbd", "/etc/lockstep.conf", "/etc/ha.d",
-               "/etc/ha.d/resource.d", HEARTBEAT_SCRIPT}
+               "/etc/ha.d/resource.d", HEARTBEAT_SCRIPT, *NEEDRESTART}
     expect({each for each in left if not each.startswith(("/var/lib/drbd", "/etc/rc"))} <= allowed,
            f"left: {sorted(left - allowed)}")
 
