@@ -1,6 +1,6 @@
 #include "kernel/format/checkpoint_block.hpp"
 
-#include <algorithm>
+#include <numeric>
 
 #include "kernel/base/check.hpp"
 #include "kernel/base/crc32c.hpp"
@@ -11,11 +11,11 @@ namespace lockstep::format {
 
 namespace {
 
-constexpr std::uint64_t sector_signature = 0x4c4f434b53544550; // "LOCKSTEP"
-constexpr std::uint32_t sector_version = 1;
-constexpr std::size_t sector_values_at = 12;
-constexpr std::size_t sector_crc_at = sector_bytes - 4;
-static_assert(sector_values_at + sizeof(checkpoint_table) == sector_crc_at);
+constexpr std::uint16_t block_signature = 0x4c31; // "L1", in the upper half of the number
+constexpr std::size_t signature_at = 4;
+constexpr std::size_t block_crc_at = 8;
+constexpr std::size_t counters_at = 16;
+static_assert(counters_at + sizeof(checkpoint_table) == sector_bytes);
 
 // Byte offsets of both tables, and how many entries they have.
 struct table_places {
@@ -24,10 +24,7 @@ struct table_places {
     std::size_t entries;
 };
 
-constexpr std::size_t counters_sector_at = sector_bytes;
-constexpr std::size_t times_sector_at = std::size_t{2} * sector_bytes;
-constexpr table_places in_log_block{counters_sector_at + sector_values_at,
-                                    times_sector_at + sector_values_at, peers_max};
+constexpr table_places in_log_block{counters_at, sector_bytes, peers_max};
 
 table_places in_padding_of(const_byte_span superblock_bytes) {
     LOCKSTEP_CHECK(superblock_bytes.size() == block_bytes);
@@ -57,20 +54,12 @@ checkpoint_block take_tables(table_places at, const_byte_span block) {
     return value;
 }
 
-void seal_sector(byte_span sector) {
-    byte_writer head(sector);
-    head.put(sector_signature);
-    head.put(sector_version);
-    const std::uint32_t crc = crc32c_update(0, sector.first(sector_crc_at));
+// The raw CRC of such a sector is zero, as that of an empty one.
+void append_own_crc(byte_span sector) {
+    const std::uint32_t crc = crc32c_update(0, sector.first(sector_bytes - 4));
     for (unsigned index = 0; index < 4; ++index) {
-        sector[sector_crc_at + index] = static_cast<std::byte>(crc >> (8 * index));
+        sector[sector_bytes - 4 + index] = static_cast<std::byte>(crc >> (8 * index));
     }
-}
-
-bool is_sealed(const_byte_span sector) {
-    byte_reader head(sector);
-    return head.take<std::uint64_t>() == sector_signature &&
-           head.take<std::uint32_t>() == sector_version && crc32c_update(0, sector) == 0;
 }
 
 } // namespace
@@ -81,21 +70,21 @@ void encode(const checkpoint_block& value, byte_span block) {
         return;
     }
     put_tables(value, in_log_block, block);
-    seal_sector(block.subspan(counters_sector_at, sector_bytes));
-    seal_sector(block.subspan(times_sector_at, sector_bytes));
+    append_own_crc(block.subspan(sector_bytes, sector_bytes));
+    byte_writer head(block.subspan(signature_at));
+    head.put(block_signature);
+    head.put(static_cast<std::uint16_t>(
+        std::accumulate(value.bitmap_times.begin(), value.bitmap_times.end(), std::uint64_t{0})));
+    head.put(std::uint32_t{0});
+    store_big(block.data() + block_crc_at, crc32c_update(0, block));
     LOCKSTEP_CHECK(decode_checkpoint_block(block) == value);
 }
 
 checkpoint_block decode_checkpoint_block(const_byte_span block) {
-    LOCKSTEP_CHECK(block.size() == block_bytes);
-    checkpoint_block value = take_tables(in_log_block, block);
-    if (!is_sealed(block.subspan(counters_sector_at, sector_bytes))) {
-        value.counters = {};
-    }
-    if (!is_sealed(block.subspan(times_sector_at, sector_bytes))) {
-        value.bitmap_times = {};
-    }
-    return value;
+    const al_block found = decode_al_block(block);
+    const bool is_ours =
+        found.valid && found.type == al_type_initialized && found.number >> 16U == block_signature;
+    return is_ours ? take_tables(in_log_block, block) : checkpoint_block{};
 }
 
 checkpoint_block checkpoints_in_padding(const_byte_span superblock_bytes) {

@@ -2,12 +2,12 @@
 // leaves out of the ring of transactions. The superblock has no room for them, because libblkid
 // recognizes it only while its padding is zero.
 //
-//   sector 0   the header of an initialized log block, which has no content for DRBD
-//   sector 1   "LOCKSTEP" | version u32 | 31 x (own u64, seen u64)    | CRC
-//   sector 2   "LOCKSTEP" | version u32 | 31 x bitmap time u64, zeros | CRC
+//   sector 0   log magic | "L1", sum of the times u16 | CRC | "initialized" | 0 u16 | counters
+//   sector 1   31 x bitmap time u64 | zeros | raw CRC-32C of this sector, little-endian
 //
-// Each of these sectors ends with its raw CRC-32C, little-endian. Such a sector adds nothing to the
-// checksum of the block, so the block stays a valid log block even if a write of it is torn.
+// DRBD ignores an initialized block. Sector 1 adds nothing to the CRC of the block, so the block
+// stays valid even if a write of it is torn. The sum is never read: it makes blocks with different
+// times differ for a resync or a verify by CRC-32C, where old metadata have become data.
 // A program that does not know the block overwrites it, and all values are then unknown.
 #pragma once
 
@@ -45,7 +45,7 @@ inline std::uint64_t checkpoint_block_index(al_striping ring) {
 // Fills a block of 4096 bytes; no allocation. Without any value it equals what create-md writes.
 void encode(const checkpoint_block& value, byte_span block);
 
-// Takes any 4096 bytes. A sector without the signature, version and CRC gives unknown values.
+// Takes any 4096 bytes. Without the signature and a valid CRC, all values are unknown.
 checkpoint_block decode_checkpoint_block(const_byte_span block);
 
 // Version 0.2.0 kept these values in the padding of the superblock, and later versions clear it. If

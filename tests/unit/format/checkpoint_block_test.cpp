@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <vector>
 
+#include "kernel/base/crc32c.hpp"
 #include "kernel/format/activity_log.hpp"
 #include "kernel/format/al_replay.hpp"
 #include "kernel/format/superblock_v09.hpp"
@@ -47,7 +48,7 @@ void a_torn_write_leaves_a_valid_log_and_the_old_or_new_counters(void**) {
             assert_int_equal(replay.valid_blocks, al_blocks_min);
             assert_true(replay.outcome == al_outcome::nothing_to_do);
             assert_true(decode_checkpoint_block(last).counters ==
-                        ((sectors & 2U) != 0 ? after : before).counters);
+                        ((sectors & 1U) != 0 ? after : before).counters);
         }
     }
 }
@@ -60,6 +61,17 @@ void a_transaction_or_a_damaged_sector_gives_unknown_values(void**) {
     bytes = encoded(filled_from(7));
     bytes[600] ^= std::byte{1};
     assert_true(decode_checkpoint_block(bytes).counters == checkpoint_table{});
+}
+
+// After a growth they lie among the data, which csums-alg may compare by that CRC.
+void different_blocks_have_different_crcs(void**) {
+    const checkpoint_block one = filled_from(7);
+    checkpoint_block other = one;
+    ++other.counters[3].seen;
+    assert_int_not_equal(crc32c(encoded(one)), crc32c(encoded(other)));
+    other = one;
+    ++other.bitmap_times[3];
+    assert_int_not_equal(crc32c(encoded(one)), crc32c(encoded(other)));
 }
 
 void the_padding_of_a_superblock_stays_zero(void**) {
@@ -103,6 +115,7 @@ int main() {
     const CMUnitTest tests[] = {
         cmocka_unit_test(a_torn_write_leaves_a_valid_log_and_the_old_or_new_counters),
         cmocka_unit_test(a_transaction_or_a_damaged_sector_gives_unknown_values),
+        cmocka_unit_test(different_blocks_have_different_crcs),
         cmocka_unit_test(the_padding_of_a_superblock_stays_zero),
         cmocka_unit_test(the_padding_of_an_earlier_version_is_read_and_is_newer),
     };
