@@ -278,7 +278,11 @@ struct promoted_without_disk : leaning_primary {
             nodes[b]->machine().detach(0, false, std::move(done));
         });
         connect_both();
-        wait([&] { return peer_disk_of(b) == disk::up_to_date; }, "connected");
+        wait(
+            [&] {
+                return peer_disk_of(b) == disk::up_to_date && peer_disk_of(a) == disk::diskless;
+            },
+            "connected");
         expect(secondary(a) && primary(b), "B is Primary in A's place");
     }
 };

@@ -102,20 +102,27 @@ void not_after_the_survivor_was_told_that_its_data_count(void**) {
 }
 
 // The one that is to be the target never heard of it, and has all as before.
+// The delays of the network decide which node is first, so several timings are tried.
 void a_source_that_nobody_agreed_to_takes_nothing_along(void**) {
-    observed pair;
-    overwrite_the_survivor(pair);
-    pair.come_back(story::a);
-    pair.wait(
-        [&] {
-            return pair.volume(story::a).at[only_peer].state.connection == connection::wf_bitmap_s;
-        },
-        "the crashed Primary has decided to be the source");
-    pair.net.faults.cut = true;
-    pair.expect(pair.volume(story::b).at[only_peer].state.connection < connection::connected,
-                "the survivor has not heard of it");
-    pair.run_for(second);
-    assert_true(pair.seen.has_all(story::b));
+    unsigned reached = 0;
+    for (unsigned timing = 0; timing < 8; ++timing) {
+        observed pair;
+        pair.write_blocks(story::a, timing);
+        overwrite_the_survivor(pair);
+        pair.come_back(story::a);
+        const auto connection_of = [&pair](unsigned side) {
+            return pair.volume(side).at[only_peer].state.connection;
+        };
+        pair.wait([&] { return connection_of(story::a) == connection::wf_bitmap_s; },
+                  "the crashed Primary has decided to be the source");
+        pair.net.faults.cut = true;
+        if (connection_of(story::b) < connection::connected) { // the survivor has not heard of it
+            ++reached;
+            pair.run_for(second);
+            assert_true(pair.seen.has_all(story::b));
+        }
+    }
+    assert_true(reached > 0);
 }
 
 // A node that crashes in sync has no base for anything; the source of a resync has one.
