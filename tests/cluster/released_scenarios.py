@@ -205,6 +205,18 @@ def released_checkpoints_reveal_a_restored_snapshot(stage):
             holds(it.alpha, "survivors", 56)
 
 
+def the_original_drbdmeta_applies_a_log_with_a_checkpoint_block(stage):
+    for kind, version, peers in ("pair-v08", "v08", 1), ("mesh", "v09", 2):
+        with deployment("released", stage, kind) as it:
+            record_snapshot(it)
+            it.alpha.power_off()
+            image = it.alpha.disks["sdb1"][0]
+            same(Path(image).read_bytes()[-8192:][4:6], b"L1")
+            said = run("/usr/sbin/drbdmeta", "--force", "-", version, image, "internal", "apply-al").stdout
+            same(said.splitlines()[-1], f"Marked additional {36 * peers} MB as out-of-sync based on AL.")
+            expect("corrupt" not in said and "ASSERT" not in said, said)
+
+
 def released_history_standby_maintenance_undo_and_scrub_files_are_read(stage):
     with deployment("released", stage, "pair-v08") as it:
         load(it, "51837eae", "pair-operated")
@@ -232,6 +244,7 @@ def run_all():
         a_released_mesh_resumes,
         released_positions_decide_the_resync_within_a_generation,
         released_checkpoints_reveal_a_restored_snapshot,
+        the_original_drbdmeta_applies_a_log_with_a_checkpoint_block,
         released_history_standby_maintenance_undo_and_scrub_files_are_read,
     ], sys.argv[1])
 
