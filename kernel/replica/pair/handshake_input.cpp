@@ -15,9 +15,12 @@ static bool attaches_disk(const peer_volume& target) {
 }
 
 // DRBD 8.4 cannot be told of an unbroken resync. But if it has gone on from our generation, it
-// becomes the source anyway, and this node need not take its own leftover marks for changes.
+// becomes the source anyway, and this node need not take its own leftover marks for changes. A disk
+// that is attached while connected has no timeout for the peer's decision, so it does not rely on
+// it.
 static bool drbd_has_gone_on(const peer_volume& target, const state::handshake_input& input) {
-    return !input.peer_is_lockstep && !target.peer.is_numbered() && !input.peer.discard_my_data &&
+    return !input.peer_is_lockstep && target.own.state.disk != disk::negotiating &&
+           !target.peer.is_numbered() && !input.peer.discard_my_data &&
            state::identity(input.self.uuids.current) == state::identity(input.peer.uuids.bitmap);
 }
 
