@@ -69,7 +69,9 @@ void node_fencing::run(const course_step& what) {
     }
     if (what.action == power::on) {
         switch_node(what);
-    } else if (const std::string obstacle = unfencing_.obstacle(used.name); !obstacle.empty()) {
+        return;
+    }
+    if (const std::string obstacle = unfencing_.obstacle(used.name); !obstacle.empty()) {
         ended(obstacle);
     } else if (watch_.is_unchecked(used.name)) {
         check_device(what);
