@@ -50,6 +50,7 @@ int run(const daemon::daemon_settings& settings) {
 
 } // namespace
 
+// NOLINTNEXTLINE(bugprone-exception-escape): CLI11 throws only for a wrong definition of an option
 int main(int argc, char** argv) {
     daemon::daemon_settings settings;
     daemon::log_targets log;

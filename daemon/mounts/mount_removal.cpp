@@ -11,7 +11,6 @@
 #include <cerrno>
 #include <cstring>
 #include <map>
-#include <ranges>
 
 #include <fmt/format.h>
 
@@ -188,8 +187,8 @@ void mount_removal::sync(const mount_table& table, const selection& is_selected)
 // The newest mount goes first, and a refusal ends the attempt. So the original mount of a file
 // system stays for as long as a later one is in use.
 void mount_removal::remove_selected(const mount_table& table, const selection& is_selected) {
-    for (const mount_entry& each : table | std::views::reverse) {
-        if (is_selected(each) && !remove_tree(table, each)) {
+    for (auto each = table.rbegin(); each != table.rend(); ++each) {
+        if (is_selected(*each) && !remove_tree(table, *each)) {
             return;
         }
     }
@@ -202,15 +201,15 @@ bool mount_removal::remove_tree(const mount_table& table, const mount_entry& top
         report_.is_busy = true;
         return refuse(top, "it is the root directory");
     }
-    for (const mount_entry& each : table | std::views::reverse) {
-        if (each.parent != top.id) {
+    for (auto each = table.rbegin(); each != table.rend(); ++each) {
+        if (each->parent != top.id) {
             continue;
         }
         // Unmounts propagate: below a recursive bind mount of /dev they would remove /dev/pts.
         if (!file_systems_.contains(top.device) && is_visible(top)) {
             ::mount(nullptr, top.target.c_str(), nullptr, MS_SLAVE, nullptr);
         }
-        if (!remove_tree(table, each)) {
+        if (!remove_tree(table, *each)) {
             return false;
         }
     }
