@@ -53,9 +53,9 @@ std::vector<control::request> requests_for_nodes(const control::snapshot& before
     made.as_mesh = before.is_mesh;
     made.is_drbd_9_mode = before.is_mesh && before.is_drbd_9_mode; // a pair must stay one
     std::vector<control::request> all = {made};
-    for (const control::snapshot* view : before.views()) {
-        const control::numbered_peer* const peer = view->named_peer();
-        if (peer == nullptr) {
+    for (const control::connection_snapshot& connection : before.connections) {
+        const auto& peer = connection.peer;
+        if (!peer) {
             continue;
         }
         made.what = control::command::new_peer;
@@ -72,9 +72,9 @@ std::vector<control::request> requests_for_nodes(const control::snapshot& before
     return all;
 }
 
-control::request request_for_peer(const control::snapshot& before) {
+control::request request_for_peer(const control::connection_snapshot& before) {
     control::request made;
-    if (const control::numbered_peer* const peer = before.named_peer()) {
+    if (const auto& peer = before.peer) {
         made.what = control::command::connect_peer;
         made.peer_node_id = peer->node_id;
         return made;
@@ -86,16 +86,17 @@ control::request request_for_peer(const control::snapshot& before) {
     return made;
 }
 
-replica::recovery_facts facts_towards(const control::snapshot& before) {
+replica::recovery_facts facts_towards(const control::snapshot& before,
+                                      const control::connection_snapshot& connection) {
     replica::recovery_facts facts;
-    facts.link = before.link;
+    facts.link = connection.link;
     facts.is_auto_promoted = before.is_auto_promoted;
-    facts.parted = before.gave_up == "yes"           ? replica::parting::refused
-                   : before.gave_up == "split-brain" ? replica::parting::split_brain
-                                                     : replica::parting::by_command;
+    facts.parted = connection.gave_up == "yes"           ? replica::parting::refused
+                   : connection.gave_up == "split-brain" ? replica::parting::split_brain
+                                                         : replica::parting::by_command;
     for (const control::volume_snapshot& each : before.volumes) {
         const auto number = static_cast<replica::volume_number>(each.volume);
-        facts.states[number] = each.state;
+        facts.states[number] = {each.state, connection.peer_device(each.volume).state};
         facts.volumes[number] = {each.current_uuid, each.has_quorum};
     }
     return facts;
@@ -171,9 +172,9 @@ std::vector<control::request> requests_for_volumes(const control::snapshot& befo
         made.minor = each.minor;
         made.volume = each.volume;
         all.emplace_back(made).discard_granularity_bytes = each.discard_granularity_bytes;
-        for (const control::snapshot* view : before.views()) {
-            if (const auto* const peer = view->named_peer();
-                peer != nullptr && peer->volume_settings.contains(each.volume)) {
+        for (const control::connection_snapshot& connection : before.connections) {
+            if (const auto& peer = connection.peer;
+                peer && peer->volume_settings.contains(each.volume)) {
                 control::request& rates = all.emplace_back(made);
                 rates.what = control::command::peer_device_options;
                 rates.peer_node_id = peer->node_id;
@@ -196,18 +197,19 @@ std::vector<control::request> requests_for_volumes(const control::snapshot& befo
 
 std::vector<control::request> requests_for_peers(const control::snapshot& before) {
     std::vector<control::request> all;
-    for (const control::snapshot* view : before.views()) {
-        if (view->has_net) {
-            all.push_back(request_for_peer(*view));
+    for (const control::connection_snapshot& each : before.connections) {
+        if (each.has_net) {
+            all.push_back(request_for_peer(each));
         }
     }
     return all;
 }
 
 replica::per_peer<replica::recovery_facts> facts_of(const control::snapshot& before) {
-    replica::per_peer<replica::recovery_facts> all{{facts_towards(before)}};
-    for (const control::snapshot& view : before.further) {
-        all.values.push_back(facts_towards(view));
+    replica::per_peer<replica::recovery_facts> all{
+        {facts_towards(before, before.first_connection())}};
+    for (std::size_t at = 1; at < before.connections.size(); ++at) {
+        all.values.push_back(facts_towards(before, before.connections[at]));
     }
     return all;
 }

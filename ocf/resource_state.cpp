@@ -4,8 +4,6 @@
 #include <charconv>
 #include <string_view>
 
-#include "kernel/control/protocol/state_words.hpp"
-
 namespace lockstep::ocf {
 
 namespace {
@@ -25,13 +23,13 @@ state::disk disk_of(const std::string* word) {
     return state::disk::unknown;
 }
 
-peer_state peer_of(const control::snapshot& view) {
+peer_state peer_of(const control::connection_snapshot& connection) {
     peer_state peer;
-    peer.connected = peer.client = !view.volumes.empty();
-    peer.primary = view.peer_role == state::role::primary;
-    for (const control::volume_snapshot& each : view.volumes) {
+    peer.connected = peer.client = !connection.peer_devices.empty();
+    peer.primary = connection.peer_role == state::role::primary;
+    for (const control::peer_device_snapshot& each : connection.peer_devices) {
         peer.connected &= each.state.connection >= state::connection::connected;
-        peer.client &= control::peer_is_client(view, each);
+        peer.client &= each.client;
         peer.disks.push_back(each.state.peer_disk);
     }
     return peer;
@@ -64,8 +62,8 @@ resource_state state_of(const control::snapshot& engine) {
         now.disks.push_back(each.state.disk);
         now.minors.push_back(each.minor);
     }
-    for (const control::snapshot* view : engine.views()) {
-        now.peers.push_back(peer_of(*view));
+    for (const control::connection_snapshot& each : engine.connections) {
+        now.peers.push_back(peer_of(each));
     }
     return now;
 }

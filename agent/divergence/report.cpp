@@ -13,12 +13,14 @@ namespace lockstep::divergence {
 
 namespace {
 
+using control::connection_snapshot;
+using control::peer_device_snapshot;
 using control::snapshot;
 using control::volume_snapshot;
 using hosts = std::vector<std::string>;
 
-bool is_split(const snapshot* view) {
-    return view->gave_up == "split-brain";
+bool is_split(const connection_snapshot& connection) {
+    return connection.gave_up == "split-brain";
 }
 
 std::string time_text(std::uint64_t unix_time) {
@@ -40,22 +42,25 @@ std::string changes(const volume_snapshot& volume, const std::string& writer,
                                   volume.volume, writer, size_text(kib), other, time_text(since));
 }
 
-std::string describe_peer(const snapshot& view, const std::string& own, const std::string& peer) {
-    std::string text = is_split(&view) ? fmt::format("{}: split brain between {} and {}\n",
-                                                     view.resource, own, peer)
-                                       : fmt::format("{}: {} is not connected; a split brain is "
-                                                     "detected only when the nodes connect\n",
-                                                     view.resource, peer);
-    for (const volume_snapshot& each : view.volumes) {
+std::string describe_peer(const snapshot& state, const connection_snapshot& connection,
+                          const std::string& own, const std::string& peer) {
+    std::string text =
+        is_split(connection)
+            ? fmt::format("{}: split brain between {} and {}\n", state.resource, own, peer)
+            : fmt::format("{}: {} is not connected; a split brain is "
+                          "detected only when the nodes connect\n",
+                          state.resource, peer);
+    for (const volume_snapshot& each : state.volumes) {
+        const peer_device_snapshot& device = connection.peer_device(each.volume);
         if (!each.attached) {
             continue;
         }
-        text += changes(each, own, peer, each.out_of_sync_kib, each.changed_since) + "\n";
-        text += is_split(&view) && each.peer_changed_kib != 0
-                    ? fmt::format(
-                          "{} (as of {})\n",
-                          changes(each, peer, own, each.peer_changed_kib, each.peer_changed_since),
-                          time_text(each.peer_reported_at))
+        text += changes(each, own, peer, device.out_of_sync_kib, device.changed_since) + "\n";
+        text += is_split(connection) && device.peer_changed_kib != 0
+                    ? fmt::format("{} (as of {})\n",
+                                  changes(each, peer, own, device.peer_changed_kib,
+                                          device.peer_changed_since),
+                                  time_text(device.peer_reported_at))
                     : fmt::format("  volume {}: for the changes of {}, run this command there\n",
                                   each.volume, peer);
     }
@@ -76,9 +81,12 @@ std::string repair(const std::string& resource, const hosts& keep, const hosts& 
     return text;
 }
 
-std::string warn_of_undo_size(const snapshot& view, const std::string& own) {
-    for (const volume_snapshot& each : view.volumes) {
-        if (is_split(&view) && each.out_of_sync_kib + each.peer_changed_kib > each.undo_kib_max) {
+std::string warn_of_undo_size(const snapshot& state, const connection_snapshot& connection,
+                              const std::string& own) {
+    for (const volume_snapshot& each : state.volumes) {
+        const peer_device_snapshot& device = connection.peer_device(each.volume);
+        if (is_split(connection) &&
+            device.out_of_sync_kib + device.peer_changed_kib > each.undo_kib_max) {
             return fmt::format("\nThe repair may overwrite more than the {} that the undo file of "
                                "{} holds. Copy what you need from the losing side first.\n",
                                size_text(each.undo_kib_max), own);
@@ -90,7 +98,7 @@ std::string warn_of_undo_size(const snapshot& view, const std::string& own) {
 } // namespace
 
 bool has_split_brain(const snapshot& state) {
-    return std::ranges::any_of(state.views(), is_split);
+    return std::ranges::any_of(state.connections, is_split);
 }
 
 std::string describe_divergence(const snapshot& state, const host_names& names) {
@@ -98,19 +106,18 @@ std::string describe_divergence(const snapshot& state, const host_names& names) 
     std::string warning;
     hosts this_side{names.own};
     hosts other_side;
-    for (const snapshot* view : state.views()) {
-        const auto* const named = view->named_peer();
-        const std::string& peer =
-            named != nullptr && !named->name.empty() ? named->name : names.peer;
-        if (view->connection >= state::connection::wf_report_params) {
+    for (const connection_snapshot& connection : state.connections) {
+        const auto& named = connection.peer;
+        const std::string& peer = named && !named->name.empty() ? named->name : names.peer;
+        if (connection.is_linked()) {
             this_side.push_back(peer);
             continue;
         }
-        text += describe_peer(*view, names.own, peer);
-        if (is_split(view)) {
+        text += describe_peer(state, connection, names.own, peer);
+        if (is_split(connection)) {
             other_side.push_back(peer);
         }
-        warning = warning.empty() ? warn_of_undo_size(*view, names.own) : warning;
+        warning = warning.empty() ? warn_of_undo_size(state, connection, names.own) : warning;
     }
     if (other_side.empty()) {
         return text.empty()

@@ -33,18 +33,21 @@ changes::states changes::states_of(const std::vector<control::snapshot>& now) {
     states all;
     for (const control::snapshot& each : now) {
         all[each.resource + " role"] = state::name(each.role);
-        for (const control::snapshot* view : each.views()) {
-            all[each.resource + peer_suffix(*view) + " peer"] = state::name(view->peer_role);
+        for (const control::connection_snapshot& connection : each.connections) {
+            all[each.resource + peer_suffix(each, connection) + " peer"] =
+                state::name(connection.peer_role);
         }
         for (const control::volume_snapshot& volume : each.volumes) {
             const std::string name = each.volumes.size() == 1
                                          ? each.resource
                                          : fmt::format("{}/{}", each.resource, volume.volume);
             all[name + " disk"] = state::name(volume.state.disk);
-            for (const control::snapshot* view : each.views()) {
-                const state::volume_state& there = same_volume(*view, volume).state;
-                all[name + peer_suffix(*view) + " connection"] = state::name(there.connection);
-                all[name + peer_suffix(*view) + " peer's disk"] = state::name(there.peer_disk);
+            for (const control::connection_snapshot& connection : each.connections) {
+                const state::peer_part& there = connection.peer_device(volume.volume).state;
+                all[name + peer_suffix(each, connection) + " connection"] =
+                    state::name(there.connection);
+                all[name + peer_suffix(each, connection) + " peer's disk"] =
+                    state::name(there.peer_disk);
             }
         }
     }

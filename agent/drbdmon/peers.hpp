@@ -1,23 +1,25 @@
-// A volume is shown once for each peer, by the views of its resource.
+// How the monitors name a connection and its state.
 #pragma once
 
-#include <algorithm>
 #include <string>
+#include <string_view>
 
 #include "kernel/control/protocol/snapshot.hpp"
 
 namespace lockstep::drbdmon {
 
 // Nothing for a pair, whose peer needs no name.
-inline std::string peer_suffix(const control::snapshot& view) {
-    return view.is_mesh && view.named_peer() != nullptr ? ":" + view.named_peer()->name : "";
+inline std::string peer_suffix(const control::snapshot& resource,
+                               const control::connection_snapshot& connection) {
+    return resource.is_mesh && connection.peer ? ":" + connection.peer->name : "";
 }
 
-inline const control::volume_snapshot& same_volume(const control::snapshot& view,
-                                                   const control::volume_snapshot& as) {
-    const auto found =
-        std::ranges::find(view.volumes, as.volume, &control::volume_snapshot::volume);
-    return found != view.volumes.end() ? *found : as;
+inline std::string_view replication_text(const control::snapshot& resource,
+                                         const control::connection_snapshot& connection,
+                                         std::uint32_t volume) {
+    return connection.has_net || resource.is_mesh
+               ? state::name(connection.peer_device(volume).state.connection)
+               : "no peer";
 }
 
 } // namespace lockstep::drbdmon

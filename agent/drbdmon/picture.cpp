@@ -66,8 +66,7 @@ std::string duration(std::uint64_t seconds) {
                                         : fmt::format("{} h left", seconds / 3600);
 }
 
-line progress_of(const volume_snapshot& of, std::size_t columns) {
-    const control::progress_snapshot& progress = of.progress;
+line progress_of(const control::progress_snapshot& progress, std::size_t columns) {
     const std::string after = " " + progress_text(progress);
     constexpr std::size_t frame = 4; // two blanks, two brackets
     const std::size_t width =
@@ -77,20 +76,17 @@ line progress_of(const volume_snapshot& of, std::size_t columns) {
             {after, look::plain}};
 }
 
-std::string_view connection_of(const snapshot& resource, const volume_snapshot& volume) {
-    return resource.has_net || resource.is_mesh ? state::name(volume.state.connection) : "no peer";
-}
-
-line row_of(const snapshot& resource, const volume_snapshot& volume, const std::string& name,
-            look how, std::size_t columns) {
+line row_of(const snapshot& resource, const control::connection_snapshot& connection,
+            const volume_snapshot& volume, const std::string& name, look how, std::size_t columns) {
     constexpr std::size_t others = 9 + 1 + 14 + 1 + 21 + 1;
     const std::size_t width = columns > others + 8 ? columns - others : 8;
     const std::string disks =
-        fmt::format("{}/{}", state::name(volume.state.disk), state::name(volume.state.peer_disk));
+        fmt::format("{}/{}", state::name(volume.state.disk),
+                    state::name(connection.peer_device(volume.volume).state.peer_disk));
     return {{padded(name, width) + " ", how},
             {padded(state::name(resource.role), 9) + " ",
              resource.role == state::role::primary ? look::strong : look::plain},
-            {padded(connection_of(resource, volume), 14) + " ", look::plain},
+            {padded(replication_text(resource, connection, volume.volume), 14) + " ", look::plain},
             {cut(disks, 21), look::plain}};
 }
 
@@ -102,12 +98,13 @@ block block_of(const snapshot& resource, bool is_chosen, std::size_t columns) {
         const std::string name = resource.volumes.size() == 1
                                      ? resource.resource
                                      : fmt::format("{}/{}", resource.resource, each.volume);
-        for (const snapshot* view : resource.views()) {
-            const volume_snapshot& there = same_volume(*view, each);
-            made.lines.push_back(row_of(*view, there, name + peer_suffix(*view),
+        for (const control::connection_snapshot& connection : resource.connections) {
+            made.lines.push_back(row_of(resource, connection, each,
+                                        name + peer_suffix(resource, connection),
                                         is_chosen ? look::chosen : colour, columns));
-            if (there.progress.running) {
-                made.lines.push_back(progress_of(there, columns));
+            if (const auto& progress = connection.peer_device(each.volume).progress;
+                progress.running) {
+                made.lines.push_back(progress_of(progress, columns));
             }
         }
         if (!each.waiting_for.empty()) {

@@ -48,7 +48,7 @@ void tell_of_idle_options(const session& now) {
     }
 }
 
-// The resource, with only the volume that is named.
+// The resource, with only the peer and the volume that are named.
 result<control::snapshot> what_is_meant(const session& now) {
     const invocation& asked = now.asked;
     auto seen = now.nodes.of_resource(asked.object).and_then([](const client_pointer& engine) {
@@ -57,10 +57,8 @@ result<control::snapshot> what_is_meant(const session& now) {
     if (!seen) {
         return seen;
     }
-    if (const control::snapshot* const view = seen->towards(asked.peer_node_id)) {
-        control::snapshot meant = *view;
-        meant.further.clear();
-        seen = std::move(meant);
+    if (const auto* const named = seen->connection_to(asked.peer_node_id)) {
+        seen->connections = std::vector{*named};
     } else if (asked.peer_node_id) {
         return fail("", "unknown connection", "drbdsetup show tells the node-id of the peer.",
                     code_invalid_request);
@@ -92,7 +90,8 @@ int wait_for_volumes(const session& now, const control::snapshot& meant) {
     return exit_ok;
 }
 
-int print_generations(const session& now, const control::volume_snapshot& volume) {
+int print_generations(const session& now, const control::snapshot& meant) {
+    const control::volume_snapshot& volume = meant.volumes.front();
     if (!volume.attached) {
         now.terminal.complain("Device has no disk\n");
         return 1;
@@ -100,7 +99,8 @@ int print_generations(const session& now, const control::volume_snapshot& volume
     const auto peer = now.asked.peer_node_id;
     format::superblock_v09 shown;
     shown.peers.at(*peer).bitmap_index = 0;
-    format::put_pair(shown, superblock_of(volume),
+    format::put_pair(shown,
+                     superblock_of(volume, meant.first_connection().peer_device(volume.volume)),
                      volume.disk.fencing != options::fencing::dont_care);
     now.terminal.print(now.asked.row->name == "get-gi"
                            ? drbdmeta::generation_line(shown, peer) + "\n"
@@ -114,11 +114,11 @@ int run_query(const session& now, const control::snapshot& meant) {
         return wait_for_volumes(now, meant);
     }
     if (verb.ends_with("-gi")) {
-        return print_generations(now, meant.volumes.front());
+        return print_generations(now, meant);
     }
-    now.terminal.print(verb == "role"
-                           ? fmt::format("{}\n", state::name(meant.role))
-                           : fmt::format("{}\n", control::connection_word(meant.connection)));
+    now.terminal.print(verb == "role" ? fmt::format("{}\n", state::name(meant.role))
+                                      : fmt::format("{}\n", control::connection_word(
+                                                                meant.first_connection().state)));
     return exit_ok;
 }
 
@@ -140,7 +140,7 @@ int run_command_of_9(const session& now) {
     if (!request) {
         return run_query(now, *meant);
     }
-    if (request == command::disconnect && !meant->has_net) {
+    if (request == command::disconnect && !meant->first_connection().has_net) {
         return exit_ok;
     }
     invocation passed = control::needs_minor(*request) && !meant->volumes.empty()

@@ -75,8 +75,8 @@ result<client_pointer> engines::of_connection(const std::string& local,
     for (const sighting& each : all) {
         if (!each.state) {
             silent = &each;
-        } else if (each.state->has_net && each.state->local_address == local &&
-                   each.state->peer_address == peer) {
+        } else if (const auto& first = each.state->first_connection();
+                   first.has_net && first.local_address == local && first.peer_address == peer) {
             return engine_client::open(where_, each.resource);
         }
     }

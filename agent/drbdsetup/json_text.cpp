@@ -45,7 +45,7 @@ json device_json(const control::volume_snapshot& from) {
             {"lower-pending", from.lower_pending}};
 }
 
-void add_progress(json& object, const control::volume_snapshot& from) {
+void add_progress(json& object, const control::peer_device_snapshot& from) {
     const control::progress_snapshot& progress = from.progress;
     const std::uint64_t done =
         progress.total_bits - std::min(progress.left_bits, progress.total_bits);
@@ -59,14 +59,12 @@ void add_progress(json& object, const control::volume_snapshot& from) {
     object["percent-resync-done"] = percent(done, progress.total_bits);
 }
 
-json peer_device_json(const control::volume_snapshot& from) {
-    const std::uint64_t size_kib = from.size_sectors / 2;
-    const bool verify = from.state.connection == state::connection::verify_s ||
-                        from.state.connection == state::connection::verify_t;
+json peer_device_json(const control::peer_device_snapshot& from, std::uint64_t size_kib) {
+    const bool verify = state::is_verify(from.state.connection);
     json object = {{"volume", from.volume},
                    {"replication-state", control::replication_word(from.state.connection)},
                    {"peer-disk-state", state::name(from.state.peer_disk)},
-                   {"peer-client", false},
+                   {"peer-client", from.client},
                    {"resync-suspended", control::resync_suspended_words(from)},
                    {"received", from.received_kib},
                    {"sent", from.sent_kib},
@@ -98,37 +96,35 @@ json address_json(const std::string& normal) {
             {"family", normal.substr(0, family_end)}};
 }
 
-json paths_json(const control::snapshot& from) {
+json paths_json(const control::connection_snapshot& from) {
     json all = json::array();
     const auto add = [&all](const auto& path, bool is_established) {
         all.push_back({{"this_host", address_json(path.local_address)},
                        {"remote_host", address_json(path.peer_address)},
                        {"established", is_established}});
     };
-    if (const control::numbered_peer* const named = from.named_peer()) {
+    if (const auto& named = from.peer) {
         for (const control::network_path& each : named->paths) {
             add(each, control::is_established(from, each));
         }
     } else if (!from.local_address.empty()) {
-        add(from, from.connection >= state::connection::wf_report_params);
+        add(from, from.is_linked());
     }
     return all;
 }
 
-json connection_json(const control::snapshot& from) {
-    bool congested = false;
+json connection_json(const control::snapshot& whole, const control::connection_snapshot& from) {
     const control::in_flight sectors = control::in_flight_of(from);
-    const control::numbered_peer* named = from.named_peer();
+    const auto& named = from.peer;
     json peer_devices = json::array();
-    for (const control::volume_snapshot& volume : from.volumes) {
-        congested = congested || volume.congested;
-        peer_devices.push_back(peer_device_json(volume));
-        peer_devices.back()["peer-client"] = control::peer_is_client(from, volume);
+    for (const control::volume_snapshot& volume : whole.volumes) {
+        peer_devices.push_back(
+            peer_device_json(from.peer_device(volume.volume), volume.size_sectors / 2));
     }
-    json all = {{"peer-node-id", named != nullptr ? named->node_id : 0},
-                {"name", named != nullptr ? named->name : "peer"},
-                {"connection-state", control::connection_word(from.connection)},
-                {"congested", congested},
+    json all = {{"peer-node-id", named ? named->node_id : 0},
+                {"name", named ? named->name : "peer"},
+                {"connection-state", control::connection_word(from.state)},
+                {"congested", from.is_congested()},
                 {"peer-role", state::name(from.peer_role)},
                 {"tls", from.is_encrypted},
                 {"ap-in-flight", sectors.application},
@@ -155,9 +151,9 @@ json resource_json(const control::snapshot& from) {
         }
     }
     json connections = json::array();
-    for (const control::snapshot* view : from.views()) {
-        if (view->has_peer()) {
-            connections.push_back(connection_json(*view));
+    for (const control::connection_snapshot& each : from.connections) {
+        if (each.has_peer()) {
+            connections.push_back(connection_json(from, each));
         }
     }
     const char ordering = from.volumes.empty() ? 'f' : from.volumes.front().write_ordering;
@@ -219,7 +215,7 @@ json shown_resource_options(const control::snapshot& from) {
 
 // Likewise fencing, which belongs to the connection there: as weak as that of the weakest volume.
 json shown_net(const control::snapshot& from) {
-    json object = options_json(from.net);
+    json object = options_json(from.first_connection().net);
     const auto weakest = std::min_element(
         from.volumes.begin(), from.volumes.end(),
         [](const auto& a, const auto& b) { return a.disk.fencing < b.disk.fencing; });
@@ -238,11 +234,11 @@ json shown_resource(const control::snapshot& from) {
                    {"options", shown_resource_options(from)},
                    {"_this_host", {{"volumes", volumes}}},
                    {"connections", json::array()}};
-    if (from.has_net) {
-        json path = {{"_this_host", address_json(from.local_address)},
-                     {"_remote_host", address_json(from.peer_address)}};
+    if (const control::connection_snapshot& only = from.first_connection(); only.has_net) {
+        json path = {{"_this_host", address_json(only.local_address)},
+                     {"_remote_host", address_json(only.peer_address)}};
         object["connections"].push_back({{"paths", json::array({path})},
-                                         {"_cstate", control::connection_word(from.connection)},
+                                         {"_cstate", control::connection_word(only.state)},
                                          {"net", shown_net(from)}});
     }
     return object;
@@ -258,8 +254,8 @@ void put_options(json& into, const char* key, const shown_settings& entries) {
     }
 }
 
-json shown_connection(const control::snapshot& from, const control::numbered_peer& peer,
-                      bool with_defaults) {
+json shown_connection(const control::connection_snapshot& from, bool with_defaults) {
+    const control::numbered_peer& peer = *from.peer;
     json object = json::object();
     for (const control::network_path& each : peer.paths) {
         json& shown = peer.paths.size() == 1 ? object["path"] : object["paths"].emplace_back();
@@ -271,7 +267,7 @@ json shown_connection(const control::snapshot& from, const control::numbered_pee
     }
     put_options(object, "net",
                 settings_of_9(options::object::connection, peer.settings, with_defaults));
-    for (const control::volume_snapshot& volume : from.volumes) {
+    for (const control::peer_device_snapshot& volume : from.peer_devices) {
         if (const auto entries = settings_of_9(peer, volume.volume, with_defaults);
             !entries.empty()) {
             put_options(object["volumes"].emplace_back(json{{"volume_nr", volume.volume}}), "disk",
@@ -296,9 +292,9 @@ json shown_numbered(const control::snapshot& from, bool with_defaults) {
             put_options(added, "disk", settings_of_9(volume.disk, with_defaults));
         }
     }
-    for (const control::snapshot* view : from.views()) {
-        if (const control::numbered_peer* peer = view->named_peer()) {
-            object["connections"].push_back(shown_connection(*view, *peer, with_defaults));
+    for (const control::connection_snapshot& each : from.connections) {
+        if (each.peer) {
+            object["connections"].push_back(shown_connection(each, with_defaults));
         }
     }
     return object;

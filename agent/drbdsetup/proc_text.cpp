@@ -39,7 +39,7 @@ std::string amounts(const control::progress_snapshot& from) {
     return fmt::format("({}/{})K", left * kib_per_bit, from.total_bits * kib_per_bit);
 }
 
-char protocol_letter(const control::snapshot& from) {
+char protocol_letter(const control::connection_snapshot& from) {
     if (!from.has_net) {
         return ' ';
     }
@@ -57,31 +57,32 @@ char protocol_letter(const control::snapshot& from) {
 constexpr std::uint32_t disk_queue_requests = 128;
 
 // What holds the application up: frozen I/O, the network, the disk, or the last two.
-char congestion(const control::volume_snapshot& from) {
+char congestion(const control::volume_snapshot& from, const control::peer_device_snapshot& peer) {
     if (from.state.suspended() && from.upper_pending > 0) {
         return 'd';
     }
     const bool disk = from.lower_pending >= disk_queue_requests;
-    if (from.congested) {
+    if (peer.congested) {
         return disk ? 'a' : 'n';
     }
     return disk ? 'b' : '-';
 }
 
-std::string flags(const control::volume_snapshot& from) {
-    const state::volume_state& state = from.state;
+std::string flags(const control::volume_snapshot& from, const control::peer_device_snapshot& peer) {
+    const state::volume_state state{from.state, peer.state};
     std::string six = "r-----";
     six[0] = state.suspended() ? 's' : 'r';
     six[1] = state.sync_paused_after ? 'a' : '-';
     six[2] = state.sync_paused_peer ? 'p' : '-';
     six[3] = state.sync_paused_user ? 'u' : '-';
-    six[4] = congestion(from);
+    six[4] = congestion(from, peer);
     six[5] = from.al_suspended ? 's' : '-';
     return six;
 }
 
 std::string paragraph(const control::snapshot& whole, const control::volume_snapshot& from) {
-    const state::volume_state& state = from.state;
+    const control::peer_device_snapshot& peer = whole.first_connection().peer_device(from.volume);
+    const state::volume_state state{from.state, peer.state};
     if (state.connection == state::connection::standalone && state.disk == state::disk::diskless &&
         state.role == state::role::secondary) {
         return fmt::format("{:2}: cs:Unconfigured\n", from.minor);
@@ -91,12 +92,12 @@ std::string paragraph(const control::snapshot& whole, const control::volume_snap
                        "wo:{} oos:{}\n",
                        from.minor, state::name(state.connection), state::name(state.role),
                        state::name(state.peer_role), state::name(state.disk),
-                       state::name(state.peer_disk), protocol_letter(whole), flags(from),
-                       from.sent_kib, from.received_kib, from.written_kib, from.read_kib,
-                       from.al_writes, from.bm_writes, from.lower_pending, from.pending,
-                       from.unacked, from.upper_pending, from.epochs, from.write_ordering,
-                       from.out_of_sync_kib) +
-           progress_lines(from);
+                       state::name(state.peer_disk), protocol_letter(whole.first_connection()),
+                       flags(from, peer), peer.sent_kib, peer.received_kib, from.written_kib,
+                       from.read_kib, from.al_writes, from.bm_writes, from.lower_pending,
+                       peer.pending, peer.unacked, from.upper_pending, from.epochs,
+                       from.write_ordering, peer.out_of_sync_kib) +
+           progress_lines(peer);
 }
 
 } // namespace
@@ -124,7 +125,7 @@ std::string version_lines() {
     return std::string(version_line) + std::string(build_line);
 }
 
-std::string progress_lines(const control::volume_snapshot& volume) {
+std::string progress_lines(const control::peer_device_snapshot& volume) {
     const state::connection connection = volume.state.connection;
     const bool verify =
         connection == state::connection::verify_s || connection == state::connection::verify_t;

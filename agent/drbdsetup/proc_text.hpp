@@ -16,7 +16,7 @@ std::string proc_text(const std::vector<control::snapshot>& resources);
 std::string version_lines();
 
 // The line or two of a running resync or verify; empty if none runs.
-std::string progress_lines(const control::volume_snapshot& volume);
+std::string progress_lines(const control::peer_device_snapshot& volume);
 
 // Per mille done, as the kernel computes it: coarse on small devices.
 unsigned permille_of(const control::progress_snapshot& from);

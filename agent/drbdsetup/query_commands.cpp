@@ -56,6 +56,11 @@ const control::volume_snapshot* find_volume(const control::snapshot& in, std::ui
 struct volume_view {
     control::snapshot resource;
     control::volume_snapshot volume;
+
+    const control::peer_device_snapshot& peer() const {
+        return resource.first_connection().peer_device(volume.volume);
+    }
+    state::volume_state state() const { return {volume.state, peer().state}; }
 };
 
 result<volume_view> view_of_minor(const session& now) {
@@ -72,21 +77,21 @@ result<volume_view> view_of_minor(const session& now) {
 }
 
 std::string disks_text(const volume_view& of) {
-    std::string text = disk_text(of.volume);
-    for (const control::snapshot& towards : of.resource.further) {
-        if (const control::volume_snapshot* there = find_volume(towards, of.volume.minor)) {
-            text.insert(text.size() - 1, fmt::format("/{}", state::name(there->state.peer_disk)));
-        }
+    std::string text = disk_text(of.state());
+    for (std::size_t at = 1; at < of.resource.connections.size(); ++at) {
+        const auto& peer = of.resource.connections[at].peer_device(of.volume.volume);
+        text.insert(text.size() - 1, fmt::format("/{}", state::name(peer.state.peer_disk)));
     }
     return text;
 }
 
 } // namespace
 
-format::superblock superblock_of(const control::volume_snapshot& from) {
+format::superblock superblock_of(const control::volume_snapshot& from,
+                                 const control::peer_device_snapshot& peer) {
     format::superblock made;
     made.uuids.current = from.current_uuid;
-    made.uuids.bitmap = from.bitmap_uuid;
+    made.uuids.bitmap = peer.bitmap_uuid;
     made.uuids.history = {from.history_uuid[0], from.history_uuid[1]};
     made.flags = from.metadata_flags;
     return made;
@@ -103,10 +108,9 @@ int run_word(const session& now) {
     if (!view) {
         return now.refuse(view.error());
     }
-    const control::volume_snapshot& volume = view->volume;
-    now.terminal.print(command == "cstate"   ? connection_text(volume)
+    now.terminal.print(command == "cstate"   ? connection_text(view->state())
                        : command == "dstate" ? disks_text(*view)
-                                             : role_text(volume));
+                                             : role_text(view->state()));
     return exit_ok;
 }
 
@@ -115,13 +119,13 @@ int run_gi(const session& now) {
     if (!view) {
         return now.refuse(view.error());
     }
-    const state::volume_state& state = view->volume.state;
+    const state::volume_state state = view->state();
     if (state.disk == state::disk::diskless) {
         const bool unconfigured = state.connection == state::connection::standalone;
         now.terminal.complain(unconfigured ? "Device is unconfigured\n" : "Device has no disk\n");
         return 1;
     }
-    const format::superblock shown = superblock_of(view->volume);
+    const format::superblock shown = superblock_of(view->volume, view->peer());
     now.terminal.print(now.asked.row->name == "get-gi" ? drbdmeta::generation_line(shown) + "\n"
                                                        : drbdmeta::generation_drawing(shown));
     return exit_ok;

@@ -8,9 +8,8 @@ namespace lockstep::drbdsetup {
 
 namespace {
 
-bool unconfigured(const control::volume_snapshot& volume) {
-    return volume.state.connection == state::connection::standalone &&
-           volume.state.disk == state::disk::diskless;
+bool unconfigured(const state::volume_state& state) {
+    return state.connection == state::connection::standalone && state.disk == state::disk::diskless;
 }
 
 constexpr std::string_view nothing_configured =
@@ -36,7 +35,7 @@ std::string_view one(bool value) {
     return value ? "1" : "";
 }
 
-std::string percent(const control::volume_snapshot& volume) {
+std::string percent(const control::peer_device_snapshot& volume) {
     if (!volume.progress.running) {
         return {};
     }
@@ -54,10 +53,12 @@ std::string sh_status_unknown(std::uint32_t minor) {
 
 std::string sh_status_text(const control::snapshot& resource,
                            const control::volume_snapshot& volume) {
-    const state::volume_state& state = volume.state;
+    const control::peer_device_snapshot& peer =
+        resource.first_connection().peer_device(volume.volume);
+    const state::volume_state state{volume.state, peer.state};
     std::string text = fmt::format("_minor={}\n_res_name={}\n_volume={}\n", volume.minor,
                                    shell_word(resource.resource), volume.volume);
-    if (unconfigured(volume) && state.role != state::role::primary) {
+    if (unconfigured(state) && state.role != state::role::primary) {
         text += fmt::format("_known=Unconfigured\n{}", nothing_configured);
     } else {
         text += fmt::format("_known=Configured\n\n_cstate={}\n_role={}\n_peer={}\n_disk={}\n"
@@ -67,26 +68,26 @@ std::string sh_status_text(const control::snapshot& resource,
                             state::name(state.peer_role), state::name(state.disk),
                             state::name(state.peer_disk), one(state.suspended()),
                             one(state.sync_paused_after), one(state.sync_paused_peer),
-                            one(state.sync_paused_user), percent(volume));
+                            one(state.sync_paused_user), percent(peer));
     }
     return text + std::string(paragraph_end);
 }
 
-std::string role_text(const control::volume_snapshot& volume) {
-    return unconfigured(volume) ? "Unconfigured\n"
-                                : fmt::format("{}/{}\n", state::name(volume.state.role),
-                                              state::name(volume.state.peer_role));
+std::string role_text(const state::volume_state& state) {
+    return unconfigured(state)
+               ? "Unconfigured\n"
+               : fmt::format("{}/{}\n", state::name(state.role), state::name(state.peer_role));
 }
 
-std::string connection_text(const control::volume_snapshot& volume) {
-    return unconfigured(volume) ? "Unconfigured\n"
-                                : fmt::format("{}\n", state::name(volume.state.connection));
+std::string connection_text(const state::volume_state& state) {
+    return unconfigured(state) ? "Unconfigured\n"
+                               : fmt::format("{}\n", state::name(state.connection));
 }
 
-std::string disk_text(const control::volume_snapshot& volume) {
-    return unconfigured(volume) ? "Unconfigured\n"
-                                : fmt::format("{}/{}\n", state::name(volume.state.disk),
-                                              state::name(volume.state.peer_disk));
+std::string disk_text(const state::volume_state& state) {
+    return unconfigured(state)
+               ? "Unconfigured\n"
+               : fmt::format("{}/{}\n", state::name(state.disk), state::name(state.peer_disk));
 }
 
 } // namespace lockstep::drbdsetup

@@ -15,8 +15,8 @@ std::string sh_status_text(const control::snapshot& resource,
 std::string sh_status_unknown(std::uint32_t minor);
 
 // Each a line: "Primary/Secondary", "Connected", "UpToDate/Inconsistent", or "Unconfigured".
-std::string role_text(const control::volume_snapshot& volume);
-std::string connection_text(const control::volume_snapshot& volume);
-std::string disk_text(const control::volume_snapshot& volume);
+std::string role_text(const state::volume_state& state);
+std::string connection_text(const state::volume_state& state);
+std::string disk_text(const state::volume_state& state);
 
 } // namespace lockstep::drbdsetup

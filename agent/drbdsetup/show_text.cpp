@@ -92,17 +92,18 @@ void show_volume(shown& out, const control::volume_snapshot& from) {
 
 void show_resource(shown& out, const control::snapshot& from,
                    std::optional<std::uint32_t> only_minor) {
+    const control::connection_snapshot& only = from.first_connection();
     out.open_resource(from.resource, from);
     out.section("options", options::settings(from.options));
-    if (from.has_net) {
-        out.section("net", options::settings(from.net));
+    if (only.has_net) {
+        out.section("net", options::settings(only.net));
         out.open("_remote_host");
-        out.line(fmt::format("address\t\t\t{};", shown_address(from.peer_address)));
+        out.line(fmt::format("address\t\t\t{};", shown_address(only.peer_address)));
         out.close();
     }
     out.open("_this_host");
-    if (from.has_net) {
-        out.line(fmt::format("address\t\t\t{};", shown_address(from.local_address)));
+    if (only.has_net) {
+        out.line(fmt::format("address\t\t\t{};", shown_address(only.local_address)));
     }
     for (const control::volume_snapshot& volume : from.volumes) {
         if (!only_minor || volume.minor == *only_minor) {
@@ -113,8 +114,8 @@ void show_resource(shown& out, const control::snapshot& from,
     out.close();
 }
 
-void show_connection(shown& out, const control::snapshot& from,
-                     const control::numbered_peer& peer) {
+void show_connection(shown& out, const control::connection_snapshot& from) {
+    const control::numbered_peer& peer = *from.peer;
     out.open("connection");
     out.line(fmt::format("_peer_node_id {};", peer.node_id));
     for (const control::network_path& path : peer.paths) {
@@ -128,7 +129,7 @@ void show_connection(shown& out, const control::snapshot& from,
     }
     out.section_if_any(
         "net", settings_of_9(options::object::connection, peer.settings, out.with_defaults()));
-    for (const control::volume_snapshot& volume : from.volumes) {
+    for (const control::peer_device_snapshot& volume : from.peer_devices) {
         if (const auto entries = settings_of_9(peer, volume.volume, out.with_defaults());
             !entries.empty()) {
             out.open(fmt::format("volume {}", volume.volume));
@@ -161,9 +162,9 @@ void show_numbered(shown& out, const control::snapshot& from, const control::num
         out.close();
     }
     out.close();
-    for (const control::snapshot* view : from.views()) {
-        if (const control::numbered_peer* peer = view->named_peer()) {
-            show_connection(out, *view, *peer);
+    for (const control::connection_snapshot& each : from.connections) {
+        if (each.peer) {
+            show_connection(out, each);
         }
     }
     out.close();

@@ -90,9 +90,9 @@ public:
         for (const control::volume_snapshot& volume : from_.volumes) {
             device(volume);
         }
-        for (const control::snapshot* view : from_.views()) {
-            if (view->has_peer()) {
-                connection(*view);
+        for (const control::connection_snapshot& each : from_.connections) {
+            if (each.has_peer()) {
+                connection(each);
             }
         }
         if (style_.in_words) {
@@ -106,8 +106,8 @@ private:
     void resource();
     void device(const control::volume_snapshot& volume);
     void device_statistics(const control::volume_snapshot& volume);
-    void connection(const control::snapshot& view);
-    void peer_device(const control::snapshot& view, const control::volume_snapshot& volume);
+    void connection(const control::connection_snapshot& shown);
+    void peer_device(const control::peer_device_snapshot& volume);
     void tell_reason(const std::string& waiting_for);
     void in_words();
     bool all_of_9() const { return style_.verbose && from_.numbered; }
@@ -220,50 +220,47 @@ void painter::tell_reason(const std::string& waiting_for) {
     }
 }
 
-void painter::connection(const control::snapshot& view) {
-    const bool connected = view.connection >= state::connection::wf_report_params;
-    const control::numbered_peer* named = view.named_peer();
-    out_.add(2, named != nullptr ? named->name : "peer");
-    if (named != nullptr && style_.verbose) {
+void painter::connection(const control::connection_snapshot& shown) {
+    const bool connected = shown.is_linked();
+    const auto& named = shown.peer;
+    out_.add(2, named ? named->name : "peer");
+    if (named && style_.verbose) {
         field(6, "node-id", named->node_id);
     }
     if (style_.verbose || !connected) {
-        coloured(6, "connection", control::connection_word(view.connection),
-                 shade_of_connection(view.connection), true);
+        coloured(6, "connection", control::connection_word(shown.state),
+                 shade_of_connection(shown.state), true);
     }
     if (style_.verbose || connected) {
-        coloured(6, "role", state::name(view.peer_role), shade_of(view.peer_role), false);
+        coloured(6, "role", state::name(shown.peer_role), shade_of(shown.peer_role), false);
     }
-    if (view.is_encrypted) {
+    if (shown.is_encrypted) {
         field(6, "tls", "yes");
     }
-    bool congested = false;
-    for (const control::volume_snapshot& volume : view.volumes) {
-        congested = congested || volume.congested;
-    }
+    const bool congested = shown.is_congested();
     if (style_.verbose || congested) {
         field(6, "congested", congested ? "yes" : "no");
     }
     if (all_of_9()) {
-        const control::in_flight sectors = control::in_flight_of(view);
+        const control::in_flight sectors = control::in_flight_of(shown);
         field(6, "ap-in-flight", sectors.application);
         field(6, "rs-in-flight", sectors.resync);
     }
-    if (style_.verbose && view.peer_was_met) {
-        field(6, "read-lease", view.read_lease_ms);
-        field(6, "peer-read-lease", view.peer_read_lease_ms);
+    if (style_.verbose && shown.peer_was_met) {
+        field(6, "read-lease", shown.read_lease_ms);
+        field(6, "peer-read-lease", shown.peer_read_lease_ms);
     }
     out_.end_line();
-    tell_reason(view.link_waits_for);
-    tell_reason(view.security_warning);
+    tell_reason(shown.link_waits_for);
+    tell_reason(shown.security_warning);
     if (style_.verbose || style_.statistics || connected) {
-        for (const control::volume_snapshot& volume : view.volumes) {
-            peer_device(view, volume);
+        for (const control::peer_device_snapshot& each : shown.peer_devices) {
+            peer_device(each);
         }
     }
 }
 
-void painter::peer_device(const control::snapshot& view, const control::volume_snapshot& volume) {
+void painter::peer_device(const control::peer_device_snapshot& volume) {
     const state::connection replication = volume.state.connection;
     int indent = 4;
     if (style_.verbose || !alone_) {
@@ -271,7 +268,7 @@ void painter::peer_device(const control::snapshot& view, const control::volume_s
         indent = 8;
     }
     const state::connection usual =
-        view.numbered ? state::connection::connected : state::connection::wf_report_params;
+        from_.numbered ? state::connection::connected : state::connection::wf_report_params;
     if (style_.verbose || replication > usual) {
         coloured(indent, "replication", control::replication_word(replication),
                  shade_of_replication(replication), concerns_local_data(replication));
@@ -282,8 +279,8 @@ void painter::peer_device(const control::snapshot& view, const control::volume_s
         replication > state::connection::wf_report_params) {
         coloured(indent, "peer-disk", state::name(disk), shade_of(disk), false);
         indent = 8;
-        if (view.numbered && disk == state::disk::diskless) {
-            field(indent, "peer-client", control::peer_is_client(view, volume) ? "yes" : "no");
+        if (from_.numbered && disk == state::disk::diskless) {
+            field(indent, "peer-client", volume.client ? "yes" : "no");
         }
         if (volume.progress.running && volume.progress.total_bits != 0) {
             field(indent, "done", control::percent_done(volume.progress));

@@ -54,7 +54,8 @@ std::int64_t at_most(std::int64_t value, std::int64_t limit) {
 // A node whose peer is outdated need not wait as long as one that was alone before, and that one
 // not as long as any other. A longer time is cut, with a word about it, as drbd-utils do.
 std::int64_t choose_timeout(const session& now, timeouts given,
-                            const control::volume_snapshot& volume) {
+                            const control::volume_snapshot& volume,
+                            const control::peer_device_snapshot& peer) {
     const std::int64_t degr = at_most(given.degr_wfc_s, given.wfc_s);
     if (degr != given.degr_wfc_s) {
         now.terminal.complain(fmt::format("degr-wfc-timeout has to be shorter than wfc-timeout\n"
@@ -68,7 +69,7 @@ std::int64_t choose_timeout(const session& now, timeouts given,
                         "outdated-wfc-timeout implicitly set to degr-wfc-timeout ({}s)\n",
                         degr));
     }
-    if (volume.state.peer_disk == state::disk::outdated) {
+    if (peer.state.peer_disk == state::disk::outdated) {
         return outdated;
     }
     return volume.was_degraded ? degr : given.wfc_s;
@@ -76,8 +77,7 @@ std::int64_t choose_timeout(const session& now, timeouts given,
 
 enum class wait_end : std::uint8_t { done, not_yet, no_connection };
 
-wait_end reached(std::string_view command, const control::volume_snapshot& volume) {
-    const state::connection connection = volume.state.connection;
+wait_end reached(std::string_view command, state::connection connection) {
     if (connection < state::connection::unconnected) {
         return wait_end::no_connection;
     }
@@ -87,9 +87,9 @@ wait_end reached(std::string_view command, const control::volume_snapshot& volum
 }
 
 // The nodes of a mesh are connected before they choose a source, which may be a third one.
-bool awaits_resync(std::string_view command, const control::volume_snapshot& volume) {
-    const auto [worse, better] = std::minmax(volume.state.disk, volume.state.peer_disk);
-    return command == "wait-sync" && volume.state.connection >= state::connection::connected &&
+bool awaits_resync(std::string_view command, const state::volume_state& both) {
+    const auto [worse, better] = std::minmax(both.disk, both.peer_disk);
+    return command == "wait-sync" && both.connection >= state::connection::connected &&
            worse >= state::disk::inconsistent && worse < better &&
            better == state::disk::up_to_date;
 }
@@ -129,19 +129,21 @@ public:
                                     {},
                                     code_minor_invalid});
             }
-            const auto is_finished = [&](const control::snapshot* view) {
-                const control::volume_snapshot* const there = volume_in(*view, now_.asked.minor);
-                const bool is_meant =
-                    !now_.asked.peer_node_id || view == state->towards(now_.asked.peer_node_id);
-                return !is_meant || there == nullptr ||
-                       (finished(state->resource, *there) &&
-                        !(state->is_mesh && awaits_resync(now_.asked.row->name, *there)));
+            const auto is_finished = [&](const control::connection_snapshot& each) {
+                const state::volume_state both{volume->state,
+                                               each.peer_device(volume->volume).state};
+                const bool is_meant = !now_.asked.peer_node_id ||
+                                      &each == state->connection_to(now_.asked.peer_node_id);
+                return !is_meant ||
+                       (finished(state->resource, *volume, both.connection) &&
+                        !(state->is_mesh && awaits_resync(now_.asked.row->name, both)));
             };
-            if (std::ranges::all_of(state->views(), is_finished)) {
+            if (std::ranges::all_of(state->connections, is_finished)) {
                 return exit_ok;
             }
             if (!deadline) {
-                const std::int64_t seconds = choose_timeout(now_, given, *volume);
+                const std::int64_t seconds = choose_timeout(
+                    now_, given, *volume, state->first_connection().peer_device(volume->volume));
                 deadline = seconds == 0 ? no_deadline : now_ms() + seconds * 1000;
             }
             const result<control::server_message> event = engine_.receive(*deadline);
@@ -153,18 +155,19 @@ public:
     }
 
 private:
-    bool finished(const std::string& resource, const control::volume_snapshot& volume) {
-        const wait_end end = reached(now_.asked.row->name, volume);
+    bool finished(const std::string& resource, const control::volume_snapshot& volume,
+                  state::connection connection) {
+        const wait_end end = reached(now_.asked.row->name, connection);
         if (end != wait_end::no_connection || !after_split_brain_) {
             return end != wait_end::not_yet;
         }
-        if (told_ != volume.state.connection) {
+        if (told_ != connection) {
             now_.terminal.complain(fmt::format("\ndrbd{} ({}[{}]) is {}, but I'm configured to "
                                                "wait anways (--wait-after-sb)\n",
                                                volume.minor, resource, volume.volume,
-                                               state::name(volume.state.connection)));
+                                               state::name(connection)));
         }
-        told_ = volume.state.connection;
+        told_ = connection;
         return false;
     }
 

@@ -10,6 +10,8 @@ namespace lockstep {
 
 namespace {
 
+using control::connection_snapshot;
+using control::peer_device_snapshot;
 using control::snapshot;
 using control::volume_snapshot;
 using state::connection;
@@ -18,6 +20,15 @@ using state::disk;
 template <class Condition>
 bool any_volume(const snapshot& of, Condition holds) {
     return std::any_of(of.volumes.begin(), of.volumes.end(), holds);
+}
+
+template <class Condition>
+bool any_peer_device(const connection_snapshot& of, Condition holds) {
+    return std::ranges::any_of(of.peer_devices, holds);
+}
+
+disk peer_disk(const snapshot& pair, const volume_snapshot& volume) {
+    return pair.first_connection().peer_device(volume.volume).state.peer_disk;
 }
 
 bool is_primary(const snapshot& of) {
@@ -43,9 +54,9 @@ std::string names_of(const snapshot& of, bool (*which)(const volume_snapshot&)) 
 }
 
 // Of the volume that takes longest.
-std::string progress_of(const snapshot& of) {
-    const volume_snapshot* slowest = nullptr;
-    for (const volume_snapshot& each : of.volumes) {
+std::string progress_of(const connection_snapshot& of) {
+    const peer_device_snapshot* slowest = nullptr;
+    for (const peer_device_snapshot& each : of.peer_devices) {
         if (each.progress.running &&
             (slowest == nullptr || each.progress.seconds_left > slowest->progress.seconds_left)) {
             slowest = &each;
@@ -77,8 +88,8 @@ health frozen(const snapshot& of) {
 
 health without_disk(const snapshot& of) {
     const std::string disk = names_of(of, lacks_disk);
-    const bool peer_has_all = !any_volume(of, [](const volume_snapshot& each) {
-        return lacks_disk(each) && each.state.peer_disk != disk::up_to_date;
+    const bool peer_has_all = !any_volume(of, [&of](const volume_snapshot& each) {
+        return lacks_disk(each) && peer_disk(of, each) != disk::up_to_date;
     });
     if (!peer_has_all) {
         return {urgency::at_once,
@@ -93,7 +104,7 @@ health without_disk(const snapshot& of) {
 }
 
 health apart(const snapshot& of) {
-    if (of.gave_up == "split-brain") {
+    if (of.first_connection().gave_up == "split-brain") {
         return {urgency::at_once, "Split brain: both nodes wrote while disconnected. Run lockstep "
                                   "divergence to compare the sides and see the repair."};
     }
@@ -101,7 +112,7 @@ health apart(const snapshot& of) {
         return {urgency::at_once, "The local disk is not UpToDate, and the peer can't be reached. "
                                   "Restore the connection to start a resync."};
     }
-    const std::string_view who = of.connection == connection::standalone
+    const std::string_view who = of.first_connection().state == connection::standalone
                                      ? "The connection is StandAlone (run drbdadm connect)"
                                      : "The peer can't be reached";
     if (is_primary(of)) {
@@ -122,8 +133,8 @@ health differing_from(const snapshot& of, std::string_view peers) {
 }
 
 health connected(const snapshot& of) {
-    const bool nobody_has_data = any_volume(of, [](const volume_snapshot& each) {
-        return is_behind(each) && each.state.peer_disk <= disk::outdated;
+    const bool nobody_has_data = any_volume(of, [&of](const volume_snapshot& each) {
+        return is_behind(each) && peer_disk(of, each) <= disk::outdated;
     });
     if (nobody_has_data) {
         return {urgency::at_once, "Neither node has current data. For a new pair, run drbdadm "
@@ -132,23 +143,26 @@ health connected(const snapshot& of) {
     if (any_volume(of, is_behind)) {
         return {urgency::soon,
                 fmt::format("This disk is not in sync yet{}: only the peer has complete data.",
-                            progress_of(of))};
+                            progress_of(of.first_connection()))};
     }
-    const bool peer_lacks_disk = any_volume(
-        of, [](const volume_snapshot& each) { return each.state.peer_disk <= disk::failed; });
+    const bool peer_lacks_disk = any_peer_device(of.first_connection(), [](const auto& each) {
+        return each.state.peer_disk <= disk::failed;
+    });
     if (peer_lacks_disk) {
         return {urgency::at_once, "Only this node has the data: the peer's disk is missing. Repair "
                                   "it, and run drbdadm attach on the peer."};
     }
-    const bool peer_is_behind = any_volume(
-        of, [](const volume_snapshot& each) { return each.state.peer_disk != disk::up_to_date; });
+    const bool peer_is_behind = any_peer_device(of.first_connection(), [](const auto& each) {
+        return each.state.peer_disk != disk::up_to_date;
+    });
     if (peer_is_behind) {
         return {
             urgency::soon,
             fmt::format("The peer's disk is not in sync yet{}: only this node has complete data.",
-                        progress_of(of))};
+                        progress_of(of.first_connection()))};
     }
-    if (any_volume(of, [](const volume_snapshot& each) { return each.out_of_sync_kib != 0; })) {
+    if (any_peer_device(of.first_connection(),
+                        [](const auto& each) { return each.out_of_sync_kib != 0; })) {
         return differing_from(of, "the peer");
     }
     if (is_primary(of)) {
@@ -163,10 +177,10 @@ health connected(const snapshot& of) {
 template <class Condition>
 std::string peers_where(const snapshot& of, Condition holds) {
     std::string all;
-    for (const snapshot* view : of.views()) {
-        if (view->named_peer() != nullptr &&
-            any_volume(*view, [&](const volume_snapshot& each) { return holds(*view, each); })) {
-            all += (all.empty() ? "" : ", ") + view->named_peer()->name;
+    for (const connection_snapshot& link : of.connections) {
+        if (link.peer &&
+            any_peer_device(link, [&](const auto& each) { return holds(link, each); })) {
+            all += (all.empty() ? "" : ", ") + link.peer->name;
         }
     }
     return all;
@@ -174,8 +188,8 @@ std::string peers_where(const snapshot& of, Condition holds) {
 
 std::optional<health> stopped_mesh(const snapshot& of) {
     const auto given_up = [&of](std::string_view why) {
-        return peers_where(of, [why](const snapshot& view, const volume_snapshot&) {
-            return view.gave_up == why;
+        return peers_where(of, [why](const connection_snapshot& link, const peer_device_snapshot&) {
+            return link.gave_up == why;
         });
     };
     if (is_primary(of) && !given_up("superseded").empty()) {
@@ -214,13 +228,13 @@ std::optional<health> stopped_mesh(const snapshot& of) {
 // Two Secondaries also mark writes of a third node that are still in flight, so their bits for each
 // other alone prove no difference while that node is Primary.
 std::string differing_peers(const snapshot& of) {
-    const auto is_primary_peer = [](const snapshot&, const volume_snapshot& each) {
+    const auto is_primary_peer = [](const connection_snapshot&, const peer_device_snapshot& each) {
         return each.state.peer_role == state::role::primary;
     };
     const bool receives_writes = !peers_where(of, is_primary_peer).empty();
-    return peers_where(of, [&](const snapshot& view, const volume_snapshot& each) {
+    return peers_where(of, [&](const connection_snapshot& link, const peer_device_snapshot& each) {
         return each.out_of_sync_kib != 0 && each.state.peer_disk == disk::up_to_date &&
-               (each.has_differences || !receives_writes || is_primary_peer(view, each));
+               (each.has_differences || !receives_writes || is_primary_peer(link, each));
     });
 }
 
@@ -228,9 +242,10 @@ health of_mesh(const snapshot& of) {
     if (const auto stopped = stopped_mesh(of)) {
         return *stopped;
     }
-    const std::string away = peers_where(of, [](const snapshot&, const volume_snapshot& each) {
-        return each.state.connection < connection::connected;
-    });
+    const std::string away =
+        peers_where(of, [](const connection_snapshot&, const peer_device_snapshot& each) {
+            return each.state.connection < connection::connected;
+        });
     if (!away.empty()) {
         return {urgency::soon,
                 fmt::format("Not connected: {}. The loss of one more node may stop the service.",
@@ -238,14 +253,14 @@ health of_mesh(const snapshot& of) {
     }
     if (any_volume(of, is_behind)) {
         std::string progress;
-        for (const snapshot* view : of.views()) {
-            progress += progress_of(*view);
+        for (const connection_snapshot& link : of.connections) {
+            progress += progress_of(link);
         }
         return {urgency::soon, fmt::format("This disk is not in sync yet{}.", progress)};
     }
     const std::string behind =
-        peers_where(of, [](const snapshot& view, const volume_snapshot& each) {
-            return each.state.peer_disk != disk::up_to_date && !control::peer_is_client(view, each);
+        peers_where(of, [](const connection_snapshot&, const peer_device_snapshot& each) {
+            return each.state.peer_disk != disk::up_to_date && !each.client;
         });
     if (!behind.empty()) {
         return {urgency::soon,
@@ -292,7 +307,7 @@ static health health_of_data(const snapshot& of) {
     if (of.is_mesh) {
         return of_mesh(of);
     }
-    if (of.gave_up == "superseded") {
+    if (of.first_connection().gave_up == "superseded") {
         return {urgency::at_once,
                 "The peer's data is newer, so I/O on this Primary stays suspended. Stop its users, "
                 "then run drbdadm secondary and drbdadm connect."};
@@ -303,7 +318,7 @@ static health health_of_data(const snapshot& of) {
     if (any_volume(of, lacks_disk)) {
         return without_disk(of);
     }
-    const bool is_apart = any_volume(of, [](const volume_snapshot& each) {
+    const bool is_apart = any_peer_device(of.first_connection(), [](const auto& each) {
         return each.state.connection < connection::connected;
     });
     return is_apart ? apart(of) : connected(of);
@@ -311,15 +326,15 @@ static health health_of_data(const snapshot& of) {
 
 health health_of(const snapshot& of) {
     health found = health_of_data(of);
-    for (const snapshot* view : of.views()) {
-        if (!view->security_warning.empty()) {
+    for (const connection_snapshot& link : of.connections) {
+        if (!link.security_warning.empty()) {
             auto& [how, text] = found;
-            const auto* const peer = view->named_peer();
+            const auto& peer = link.peer;
             if (how == urgency::none) {
                 text.clear();
             }
-            text += fmt::format("{}{}{}", text.empty() ? "" : " ",
-                                peer != nullptr ? peer->name + ": " : "", view->security_warning);
+            text += fmt::format("{}{}{}", text.empty() ? "" : " ", peer ? peer->name + ": " : "",
+                                link.security_warning);
             how = std::max(how, urgency::soon);
         }
     }

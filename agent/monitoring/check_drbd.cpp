@@ -49,14 +49,12 @@ bool is_asked_for(const wishes& by, const control::snapshot& resource) {
 
 words states_of(const control::snapshot& resource) {
     words all = {std::string(state::name(resource.role)),
-                 std::string(state::name(resource.connection))};
+                 std::string(state::name(resource.first_connection().state))};
     for (const control::volume_snapshot& each : resource.volumes) {
-        all.emplace_back(state::name(each.state.connection));
         all.emplace_back(state::name(each.state.disk));
-        all.emplace_back(state::name(each.state.peer_disk));
     }
-    for (const control::snapshot& view : resource.further) {
-        for (const control::volume_snapshot& each : view.volumes) {
+    for (const control::connection_snapshot& connection : resource.connections) {
+        for (const control::peer_device_snapshot& each : connection.peer_devices) {
             all.emplace_back(state::name(each.state.connection));
             all.emplace_back(state::name(each.state.peer_disk));
         }
@@ -79,12 +77,10 @@ int level_of(const wishes& by, const control::snapshot& resource, urgency how) {
 }
 
 // Towards the peer that differs most.
-std::uint64_t out_of_sync_kib(const control::snapshot& resource, unsigned minor) {
+std::uint64_t out_of_sync_kib(const control::snapshot& resource, std::uint32_t volume) {
     std::uint64_t most = 0;
-    for (const control::snapshot* view : resource.views()) {
-        for (const control::volume_snapshot& each : view->volumes) {
-            most = each.minor == minor ? std::max(most, each.out_of_sync_kib) : most;
-        }
+    for (const control::connection_snapshot& each : resource.connections) {
+        most = std::max(most, each.peer_device(volume).out_of_sync_kib);
     }
     return most;
 }
@@ -195,7 +191,7 @@ int check(const wishes& by) {
         for (const control::volume_snapshot& volume : each.state->volumes) {
             found.push_back(std::to_string(volume.minor));
             numbers.push_back(fmt::format("drbd{}_oos={}KB", volume.minor,
-                                          out_of_sync_kib(*each.state, volume.minor)));
+                                          out_of_sync_kib(*each.state, volume.volume)));
         }
     }
     for (std::string& each : missing_engines(by, where, found)) {

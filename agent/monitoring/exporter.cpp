@@ -41,7 +41,7 @@ using monitoring::connection_limits;
 constexpr unsigned sockets_max = 2 * connection_limits::connections_max;
 
 bool uses_tls(const control::snapshot& resource) {
-    return std::ranges::any_of(resource.views(), [](const auto* view) { return view->net.tls; });
+    return std::ranges::any_of(resource.connections, [](const auto& each) { return each.net.tls; });
 }
 
 // Reads in a child process, so that a hung system disk does not block the other metrics.

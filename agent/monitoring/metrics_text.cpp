@@ -107,7 +107,8 @@ void add_resource(metrics& to, const snapshot& from, const std::string& name) {
              static_cast<int>(health_of(from).how));
 }
 
-void add_peer_volume(metrics& to, const volume_snapshot& from, const std::string& peer) {
+void add_peer_device(metrics& to, const control::peer_device_snapshot& from,
+                     const std::string& peer) {
     const std::string labels = fmt::format("{},volume=\"{}\"", peer, from.volume);
     to.gauge("drbd_peerdevice_outofsync_bytes", "Data that is out of sync with the peer", labels,
              from.out_of_sync_kib * kib);
@@ -124,27 +125,25 @@ void add_peer_volume(metrics& to, const volume_snapshot& from, const std::string
              labels, from.progress.running ? from.progress.speed_kib * kib : 0);
 }
 
-void add_connection(metrics& to, const snapshot& from, const std::string& name) {
+void add_connection(metrics& to, const control::connection_snapshot& from, bool is_mesh,
+                    const std::string& name) {
     // The peer of a pair has no name, and status calls it by these words as well.
-    const control::numbered_peer* const named = from.is_mesh ? from.named_peer() : nullptr;
+    const control::numbered_peer* const named = is_mesh && from.peer ? &*from.peer : nullptr;
     const std::string peer = fmt::format(R"({},conn_name="{}",peer_node_id="{}")", name,
                                          named != nullptr ? label_text(named->name) : "peer",
                                          named != nullptr ? named->node_id : 0);
-    std::uint64_t application = 0;
-    std::uint64_t resync = 0;
-    bool congested = false;
-    for (const volume_snapshot& each : from.volumes) {
-        add_peer_volume(to, each, peer);
-        application += each.application_in_flight_sectors * sector;
-        resync += each.resync_in_flight_sectors * sector;
-        congested |= each.congested;
+    for (const control::peer_device_snapshot& each : from.peer_devices) {
+        add_peer_device(to, each, peer);
     }
+    const control::in_flight sectors = control::in_flight_of(from);
     to.word("drbd_connection_state", "State of the connection", peer, connections,
-            control::connection_word(from.connection));
-    to.flag("drbd_connection_congested", "Whether the send buffer is nearly full", peer, congested);
+            control::connection_word(from.state));
+    to.flag("drbd_connection_congested", "Whether the send buffer is nearly full", peer,
+            from.is_congested());
     to.gauge("drbd_connection_apinflight_bytes", "Writes that are on their way to the peer", peer,
-             application);
-    to.gauge("drbd_connection_rsinflight_bytes", "Resync data that is on its way", peer, resync);
+             sectors.application * sector);
+    to.gauge("drbd_connection_rsinflight_bytes", "Resync data that is on its way", peer,
+             sectors.resync * sector);
 }
 
 void add_volume(metrics& to, const volume_snapshot& from, const std::string& name) {
@@ -264,9 +263,9 @@ std::string metrics_text(const node_view& now) {
         const std::string name = fmt::format("name=\"{}\"", label_text(each.resource));
         all.flag("lockstep_engine_answers", "Whether the engine of a resource answers", name, true);
         add_resource(all, each, name);
-        for (const snapshot* view : each.views()) {
-            if (view->has_net || (view->is_mesh && view->has_peer())) {
-                add_connection(all, *view, name);
+        for (const control::connection_snapshot& connection : each.connections) {
+            if (connection.has_net || (each.is_mesh && connection.has_peer())) {
+                add_connection(all, connection, each.is_mesh, name);
             }
         }
         for (const volume_snapshot& volume : each.volumes) {

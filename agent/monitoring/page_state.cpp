@@ -12,24 +12,26 @@ namespace {
 
 using json = nlohmann::json;
 
-json volume_for_page(const control::snapshot& resource, const control::volume_snapshot& from) {
+json volume_for_page(const control::snapshot& resource,
+                     const control::connection_snapshot& connection,
+                     const control::volume_snapshot& from) {
+    const control::peer_device_snapshot& peer = connection.peer_device(from.volume);
     json entry;
     entry["minor"] = from.minor;
-    if (resource.is_mesh && resource.named_peer() != nullptr) {
-        entry["peer"] = resource.named_peer()->name;
+    if (resource.is_mesh && connection.peer) {
+        entry["peer"] = connection.peer->name;
     }
-    entry["connection"] =
-        resource.has_net || resource.is_mesh ? state::name(from.state.connection) : "no peer";
+    entry["connection"] = drbdmon::replication_text(resource, connection, from.volume);
     entry["disk"] = state::name(from.state.disk);
-    entry["peerDisk"] = state::name(from.state.peer_disk);
+    entry["peerDisk"] = state::name(peer.state.peer_disk);
     entry["writtenKib"] = from.written_kib;
     if (!from.waiting_for.empty()) {
         entry["waitsFor"] = from.waiting_for;
     }
-    if (from.progress.running) {
-        entry["sync"] = {{"permille", from.progress.done_permille},
-                         {"speedKib", from.progress.speed_kib},
-                         {"text", drbdmon::progress_text(from.progress)}};
+    if (peer.progress.running) {
+        entry["sync"] = {{"permille", peer.progress.done_permille},
+                         {"speedKib", peer.progress.speed_kib},
+                         {"text", drbdmon::progress_text(peer.progress)}};
     }
     return entry;
 }
@@ -99,9 +101,8 @@ std::string page_state(const drbdmon::scene& now,
         resources.push_back(
             resource_for_page(each.resource, state::name(each.role), health_of(each)));
         for (const control::volume_snapshot& volume : each.volumes) {
-            for (const control::snapshot* view : each.views()) {
-                resources.back()["volumes"].push_back(
-                    volume_for_page(*view, drbdmon::same_volume(*view, volume)));
+            for (const control::connection_snapshot& connection : each.connections) {
+                resources.back()["volumes"].push_back(volume_for_page(each, connection, volume));
             }
         }
     }

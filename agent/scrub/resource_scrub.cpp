@@ -9,7 +9,6 @@
 #include <fmt/format.h>
 
 #include "agent/scrub/bookmark.hpp"
-#include "kernel/control/protocol/state_words.hpp"
 
 namespace lockstep::scrub {
 
@@ -23,14 +22,14 @@ constexpr std::uint64_t sectors_per_mib = 2048;
 constexpr std::int64_t slice_ms_max = 600'000;
 
 std::string host_name(const snapshot& state, std::uint32_t node_id) {
-    const snapshot* const view = state.towards(node_id);
-    return view != nullptr ? view->named_peer()->name : "this node";
+    const auto* const connection = state.connection_to(node_id);
+    return connection != nullptr ? connection->peer->name : "this node";
 }
 
 std::uint32_t configured_disks(const snapshot& state, const volume_snapshot& volume) {
     std::uint32_t count = volume.client ? 0 : 1;
-    for (const snapshot* view : state.views()) {
-        count += control::peer_is_client(*view, volume) ? 0 : 1;
+    for (const control::connection_snapshot& each : state.connections) {
+        count += each.peer_device(volume.volume).client ? 0 : 1;
     }
     return count;
 }
@@ -152,17 +151,16 @@ private:
 } // namespace
 
 bool is_responsible(const snapshot& state) {
-    const auto goes_first = [](const snapshot* view) {
-        const bool has_data = !view->volumes.empty() &&
-                              view->volumes.front().state.peer_disk == state::disk::up_to_date;
-        const bool is_lower = view->named_peer() != nullptr
-                                  ? view->named_peer()->node_id < view->numbered->node_id
-                                  : view->peer_address < view->local_address;
-        return view->peer_role == state::role::primary || (has_data && is_lower);
+    const auto goes_first = [&state](const control::connection_snapshot& each) {
+        const bool has_data = !each.peer_devices.empty() &&
+                              each.peer_devices.front().state.peer_disk == state::disk::up_to_date;
+        const bool is_lower = each.peer ? each.peer->node_id < state.numbered->node_id
+                                        : each.peer_address < each.local_address;
+        return each.peer_role == state::role::primary || (has_data && is_lower);
     };
     return state.role == state::role::primary ||
            (!state.volumes.empty() && state.volumes.front().state.disk == state::disk::up_to_date &&
-            std::ranges::none_of(state.views(), goes_first));
+            std::ranges::none_of(state.connections, goes_first));
 }
 
 int scrub_resource(drbdsetup::engine_client& engine, const snapshot& state, const settings& how) {

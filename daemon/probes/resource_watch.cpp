@@ -103,13 +103,13 @@ static bool has_quorum_option(const control::snapshot& state) {
 static std::string mismatch_of(const control::snapshot& state,
                                const daemon::resource_terms& terms) {
     const std::size_t peers = std::max<std::size_t>(terms.arbitration.mesh.size(), 1);
-    if (state.views().size() != peers) {
+    if (state.connections.size() != peers) {
         return fmt::format("the engine has {} hosts, but drbd.conf has {}",
-                           state.views().size() + 1, peers + 1);
+                           state.connections.size() + 1, peers + 1);
     }
     const bool is_synchronous =
-        std::ranges::all_of(state.views(), [](const control::snapshot* view) {
-            return !view->has_net || view->net.protocol == options::protocol::c;
+        std::ranges::all_of(state.connections, [](const control::connection_snapshot& each) {
+            return !each.has_net || each.net.protocol == options::protocol::c;
         });
     const bool is_exclusive =
         state.is_mesh ? has_quorum_option(state)
@@ -146,17 +146,17 @@ void resource_watch::note_peer_addresses(const arbiter::resource_settings& hosts
     if (!state) {
         return;
     }
-    for (const control::snapshot* view : state->views()) {
+    for (const control::connection_snapshot& connection : state->connections) {
         arbiter::node_id node = hosts.peer;
         for (const arbiter::mesh_host& each : hosts.mesh) {
-            if (view->named_peer() != nullptr && each.bit == 1U << view->named_peer()->node_id) {
+            if (connection.peer && each.bit == 1U << connection.peer->node_id) {
                 node = each.node;
             }
         }
-        if (view->has_net && node != 0) {
+        if (connection.has_net && node != 0) {
             std::erase_if(peer_addresses_,
                           [node](const auto& each) { return each.second == node; });
-            peer_addresses_[host_of(view->peer_address)] = node;
+            peer_addresses_[host_of(connection.peer_address)] = node;
         }
     }
 }

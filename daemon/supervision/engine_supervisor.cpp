@@ -12,6 +12,7 @@ namespace lockstep::supervision {
 namespace {
 
 using action = remedy::action;
+using control::connection_snapshot;
 using control::snapshot;
 using control::volume_snapshot;
 
@@ -31,10 +32,8 @@ constexpr unsigned doublings_max = 6;
 constexpr const char* check_disk = "Check the disk and dmesg there";
 
 bool has_good_peer(const snapshot& state, const volume_snapshot& volume) {
-    return std::ranges::any_of(state.views(), [&](const snapshot* view) {
-        return std::ranges::any_of(view->volumes, [&](const volume_snapshot& each) {
-            return each.volume == volume.volume && each.state.peer_disk == state::disk::up_to_date;
-        });
+    return std::ranges::any_of(state.connections, [&](const connection_snapshot& each) {
+        return each.peer_device(volume.volume).state.peer_disk == state::disk::up_to_date;
     });
 }
 
@@ -47,21 +46,18 @@ const char* how_to_restart(const engine_context& context) {
 
 // Neither its data nor its vote keeps a Primary running.
 bool is_dispensable(const snapshot& state) {
-    const auto views = state.views();
-    const auto is_connected = [](const snapshot* view) {
-        return view->peer_role != state::role::unknown;
+    const auto has_peer_in = [&state](state::role role) {
+        return std::ranges::count(state.connections, role, &connection_snapshot::peer_role) != 0;
     };
-    return std::ranges::none_of(
-               views,
-               [](const snapshot* view) { return view->peer_role == state::role::primary; }) ||
-           (std::ranges::all_of(views, is_connected) &&
+    return !has_peer_in(state::role::primary) ||
+           (!has_peer_in(state::role::unknown) &&
             std::ranges::all_of(state.volumes,
                                 [&](const auto& each) { return has_good_peer(state, each); }));
 }
 
 void report_link_security(const snapshot& state, diagnosis& found) {
-    for (const snapshot* view : state.views()) {
-        if (std::string text = view->security_warning; !text.empty()) {
+    for (const connection_snapshot& each : state.connections) {
+        if (std::string text = each.security_warning; !text.empty()) {
             text.pop_back(); // its full stop
             found.faults.push_back({"link-security", state.resource, text,
                                     "drbdsetup status --verbose there shows each connection",

@@ -78,14 +78,13 @@ event resource_event(const snapshot& from, with_statistics wanted) {
     return made;
 }
 
-event connection_event(const snapshot& from, with_statistics wanted) {
-    const bool congested = std::any_of(from.volumes.begin(), from.volumes.end(),
-                                       [](const volume_snapshot& v) { return v.congested; });
+event connection_event(const snapshot& whole, const connection_snapshot& from,
+                       with_statistics wanted) {
     field_list fields(wanted);
-    fields.info("connection", connection_word(from.connection));
+    fields.info("connection", connection_word(from.state));
     fields.info("role", state::name(from.peer_role));
-    fields.quiet("congested", yes_no(congested));
-    if (from.numbered) {
+    fields.quiet("congested", yes_no(from.is_congested()));
+    if (whole.numbered) {
         const in_flight sectors = in_flight_of(from);
         fields.statistic("ap-in-flight", sectors.application);
         fields.statistic("rs-in-flight", sectors.resync);
@@ -130,12 +129,12 @@ event device_event(const snapshot& whole, const volume_snapshot& from, with_stat
     return made;
 }
 
-event peer_device_event(const snapshot& whole, const volume_snapshot& from,
+event peer_device_event(const connection_snapshot& connection, const peer_device_snapshot& from,
                         with_statistics wanted) {
     field_list fields(wanted);
     fields.info("replication", replication_word(from.state.connection));
     fields.info("peer-disk", state::name(from.state.peer_disk));
-    fields.info("peer-client", yes_no(peer_is_client(whole, from)));
+    fields.info("peer-client", yes_no(from.client));
     fields.info("resync-suspended", resync_suspended_words(from));
     // In the very first moment it is not known yet how much there is to do.
     const bool running = from.progress.running && from.progress.total_bits != 0;
@@ -158,19 +157,19 @@ event peer_device_event(const snapshot& whole, const volume_snapshot& from,
     }
     event made;
     made.object = event_object::peer_device;
-    name_peer(made, whole);
+    name_peer(made, connection);
     made.volume = from.volume;
     made.fields = fields.take();
     return made;
 }
 
-event path_event(const snapshot& whole, const network_path& from) {
+event path_event(const connection_snapshot& connection, const network_path& from) {
     event made;
     made.object = event_object::path;
-    name_peer(made, whole);
+    name_peer(made, connection);
     made.local_address = from.local_address;
     made.peer_address = from.peer_address;
-    made.fields = {{"established", std::string(yes_no(is_established(whole, from)))}};
+    made.fields = {{"established", std::string(yes_no(is_established(connection, from)))}};
     return made;
 }
 
@@ -224,11 +223,11 @@ void order_of_destruction(std::vector<event>& events) {
 
 } // namespace
 
-void name_peer(event& in, const snapshot& from) {
+void name_peer(event& in, const connection_snapshot& from) {
     in.has_connection = from.has_peer();
-    if (const numbered_peer* peer = from.named_peer()) {
-        in.peer_node_id = peer->node_id;
-        in.peer_name = peer->name;
+    if (from.peer) {
+        in.peer_node_id = from.peer->node_id;
+        in.peer_name = from.peer->name;
     }
 }
 
@@ -236,22 +235,21 @@ std::vector<event> describe(const snapshot& from, std::int64_t time_us, with_sta
     std::vector<event> events;
     events.reserve(3 + 2 * from.volumes.size());
     events.push_back(resource_event(from, wanted));
-    const auto views = from.views();
-    for (const snapshot* each : views) {
-        events.push_back(connection_event(*each, wanted));
+    for (const connection_snapshot& each : from.connections) {
+        events.push_back(connection_event(from, each, wanted));
     }
     for (const volume_snapshot& volume : from.volumes) {
         events.push_back(device_event(from, volume, wanted));
     }
-    for (const snapshot* each : views) {
-        for (const volume_snapshot& volume : each->volumes) {
-            events.push_back(peer_device_event(*each, volume, wanted));
+    for (const connection_snapshot& each : from.connections) {
+        for (const peer_device_snapshot& device : each.peer_devices) {
+            events.push_back(peer_device_event(each, device, wanted));
         }
     }
-    for (const snapshot* each : views) {
-        if (const numbered_peer* peer = each->named_peer()) {
-            for (const network_path& path : peer->paths) {
-                events.push_back(path_event(*each, path));
+    for (const connection_snapshot& each : from.connections) {
+        if (each.peer) {
+            for (const network_path& path : each.peer->paths) {
+                events.push_back(path_event(each, path));
             }
         }
     }

@@ -34,6 +34,6 @@ private:
 };
 
 // Says in an event which peer it is about.
-void name_peer(event& in, const snapshot& from);
+void name_peer(event& in, const connection_snapshot& from);
 
 } // namespace lockstep::control

@@ -271,8 +271,8 @@ void server::publish_helper(event what, std::optional<std::uint32_t> peer) {
     what.object = event_object::helper;
     what.resource = greeting_.resource;
     const snapshot now = engine_.look();
-    if (const snapshot* const view = now.is_mesh ? now.towards(peer) : &now) {
-        name_peer(what, *view);
+    if (const auto* const to = now.is_mesh ? now.connection_to(peer) : &now.first_connection()) {
+        name_peer(what, *to);
     }
     what.time_us = sockets_.wall_clock_us();
     publish(what);

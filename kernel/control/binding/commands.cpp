@@ -81,29 +81,15 @@ replica::peer_id resource_target::commands::peer_of(const request& what) const {
 // Of a peer with a number it says only that; numbered_target knows the rest.
 snapshot resource_target::commands::look() const {
     const replica::resource_status status = resource_.status();
-    std::vector<snapshot> views;
+    snapshot seen = to_snapshot(status, places_);
     for (std::uint32_t node_id = 0; node_id <= max_node_id; ++node_id) {
         if (const auto id = resource_.find_peer(node_id)) {
-            views.push_back(look_towards(status, *id));
-            views.back().numbered.emplace().peer.emplace().node_id = node_id;
+            seen.connections.push_back(look_at_connection(status, *id));
+            seen.connections.back().peer.emplace().node_id = node_id;
         }
     }
-    if (views.empty()) {
-        return look_towards(status, replica::only_peer);
-    }
-    snapshot seen = std::move(views.front());
-    seen.further.assign(std::move_iterator(views.begin() + 1), std::move_iterator(views.end()));
-    return seen;
-}
-
-snapshot resource_target::commands::look_towards(const replica::resource_status& status,
-                                                 replica::peer_id id) const {
-    const path known = paths_.contains(id) ? paths_.at(id) : path{};
-    snapshot seen = to_snapshot(status, places_, known.local, known.peer, id);
-    seen.path_in_use = static_cast<std::uint32_t>(around_.path_in_use(id));
-    seen.link_waits_for = around_.link_obstacle(id);
-    if (const std::string failure = around_.tls_failure(id); !failure.empty()) {
-        seen.security_warning = failure + ".";
+    if (seen.connections.empty()) {
+        seen.connections.push_back(look_at_connection(status, replica::only_peer));
     }
     for (volume_snapshot& volume : seen.volumes) {
         const auto number = static_cast<replica::volume_number>(volume.volume);
@@ -119,6 +105,22 @@ snapshot resource_target::commands::look_towards(const replica::resource_status&
             volume.waiting_for = "the disk does not answer; detach --force drops it";
         }
         volume.client = !volume.attached && diskless_by_intention_.count(number) != 0;
+    }
+    return seen;
+}
+
+connection_snapshot
+resource_target::commands::look_at_connection(const replica::resource_status& status,
+                                              replica::peer_id id) const {
+    connection_snapshot seen = to_connection(status, id);
+    if (seen.has_net && paths_.contains(id)) {
+        seen.local_address = paths_.at(id).local;
+        seen.peer_address = paths_.at(id).peer;
+    }
+    seen.path_in_use = static_cast<std::uint32_t>(around_.path_in_use(id));
+    seen.link_waits_for = around_.link_obstacle(id);
+    if (const std::string failure = around_.tls_failure(id); !failure.empty()) {
+        seen.security_warning = failure + ".";
     }
     return seen;
 }

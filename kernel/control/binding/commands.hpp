@@ -26,7 +26,8 @@ public:
     void disk_released(replica::volume_number volume);
 
 private:
-    snapshot look_towards(const replica::resource_status& status, replica::peer_id id) const;
+    connection_snapshot look_at_connection(const replica::resource_status& status,
+                                           replica::peer_id id) const;
     // The one that the request names; else that of a pair.
     replica::peer_id peer_of(const request& what) const;
     // Those of DRBD 9, as numbered_target has checked them.

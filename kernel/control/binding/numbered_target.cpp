@@ -136,9 +136,9 @@ std::deque<request> connect_steps(request made, std::uint32_t node_id, const num
 
 std::deque<request> checks_of_connected_peers(const snapshot& now) {
     std::deque<request> all;
-    for (const snapshot* view : now.views()) {
-        if (view->wire_version != 0) {
-            all.push_back(step(command::check_peer, view->named_peer()->node_id));
+    for (const connection_snapshot& each : now.connections) {
+        if (each.wire_version != 0) {
+            all.push_back(step(command::check_peer, each.peer->node_id));
         }
     }
     return all;
@@ -151,28 +151,28 @@ snapshot numbered_target::look() const {
     if (!node_) {
         return seen;
     }
-    std::vector<snapshot> views = std::exchange(seen.further, {});
-    views.insert(views.begin(), seen);
     // A peer that is being added, or taken away, is not shown.
-    std::erase_if(views, [this](const snapshot& each) {
-        return each.named_peer() == nullptr || !peers_.contains(each.named_peer()->node_id);
-    });
-    for (snapshot& each : views) {
-        each.numbered = {node_->node_id, node_->settings, peers_.at(each.named_peer()->node_id)};
+    const auto is_hidden = [this](const connection_snapshot& each) {
+        return !each.peer || !peers_.contains(each.peer->node_id);
+    };
+    if (std::ranges::all_of(seen.connections, is_hidden)) {
+        seen.connections.resize(1);
+        seen.connections.front().peer.reset();
+    } else {
+        std::erase_if(seen.connections, is_hidden);
+        for (connection_snapshot& each : seen.connections) {
+            each.set_peer(peers_.at(each.peer->node_id));
+        }
     }
     seen.numbered = node_;
-    if (!views.empty()) {
-        seen = views.front();
-        seen.further.assign(views.begin() + 1, views.end());
-    }
     seen.is_drbd_9_mode = is_drbd_9_mode_;
     return seen;
 }
 
 bool numbered_target::has_net(const numbered_peer& peer) const {
     const snapshot now = look();
-    const snapshot* const view = now.towards(peer.node_id);
-    return view != nullptr && view->has_net;
+    const connection_snapshot* const connection = now.connection_to(peer.node_id);
+    return connection != nullptr && connection->has_net;
 }
 
 // Or the resource becomes one by this peer.
@@ -245,12 +245,13 @@ result<numbered_target::plan> numbered_target::plan_for(const request& what) {
         }
         // A quorum would start the mesh before the former peer has its bitmap.
         const snapshot now = look();
-        if (node_ || (now.volumes.empty() ? now.has_net : !what.settings.empty())) {
+        const bool was_connected = now.first_connection().has_net;
+        if (node_ || (now.volumes.empty() ? was_connected : !what.settings.empty())) {
             return invalid("the resource runs with another node-id, or without one",
                            "Take it down first.");
         }
-        return resource_options(what).map([&now](plan made) {
-            if (now.has_net) {
+        return resource_options(what).map([was_connected](plan made) {
+            if (was_connected) {
                 made.steps.push_back(step(command::disconnect));
             }
             return made;
@@ -422,7 +423,7 @@ result<numbered_target::plan> numbered_target::change_path(const request& what,
         return invalid("unknown path", "drbdsetup show prints the addresses.");
     }
     if (!is_added && has_net(peer) &&
-        (peer.paths.size() == 1 || look().towards(peer.node_id)->wire_version != 0)) {
+        (peer.paths.size() == 1 || look().connection_to(peer.node_id)->wire_version != 0)) {
         return fail("the path is in use", {}, {}, code_still_connected);
     }
     if (is_added) {

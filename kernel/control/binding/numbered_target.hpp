@@ -53,7 +53,7 @@ private:
     target& inner_;
     std::function<void()> observed_;
     bool is_drbd_9_mode_ = false;
-    std::optional<numbered_node> node_;            // without a peer
+    std::optional<numbered_node> node_;
     std::map<std::uint32_t, numbered_peer> peers_; // by node id
 };
 

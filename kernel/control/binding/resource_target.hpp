@@ -19,11 +19,11 @@ struct volume_place {
     std::string meta_index;
 };
 
-// The client-visible form of a status; places by volume number.
+// The resource and its devices, without connections; places by volume number.
 snapshot to_snapshot(const replica::resource_status& status,
-                     const std::map<std::uint32_t, volume_place>& places,
-                     const std::string& local_address, const std::string& peer_address,
-                     replica::peer_id id = replica::only_peer);
+                     const std::map<std::uint32_t, volume_place>& places);
+// Without the peer's name and addresses, which the replica does not know.
+connection_snapshot to_connection(const replica::resource_status& status, replica::peer_id id);
 
 class resource_target final : public target {
 public:

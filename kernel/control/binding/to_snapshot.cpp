@@ -18,51 +18,54 @@ progress_snapshot to_snapshot(const replica::progress_status& from) {
     return made;
 }
 
-void copy_counters(const replica::volume_status& from, replica::peer_id id, volume_snapshot& into) {
-    const replica::peer_volume_status& there = from.at[id];
-    into.sent_kib = there.sent_kib;
-    into.received_kib = there.received_kib;
-    into.written_kib = from.written_kib;
-    into.read_kib = from.read_kib;
-    into.al_writes = from.al_writes;
-    into.bm_writes = from.bm_writes;
-    into.lower_pending = from.lower_pending;
-    into.pending = there.pending;
-    into.unacked = there.unacked;
-    into.log_pending = from.log_pending;
-    into.upper_pending = from.upper_pending;
-    into.application_in_flight_sectors = there.application_in_flight_sectors;
-    into.resync_in_flight_sectors = there.resync_in_flight_sectors;
-    into.epochs = from.epochs;
-    into.was_degraded = from.was_degraded;
-    into.write_ordering = from.write_ordering;
-    into.out_of_sync_kib = there.out_of_sync_kib;
-    into.has_differences = there.has_differences;
-    into.changed_since = there.changed_since;
-    into.peer_changed_since = there.peer_changes.since;
-    into.peer_changed_kib = there.peer_changes.blocks * 4;
-    into.peer_reported_at = there.peer_changes.reported_at;
-    into.al_suspended = from.al_suspended;
-    into.congested = there.congested;
+peer_device_snapshot to_peer_device(const replica::volume_status& volume, replica::peer_id id) {
+    const replica::peer_volume_status& from = volume.at[id];
+    peer_device_snapshot made;
+    made.volume = volume.volume;
+    made.state = from.state;
+    made.bitmap_uuid = from.bitmap_uuid;
+    made.sent_kib = from.sent_kib;
+    made.received_kib = from.received_kib;
+    made.pending = from.pending;
+    made.unacked = from.unacked;
+    made.application_in_flight_sectors = from.application_in_flight_sectors;
+    made.resync_in_flight_sectors = from.resync_in_flight_sectors;
+    made.out_of_sync_kib = from.out_of_sync_kib;
+    made.has_differences = from.has_differences;
+    made.changed_since = from.changed_since;
+    made.peer_changed_since = from.peer_changes.since;
+    made.peer_changed_kib = from.peer_changes.blocks * 4;
+    made.peer_reported_at = from.peer_changes.reported_at;
+    made.congested = from.congested;
+    made.progress = to_snapshot(from.progress);
+    return made;
 }
 
-volume_snapshot to_snapshot(const replica::volume_status& from, replica::peer_id id) {
+volume_snapshot to_snapshot(const replica::volume_status& from) {
     volume_snapshot made;
     made.volume = from.volume;
     made.minor = from.minor;
-    made.state = from.state_towards(id);
+    made.state = from.state;
     made.is_detaching = from.is_detaching;
     made.has_quorum = from.has_quorum;
     made.attached = from.attached;
     made.disk = from.disk_options;
     made.size_sectors = from.size_sectors;
     made.current_uuid = from.current_uuid;
-    made.bitmap_uuid = from.at[id].bitmap_uuid;
     made.history_uuid[0] = from.history_uuid[0];
     made.history_uuid[1] = from.history_uuid[1];
     made.metadata_flags = from.metadata_flags;
-    copy_counters(from, id, made);
-    made.progress = to_snapshot(from.at[id].progress);
+    made.written_kib = from.written_kib;
+    made.read_kib = from.read_kib;
+    made.al_writes = from.al_writes;
+    made.bm_writes = from.bm_writes;
+    made.lower_pending = from.lower_pending;
+    made.log_pending = from.log_pending;
+    made.upper_pending = from.upper_pending;
+    made.epochs = from.epochs;
+    made.was_degraded = from.was_degraded;
+    made.write_ordering = from.write_ordering;
+    made.al_suspended = from.al_suspended;
     made.waiting_for = from.waiting_for;
     return made;
 }
@@ -76,16 +79,35 @@ std::string word_of(replica::parting how) {
 
 } // namespace
 
-snapshot to_snapshot(const replica::resource_status& status,
-                     const std::map<std::uint32_t, volume_place>& places,
-                     const std::string& local_address, const std::string& peer_address,
-                     replica::peer_id id) {
+connection_snapshot to_connection(const replica::resource_status& status, replica::peer_id id) {
     const replica::peer_status& peer = status.peers[id];
+    connection_snapshot made;
+    made.peer_role = peer.role;
+    made.state = peer.connection;
+    made.has_net = peer.has_net;
+    made.link = peer.link;
+    if (peer.connection == state::connection::standalone) {
+        made.gave_up = word_of(peer.parted);
+    }
+    made.net = peer.net;
+    made.is_encrypted = peer.is_encrypted;
+    made.security_warning = peer.security_warning;
+    made.wire_version = peer.protocol_version;
+    made.peer_is_lockstep = peer.is_lockstep;
+    made.read_lease_ms = peer.read_lease_ms;
+    made.peer_was_met = peer.peer_read_lease_ms.has_value();
+    made.peer_read_lease_ms = peer.peer_read_lease_ms.value_or(0);
+    for (const replica::volume_status& volume : status.volumes) {
+        made.peer_devices.push_back(to_peer_device(volume, id));
+    }
+    return made;
+}
+
+snapshot to_snapshot(const replica::resource_status& status,
+                     const std::map<std::uint32_t, volume_place>& places) {
     snapshot made;
     made.resource = status.name;
     made.role = status.role;
-    made.peer_role = peer.role;
-    made.connection = peer.connection;
     made.suspended_user = status.suspended_user;
     made.suspended_no_data = status.suspended_no_data;
     made.suspended_fencing = status.suspended_fencing;
@@ -94,26 +116,9 @@ snapshot to_snapshot(const replica::resource_status& status,
     made.knows_primary = status.knows_primary;
     made.is_mesh = status.is_mesh;
     made.is_auto_promoted = status.is_auto_promoted;
-    made.has_net = peer.has_net;
-    made.link = peer.link;
-    if (peer.connection == state::connection::standalone) {
-        made.gave_up = word_of(peer.parted);
-    }
-    if (peer.has_net) {
-        made.local_address = local_address;
-        made.peer_address = peer_address;
-    }
-    made.net = peer.net;
-    made.is_encrypted = peer.is_encrypted;
-    made.security_warning = peer.security_warning;
     made.options = status.resource;
-    made.wire_version = peer.protocol_version;
-    made.peer_is_lockstep = peer.is_lockstep;
-    made.read_lease_ms = peer.read_lease_ms;
-    made.peer_was_met = peer.peer_read_lease_ms.has_value();
-    made.peer_read_lease_ms = peer.peer_read_lease_ms.value_or(0);
     for (const replica::volume_status& volume : status.volumes) {
-        volume_snapshot shown = to_snapshot(volume, id);
+        volume_snapshot shown = to_snapshot(volume);
         const auto place = places.find(volume.volume);
         if (place != places.end() && volume.attached) {
             shown.backing_device = place->second.backing_device;

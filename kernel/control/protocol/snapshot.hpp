@@ -1,5 +1,12 @@
-// All that a client can see of a resource at one instant. Assembled by the engine from its replica
-// and its configuration; status, show, proc, show-gi and the rest are drawn from this.
+// The status of a resource at one instant, in DRBD 9's objects:
+//
+//   snapshot                  the resource
+//     volume_snapshot         each of its devices
+//     connection_snapshot     each of its peers; a pair has one
+//       peer_device_snapshot  how a device is replicated to that peer
+//
+// The engine assembles it, and agent/status rebuilds it from events2. All tools read this model.
+// Only snapshot_json.cpp knows the other shape that the released protocol gives it.
 #pragma once
 
 #include <cstdint>
@@ -32,7 +39,7 @@ struct progress_snapshot {
 struct volume_snapshot {
     std::uint32_t volume = 0;
     std::uint32_t minor = 0;
-    state::volume_state state;
+    state::own_part state;
     bool attached = false;
     bool is_detaching = false; // Failed by a command, not by an error
     bool has_quorum = true;
@@ -52,38 +59,22 @@ struct volume_snapshot {
     std::uint64_t size_sectors = 0;                         // of 512 bytes
 
     std::uint64_t current_uuid = 0;
-    std::uint64_t bitmap_uuid = 0;
     std::uint64_t history_uuid[2] = {0, 0};
     std::uint32_t metadata_flags = 0;
 
-    // As /proc/drbd counts: ns nr dw dr in KiB, al bm in writes, lo pe ua ap in requests.
-    std::uint64_t sent_kib = 0;
-    std::uint64_t received_kib = 0;
+    // As /proc/drbd counts: dw dr in KiB, al bm in writes, lo ap in requests.
     std::uint64_t written_kib = 0;
     std::uint64_t read_kib = 0;
     std::uint64_t al_writes = 0;
     std::uint64_t bm_writes = 0;
     std::uint32_t lower_pending = 0;
-    std::uint32_t pending = 0;
-    std::uint32_t unacked = 0;
     std::uint32_t upper_pending = 0;
     std::uint32_t log_pending = 0; // writes that wait for the activity log
-    std::uint64_t application_in_flight_sectors = 0;
-    std::uint64_t resync_in_flight_sectors = 0;
     std::uint32_t epochs = 0;
     char write_ordering = 'f'; // b, f, d or n
-    std::uint64_t out_of_sync_kib = 0;
-    bool has_differences = false; // a verify or a scrub has marked some of that
-    // What each side wrote without the other. Times are seconds since 1970; 0 means unknown.
-    std::uint64_t changed_since = 0;
-    std::uint64_t peer_changed_since = 0;
-    std::uint64_t peer_changed_kib = 0;
-    std::uint64_t peer_reported_at = 0;
-    std::string undo_file; // where a split-brain repair saves the blocks that it overwrites
+    std::string undo_file;     // where a split-brain repair saves the blocks that it overwrites
     std::uint64_t undo_kib_max = 0;
     bool al_suspended = false;
-    bool congested = false; // the send buffer is full
-    progress_snapshot progress;
     std::uint64_t disk_silent_ms = 0;  // the disk was asked for something and does not answer
     std::string waiting_for;           // why something waits, in words
     std::uint64_t disk_errors = 0;     // failed requests since the engine started
@@ -91,6 +82,31 @@ struct volume_snapshot {
     bool disk_unreadable = false;      // the last probe of the idle disk has failed
 
     bool operator==(const volume_snapshot&) const = default;
+};
+
+struct peer_device_snapshot {
+    std::uint32_t volume = 0;
+    state::peer_part state;
+    bool client = false; // the peer has no disk by intention
+    std::uint64_t bitmap_uuid = 0;
+    // As /proc/drbd counts: ns nr in KiB, pe ua in requests.
+    std::uint64_t sent_kib = 0;
+    std::uint64_t received_kib = 0;
+    std::uint32_t pending = 0;
+    std::uint32_t unacked = 0;
+    std::uint64_t application_in_flight_sectors = 0;
+    std::uint64_t resync_in_flight_sectors = 0;
+    std::uint64_t out_of_sync_kib = 0;
+    bool has_differences = false; // a verify or a scrub has marked some of that
+    // What each side wrote without the other. Times are seconds since 1970; 0 means unknown.
+    std::uint64_t changed_since = 0;
+    std::uint64_t peer_changed_since = 0;
+    std::uint64_t peer_changed_kib = 0;
+    std::uint64_t peer_reported_at = 0;
+    bool congested = false; // the send buffer is full
+    progress_snapshot progress;
+
+    bool operator==(const peer_device_snapshot&) const = default;
 };
 
 struct log_line {
@@ -123,9 +139,42 @@ struct numbered_peer {
 struct numbered_node {
     std::uint32_t node_id = 0;
     std::vector<option_setting> settings; // of the resource
-    std::optional<numbered_peer> peer;
 
     bool operator==(const numbered_node&) const = default;
+};
+
+struct connection_snapshot {
+    std::optional<numbered_peer> peer; // none: the commands of 8.4 give a peer no name
+    state::role peer_role = state::role::unknown;
+    state::connection state = state::connection::standalone;
+    bool has_net = false;   // connect was given; the addresses and `net` mean something
+    std::uint64_t link = 0; // counts the connections that were made
+    // StandAlone: no, yes (it can't work with the peer), split-brain, superseded (the peer's data
+    // is newer, and this Primary frozen until it is demoted)
+    std::string gave_up;
+    std::string local_address; // as given to connect: "ipv4:10.0.0.1:7789"
+    std::string peer_address;
+    std::uint32_t path_in_use = 0; // the index in the peer's paths, while it is connected
+    options::net_options net;
+    std::uint32_t wire_version = 0; // agreed with the peer; 0 while not connected
+    bool peer_is_lockstep = false;
+    bool is_encrypted = false;
+    std::string security_warning;    // TLS fails, or changed settings are not in use; in sentences
+    std::uint32_t read_lease_ms = 0; // of our reads with the last peer; 0: not bounded
+    bool peer_was_met = false;
+    std::uint32_t peer_read_lease_ms = 0;           // of the last peer's, if one was met
+    std::string link_waits_for;                     // why the peer can't reach this node, in words
+    std::vector<peer_device_snapshot> peer_devices; // sorted by volume number
+
+    bool has_peer() const { return has_net || peer.has_value(); }
+    bool is_linked() const { return state >= state::connection::wf_report_params; }
+    bool is_congested() const;
+    // Sets `peer`, and marks the peer devices that its settings give no disk.
+    void set_peer(numbered_peer configured);
+    // StandAlone and DUnknown if the connection has no such peer device.
+    const peer_device_snapshot& peer_device(std::uint32_t volume) const;
+
+    bool operator==(const connection_snapshot&) const = default;
 };
 
 struct snapshot {
@@ -133,8 +182,6 @@ struct snapshot {
     // It was made with a node id: it takes DRBD 9's commands, and is shown as 9 shows one.
     std::optional<numbered_node> numbered;
     state::role role = state::role::secondary;
-    state::role peer_role = state::role::unknown;
-    state::connection connection = state::connection::standalone;
     bool suspended_user = false;
     bool suspended_no_data = false;
     bool suspended_fencing = false;
@@ -144,56 +191,22 @@ struct snapshot {
     bool is_mesh = false;       // it has, or had, more than one peer or a quorum
     bool is_drbd_9_mode = false;
     bool is_auto_promoted = false;
-    bool has_net = false;   // connect was given; the addresses and `net` mean something
-    std::uint64_t link = 0; // counts the connections that were made
-    // StandAlone: no, yes (it can't work with the peer), split-brain, superseded (the peer's data
-    // is newer, and this Primary frozen until it is demoted)
-    std::string gave_up;
-    std::string local_address; // as given to connect: "ipv4:10.0.0.1:7789"
-    std::string peer_address;
-    std::uint32_t path_in_use = 0; // of the named peer, while it is connected
-    options::net_options net;
     options::resource_options options;
-    std::uint32_t wire_version = 0; // agreed with the peer; 0 while not connected
-    bool peer_is_lockstep = false;
-    bool is_encrypted = false;
-    std::string security_warning;    // TLS fails, or changed settings are not in use; in sentences
-    std::uint32_t read_lease_ms = 0; // of our reads with the last peer; 0: not bounded
-    bool peer_was_met = false;
-    std::uint32_t peer_read_lease_ms = 0; // of the last peer's, if one was met
-    std::string link_waits_for;           // why the peer can't reach this node, in words
-    std::uint32_t keeper_pid = 0;         // 0: it has died, or the engine is too old to tell
-    std::string keeper_fault;             // in words; empty while it answers
+    std::uint32_t keeper_pid = 0; // 0: it has died, or the engine is too old to tell
+    std::string keeper_fault;     // in words; empty while it answers
     std::uint32_t keeper_silent_ms = 0;
     std::uint32_t fence_peer_failures = 0; // calls of that handler that gave no valid answer
     bool tracks_written_options = false;   // false: the engine is too old for written_options
-    std::vector<volume_snapshot> volumes;  // by volume number
+    std::vector<volume_snapshot> volumes;  // sorted by volume number
+    // Sorted by node id. As DRBD 8.4 does, an engine without a peer reports one connection, for
+    // which has_peer() is false.
+    std::vector<connection_snapshot> connections;
     std::vector<log_line> log; // its last errors, warnings and notices, the oldest first
 
-    // What is said above of a peer is of the first one. The same towards each other, without the
-    // log.
-    std::vector<snapshot> further;
-
-    // One for each peer, by node id; this one if there is none.
-    std::vector<const snapshot*> views() const {
-        std::vector<const snapshot*> all{this};
-        for (const snapshot& each : further) {
-            all.push_back(&each);
-        }
-        return all;
-    }
-    const snapshot* towards(std::optional<std::uint32_t> node_id) const {
-        for (const snapshot* each : views()) {
-            if (each->named_peer() != nullptr && each->named_peer()->node_id == node_id) {
-                return each;
-            }
-        }
-        return nullptr;
-    }
-    const numbered_peer* named_peer() const {
-        return numbered && numbered->peer ? &*numbered->peer : nullptr;
-    }
-    bool has_peer() const { return has_net || named_peer() != nullptr; }
+    // The connection that the outputs of DRBD 8.4 describe.
+    const connection_snapshot& first_connection() const;
+    // Null if no peer has that node id.
+    const connection_snapshot* connection_to(std::optional<std::uint32_t> node_id) const;
     bool suspended() const {
         return suspended_user || suspended_no_data || suspended_fencing || suspended_quorum;
     }

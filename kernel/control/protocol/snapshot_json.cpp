@@ -1,6 +1,11 @@
 // The snapshot as JSON. One table for both directions: each number, flag and text of a volume is
 // named once. Options travel by their 8.4 names, without those that are unset or at a default
 // that means the same.
+//
+// The released protocol has the shape of a pair: one object has the resource together with its
+// first connection, and each of its volumes has a device together with its peer device. "further"
+// repeats that object for each other connection.
+#include <algorithm>
 #include <tuple>
 
 #include "kernel/control/protocol/message_json.hpp"
@@ -40,29 +45,16 @@ constexpr auto volume_table = std::make_tuple(
     named{"meta-index", &volume_snapshot::meta_index},
     named{"size-sectors", &volume_snapshot::size_sectors},
     named{"current-uuid", &volume_snapshot::current_uuid},
-    named{"bitmap-uuid", &volume_snapshot::bitmap_uuid},
     named{"metadata-flags", &volume_snapshot::metadata_flags},
-    named{"sent", &volume_snapshot::sent_kib}, named{"received", &volume_snapshot::received_kib},
     named{"written", &volume_snapshot::written_kib}, named{"read", &volume_snapshot::read_kib},
     named{"al-writes", &volume_snapshot::al_writes},
     named{"bm-writes", &volume_snapshot::bm_writes},
     named{"lower-pending", &volume_snapshot::lower_pending},
-    named{"pending", &volume_snapshot::pending}, named{"unacked", &volume_snapshot::unacked},
     named{"log-pending", &volume_snapshot::log_pending},
     named{"upper-pending", &volume_snapshot::upper_pending},
-    named{"ap-in-flight", &volume_snapshot::application_in_flight_sectors},
-    named{"rs-in-flight", &volume_snapshot::resync_in_flight_sectors},
-    named{"epochs", &volume_snapshot::epochs},
-    named{"out-of-sync", &volume_snapshot::out_of_sync_kib},
-    named{"has-differences", &volume_snapshot::has_differences},
-    named{"changed-since", &volume_snapshot::changed_since},
-    named{"peer-changed-since", &volume_snapshot::peer_changed_since},
-    named{"peer-changed-kib", &volume_snapshot::peer_changed_kib},
-    named{"peer-reported-at", &volume_snapshot::peer_reported_at},
-    named{"undo-file", &volume_snapshot::undo_file},
+    named{"epochs", &volume_snapshot::epochs}, named{"undo-file", &volume_snapshot::undo_file},
     named{"undo-kib-max", &volume_snapshot::undo_kib_max},
     named{"al-suspended", &volume_snapshot::al_suspended},
-    named{"congested", &volume_snapshot::congested},
     named{"disk-silent-ms", &volume_snapshot::disk_silent_ms},
     named{"disk-stalled-ms", &volume_snapshot::disk_stalled_ms},
     named{"detaching", &volume_snapshot::is_detaching},
@@ -70,25 +62,46 @@ constexpr auto volume_table = std::make_tuple(
     named{"disk-errors", &volume_snapshot::disk_errors},
     named{"waiting-for", &volume_snapshot::waiting_for});
 
+constexpr auto peer_device_table =
+    std::make_tuple(named{"bitmap-uuid", &peer_device_snapshot::bitmap_uuid},
+                    named{"sent", &peer_device_snapshot::sent_kib},
+                    named{"received", &peer_device_snapshot::received_kib},
+                    named{"pending", &peer_device_snapshot::pending},
+                    named{"unacked", &peer_device_snapshot::unacked},
+                    named{"ap-in-flight", &peer_device_snapshot::application_in_flight_sectors},
+                    named{"rs-in-flight", &peer_device_snapshot::resync_in_flight_sectors},
+                    named{"out-of-sync", &peer_device_snapshot::out_of_sync_kib},
+                    named{"has-differences", &peer_device_snapshot::has_differences},
+                    named{"changed-since", &peer_device_snapshot::changed_since},
+                    named{"peer-changed-since", &peer_device_snapshot::peer_changed_since},
+                    named{"peer-changed-kib", &peer_device_snapshot::peer_changed_kib},
+                    named{"peer-reported-at", &peer_device_snapshot::peer_reported_at},
+                    named{"congested", &peer_device_snapshot::congested});
+
+constexpr auto connection_table = std::make_tuple(
+    named{"path-in-use", &connection_snapshot::path_in_use},
+    named{"has-net", &connection_snapshot::has_net}, named{"link", &connection_snapshot::link},
+    named{"gave-up", &connection_snapshot::gave_up},
+    named{"local-address", &connection_snapshot::local_address},
+    named{"peer-address", &connection_snapshot::peer_address},
+    named{"wire-version", &connection_snapshot::wire_version},
+    named{"is-encrypted", &connection_snapshot::is_encrypted},
+    named{"security-warning", &connection_snapshot::security_warning},
+    named{"peer-is-lockstep", &connection_snapshot::peer_is_lockstep},
+    named{"read-lease-ms", &connection_snapshot::read_lease_ms},
+    named{"peer-was-met", &connection_snapshot::peer_was_met},
+    named{"peer-read-lease-ms", &connection_snapshot::peer_read_lease_ms},
+    named{"link-waiting-for", &connection_snapshot::link_waits_for});
+
 constexpr auto resource_table = std::make_tuple(
     named{"resource", &snapshot::resource}, named{"suspended-user", &snapshot::suspended_user},
     named{"suspended-no-data", &snapshot::suspended_no_data},
     named{"suspended-fencing", &snapshot::suspended_fencing},
     named{"suspended-quorum", &snapshot::suspended_quorum}, named{"fails-io", &snapshot::fails_io},
     named{"knows-primary", &snapshot::knows_primary}, named{"is-mesh", &snapshot::is_mesh},
-    named{"drbd-9-mode", &snapshot::is_drbd_9_mode}, named{"path-in-use", &snapshot::path_in_use},
-    named{"auto-promoted", &snapshot::is_auto_promoted}, named{"has-net", &snapshot::has_net},
-    named{"link", &snapshot::link}, named{"gave-up", &snapshot::gave_up},
-    named{"local-address", &snapshot::local_address},
-    named{"peer-address", &snapshot::peer_address}, named{"wire-version", &snapshot::wire_version},
-    named{"is-encrypted", &snapshot::is_encrypted},
-    named{"security-warning", &snapshot::security_warning},
-    named{"peer-is-lockstep", &snapshot::peer_is_lockstep},
-    named{"read-lease-ms", &snapshot::read_lease_ms},
-    named{"peer-was-met", &snapshot::peer_was_met},
-    named{"peer-read-lease-ms", &snapshot::peer_read_lease_ms},
-    named{"link-waiting-for", &snapshot::link_waits_for},
-    named{"keeper-pid", &snapshot::keeper_pid}, named{"keeper-fault", &snapshot::keeper_fault},
+    named{"drbd-9-mode", &snapshot::is_drbd_9_mode},
+    named{"auto-promoted", &snapshot::is_auto_promoted}, named{"keeper-pid", &snapshot::keeper_pid},
+    named{"keeper-fault", &snapshot::keeper_fault},
     named{"keeper-silent-ms", &snapshot::keeper_silent_ms},
     named{"tracks-written-options", &snapshot::tracks_written_options},
     named{"fence-peer-failures", &snapshot::fence_peer_failures});
@@ -162,10 +175,11 @@ json state_json(const state::volume_state& value) {
     return state::pack(value);
 }
 
-json volume_json(const volume_snapshot& value) {
+json volume_json(const volume_snapshot& value, const peer_device_snapshot& peer) {
     json object;
     put_all(object, value, volume_table);
-    object["state"] = state_json(value.state);
+    put_all(object, peer, peer_device_table);
+    object["state"] = state_json({value.state, peer.state});
     object["disk"] = options_json(value.disk);
     if (value.discard_granularity_bytes) {
         object["discard-granularity"] = *value.discard_granularity_bytes;
@@ -173,7 +187,7 @@ json volume_json(const volume_snapshot& value) {
     object["history-uuid"] = json::array({value.history_uuid[0], value.history_uuid[1]});
     object["write-ordering"] = std::string(1, value.write_ordering);
     json progress;
-    put_all(progress, value.progress, progress_table);
+    put_all(progress, peer.progress, progress_table);
     object["progress"] = std::move(progress);
     return object;
 }
@@ -217,51 +231,46 @@ void take_objects(json_fields& from, const char* key, std::size_t max,
     });
 }
 
-result<volume_snapshot> volume_from_json(const json& object) {
-    if (!object.is_object()) {
-        return fail("Field \"volumes\" must be an array of objects", "snapshot");
-    }
-    json_fields fields(object, "snapshot of a volume");
-    volume_snapshot taken;
-    take_all(fields, taken, volume_table);
-    taken.state = state::unpack(fields.small<std::uint32_t>("state", 0));
-    take_options(fields, "disk", taken.disk);
-    taken.discard_granularity_bytes = take_discard_granularity(fields);
-    take_history(fields, taken);
+void take_volume(json_fields& fields, volume_snapshot& into, peer_device_snapshot& peer) {
+    take_all(fields, into, volume_table);
+    take_all(fields, peer, peer_device_table);
+    peer.volume = into.volume;
+    const state::volume_state both = state::unpack(fields.small<std::uint32_t>("state", 0));
+    into.state = both.own();
+    peer.state = both.towards_peer();
+    take_options(fields, "disk", into.disk);
+    into.discard_granularity_bytes = take_discard_granularity(fields);
+    take_history(fields, into);
     const std::string ordering = fields.text("write-ordering", "f", 1);
-    taken.write_ordering = ordering.empty() ? 'f' : ordering[0];
-    take_progress(fields, taken.progress);
-    const result<> good = fields.finish(true);
-    if (!good) {
-        return tl::unexpected<error>(good.error());
-    }
-    return taken;
+    into.write_ordering = ordering.empty() ? 'f' : ordering[0];
+    take_progress(fields, peer.progress);
 }
 
-void put_numbered(json& into, const numbered_node& value) {
+void put_numbered(json& into, const numbered_node& value,
+                  const std::optional<numbered_peer>& named_peer) {
     into["node-id"] = value.node_id;
     into["settings"] = settings_json(value.settings);
-    if (!value.peer) {
+    if (!named_peer) {
         return;
     }
     json& peer = into["peers"].emplace_back();
-    put_all(peer, *value.peer, peer_table);
+    put_all(peer, *named_peer, peer_table);
     // The first path is where earlier releases have their only one.
-    for (const network_path& each : value.peer->paths) {
-        put_all(&each == value.peer->paths.data() ? peer : peer["more-paths"].emplace_back(), each,
+    for (const network_path& each : named_peer->paths) {
+        put_all(&each == named_peer->paths.data() ? peer : peer["more-paths"].emplace_back(), each,
                 path_table);
     }
-    peer["node-id"] = value.peer->node_id;
-    peer["settings"] = settings_json(value.peer->settings);
-    for (const auto& [volume, settings] : value.peer->volume_settings) {
+    peer["node-id"] = named_peer->node_id;
+    peer["settings"] = settings_json(named_peer->settings);
+    for (const auto& [volume, settings] : named_peer->volume_settings) {
         peer["volumes"].push_back({{"volume", volume}, {"settings", settings_json(settings)}});
     }
 }
 
-void take_numbered(json_fields& from, numbered_node& into) {
+void take_numbered(json_fields& from, numbered_node& into, connection_snapshot& connection) {
     take_settings(from, into.settings);
     take_objects(from, "peers", 1, [&](json_fields& fields) {
-        numbered_peer& peer = into.peer.emplace();
+        numbered_peer peer;
         take_all(fields, peer, peer_table);
         const auto take_path = [&peer](json_fields& path) {
             take_all(path, peer.paths.emplace_back(), path_table);
@@ -275,94 +284,89 @@ void take_numbered(json_fields& from, numbered_node& into) {
         take_objects(fields, "volumes", max_volume + 1, [&](json_fields& volume) {
             take_settings(volume, peer.volume_settings[volume.small<std::uint32_t>("volume", 0)]);
         });
+        connection.set_peer(std::move(peer));
     });
+}
+
+json pair_json(const snapshot& value, const connection_snapshot& connection) {
+    json object;
+    if (value.numbered) {
+        put_numbered(object, *value.numbered, connection.peer);
+    }
+    put_all(object, value, resource_table);
+    put_all(object, connection, connection_table);
+    state::volume_state common;
+    common.role = value.role;
+    common.peer_role = connection.peer_role;
+    common.connection = connection.state;
+    object["state"] = state_json(common);
+    object["net"] = options_json(connection.net);
+    object["options"] = options_json(value.options);
+    json volumes = json::array();
+    for (const volume_snapshot& volume : value.volumes) {
+        volumes.push_back(volume_json(volume, connection.peer_device(volume.volume)));
+    }
+    object["volumes"] = std::move(volumes);
+    return object;
+}
+
+void take_pair(json_fields& fields, snapshot& into) {
+    connection_snapshot& connection = into.connections.emplace_back();
+    take_all(fields, into, resource_table);
+    take_all(fields, connection, connection_table);
+    const state::volume_state common = state::unpack(fields.small<std::uint32_t>("state", 0));
+    into.role = common.role;
+    connection.peer_role = common.peer_role;
+    connection.state = common.connection;
+    take_options(fields, "net", connection.net);
+    take_options(fields, "options", into.options);
+    take_objects(fields, "volumes", 65536, [&](json_fields& volume) {
+        take_volume(volume, into.volumes.emplace_back(), connection.peer_devices.emplace_back());
+    });
+    if (std::ranges::adjacent_find(into.volumes, std::greater_equal(), &volume_snapshot::volume) !=
+        into.volumes.end()) {
+        fields.wrong("volumes", "sorted by their numbers");
+    }
+    if (const auto node_id = take_node_id(fields, "node-id")) {
+        into.numbered.emplace().node_id = *node_id;
+        take_numbered(fields, *into.numbered, connection);
+    }
 }
 
 } // namespace
 
-static json view_json(const snapshot& value) {
-    json object;
-    if (value.numbered) {
-        put_numbered(object, *value.numbered);
-    }
-    put_all(object, value, resource_table);
-    state::volume_state common;
-    common.role = value.role;
-    common.peer_role = value.peer_role;
-    common.connection = value.connection;
-    object["state"] = state_json(common);
-    object["net"] = options_json(value.net);
-    object["options"] = options_json(value.options);
-    json volumes = json::array();
-    for (const volume_snapshot& volume : value.volumes) {
-        volumes.push_back(volume_json(volume));
-    }
-    object["volumes"] = std::move(volumes);
+json to_json(const snapshot& value) {
+    json object = pair_json(value, value.first_connection());
     for (const log_line& each : value.log) {
         put_all(object["log"].emplace_back(), each, log_table);
     }
-    return object;
-}
-
-static result<snapshot> view_from_json(const json& object) {
-    if (!object.is_object()) {
-        return fail("Field \"state\" must be an object", "reply");
-    }
-    json_fields fields(object, "snapshot");
-    snapshot taken;
-    take_all(fields, taken, resource_table);
-    const state::volume_state common = state::unpack(fields.small<std::uint32_t>("state", 0));
-    taken.role = common.role;
-    taken.peer_role = common.peer_role;
-    taken.connection = common.connection;
-    take_options(fields, "net", taken.net);
-    take_options(fields, "options", taken.options);
-    take_objects(fields, "log", max_log_lines,
-                 [&](json_fields& line) { take_all(line, taken.log.emplace_back(), log_table); });
-    if (const auto node_id = take_node_id(fields, "node-id")) {
-        taken.numbered.emplace().node_id = *node_id;
-        take_numbered(fields, *taken.numbered);
-    }
-    fields.array("volumes", 65536, [&](const json& element) {
-        result<volume_snapshot> volume = volume_from_json(element);
-        if (volume) {
-            taken.volumes.push_back(std::move(*volume));
-        } else {
-            fields.adopt(volume.error());
-        }
-    });
-    const result<> good = fields.finish(true);
-    if (!good) {
-        return tl::unexpected<error>(good.error());
-    }
-    return taken;
-}
-
-json to_json(const snapshot& value) {
-    json object = view_json(value);
-    for (const snapshot& each : value.further) {
-        object["further"].push_back(view_json(each));
+    for (std::size_t at = 1; at < value.connections.size(); ++at) {
+        object["further"].push_back(pair_json(value, value.connections[at]));
     }
     return object;
 }
 
 result<snapshot> snapshot_from_json(const json& object) {
-    result<snapshot> taken = view_from_json(object);
-    if (!taken) {
-        return taken;
+    if (!object.is_object()) {
+        return fail("Field \"state\" must be an object", "reply");
     }
     json_fields fields(object, "snapshot");
-    fields.array("further", max_node_id, [&](const json& element) {
-        result<snapshot> view = view_from_json(element);
-        if (!view) {
-            fields.adopt(view.error());
-        } else if (view->named_peer() == nullptr || view->volumes.size() != taken->volumes.size()) {
-            fields.wrong("further", "the same volumes towards another peer");
+    snapshot taken;
+    take_pair(fields, taken);
+    take_objects(fields, "log", max_log_lines,
+                 [&](json_fields& line) { take_all(line, taken.log.emplace_back(), log_table); });
+    take_objects(fields, "further", max_node_id, [&](json_fields& other) {
+        snapshot pair;
+        take_pair(other, pair);
+        if (taken.numbered && pair.first_connection().peer &&
+            std::ranges::equal(pair.volumes, taken.volumes, {}, &volume_snapshot::volume,
+                               &volume_snapshot::volume)) {
+            taken.connections.push_back(std::move(pair.connections.front()));
         } else {
-            taken->further.push_back(std::move(*view));
+            fields.wrong("further", "the same volumes towards another peer");
         }
     });
-    return fields.finish(true).and_then([&taken] { return std::move(taken); });
+    return fields.finish(true).map([&taken] { return std::move(taken); });
 }
 
 } // namespace lockstep::control

@@ -3,8 +3,6 @@
 #include <array>
 #include <utility>
 
-#include <algorithm>
-
 #include <fmt/format.h>
 
 namespace lockstep::control {
@@ -46,7 +44,7 @@ std::string suspended_words(const snapshot& from) {
                         {from.suspended_quorum, "quorum"}}});
 }
 
-std::string resync_suspended_words(const volume_snapshot& from) {
+std::string resync_suspended_words(const peer_device_snapshot& from) {
     return reasons<3>({{{from.state.sync_paused_user, "user"},
                         {from.state.sync_paused_peer, "peer"},
                         {from.state.sync_paused_after, "dependency"}}});
@@ -88,20 +86,13 @@ std::string percent_done(const progress_snapshot& from) {
     return fmt::format("{:.2f}", 100.0 * done / static_cast<double>(from.total_bits));
 }
 
-in_flight in_flight_of(const snapshot& from) {
+in_flight in_flight_of(const connection_snapshot& from) {
     in_flight sum;
-    for (const volume_snapshot& volume : from.volumes) {
+    for (const peer_device_snapshot& volume : from.peer_devices) {
         sum.application += volume.application_in_flight_sectors;
         sum.resync += volume.resync_in_flight_sectors;
     }
     return sum;
-}
-
-bool peer_is_client(const snapshot& whole, const volume_snapshot& volume) {
-    const numbered_peer* peer = whole.named_peer();
-    return peer != nullptr && peer->volume_settings.contains(volume.volume) &&
-           std::ranges::count(peer->volume_settings.at(volume.volume),
-                              option_setting{"bitmap", "no"}) != 0;
 }
 
 std::string_view disk_word(const snapshot& whole, const volume_snapshot& volume) {
@@ -109,9 +100,9 @@ std::string_view disk_word(const snapshot& whole, const volume_snapshot& volume)
                                                        : state::name(volume.state.disk);
 }
 
-bool is_established(const snapshot& whole, const network_path& path) {
-    return whole.connection >= state::connection::wf_report_params &&
-           &path - whole.named_peer()->paths.data() == whole.path_in_use;
+bool is_established(const connection_snapshot& connection, const network_path& path) {
+    return connection.is_linked() &&
+           &path - connection.peer->paths.data() == connection.path_in_use;
 }
 
 } // namespace lockstep::control

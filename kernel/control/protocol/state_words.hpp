@@ -13,8 +13,9 @@ namespace lockstep::control {
 std::string_view connection_word(state::connection value);  // "Connecting", "Connected"
 std::string_view replication_word(state::connection value); // "Off", "Established", "SyncSource"
 
-std::string suspended_words(const snapshot& from);                 // "no", "user,fencing"
-std::string resync_suspended_words(const volume_snapshot& from);   // "no", "user,peer,dependency"
+std::string suspended_words(const snapshot& from); // "no", "user,fencing"
+std::string
+resync_suspended_words(const peer_device_snapshot& from);          // "no", "user,peer,dependency"
 std::string_view write_ordering_word(char letter);                 // "flush"
 std::string blocked_words(const snapshot& from);                   // "no", "upper"
 std::string_view open_word(const volume_snapshot& from);           // "no", "yes", "unknown"
@@ -28,15 +29,12 @@ struct in_flight {
     std::uint64_t application = 0;
     std::uint64_t resync = 0;
 };
-in_flight in_flight_of(const snapshot& from);
-
-// The configuration gives it no disk: DRBD 9 says so by `bitmap no`.
-bool peer_is_client(const snapshot& whole, const volume_snapshot& volume);
+in_flight in_flight_of(const connection_snapshot& from);
 
 // 8.4 has no state Detaching, and shows Failed for it.
 std::string_view disk_word(const snapshot& whole, const volume_snapshot& volume);
 
 // `path` is one of those of the named peer.
-bool is_established(const snapshot& whole, const network_path& path);
+bool is_established(const connection_snapshot& connection, const network_path& path);
 
 } // namespace lockstep::control

@@ -27,8 +27,10 @@ const result<engines::event_line>& parsed(std::string_view line) {
 } // namespace
 
 control::snapshot engine_events::look() const {
-    return control::to_snapshot(engine().status(), {}, "ipv4:192.0.2.1:7789",
-                                "ipv4:192.0.2.2:7789");
+    const replica::resource_status status = engine().status();
+    control::snapshot seen = control::to_snapshot(status, {});
+    seen.connections.push_back(control::to_connection(status, only_peer));
+    return seen;
 }
 
 // --- the engine and drbdsetup ---

@@ -41,10 +41,11 @@ supervision::engine_sample simulated_probes::sample(unsigned id) {
         return {std::nullopt, 0, true};
     }
     const replica::resource_status status = engine.status();
-    control::snapshot state = control::to_snapshot(status, {}, {}, {});
+    control::snapshot state = control::to_snapshot(status, {});
+    state.connections.push_back(control::to_connection(status, only_peer));
     for (unsigned other = 0; other < bed_.members() && status.peers.values.size() > 1; ++other) {
         if (const auto peer = engine.machine().find_peer(other); peer && *peer != only_peer) {
-            state.further.push_back(control::to_snapshot(status, {}, {}, {}, *peer));
+            state.connections.push_back(control::to_connection(status, *peer));
         }
     }
     state.keeper_fault = injected[id].keeper_is_dead ? "has died" : "";

@@ -34,8 +34,7 @@ std::vector<std::string> changed_keys(const event& in) {
 
 void a_resource_is_described_from_the_whole_to_the_parts(void**) {
     snapshot state = samples::resource_in_sync();
-    state.volumes.push_back(samples::volume_in_sync());
-    state.volumes[1].volume = state.volumes[1].minor = 1;
+    samples::add_volume(state, 1, 1);
     const std::vector<event> all = describe(state, 5);
     const std::vector<event_object> expected = {
         event_object::resource, event_object::connection,  event_object::device,
@@ -54,7 +53,7 @@ void without_addresses_the_connection_has_no_name(void**) {
     snapshot state = samples::resource_in_sync();
     const std::vector<event> named = describe(state, 0);
     assert_true(named[1].has_connection && named[3].has_connection);
-    state.has_net = false;
+    samples::link(state).has_net = false;
     const std::vector<event> nameless = describe(state, 0);
     assert_int_equal(nameless.size(), 4);
     assert_false(nameless[1].has_connection || nameless[3].has_connection);
@@ -85,7 +84,7 @@ void statistics_alone_are_no_event(void**) {
     snapshot state = samples::resource_in_sync();
     stream.start(state);
     state.volumes[0].written_kib = 1000;
-    state.volumes[0].congested = true;
+    samples::peer(state).congested = true;
     assert_true(stream.step(state, 1).empty());
     // They go with the next event of their object.
     state.volumes[0].state.disk = state::disk::outdated;
@@ -106,8 +105,8 @@ void the_peers_lease_is_told_with_the_connection_and_stays(void**) {
     samples::set_connection(state, state::connection::wf_connection);
     stream.start(state);
     samples::set_connection(state, state::connection::connected);
-    state.peer_was_met = true;
-    state.peer_read_lease_ms = 700;
+    samples::link(state).peer_was_met = true;
+    samples::link(state).peer_read_lease_ms = 700;
     const std::vector<event> events = stream.step(state, 1);
     assert_true(events[0].object == event_object::connection);
     assert_string_equal(value_of(events[0], "peer-read-lease").c_str(), "700");
@@ -119,13 +118,13 @@ void progress_is_told_once_per_percent(void**) {
     event_stream stream;
     snapshot state = samples::resource_in_sync();
     samples::set_connection(state, state::connection::sync_target);
-    state.volumes[0].progress.running = true;
-    state.volumes[0].progress.total_bits = 100000;
-    state.volumes[0].progress.left_bits = 100000;
+    samples::peer(state).progress.running = true;
+    samples::peer(state).progress.total_bits = 100000;
+    samples::peer(state).progress.left_bits = 100000;
     stream.start(state);
     int told = 0;
     for (std::uint64_t left = 100000; left > 0; left -= 100) {
-        state.volumes[0].progress.left_bits = left;
+        samples::peer(state).progress.left_bits = left;
         told += static_cast<int>(stream.step(state, 1).size());
     }
     assert_int_equal(told, 99);
@@ -135,10 +134,10 @@ void the_end_of_a_sync_is_told_without_progress(void**) {
     event_stream stream;
     snapshot state = samples::resource_in_sync();
     samples::set_connection(state, state::connection::sync_source);
-    state.volumes[0].progress = samples::sync_begun();
+    samples::peer(state).progress = samples::sync_begun();
     stream.start(state);
     samples::set_connection(state, state::connection::connected);
-    state.volumes[0].progress = {};
+    samples::peer(state).progress = {};
     const std::vector<event> events = stream.step(state, 1);
     assert_int_equal(events.size(), 1);
     assert_string_equal(value_of(events[0], "replication").c_str(), "Established");
@@ -148,8 +147,8 @@ void the_end_of_a_sync_is_told_without_progress(void**) {
 void what_is_new_is_created_and_what_is_gone_destroyed(void**) {
     event_stream stream;
     snapshot state = samples::resource_in_sync();
-    state.has_net = false;
-    state.volumes.clear();
+    samples::link(state).has_net = false;
+    samples::remove_volumes(state);
     stream.start(state);
     const snapshot full = samples::resource_in_sync();
     std::vector<event> events = stream.step(full, 1);
@@ -197,7 +196,7 @@ void the_promotion_score_tells_how_good_a_promotion_would_be(void**) {
         samples::set_role(state, row.role);
         samples::set_peer_role(state, row.peer_role);
         state.volumes[0].state.disk = row.disk;
-        state.volumes[0].state.peer_disk = row.peer_disk;
+        samples::peer(state).state.peer_disk = row.peer_disk;
         const promotion chance = promotion_of(state);
         assert_int_equal(chance.possible, row.possible);
         assert_int_equal(chance.score, row.score);
@@ -206,10 +205,9 @@ void the_promotion_score_tells_how_good_a_promotion_would_be(void**) {
 
 void the_worst_volume_decides_the_score(void**) {
     snapshot state = samples::resource_in_sync();
-    state.volumes.push_back(samples::volume_in_sync());
-    state.volumes[1].volume = state.volumes[1].minor = 1;
+    samples::add_volume(state, 1, 1);
     assert_int_equal(promotion_of(state).score, 10202);
-    state.volumes[1].state.peer_disk = state::disk::inconsistent;
+    samples::peer(state, 1).state.peer_disk = state::disk::inconsistent;
     assert_int_equal(promotion_of(state).score, 10201);
     state.volumes[1].state.disk = state::disk::inconsistent;
     assert_int_equal(promotion_of(state).score, 0);

@@ -9,10 +9,7 @@ namespace lockstep::control::samples {
 inline volume_snapshot volume_in_sync() {
     volume_snapshot volume;
     volume.state.role = state::role::secondary;
-    volume.state.peer_role = state::role::secondary;
-    volume.state.connection = state::connection::connected;
     volume.state.disk = state::disk::up_to_date;
-    volume.state.peer_disk = state::disk::up_to_date;
     volume.attached = true;
     volume.backing_device = "/dev/sdb1";
     volume.meta_device = "/dev/sdb1";
@@ -24,23 +21,47 @@ inline volume_snapshot volume_in_sync() {
     return volume;
 }
 
+// The only connection of a pair, and its peer device of the volume with that index.
+inline connection_snapshot& link(snapshot& of) {
+    return of.connections.front();
+}
+
+inline peer_device_snapshot& peer(snapshot& of, std::size_t index = 0) {
+    return link(of).peer_devices.at(index);
+}
+
+// As the last one, with these numbers.
+inline void add_volume(snapshot& to, std::uint32_t volume, std::uint32_t minor) {
+    to.volumes.push_back(to.volumes.back());
+    link(to).peer_devices.push_back(link(to).peer_devices.back());
+    to.volumes.back().volume = link(to).peer_devices.back().volume = volume;
+    to.volumes.back().minor = minor;
+}
+
+inline void remove_volumes(snapshot& from) {
+    from.volumes.clear();
+    link(from).peer_devices.clear();
+}
+
 inline snapshot resource_in_sync() {
     snapshot made;
     made.resource = "r0";
     made.role = state::role::secondary;
-    made.peer_role = state::role::secondary;
-    made.connection = state::connection::connected;
-    made.has_net = true;
-    made.local_address = "ipv4:10.0.0.1:7789";
-    made.peer_address = "ipv4:10.0.0.2:7789";
-    made.wire_version = 101;
     made.volumes.push_back(volume_in_sync());
+    connection_snapshot& only = made.connections.emplace_back();
+    only.peer_role = state::role::secondary;
+    only.state = state::connection::connected;
+    only.has_net = true;
+    only.local_address = "ipv4:10.0.0.1:7789";
+    only.peer_address = "ipv4:10.0.0.2:7789";
+    only.wire_version = 101;
+    only.peer_devices.emplace_back().state = {only.peer_role, only.state, state::disk::up_to_date};
     return made;
 }
 
 inline void set_connection(snapshot& in, state::connection value) {
-    in.connection = value;
-    for (volume_snapshot& each : in.volumes) {
+    link(in).state = value;
+    for (peer_device_snapshot& each : link(in).peer_devices) {
         each.state.connection = value;
     }
 }
@@ -53,8 +74,8 @@ inline void set_role(snapshot& in, state::role value) {
 }
 
 inline void set_peer_role(snapshot& in, state::role value) {
-    in.peer_role = value;
-    for (volume_snapshot& each : in.volumes) {
+    link(in).peer_role = value;
+    for (peer_device_snapshot& each : link(in).peer_devices) {
         each.state.peer_role = value;
     }
 }

@@ -25,9 +25,9 @@ snapshot syncing(const std::string& name) {
     snapshot made = named(name);
     samples::set_role(made, state::role::primary);
     samples::set_connection(made, state::connection::sync_source);
-    made.volumes[0].state.peer_disk = state::disk::inconsistent;
-    made.volumes[0].progress = samples::sync_begun();
-    made.volumes[0].progress.done_permille = 500;
+    samples::peer(made).state.peer_disk = state::disk::inconsistent;
+    samples::peer(made).progress = samples::sync_begun();
+    samples::peer(made).progress.done_permille = 500;
     return made;
 }
 

@@ -34,8 +34,8 @@ snapshot syncing() {
     samples::set_connection(made, state::connection::sync_target);
     volume_snapshot& volume = made.volumes[0];
     volume.state.disk = state::disk::inconsistent;
-    volume.progress = samples::sync_begun();
-    volume.progress.want_kib = 250;
+    samples::peer(made).progress = samples::sync_begun();
+    samples::peer(made).progress.want_kib = 250;
     return made;
 }
 
@@ -45,19 +45,19 @@ void proc_columns_name_what_holds_the_application_up(void**) {
     snapshot state = samples::resource_in_sync();
     volume_snapshot& volume = state.volumes[0];
     assert_true(contains(proc_text({state}), " C r-----\n"));
-    volume.congested = true;
+    samples::peer(state).congested = true;
     assert_true(contains(proc_text({state}), " C r---n-\n"));
     volume.lower_pending = 128;
     assert_true(contains(proc_text({state}), " C r---a-\n"));
-    volume.congested = false;
+    samples::peer(state).congested = false;
     assert_true(contains(proc_text({state}), " C r---b-\n"));
     volume.state.suspended_fencing = true;
     volume.upper_pending = 1;
     assert_true(contains(proc_text({state}), " C s---d-\n"));
     volume.al_suspended = true;
-    volume.state.sync_paused_after = true;
-    volume.state.sync_paused_peer = true;
-    volume.state.sync_paused_user = true;
+    samples::peer(state).state.sync_paused_after = true;
+    samples::peer(state).state.sync_paused_peer = true;
+    samples::peer(state).state.sync_paused_user = true;
     assert_true(contains(proc_text({state}), " C sapuds\n"));
 }
 
@@ -66,13 +66,13 @@ void proc_has_a_letter_for_each_protocol_and_none_without_a_connection(void**) {
     for (const auto& [protocol, letter] :
          {std::pair(options::protocol::a, 'A'), std::pair(options::protocol::b, 'B'),
           std::pair(options::protocol::c, 'C')}) {
-        state.net.protocol = protocol;
+        samples::link(state).net.protocol = protocol;
         assert_true(contains(proc_text({state}),
                              std::string("ds:UpToDate/UpToDate ") + letter + " r-----\n"));
     }
-    state.has_net = false;
+    samples::link(state).has_net = false;
     samples::set_connection(state, state::connection::standalone);
-    state.volumes[0].state.peer_disk = state::disk::unknown;
+    samples::peer(state).state.peer_disk = state::disk::unknown;
     assert_true(contains(proc_text({state}), "ds:UpToDate/DUnknown   r-----\n"));
 }
 
@@ -94,18 +94,18 @@ void proc_lists_minors_in_order_with_a_blank_line_for_a_gap(void**) {
 void proc_prints_every_counter_in_its_place(void**) {
     snapshot state = samples::resource_in_sync();
     volume_snapshot& volume = state.volumes[0];
-    volume.sent_kib = 1;
-    volume.received_kib = 2;
+    samples::peer(state).sent_kib = 1;
+    samples::peer(state).received_kib = 2;
     volume.written_kib = 3;
     volume.read_kib = 4;
     volume.al_writes = 5;
     volume.bm_writes = 6;
     volume.lower_pending = 7;
-    volume.pending = 8;
-    volume.unacked = 9;
+    samples::peer(state).pending = 8;
+    samples::peer(state).unacked = 9;
     volume.upper_pending = 10;
     volume.epochs = 11;
-    volume.out_of_sync_kib = 12;
+    samples::peer(state).out_of_sync_kib = 12;
     for (const char ordering : {'b', 'f', 'd', 'n'}) {
         volume.write_ordering = ordering;
         assert_true(contains(proc_text({state}), std::string("    ns:1 nr:2 dw:3 dr:4 al:5 bm:6 "
@@ -131,8 +131,8 @@ void status_hides_what_is_normal_and_shows_what_is_notable(void**) {
     }
     state.volumes[0].state.disk = state::disk::diskless;
     state.volumes[0].client = true;
-    state.volumes[0].congested = true;
-    state.volumes[0].state.sync_paused_user = true;
+    samples::peer(state).congested = true;
+    samples::peer(state).state.sync_paused_user = true;
     state.suspended_fencing = true;
     const std::string notable = status_of(state);
     for (const char* word : {"disk:Diskless client:yes", "congested:yes", "resync-suspended:user",
@@ -232,8 +232,8 @@ void status_json_of_a_sync_has_rates_and_no_numbers_that_are_none(void**) {
     assert_true(peer.at("db1/dt1 [MiB/s]") == 1.3);
     // Nothing to do at all, and a device without a size.
     snapshot empty = syncing();
-    empty.volumes[0].progress = {};
-    empty.volumes[0].progress.running = true;
+    samples::peer(empty).progress = {};
+    samples::peer(empty).progress.running = true;
     empty.volumes[0].size_sectors = 0;
     check_status(json::parse(status_json({empty})).at(0));
 }
@@ -251,7 +251,7 @@ void status_json_tells_a_verify_from_a_sync(void**) {
 void show_json_has_booleans_texts_with_units_and_both_hosts(void**) {
     snapshot state = samples::resource_in_sync();
     state.volumes[0].disk.resync_rate_kib = 102400;
-    state.net.allow_two_primaries = true;
+    samples::link(state).net.allow_two_primaries = true;
     const json shown = json::parse(show_json({state})).at(0);
     assert_true(shown.at("resource") == "r0");
     assert_true(shown.at("_this_host").at("volumes").at(0).at("disk").at("resync-rate") ==
@@ -266,7 +266,7 @@ void show_json_has_booleans_texts_with_units_and_both_hosts(void**) {
 void show_json_has_the_weakest_fencing_of_all_volumes(void**) {
     snapshot state = samples::resource_in_sync();
     state.volumes[0].disk.fencing = options::fencing::resource_and_stonith;
-    state.volumes.push_back(state.volumes[0]);
+    samples::add_volume(state, 1, 1);
     const auto shown = [&] {
         return json::parse(show_json({state}))
             .at(0)
@@ -303,12 +303,12 @@ void events_prints_a_line_for_each_state_as_8_3_did(void**) {
     assert_string_equal(told_by(lines, state).c_str(), "");
     samples::set_role(state, state::role::primary);
     state.suspended_user = true;
-    state.volumes[0].state.sync_paused_peer = true;
+    samples::peer(state).state.sync_paused_peer = true;
     assert_string_equal(told_by(lines, state).c_str(),
                         "2 ST 0 { cs:Connected ro:Primary/Secondary ds:UpToDate/UpToDate s-p- }\n");
     samples::set_connection(state, state::connection::wf_connection);
     samples::set_peer_role(state, state::role::unknown);
-    state.volumes[0].state.peer_disk = state::disk::unknown;
+    samples::peer(state).state.peer_disk = state::disk::unknown;
     assert_string_equal(
         told_by(lines, state).c_str(),
         "3 ST 0 { cs:WFConnection ro:Primary/Unknown ds:UpToDate/DUnknown s-p- }\n");

@@ -168,9 +168,7 @@ void a_reader_that_was_too_slow_is_told_what_is_different_by_then(void**) {
             clients.changed();
         }
         state.volumes[0].state.disk = state::disk::diskless;
-        state.volumes.push_back(state.volumes[0]);
-        state.volumes[1].volume = 1;
-        state.volumes[1].minor = test_minor + 1;
+        samples::add_volume(state, 1, test_minor + 1);
         clients.changed();
     });
     terminal.hold(false);

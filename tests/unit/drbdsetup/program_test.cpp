@@ -277,7 +277,7 @@ void one_word_commands_print_local_then_peer(void**) {
     const scratch_runtime runtime;
     control::snapshot state = resource();
     samples::set_role(state, state::role::primary);
-    state.volumes[0].state.peer_disk = state::disk::inconsistent;
+    samples::peer(state).state.peer_disk = state::disk::inconsistent;
     samples::set_connection(state, state::connection::sync_source);
     const fake_engine engine(runtime, state);
     assert_string_equal(run(runtime, {"role", minor_word}).output.c_str(), "Primary/Secondary\n");
@@ -293,7 +293,7 @@ void one_word_commands_print_local_then_peer(void**) {
 void a_device_without_anything_is_unconfigured(void**) {
     const scratch_runtime runtime;
     control::snapshot state = resource();
-    state.has_net = false;
+    samples::link(state).has_net = false;
     samples::set_connection(state, state::connection::standalone);
     state.volumes[0].state.disk = state::disk::diskless;
     state.volumes[0].attached = false;

@@ -31,16 +31,16 @@ namespace {
 // After `primary --force` of a pair that had just been made.
 snapshot lab_primary() {
     snapshot made = samples::resource_in_sync();
-    made.local_address = "ipv4:10.78.0.11:7789";
-    made.peer_address = "ipv4:10.78.0.12:7789";
+    samples::link(made).local_address = "ipv4:10.78.0.11:7789";
+    samples::link(made).peer_address = "ipv4:10.78.0.12:7789";
     samples::set_role(made, state::role::primary);
-    made.net.verify_alg = "sha1";
+    samples::link(made).net.verify_alg = "sha1";
     volume_snapshot& volume = made.volumes[0];
     volume.backing_device = volume.meta_device = "/dev/vda";
     volume.size_sectors = 32688;
     volume.read_kib = 16344;
     volume.al_writes = 8;
-    volume.out_of_sync_kib = 16344;
+    samples::peer(made).out_of_sync_kib = 16344;
     volume.current_uuid = 5;
     volume.history_uuid[0] = 0;
     volume.metadata_flags = 0x17; // consistent, primary, connected, up to date
@@ -51,7 +51,7 @@ snapshot lab_primary() {
 snapshot lab_verifying() {
     snapshot made = lab_primary();
     samples::set_connection(made, state::connection::verify_s);
-    control::progress_snapshot& progress = made.volumes[0].progress;
+    control::progress_snapshot& progress = samples::peer(made).progress;
     progress.running = true;
     progress.total_bits = 16344 / 4;
     progress.left_bits = 12740 / 4;
@@ -63,13 +63,13 @@ snapshot lab_verifying() {
 
 snapshot lab_attached() {
     snapshot made = lab_primary();
-    made.has_net = false;
+    samples::link(made).has_net = false;
     samples::set_role(made, state::role::secondary);
     samples::set_peer_role(made, state::role::unknown);
     samples::set_connection(made, state::connection::standalone);
     volume_snapshot& volume = made.volumes[0];
     volume.state.disk = state::disk::inconsistent;
-    volume.state.peer_disk = state::disk::unknown;
+    samples::peer(made).state.peer_disk = state::disk::unknown;
     volume.disk.on_io_error = options::on_io_error::pass_on;
     volume.read_kib = 0;
     volume.al_suspended = true;
@@ -79,8 +79,8 @@ snapshot lab_attached() {
 
 snapshot lab_connecting() {
     snapshot made = lab_attached();
-    made.has_net = true;
-    made.net.ping_timeout_ds = 30;
+    samples::link(made).has_net = true;
+    samples::link(made).net.ping_timeout_ds = 30;
     samples::set_connection(made, state::connection::wf_connection);
     return made;
 }
@@ -119,14 +119,14 @@ void status_with_all_details_breaks_its_lines_at_80_columns(void**) {
         "    volume:0 replication:Established peer-disk:UpToDate resync-suspended:no\n"
         "\n");
     snapshot leased = lab_primary();
-    leased.peer_was_met = true;
-    leased.read_lease_ms = 500;
-    leased.peer_read_lease_ms = 700;
+    samples::link(leased).peer_was_met = true;
+    samples::link(leased).read_lease_ms = 500;
+    samples::link(leased).peer_read_lease_ms = 700;
     assert_non_null(std::strstr(status_of(leased, true, false).c_str(),
                                 "congested:no read-lease:500\n      peer-read-lease:700\n"));
     snapshot verifying = lab_verifying();
     verifying.volumes[0].read_kib = 5528;
-    verifying.volumes[0].pending = 27;
+    samples::peer(verifying).pending = 27;
     // The kernel's 8.4 cannot tell how far a verify is; this one can.
     assert_string_equal(
         status_of(verifying, true, true).c_str(),
@@ -177,7 +177,7 @@ void status_without_a_connection_or_a_disk_or_a_volume(void**) {
     assert_string_equal(status_of(state, true, false).c_str(),
                         "r0 role:Secondary suspended:no\n"
                         "  volume:0 minor:0 disk:Diskless blocked:no\n\n");
-    state.volumes.clear();
+    samples::remove_volumes(state);
     assert_string_equal(status_of(state, false, false).c_str(), "r0 role:Secondary\n\n");
     assert_string_equal(status_of(state, true, true).c_str(),
                         "r0 role:Secondary suspended:no\n    write-ordering:flush\n\n");
@@ -212,8 +212,7 @@ void status_says_what_is_waited_for(void**) {
 
 void status_names_volumes_when_there_are_several(void**) {
     snapshot state = lab_primary();
-    state.volumes.push_back(state.volumes[0]);
-    state.volumes[1].volume = state.volumes[1].minor = 1;
+    samples::add_volume(state, 1, 1);
     assert_string_equal(status_of(state, false, false).c_str(),
                         "r0 role:Primary\n"
                         "  volume:0 disk:UpToDate\n"
@@ -266,8 +265,8 @@ void proc_of_the_states_of_a_volume(void**) {
 
 void proc_flags_tell_what_is_paused_and_frozen(void**) {
     snapshot state = lab_primary();
-    state::volume_state& flags = state.volumes[0].state;
-    flags.suspended_user = true;
+    state::peer_part& flags = samples::peer(state).state;
+    state.volumes[0].state.suspended_user = true;
     assert_non_null(std::strstr(proc_paragraph(state).c_str(), " C s-----\n"));
     flags.sync_paused_after = flags.sync_paused_peer = flags.sync_paused_user = true;
     assert_non_null(std::strstr(proc_paragraph(state).c_str(), " C sapu--\n"));
@@ -276,7 +275,7 @@ void proc_flags_tell_what_is_paused_and_frozen(void**) {
 void proc_of_a_verify(void**) {
     snapshot state = lab_verifying();
     state.volumes[0].read_kib = 3604;
-    state.volumes[0].pending = 42;
+    samples::peer(state).pending = 42;
     assert_string_equal(
         proc_paragraph(state).c_str(),
         " 0: cs:VerifyS ro:Primary/Secondary ds:UpToDate/UpToDate C r-----\n"
@@ -288,7 +287,7 @@ void proc_of_a_verify(void**) {
 void proc_of_a_large_sync_counts_in_megabytes(void**) {
     snapshot state = lab_primary();
     samples::set_connection(state, state::connection::sync_source);
-    state.volumes[0].progress = samples::sync_begun();
+    samples::peer(state).progress = samples::sync_begun();
     assert_non_null(std::strstr(proc_paragraph(state).c_str(),
                                 "\t[>....................] sync'ed:  0.2% (20444/20476)M\n"
                                 "\tfinish: 4:20:23 speed: 1,328 (1,324) K/sec\n"));
@@ -297,7 +296,7 @@ void proc_of_a_large_sync_counts_in_megabytes(void**) {
 void proc_tells_a_stalled_sync_and_the_wish_of_a_target(void**) {
     snapshot state = lab_primary();
     samples::set_connection(state, state::connection::sync_target);
-    control::progress_snapshot& progress = state.volumes[0].progress;
+    control::progress_snapshot& progress = samples::peer(state).progress;
     progress = samples::sync_begun();
     progress.seconds_left = ~std::uint64_t{0};
     progress.speed_kib = 0;
@@ -440,7 +439,7 @@ std::string events_between(const snapshot& before, const snapshot& after, event_
 
 void events2_changes_carry_only_what_changed(void**) {
     snapshot after = lab_primary();
-    after.volumes[0].state.sync_paused_user = true;
+    samples::peer(after).state.sync_paused_user = true;
     assert_string_equal(events_between(lab_primary(), after, {}).c_str(),
                         "change peer-device name:r0 peer-node-id:0 conn-name:peer volume:0 "
                         "resync-suspended:user\n");
@@ -508,8 +507,8 @@ void events2_timestamps_have_microseconds_and_zone(void**) {
 void status_json_has_the_keys_of_drbd_9_and_no_numbers_that_are_none(void**) {
     snapshot state = lab_primary();
     samples::set_connection(state, state::connection::sync_source);
-    state.volumes[0].progress = samples::sync_begun();
-    state.volumes[0].progress.seconds_left = ~std::uint64_t{0};
+    samples::peer(state).progress = samples::sync_begun();
+    samples::peer(state).progress.seconds_left = ~std::uint64_t{0};
     const auto all = nlohmann::json::parse(status_json({state}));
     const auto& resource = all.at(0);
     assert_true(resource.at("name") == "r0" && resource.at("role") == "Primary");

@@ -47,7 +47,7 @@ void a_peer_that_is_outdated_is_waited_for_a_shorter_time(void**) {
     const scratch_runtime runtime;
     control::snapshot state = resource();
     samples::set_connection(state, state::connection::wf_connection);
-    state.volumes[0].state.peer_disk = state::disk::outdated;
+    samples::peer(state).state.peer_disk = state::disk::outdated;
     const fake_engine engine(runtime, state);
     const end got = run(runtime, {"wait-connect", minor_word, "-t", "250", "-d", "200", "-o", "1"});
     assert_int_equal(got.code, 5);

@@ -33,7 +33,7 @@ void a_pair_in_sync_is_safe(void**) {
 void lost(snapshot& now) {
     samples::set_connection(now, connection::wf_connection);
     samples::set_peer_role(now, state::role::unknown);
-    now.volumes[0].state.peer_disk = disk::unknown;
+    samples::peer(now).state.peer_disk = disk::unknown;
 }
 
 void without_its_peer_it_says_what_is_at_stake(void**) {
@@ -64,7 +64,7 @@ void without_its_peer_it_says_what_is_at_stake(void**) {
          [](snapshot& now) {
              lost(now);
              samples::set_connection(now, connection::standalone);
-             now.gave_up = "split-brain";
+             samples::link(now).gave_up = "split-brain";
          });
 }
 
@@ -73,15 +73,15 @@ void a_resync_says_who_has_everything(void**) {
          "Neither node has current data. For a new pair, run drbdadm primary --force on the node "
          "whose data you keep.",
          [](snapshot& now) {
-             now.volumes[0].state.disk = now.volumes[0].state.peer_disk = disk::inconsistent;
+             now.volumes[0].state.disk = samples::peer(now).state.peer_disk = disk::inconsistent;
          });
     says(urgency::soon,
          "The peer's disk is not in sync yet (0 % done, 261 min left): only this node has complete "
          "data.",
          [](snapshot& now) {
              samples::set_connection(now, connection::sync_source);
-             now.volumes[0].state.peer_disk = disk::inconsistent;
-             now.volumes[0].progress = samples::sync_begun();
+             samples::peer(now).state.peer_disk = disk::inconsistent;
+             samples::peer(now).progress = samples::sync_begun();
          });
     says(urgency::soon, "This disk is not in sync yet: only the peer has complete data.",
          [](snapshot& now) {
@@ -99,15 +99,14 @@ void a_missing_disk_is_urgent(void**) {
          "No current data can be reached: the disk of volume 1 is missing here, and the peer is "
          "not UpToDate. Repair the disk, and run drbdadm attach.",
          [](snapshot& now) {
-             now.volumes.push_back(now.volumes[0]);
-             now.volumes[1].volume = 1;
+             samples::add_volume(now, 1, 1);
              now.volumes[1].state.disk = disk::failed;
-             now.volumes[1].state.peer_disk = disk::inconsistent;
+             samples::peer(now, 1).state.peer_disk = disk::inconsistent;
          });
     says(urgency::at_once,
          "Only this node has the data: the peer's disk is missing. Repair it, and run drbdadm "
          "attach on the peer.",
-         [](snapshot& now) { now.volumes[0].state.peer_disk = disk::diskless; });
+         [](snapshot& now) { samples::peer(now).state.peer_disk = disk::diskless; });
     // Without one by intention.
     says(urgency::none, "Safe: both nodes are UpToDate.", [](snapshot& now) {
         now.volumes[0].state.disk = disk::diskless;
@@ -133,11 +132,11 @@ void whoever_waits_is_told_for_what(void**) {
          "The peer's data is newer, so I/O on this Primary stays suspended. Stop its users, then "
          "run drbdadm secondary and drbdadm connect.",
          [](snapshot& now) {
-             now.gave_up = "superseded";
+             samples::link(now).gave_up = "superseded";
              now.suspended_fencing = true;
          });
     says(urgency::at_once, "The resource has no volume. Run drbdadm up.",
-         [](snapshot& now) { now.volumes.clear(); });
+         [](snapshot& now) { samples::remove_volumes(now); });
 }
 
 } // namespace

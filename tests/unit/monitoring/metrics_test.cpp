@@ -25,7 +25,7 @@ void has_line(const std::string& text, const std::string& line) {
 void a_pair_has_the_names_of_drbd_reactor(void**) {
     control::snapshot now = samples::resource_in_sync();
     samples::set_role(now, state::role::primary);
-    now.volumes[0].out_of_sync_kib = 3;
+    samples::peer(now).out_of_sync_kib = 3;
     now.volumes[0].written_kib = 2;
     const std::string text = shown(now);
     has_line(text, "drbd_resource_resources 1");
@@ -44,7 +44,7 @@ void a_pair_has_the_names_of_drbd_reactor(void**) {
         text,
         "drbd_device_state{name=\"r0\",volume=\"0\",minor=\"0\",drbd_device_state=\"UpToDate\"} 1");
     has_line(text, "lockstep_resource_urgency{name=\"r0\"} 1");
-    now.volumes[0].out_of_sync_kib = 0;
+    samples::peer(now).out_of_sync_kib = 0;
     has_line(shown(now), "lockstep_resource_urgency{name=\"r0\"} 0");
 }
 

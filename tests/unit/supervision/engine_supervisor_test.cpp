@@ -16,10 +16,12 @@ using action = remedy::action;
 struct watched {
     watched() {
         sample.state.emplace().volumes.emplace_back();
-        volume().state.disk = volume().state.peer_disk = state::disk::up_to_date;
+        sample.state->connections.emplace_back().peer_devices.emplace_back();
+        volume().state.disk = peer().state.peer_disk = state::disk::up_to_date;
         assert_true(supervisor.examine(sample, context, now).faults.empty());
     }
 
+    control::peer_device_snapshot& peer() { return sample.state->connections[0].peer_devices[0]; }
     control::volume_snapshot& volume() { return sample.state->volumes.front(); }
 
     long count(action what, unsigned seconds) {
@@ -62,9 +64,9 @@ void the_last_good_disk_is_never_detached(void**) {
     it.context.peer_disk_hangs = true;
     assert_int_equal(it.count(action::detach_disk, 1), 0);
     it.context.peer_disk_hangs = false;
-    it.volume().state.peer_disk = state::disk::inconsistent;
+    it.peer().state.peer_disk = state::disk::inconsistent;
     assert_int_equal(it.count(action::detach_disk, 1), 0);
-    it.volume().state.peer_disk = state::disk::up_to_date;
+    it.peer().state.peer_disk = state::disk::up_to_date;
     assert_int_equal(it.count(action::detach_disk, 1), 1);
 }
 
