@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <chrono>
 #include <filesystem>
@@ -10,8 +11,8 @@
 #include <fmt/format.h>
 
 #include "kernel/base/owned_fd.hpp"
+#include "kernel/base/program.hpp"
 #include "kernel/control/protocol/reply.hpp"
-#include "kernel/host/run_program.hpp"
 #include "kernel/options/table.hpp"
 #include "kernel/options/version_9.hpp"
 
@@ -33,6 +34,20 @@ result<> wait_until_free(const std::string& disk) {
         std::this_thread::sleep_for(std::chrono::milliseconds(2));
     }
     return {};
+}
+
+// Without these variables drbdmeta would ask this very engine whether the minor is attached.
+result<> run_drbdmeta(const std::vector<std::string>& words, const std::string& minor) {
+    return run_and_collect({.words = words,
+                            .environment = environment_with({"LOCKSTEP_DETACHED_MINOR=" + minor,
+                                                             "LOCKSTEP_VERSION_AS_FOUND=yes"})})
+        .and_then([&words](program_output ended) -> result<> {
+            if (ended.exit_code == 0) {
+                return {};
+            }
+            std::ranges::replace(ended.text, '\n', ' ');
+            return fail("has failed: " + ended.text, words.front());
+        });
 }
 
 template <class Options>
@@ -146,14 +161,9 @@ result<> prepare_disks(const control::snapshot& before, const std::string& drbdm
         if (std::error_code ignored; std::filesystem::is_regular_file(each.meta_device, ignored)) {
             words.insert(words.begin() + 1, "--force"); // of an engine with --files
         }
-        // drbdmeta would ask this very engine whether the minor is attached.
-        const auto apply_log = [&] {
-            return host::run_program(
-                words, {"LOCKSTEP_DETACHED_MINOR=" + minor, "LOCKSTEP_VERSION_AS_FOUND=yes"});
-        };
         auto prepared = wait_until_free(each.backing_device)
                             .and_then([&] { return wait_until_free(each.meta_device); })
-                            .and_then(apply_log);
+                            .and_then([&] { return run_drbdmeta(words, minor); });
         if (!prepared) {
             return prepared;
         }

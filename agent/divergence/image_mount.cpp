@@ -3,7 +3,6 @@
 #define FUSE_USE_VERSION 31
 #include <fcntl.h>
 #include <fuse.h>
-#include <spawn.h>
 #include <sys/mount.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -12,6 +11,8 @@
 #include <cerrno>
 #include <filesystem>
 #include <vector>
+
+#include "kernel/base/program.hpp"
 
 namespace lockstep::divergence {
 
@@ -53,15 +54,8 @@ fuse_operations image_operations() {
     return all;
 }
 
-std::vector<char*> argument_list(std::vector<std::string>& words) {
-    std::vector<char*> list(words.size() + 1);
-    std::ranges::transform(words, list.begin(), [](std::string& each) { return each.data(); });
-    return list;
-}
-
 bool has_succeeded(pid_t child) {
-    int status = -1;
-    return child > 0 && ::waitpid(child, &status, 0) == child && status == 0;
+    return child > 0 && wait_for_program(child) == 0;
 }
 
 result<> serve(discarded_image& image, const std::string& path, const char* options) {
@@ -74,7 +68,7 @@ result<> serve(discarded_image& image, const std::string& path, const char* opti
         std::vector<std::string> words{"lockstep-discarded", "-s", "-o", options,
                                        std::filesystem::absolute(path)};
         const fuse_operations operations = image_operations();
-        ::_exit(fuse_main(static_cast<int>(words.size()), argument_list(words).data(), &operations,
+        ::_exit(fuse_main(static_cast<int>(words.size()), exec_list(words).data(), &operations,
                           &image));
     }
     if (!has_succeeded(child)) {
@@ -85,10 +79,7 @@ result<> serve(discarded_image& image, const std::string& path, const char* opti
 }
 
 bool run_mount(std::vector<std::string> words) {
-    pid_t child = -1;
-    return ::posix_spawnp(&child, "mount", nullptr, nullptr, argument_list(words).data(),
-                          environ) == 0 &&
-           has_succeeded(child);
+    return has_succeeded(start_program({.words = std::move(words)}).value_or(-1));
 }
 
 bool holds_xfs(discarded_image& image) {

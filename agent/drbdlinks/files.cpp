@@ -13,6 +13,7 @@
 #include <fmt/format.h>
 
 #include "kernel/base/private_lock.hpp"
+#include "kernel/base/file_replacement.hpp"
 #include "kernel/base/text_file.hpp"
 
 namespace lockstep::drbdlinks {

@@ -2,7 +2,6 @@
 
 #include <fcntl.h>
 #include <signal.h>
-#include <spawn.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 #include <sys/wait.h>
@@ -24,8 +23,7 @@
 
 #include "agent/drbdmeta/console.hpp"
 #include "kernel/base/private_lock.hpp"
-
-extern char** environ;
+#include "kernel/base/program.hpp"
 
 namespace lockstep::drbdmeta {
 
@@ -65,38 +63,11 @@ std::string find_drbdsetup() {
 
 answer ask_drbdsetup(unsigned minor) {
     answer reply;
-    std::array<int, 2> ends = {-1, -1};
-    if (::pipe2(ends.data(), O_CLOEXEC) != 0) {
-        return reply;
-    }
-    posix_spawn_file_actions_t actions;
-    posix_spawn_file_actions_init(&actions);
-    posix_spawn_file_actions_adddup2(&actions, ends[1], STDOUT_FILENO);
-    posix_spawn_file_actions_addopen(&actions, STDERR_FILENO, "/dev/null", O_WRONLY, 0);
-    std::string program = find_drbdsetup();
-    std::string number = std::to_string(minor);
-    std::string verb = "dstate";
-    std::array<char*, 4> words = {program.data(), number.data(), verb.data(), nullptr};
-    pid_t child = -1;
-    const int failed =
-        ::posix_spawnp(&child, program.c_str(), &actions, nullptr, words.data(), environ);
-    posix_spawn_file_actions_destroy(&actions);
-    ::close(ends[1]);
-    std::array<char, 256> part = {};
-    for (;;) {
-        const ssize_t count = ::read(ends[0], part.data(), part.size());
-        if (count < 0 && errno == EINTR) {
-            continue;
-        }
-        if (count <= 0) {
-            break;
-        }
-        reply.text.append(part.data(), static_cast<std::size_t>(count));
-    }
-    ::close(ends[0]);
-    int status = 0;
-    if (failed == 0 && ::waitpid(child, &status, 0) == child && WIFEXITED(status)) {
-        reply.exit_code = WEXITSTATUS(status);
+    if (const auto ended =
+            run_and_collect({.words = {find_drbdsetup(), std::to_string(minor), "dstate"},
+                             .errors = program_start::null_device})) {
+        reply.text = ended->text;
+        reply.exit_code = ended->exit_code.value_or(reply.exit_code);
     }
     return reply;
 }

@@ -1,7 +1,6 @@
 #include "agent/drbdmon/command.hpp"
 
 #include <fcntl.h>
-#include <spawn.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -12,7 +11,7 @@
 
 #include <fmt/format.h>
 
-extern char** environ; // NOLINT(readability-redundant-declaration): not in every header
+#include "kernel/base/program.hpp"
 
 namespace lockstep::drbdmon {
 
@@ -35,22 +34,14 @@ command::command(const std::string& verb, const std::string& resource)
         return;
     }
     output_ = ends[0];
-    posix_spawn_file_actions_t files;
-    ::posix_spawn_file_actions_init(&files);
-    ::posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
-    ::posix_spawn_file_actions_adddup2(&files, ends[1], STDOUT_FILENO);
-    ::posix_spawn_file_actions_adddup2(&files, ends[1], STDERR_FILENO);
-    std::string program = "drbdadm";
-    std::string first = verb;
-    std::string second = resource;
-    const std::array<char*, 4> all = {program.data(), first.data(), second.data(), nullptr};
-    const int problem =
-        ::posix_spawnp(&process_, program.c_str(), &files, nullptr, all.data(), environ);
-    ::posix_spawn_file_actions_destroy(&files);
+    const auto started = start_program({.words = {"drbdadm", verb, resource},
+                                        .input = program_start::null_device,
+                                        .output = ends[1],
+                                        .errors = ends[1]});
     ::close(ends[1]);
-    if (problem != 0) {
-        process_ = -1;
-        said_ = std::strerror(problem);
+    process_ = started.value_or(-1);
+    if (!started) {
+        said_ = std::strerror(started.error().code);
     }
 }
 

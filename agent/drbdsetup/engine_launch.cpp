@@ -4,7 +4,6 @@
 #include <limits.h>
 #include <poll.h>
 #include <signal.h>
-#include <spawn.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -16,9 +15,8 @@
 #include <fmt/ranges.h>
 
 #include "agent/drbdsetup/engine_client.hpp"
+#include "kernel/base/program.hpp"
 #include "kernel/control/protocol/launch.hpp"
-
-extern char** environ;
 
 namespace lockstep::drbdsetup {
 
@@ -33,27 +31,13 @@ std::string own_directory() {
 
 // The write end of a pipe as the engine's standard output; everything else is inherited.
 result<pid_t> spawn(const std::vector<std::string>& words, int output) {
-    posix_spawn_file_actions_t actions;
-    ::posix_spawn_file_actions_init(&actions);
-    ::posix_spawn_file_actions_addopen(&actions, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
-    ::posix_spawn_file_actions_adddup2(&actions, output, STDOUT_FILENO);
-    posix_spawnattr_t attributes;
-    ::posix_spawnattr_init(&attributes);
     // A session of its own: the engine outlives the terminal that it was started from.
-    ::posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSID);
-    std::vector<char*> arguments;
-    arguments.reserve(words.size() + 1);
-    for (const std::string& word : words) {
-        arguments.push_back(const_cast<char*>(word.c_str()));
-    }
-    arguments.push_back(nullptr);
-    pid_t child = -1;
-    const int problem =
-        ::posix_spawn(&child, arguments[0], &actions, &attributes, arguments.data(), environ);
-    ::posix_spawn_file_actions_destroy(&actions);
-    ::posix_spawnattr_destroy(&attributes);
-    if (problem != 0) {
-        return fail_errno(problem, "Can not start the engine", words[0]);
+    auto child = start_program({.words = words,
+                                .input = program_start::null_device,
+                                .output = output,
+                                .group = program_start::grouping::own_session});
+    if (!child) {
+        return fail_errno(child.error().code, "Can not start the engine", words[0]);
     }
     return child;
 }

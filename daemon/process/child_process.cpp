@@ -1,11 +1,12 @@
 #include "daemon/process/child_process.hpp"
 #include "daemon/process/descriptor_limit.hpp"
 #include "daemon/process/printable.hpp"
+#include "kernel/base/owned_fd.hpp"
 #include "kernel/base/process_protection.hpp"
+#include "kernel/base/program.hpp"
 
 #include <fcntl.h>
 #include <signal.h>
-#include <spawn.h>
 #include <sys/mman.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
@@ -24,28 +25,9 @@ namespace {
 
 constexpr std::size_t complaint_bytes_max = 8192;
 
-class owned_descriptor {
-public:
-    owned_descriptor() = default;
-    ~owned_descriptor() {
-        if (held_ >= 0) {
-            ::close(held_);
-        }
-    }
-    owned_descriptor(const owned_descriptor&) = delete;
-    owned_descriptor& operator=(const owned_descriptor&) = delete;
-
-    void hold(int descriptor) { held_ = descriptor; }
-    int get() const { return held_; }
-    int release() { return std::exchange(held_, -1); }
-
-private:
-    int held_ = -1;
-};
-
 struct pipe_ends {
-    owned_descriptor read;
-    owned_descriptor write;
+    owned_fd read;
+    owned_fd write;
 
     // 0 or an errno value. Only our end does not wait: the child may not expect that of its own.
     int open() {
@@ -53,8 +35,8 @@ struct pipe_ends {
         if (::pipe2(ends, O_CLOEXEC) != 0) {
             return errno;
         }
-        read.hold(ends[0]);
-        write.hold(ends[1]);
+        read.reset(ends[0]);
+        write.reset(ends[1]);
         return ::fcntl(ends[0], F_SETFL, O_NONBLOCK) == 0 ? 0 : errno;
     }
 };
@@ -71,9 +53,9 @@ void reap_killed() {
 }
 
 // A file in memory takes all of it at once: nobody has to wait until the program reads.
-int open_input(const std::string& text, owned_descriptor& input) {
-    input.hold(text.empty() ? ::open("/dev/null", O_RDONLY | O_CLOEXEC)
-                            : ::memfd_create("input", MFD_CLOEXEC));
+int open_input(const std::string& text, owned_fd& input) {
+    input.reset(text.empty() ? ::open("/dev/null", O_RDONLY | O_CLOEXEC)
+                             : ::memfd_create("input", MFD_CLOEXEC));
     if (input.get() < 0) {
         return errno;
     }
@@ -108,47 +90,21 @@ std::vector<std::string> environment_for(const program& what) {
     return all;
 }
 
-std::vector<char*> pointers(std::vector<std::string>& to) {
-    std::vector<char*> all;
-    all.reserve(to.size() + 1);
-    for (std::string& each : to) {
-        all.push_back(each.data());
-    }
-    all.push_back(nullptr);
-    return all;
-}
-
-// 0 or an errno value. Signals are as a program expects them, whatever the daemon does with its
-// own.
-int spawn(const program& what, int input, int output, int complaints, pid_t& pid) {
-    posix_spawn_file_actions_t actions;
-    ::posix_spawn_file_actions_init(&actions);
-    ::posix_spawn_file_actions_adddup2(&actions, input, STDIN_FILENO);
-    ::posix_spawn_file_actions_adddup2(&actions, output, STDOUT_FILENO);
-    ::posix_spawn_file_actions_adddup2(&actions, complaints, STDERR_FILENO);
-    ::posix_spawn_file_actions_addclosefrom_np(&actions, STDERR_FILENO + 1);
-    posix_spawnattr_t attributes;
-    ::posix_spawnattr_init(&attributes);
-    sigset_t signals;
-    ::sigemptyset(&signals);
-    ::posix_spawnattr_setsigmask(&attributes, &signals);
-    ::sigfillset(&signals);
-    ::posix_spawnattr_setsigdefault(&attributes, &signals);
-    ::posix_spawnattr_setpgroup(&attributes, 0);
-    ::posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF |
-                                                POSIX_SPAWN_SETPGROUP);
-    std::vector<std::string> words = what.words;
-    std::vector<std::string> environment = environment_for(what);
+// Signals are as a program expects them, whatever the daemon does with its own.
+result<pid_t> spawn(const program& what, int input, int output, int complaints) {
     std::optional<unprotected_children> for_service;
     if (what.is_service) {
         for_service.emplace();
     }
     const original_descriptor_limit for_child;
-    const int code = ::posix_spawnp(&pid, words[0].c_str(), &actions, &attributes,
-                                    pointers(words).data(), pointers(environment).data());
-    ::posix_spawn_file_actions_destroy(&actions);
-    ::posix_spawnattr_destroy(&attributes);
-    return code;
+    return start_program({.words = what.words,
+                          .environment = environment_for(what),
+                          .input = input,
+                          .output = output,
+                          .errors = complaints,
+                          .closes_others = true,
+                          .resets_signals = true,
+                          .group = program_start::grouping::own_group});
 }
 
 // Up to what is there now. False at the end.
@@ -200,7 +156,7 @@ result<std::unique_ptr<child_process>> child_process::start(qb_loop_t* loop, con
                                                             hooks calls) {
     reap_killed();
     const std::string& name = what.words.at(0);
-    owned_descriptor input;
+    owned_fd input;
     if (const int code = open_input(what.input, input); code != 0) {
         return not_started(code, "no standard input for a program", name);
     }
@@ -211,14 +167,14 @@ result<std::unique_ptr<child_process>> child_process::start(qb_loop_t* loop, con
             return not_started(code, "no pipe to a program", name);
         }
     }
-    pid_t pid = 0;
-    if (const int code = spawn(what, input.get(), output.write.get(), complaints.write.get(), pid);
-        code != 0) {
-        return not_started(code, "the program could not be started", name);
+    const auto started = spawn(what, input.get(), output.write.get(), complaints.write.get());
+    if (!started) {
+        return tl::unexpected(started.error());
     }
+    const pid_t pid = *started;
     std::unique_ptr<child_process> made(new child_process(loop, pid, std::move(calls)));
     // This frees a descriptor, so that a program that has started is not killed for lack of one.
-    ::close(input.release());
+    input.reset();
     const int exits = static_cast<int>(::syscall(SYS_pidfd_open, pid, 0));
     if (exits < 0) {
         return not_started(errno, "the end of a program can't be waited for", name);

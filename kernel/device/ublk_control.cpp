@@ -17,9 +17,9 @@
 #include <thread>
 
 #include "kernel/base/owned_fd.hpp"
+#include "kernel/base/program.hpp"
 #include "kernel/device/mapped_device.hpp"
 #include "kernel/device/ublk_protocol.hpp"
-#include "kernel/host/run_program.hpp"
 #include "kernel/replica/io_request.hpp"
 
 namespace lockstep::device {
@@ -149,8 +149,8 @@ result<> prepare_ublk() {
     if (::access("/sys/module/ublk_drv", F_OK) != 0 &&
         ::access(("/lib/modules/" + release).c_str(), F_OK) == 0) {
         // Whether that has helped is seen below. By itself the driver allows 64 devices.
-        (void)host::run_program(
-            {"/sbin/modprobe", "--quiet", "--use-blacklist", "ublk_drv", "ublks_max=4096"});
+        (void)run_and_collect({.words = {"/sbin/modprobe", "--quiet", "--use-blacklist", "ublk_drv",
+                                         "ublks_max=4096"}});
     }
     std::uint64_t features = 0;
     if (const int problem = ublk_driver().exchange(ublk::get_features, any_ublk, features)) {

@@ -3,7 +3,6 @@
 
 #include <fcntl.h>
 #include <poll.h>
-#include <spawn.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -18,33 +17,27 @@
 #include <vector>
 
 #include "kernel/base/process_protection.hpp"
+#include "kernel/base/program.hpp"
 #include "kernel/host/keeper_operations.hpp"
 
 namespace lockstep::host {
 
 namespace {
 
-// 0 or an errno value. Not by fork(), which costs more than the rest of a short program where many
-// engines call their handlers at once.
+// 0 or an errno value.
 int start(const keeper_job& job, int output, pid_t& pid) {
-    std::vector<char*> arguments;
-    std::vector<char*> environment;
+    program_start handler{.environment = std::vector<std::string>(),
+                          .input = program_start::null_device,
+                          .output = output,
+                          .errors = output,
+                          .closes_others = true,
+                          .directory = "/"};
     for (std::size_t i = 0; i < job.argument_count(); ++i) {
-        (i < 3 ? arguments : environment).push_back(const_cast<char*>(job.argument(i).c_str()));
+        (i < 3 ? handler.words : *handler.environment).push_back(job.argument(i));
     }
-    arguments.push_back(nullptr);
-    environment.push_back(nullptr);
-    posix_spawn_file_actions_t actions;
-    ::posix_spawn_file_actions_init(&actions);
-    ::posix_spawn_file_actions_addopen(&actions, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
-    ::posix_spawn_file_actions_adddup2(&actions, output, STDOUT_FILENO);
-    ::posix_spawn_file_actions_adddup2(&actions, output, STDERR_FILENO);
-    ::posix_spawn_file_actions_addclosefrom_np(&actions, STDERR_FILENO + 1);
-    ::posix_spawn_file_actions_addchdir_np(&actions, "/");
-    const int code =
-        ::posix_spawn(&pid, arguments[0], &actions, nullptr, arguments.data(), environment.data());
-    ::posix_spawn_file_actions_destroy(&actions);
-    return code;
+    const auto started = start_program(std::move(handler));
+    pid = started.value_or(-1);
+    return started ? 0 : started.error().code;
 }
 
 struct two_ends {

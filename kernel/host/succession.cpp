@@ -1,6 +1,5 @@
 #include "kernel/host/succession.hpp"
 
-#include <spawn.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -9,8 +8,8 @@
 
 #include <fmt/format.h>
 
+#include "kernel/base/program.hpp"
 #include "kernel/host/keeper_message.hpp"
-#include "kernel/host/run_program.hpp"
 
 namespace lockstep::host {
 
@@ -50,27 +49,15 @@ bool succession::dies_too_often() {
 }
 
 result<> succession::spawn(int socket) const {
-    std::vector<std::string> words = settings_.command;
-    std::vector<std::string> variables = {fmt::format("{}={}", keeper_socket_variable, socket)};
-    posix_spawn_file_actions_t files;
-    ::posix_spawn_file_actions_init(&files);
-    ::posix_spawn_file_actions_adddup2(&files, socket, socket); // so it stays open
     // The keeper ignores signals that an engine obeys.
-    posix_spawnattr_t attributes;
-    ::posix_spawnattr_init(&attributes);
-    sigset_t signals;
-    sigemptyset(&signals);
-    ::posix_spawnattr_setsigmask(&attributes, &signals);
-    sigfillset(&signals);
-    ::posix_spawnattr_setsigdefault(&attributes, &signals);
-    ::posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF);
-    const int problem =
-        ::posix_spawn(nullptr, words[0].c_str(), &files, &attributes, exec_list(words).data(),
-                      exec_list(variables, environ).data());
-    ::posix_spawnattr_destroy(&attributes);
-    ::posix_spawn_file_actions_destroy(&files);
-    if (problem != 0) {
-        return fail_errno(problem, "cannot start the next engine", words[0]);
+    const auto started = start_program(
+        {.words = settings_.command,
+         .environment = environment_with({fmt::format("{}={}", keeper_socket_variable, socket)}),
+         .kept_open = socket,
+         .resets_signals = true});
+    if (!started) {
+        return fail_errno(started.error().code, "cannot start the next engine",
+                          settings_.command[0]);
     }
     return {};
 }
