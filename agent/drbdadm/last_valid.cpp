@@ -16,6 +16,7 @@
 #include "agent/config/reader.hpp"
 #include "agent/config/resolve.hpp"
 #include "agent/drbdadm/registry.hpp"
+#include "kernel/base/file_replacement.hpp"
 #include "kernel/base/owned_fd.hpp"
 #include "kernel/control/protocol/runtime_directory.hpp"
 
@@ -72,14 +73,7 @@ result<> write_new_copy(const std::string& path, std::string_view bytes) {
     if (!file.valid()) {
         return fail_errno(errno, "cannot create a file");
     }
-    while (!bytes.empty()) {
-        const ssize_t written = ::write(file.get(), bytes.data(), bytes.size());
-        if (written < 0) {
-            return fail_errno(errno, "cannot write a file");
-        }
-        bytes.remove_prefix(static_cast<std::size_t>(written));
-    }
-    return {};
+    return write_whole(file.get(), {}, bytes);
 }
 
 // A reader sees the whole old copy or the whole new one.
@@ -98,6 +92,7 @@ result<> replace_copies(const std::vector<std::string>& paths, std::string_view 
     ::unlink(fresh.c_str());
     if (!done) {
         done.error().what = "the last valid configuration was not saved: " + done.error().what;
+        done.error().code = 0;
         done.error().where = copies_directory();
         done.error().remedy = "Make room there or mount it writable, then run drbdadm sh-nop.";
     }

@@ -12,8 +12,8 @@
 
 #include <fmt/format.h>
 
-#include "kernel/base/private_lock.hpp"
 #include "kernel/base/file_replacement.hpp"
+#include "kernel/base/private_lock.hpp"
 #include "kernel/base/text_file.hpp"
 
 namespace lockstep::drbdlinks {
@@ -106,11 +106,7 @@ void remember_started(const std::string& file) {
     for (const std::string& each : with_extra_files(file)) {
         text += read_all(each).value_or("") + '\n';
     }
-    const std::string copy = started_copy_of(file);
-    const std::string unfinished = copy + ".new";
-    const owned_fd fd(::open(unfinished.c_str(), O_CREAT | O_TRUNC | O_WRONLY | O_CLOEXEC, 0600));
-    if (!fd.valid() || !write_all(fd, text) || ::rename(unfinished.c_str(), copy.c_str()) != 0) {
-        ::unlink(unfinished.c_str());
+    if (!replace_file(started_copy_of(file), text, {.is_durable = false})) {
         forget_started(file);
     }
 }

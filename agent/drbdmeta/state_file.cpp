@@ -15,6 +15,7 @@
 #include <fmt/format.h>
 
 #include "agent/drbdmeta/console.hpp"
+#include "kernel/base/file_replacement.hpp"
 #include "kernel/base/text_file.hpp"
 
 namespace lockstep::drbdmeta {
@@ -54,22 +55,11 @@ result<std::optional<std::string>> state_file::read() const {
 
 result<> state_file::write(const std::string& text) const {
     ::mkdir(state_directory, 0700);
-    // Beside it first: neither a full disk nor a crash takes what is known. A command and
-    // the engine may write the file at the same time.
-    const std::string fresh = fmt::format("{}.new-{}", path_, ::getpid());
-    std::FILE* file = std::fopen(fresh.c_str(), "we");
-    if (file == nullptr) {
+    // A command and the engine may write the file at the same time.
+    if (const auto done = replace_file(path_, text, {.mode = 0666, .has_several_writers = true});
+        !done) {
+        errno = done.error().code;
         return trouble("writing", about_, path_);
-    }
-    bool good = std::fwrite(text.data(), 1, text.size(), file) == text.size();
-    good = std::fflush(file) == 0 && good;
-    good = ::fsync(fileno(file)) == 0 && good;
-    good = std::fclose(file) == 0 && good;
-    good = good && ::rename(fresh.c_str(), path_.c_str()) == 0;
-    if (!good) {
-        const auto failed = trouble("writing", about_, path_);
-        ::unlink(fresh.c_str());
-        return failed;
     }
     return {};
 }

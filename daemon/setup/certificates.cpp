@@ -12,7 +12,7 @@
 #include <fmt/format.h>
 
 #include "daemon/setup/interview.hpp"
-#include "kernel/base/owned_fd.hpp"
+#include "kernel/base/file_replacement.hpp"
 #include "kernel/tls/authority.hpp"
 
 namespace lockstep::setup {
@@ -25,22 +25,9 @@ result<> make_private_directory(const std::string& path) {
                : fail_errno(errno, "can't be made", path, "name another one with --directory");
 }
 
-result<> replace_file(const std::string& path, const std::string& text, mode_t mode) {
-    const std::string draft = path + ".new";
-    ::unlink(draft.c_str());
-    errno = ENOSPC; // of a short write
-    const owned_fd file(
-        ::open(draft.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_SYNC | O_CLOEXEC, mode));
-    if (!file.valid() || ::write(file.get(), text.data(), text.size()) != std::ssize(text) ||
-        std::rename(draft.c_str(), path.c_str()) != 0) {
-        return fail_errno(errno, "can't be written", path);
-    }
-    return {};
-}
-
 result<> store_identity(const std::string& stem, const tls::identity& what) {
-    return replace_file(stem + ".key", what.key, 0600).and_then([&] {
-        return replace_file(stem + ".crt", what.certificate, 0644);
+    return replace_file(stem + ".key", what.key, {.mode = 0600}).and_then([&] {
+        return replace_file(stem + ".crt", what.certificate, {.mode = 0644});
     });
 }
 
@@ -77,7 +64,9 @@ result<> create_certificates(const certificate_order& order) {
                    .and_then([&](const tls::identity& made) {
                        return store_identity(own + "/tls", made);
                    })
-                   .and_then([&] { return replace_file(own + "/ca.crt", certificate.text, 0644); });
+                   .and_then([&] {
+                       return replace_file(own + "/ca.crt", certificate.text, {.mode = 0644});
+                   });
     }
     return done;
 }

@@ -8,7 +8,7 @@
 #include <cerrno>
 #include <utility>
 
-#include "daemon/store/file_replacement.hpp"
+#include "daemon/store/state_files.hpp"
 #include "kernel/base/crc32c.hpp"
 
 namespace lockstep::daemon {

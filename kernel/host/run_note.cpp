@@ -1,26 +1,19 @@
 #include "kernel/host/run_note.hpp"
 
-#include <cstdio>
 #include <filesystem>
 #include <fstream>
 #include <sstream>
 #include <system_error>
 
+#include "kernel/base/file_replacement.hpp"
+
 namespace lockstep::host {
 
 void run_note::keep(const std::string& text) const {
-    const std::string fresh = path_ + ".new";
-    std::error_code problem;
-    if (!text.empty()) {
-        std::ofstream out(fresh, std::ios::binary);
-        out << text;
-        out.close();
-        if (out && std::rename(fresh.c_str(), path_.c_str()) == 0) {
-            return;
-        }
-        std::filesystem::remove(fresh, problem);
+    if (text.empty() || !replace_file(path_, text, {.mode = 0666, .is_durable = false})) {
+        std::error_code ignored;
+        std::filesystem::remove(path_, ignored); // the old one does not hold any more
     }
-    std::filesystem::remove(path_, problem); // the old one does not hold any more
 }
 
 void run_note::move_to(std::string path) {

@@ -1,5 +1,4 @@
-// A file in a directory, replaced as a whole: who reads it sees what it held before or all of the
-// new content, whatever dies meanwhile.
+// Reads and writes the files of the state directory. An error of a write has the daemon's remedy.
 #pragma once
 
 #include <optional>

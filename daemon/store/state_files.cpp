@@ -1,53 +1,30 @@
-#include "daemon/store/file_replacement.hpp"
+#include "daemon/store/state_files.hpp"
 
 #include <fcntl.h>
 #include <sys/stat.h>
 
 #include <cerrno>
 
+#include "kernel/base/file_replacement.hpp"
 #include "kernel/base/owned_fd.hpp"
 
 namespace lockstep::daemon {
 
+static std::string_view as_text(const_byte_span content) {
+    return {reinterpret_cast<const char*>(content.data()), content.size()};
+}
+
+static error with_remedy(const error& problem) {
+    return {problem.what, problem.where, remedy_of_write};
+}
+
 result<> write_all(int file, const std::string& place, const_byte_span content, std::size_t at) {
-    while (!content.empty()) {
-        const ssize_t done = ::pwrite(file, content.data(), content.size(), static_cast<off_t>(at));
-        if (done < 0 && errno == EINTR) {
-            continue;
-        }
-        if (done <= 0) {
-            return fail_errno(done < 0 ? errno : ENOSPC, "can't write", place, remedy_of_write);
-        }
-        content = content.subspan(static_cast<std::size_t>(done));
-        at += static_cast<std::size_t>(done);
-    }
-    return {};
+    return write_whole(file, place, as_text(content), at).map_error(with_remedy);
 }
 
 result<> replace_file(int directory, const std::string& place, const std::string& name,
                       const_byte_span content) {
-    const std::string fresh = name + ".new";
-    const std::string where = place + "/" + fresh;
-    {
-        const owned_fd file{::openat(directory, fresh.c_str(),
-                                     O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600)};
-        if (!file.valid()) {
-            return fail_errno(errno, "can't create", where, remedy_of_write);
-        }
-        if (auto written = write_all(file.get(), where, content, 0); !written) {
-            return written;
-        }
-        if (::fsync(file.get()) != 0) {
-            return fail_errno(errno, "can't flush the file", where, remedy_of_write);
-        }
-    }
-    if (::renameat(directory, fresh.c_str(), directory, name.c_str()) != 0) {
-        return fail_errno(errno, "can't rename it to " + name, where, remedy_of_write);
-    }
-    if (::fsync(directory) != 0) {
-        return fail_errno(errno, "can't flush the directory", place, remedy_of_write);
-    }
-    return {};
+    return replace_file_at(directory, place, name, as_text(content)).map_error(with_remedy);
 }
 
 result<std::optional<std::vector<std::byte>>> read_file(int directory, const std::string& place,
