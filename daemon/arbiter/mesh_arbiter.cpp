@@ -23,18 +23,19 @@ mesh_arbiter::mesh_arbiter(resource_settings settings, resource_ports& ports)
       predecessors_until_(has_parted_ ? ports.now() + settings_.command_limit() : 0) {}
 
 void mesh_arbiter::engine(const engine_facts& now) {
+    role_.expire(ports_.now());
     const bool is_same = engine_ && now.running && engine_->started == now.started;
     if (!is_same || engine_->primary != now.primary) {
         // One without a quorum may have demoted itself; and the daemon before this one may have
         // told it to.
-        const bool is_unexplained = is_same && !commanded_ && !engine_->is_auto_promoted &&
-                                    !may_have_given_way(*engine_, now) &&
-                                    !is_before(demoting_until_) &&
+        const bool is_unexplained = is_same && !role_.is_commanded() &&
+                                    !engine_->is_auto_promoted &&
+                                    !may_have_given_way(*engine_, now) && !role_.is_demoting() &&
                                     !is_before(now.started + 2 * mesh_command_again_after);
         const bool was_asked = std::exchange(asked_to_step_down_, false);
-        demoted_by_hand_ =
-            is_same && engine_->primary && settings_.automatic && (was_asked || is_unexplained);
-        promoting_until_ = demoting_until_ = 0;
+        role_.set_demoted_by_hand(is_same && engine_->primary && settings_.automatic &&
+                                  (was_asked || is_unexplained));
+        role_.role_reported();
     }
     engine_ = now;
     look();
@@ -56,11 +57,10 @@ void mesh_arbiter::judged(bool accepted) {
 }
 
 void mesh_arbiter::promoted(bool done) {
-    commanded_ = false;
+    role_.promotion_ended(done && engine_ && !engine_->primary,
+                          ports_.now() + settings_.outdate_limit);
     if (!done) {
         refused_until_ = ports_.now() + mesh_command_again_after;
-    } else if (engine_ && !engine_->primary) {
-        promoting_until_ = ports_.now() + settings_.outdate_limit;
     }
     look();
 }
@@ -78,19 +78,18 @@ void mesh_arbiter::timer() {
 }
 
 void mesh_arbiter::want_primary(bool wanted, bool by_hand) {
-    wanted_ = wanted;
-    wanted_by_hand_ = by_hand;
+    role_.want(wanted, by_hand);
     look();
 }
 
 void mesh_arbiter::steps_down(bool begun) {
     asked_to_step_down_ = asked_to_step_down_ && begun;
-    demoting_until_ = begun ? never : 0;
+    role_.set_demoting(begun);
     look();
 }
 
 void mesh_arbiter::demoted() {
-    demoting_until_ = std::min(demoting_until_, ports_.now() + settings_.outdate_limit);
+    role_.demotion_ended(ports_.now() + settings_.outdate_limit);
     look();
 }
 
@@ -116,10 +115,11 @@ void mesh_arbiter::configure(const resource_settings& settings) {
 }
 
 void mesh_arbiter::look() {
+    role_.expire(ports_.now());
     waits_for_ = next_step();
-    instant next = never;
-    for (const instant each : {promoting_until_, demoting_until_, linking_until_, refused_until_,
-                               joined_until_, predecessors_until_, isolate_at_}) {
+    instant next = role_.next_deadline();
+    for (const instant each :
+         {linking_until_, refused_until_, joined_until_, predecessors_until_, isolate_at_}) {
         next = is_before(each) ? std::min(next, each) : next;
     }
     ports_.set_timer(next);
@@ -163,11 +163,12 @@ role_arbiter::reason mesh_arbiter::next_step() {
                : record->in_sync.contains(settings_.self) ? reason::other_primary
                                                           : reason::not_in_sync;
     }
-    demoted_by_hand_ = false; // the record has it by now
+    role_.set_demoted_by_hand(false); // the record has it by now
     if (const reason why = obstacle(*record); why != reason::nothing) {
         return why;
     }
-    if (!is_before(promoting_until_) && !std::exchange(commanded_, true)) {
+    if (!role_.is_promoting() && !role_.is_commanded()) {
+        role_.promotion_commanded();
         ports_.command(engine_command::promote);
     }
     return reason::promotion;
@@ -176,7 +177,8 @@ role_arbiter::reason mesh_arbiter::next_step() {
 // Links that stand alone by the wish of a person, or by a split brain, stay so.
 void mesh_arbiter::keep_links() {
     const bool is_demoted_first = engine_->primary && (parting_ || engine_->superseded);
-    if (!engine_->running || is_demoted_first || commanded_ || is_before(linking_until_)) {
+    if (!engine_->running || is_demoted_first || role_.is_commanded() ||
+        is_before(linking_until_)) {
         return;
     }
     const bool is_due =
@@ -223,8 +225,9 @@ bool mesh_arbiter::must_fence_primary(const resource_record& record) const {
 }
 
 void mesh_arbiter::demote_with_errors() {
-    if (!is_before(demoting_until_)) {
-        demoting_until_ = never;
+    role_.expire(ports_.now());
+    if (!role_.is_demoting()) {
+        role_.set_demoting(true);
         ports_.command(engine_command::demote_with_errors);
     }
 }
@@ -236,7 +239,7 @@ role_arbiter::reason mesh_arbiter::obstacle(const resource_record& record) const
     if (engine_->lacks_quorum) {
         return reason::no_quorum;
     }
-    if (!wanted_) {
+    if (!role_.is_wanted()) {
         return record.in_sync.empty() ? reason::not_in_sync : reason::not_wanted;
     }
     if (record.primary && record.primary != settings_.self &&
@@ -301,10 +304,10 @@ std::optional<change> mesh_arbiter::change_of_primary(const resource_record& rec
     const bool is_fit =
         engine_->primary ? holds || !engine_->lacks_quorum : obstacle(record) == reason::nothing;
     if (is_fit && !holds) {
-        return claim{false, !wanted_ || wanted_by_hand_};
+        return claim{false, role_.is_by_hand()};
     }
-    if (!is_fit && holds && !commanded_ && !is_before(promoting_until_)) {
-        return resign{demoted_by_hand_};
+    if (!is_fit && holds && !role_.is_commanded() && !role_.is_promoting()) {
+        return resign{role_.is_demoted_by_hand()};
     }
     return std::nullopt;
 }

@@ -8,6 +8,7 @@
 #include <optional>
 
 #include "daemon/arbiter/role_arbiter.hpp"
+#include "daemon/arbiter/role_change.hpp"
 
 namespace lockstep::arbiter {
 
@@ -32,8 +33,8 @@ public:
     void configure(const resource_settings& settings) override;
 
     reason waits_for() const override { return waits_for_; }
-    bool is_promoting() const override { return commanded_; }
-    bool resigns_by_hand() const override { return demoted_by_hand_; }
+    bool is_promoting() const override { return role_.is_commanded(); }
+    bool resigns_by_hand() const override { return role_.is_demoted_by_hand(); }
     bool may_follow_peer() const override { return false; }
 
 private:
@@ -52,20 +53,14 @@ private:
     resource_ports& ports_;
     std::optional<engine_facts> engine_;
     bool proposed_ = false; // and not judged, or not committed yet
-    bool wanted_ = false;
-    bool wanted_by_hand_ = false;
+    role_change role_;
     bool asked_to_step_down_ = false;
-    bool demoted_by_hand_ = false;
-    bool commanded_ = false; // to promote, and promoted() comes
     bool parting_ = false;
     bool has_parted_;            // and is to connect again
     instant predecessors_until_; // the disconnect of the daemon before this one may be under way
-    // Until then the engine's word of a command is waited for.
-    instant promoting_until_ = 0;
-    instant demoting_until_ = 0;
-    instant linking_until_ = 0;
-    instant joined_until_ = 0;  // a Primary that is out of our sight may know better
-    instant refused_until_ = 0; // a promotion has failed: another node may claim meanwhile
+    instant linking_until_ = 0;  // until then the engine's report of a changed link is awaited
+    instant joined_until_ = 0;   // a Primary that is out of our sight may know better
+    instant refused_until_ = 0;  // a promotion has failed: another node may claim meanwhile
     instant isolate_at_ = never;
     std::optional<node_id> fencing_;
     std::optional<node_id> fencing_tried_; // since that node was last a member

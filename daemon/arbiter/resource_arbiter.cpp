@@ -16,22 +16,24 @@ void resource_arbiter::engine(const engine_facts& now) {
     peer_is_noted_ = peer_is_noted_ && engine_ && engine_->started == now.started && !now.connected;
     if (!engine_ || engine_->connection != now.connection || engine_->connected != now.connected) {
         peer_.forget(engine_ && engine_->connected);
-        promoting_ = promoting_ && commanded_; // nobody says that a promotion by hand has failed
+        if (!role_.is_commanded()) {
+            role_.forget_promotion(); // nobody says that a promotion by hand has failed
+        }
         doubted_until_ = 0;
         peer_disk_expected_until_ = ports_.now() + settings_.outdate_limit;
     }
     const bool same = engine_ && now.running && engine_->started == now.started;
     had_good_disk_ = (same && had_good_disk_ && now.primary) || now.up_to_date;
     if (!same || now.primary) {
-        demoted_by_hand_ = false;
-    } else if (engine_->primary && !demoting_) {
+        role_.set_demoted_by_hand(false);
+    } else if (engine_->primary && !role_.is_demoting()) {
         // An engine that cannot create its device ends the promotion by demoting itself.
-        demoted_by_hand_ = settings_.automatic && !commanded_ && !engine_->is_auto_promoted;
+        role_.set_demoted_by_hand(settings_.automatic && !role_.is_commanded() &&
+                                  !engine_->is_auto_promoted);
     }
     if (!engine_ || engine_->primary != now.primary || engine_->started != now.started ||
         !now.running) {
-        demoting_ = false;
-        promoting_ = false;
+        role_.role_reported();
     }
     if (!now.peer_up_to_date) {
         doubted_until_ = 0;
@@ -92,34 +94,8 @@ void resource_arbiter::fenced(node_id node, bool done) {
 }
 
 void resource_arbiter::promoted(bool done) {
-    commanded_ = false;
-    promoting_ = promoting_ && done;
-    promotion_seen_by_ = ports_.now() + settings_.outdate_limit;
+    role_.promotion_ended(role_.is_promoting() && done, ports_.now() + settings_.outdate_limit);
     look();
-}
-
-// It may have been demoted again before anything was read of it.
-void resource_arbiter::wait_for_promotion() {
-    if (!promoting_ || commanded_) {
-        return;
-    }
-    if (ports_.now() < promotion_seen_by_) {
-        wake_at(promotion_seen_by_);
-    } else {
-        promoting_ = false;
-    }
-}
-
-// Somebody may have promoted it again before anything was read of it.
-void resource_arbiter::wait_for_demotion() {
-    if (!demoting_ || demotion_seen_by_ == never) {
-        return;
-    }
-    if (ports_.now() < demotion_seen_by_) {
-        wake_at(demotion_seen_by_);
-    } else {
-        demoting_ = false;
-    }
 }
 
 void resource_arbiter::timer() {
@@ -127,30 +103,28 @@ void resource_arbiter::timer() {
 }
 
 void resource_arbiter::stood_still(const standstill& when) {
-    for (instant* const limit : {&promotion_seen_by_, &demotion_seen_by_, &doubted_until_,
-                                 &believed_until_, &peer_disk_expected_until_}) {
+    for (instant* const limit : {&doubted_until_, &believed_until_, &peer_disk_expected_until_}) {
         when.postpone(*limit);
     }
+    role_.stood_still(when);
     questions_.stood_still(when);
     peer_.stood_still(when);
     link_.stood_still(when);
 }
 
 void resource_arbiter::want_primary(bool wanted, bool by_hand) {
-    wanted_ = wanted;
-    wanted_by_hand_ = by_hand;
+    role_.want(wanted, by_hand);
     fence_again_at_ = 0;
     look();
 }
 
 void resource_arbiter::steps_down(bool begun) {
-    demoting_ = begun;
-    demotion_seen_by_ = never;
+    role_.set_demoting(begun);
     look();
 }
 
 void resource_arbiter::demoted() {
-    demotion_seen_by_ = ports_.now() + settings_.outdate_limit;
+    role_.demotion_ended(ports_.now() + settings_.outdate_limit);
     look();
 }
 
@@ -233,8 +207,8 @@ void resource_arbiter::look() {
         questions_.drop_void(*engine_, is_out_);
         wake_at(questions_.void_from(*engine_));
     }
-    wait_for_promotion();
-    wait_for_demotion();
+    role_.expire(ports_.now());
+    wake_at(role_.next_deadline());
     const resource_record* const record = ports_.record();
     if (record != nullptr) {
         note_set(*record);
@@ -325,8 +299,8 @@ bool resource_arbiter::give_way(const resource_record& record) {
 
 void resource_arbiter::demote_with_errors() {
     questions_.refuse_about_peer(is_out_);
-    if (!std::exchange(demoting_, true)) {
-        demotion_seen_by_ = never;
+    if (!role_.is_demoting()) {
+        role_.set_demoting(true);
         link_.keep_dropped(true);
         ports_.command(engine_command::demote_with_errors);
     }
@@ -341,17 +315,17 @@ bool resource_arbiter::keep_set(const resource_record& record) {
     // disk either has nothing to go on with, and would take the others out of the set.
     const bool reaches_data = engine_->connected || engine_->up_to_date;
     if (engine_->primary && !holds && reaches_data) {
-        propose(claim{!engine_->connected, is_by_hand()});
+        propose(claim{!engine_->connected, role_.is_by_hand()});
         return true;
     }
     // Who is out of the set can't become primary, and would keep the others from it.
     // Neither can who needs the peer, which may have everything itself.
     const bool needs_peer =
         is_without_the_peer() && !has_data() && ports_.members().contains(settings_.peer);
-    const bool expected = member && !needs_peer && (wanted_ || questions_.about_peer());
-    demoted_by_hand_ = demoted_by_hand_ && holds;
-    if (holds && !engine_->primary && !promoting_ && !expected) {
-        propose(resign{demoted_by_hand_});
+    const bool expected = member && !needs_peer && (role_.is_wanted() || questions_.about_peer());
+    role_.set_demoted_by_hand(role_.is_demoted_by_hand() && holds);
+    if (holds && !engine_->primary && !role_.is_promoting() && !expected) {
+        propose(resign{role_.is_demoted_by_hand()});
         return true;
     }
     if (!engine_->running) {
@@ -390,7 +364,7 @@ bool resource_arbiter::keep_set(const resource_record& record) {
         engine_->up_to_date || (holds && engine_->primary && questions_.about_own_disk());
     // An engine that is being told that the peer is out must not hear it when that is over.
     const bool may_add =
-        member && knows && (holds || !record.primary) && !commanded_ && !noting_peer_;
+        member && knows && (holds || !record.primary) && !role_.is_commanded() && !noting_peer_;
     if (may_add && engine_->connected && engine_->peer_up_to_date && !questions_.about_peer() &&
         !record.in_sync.contains(settings_.peer)) {
         const instant from = std::max(doubted_until_, questions_.word_is_old_until(*engine_));
@@ -437,7 +411,8 @@ bool resource_arbiter::leave_out_own_disk(const resource_record& record) {
 // this one goes, and our own disk does not say yet that it is behind. null: there is no majority.
 bool resource_arbiter::leave_peer(const resource_record* record) {
     // Nor while it may become Primary at any time.
-    if (!parting_ || !engine_->connected || engine_->primary || commanded_ || promoting_) {
+    if (!parting_ || !engine_->connected || engine_->primary || role_.is_commanded() ||
+        role_.is_promoting()) {
         return false;
     }
     if (record == nullptr && ports_.now() < parts_until_) {
@@ -497,7 +472,7 @@ void resource_arbiter::peer_checked(bool answered) {
 // as long as no write was made without this node.
 bool resource_arbiter::is_to_be_outdated(const resource_record& record) const {
     return !record.in_sync.contains(settings_.self) && !record.in_sync.empty() &&
-           engine_->up_to_date && !engine_->primary && !engine_->connected && !promoting_;
+           engine_->up_to_date && !engine_->primary && !engine_->connected && !role_.is_promoting();
 }
 
 // --- the engine has lost its peer, and waits ---

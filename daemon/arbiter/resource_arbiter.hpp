@@ -14,6 +14,7 @@
 #include "daemon/arbiter/peer_link.hpp"
 #include "daemon/arbiter/resource_ports.hpp"
 #include "daemon/arbiter/role_arbiter.hpp"
+#include "daemon/arbiter/role_change.hpp"
 
 namespace lockstep::arbiter {
 
@@ -66,8 +67,8 @@ public:
     // --- what is known ---
 
     reason waits_for() const override { return waits_for_; }
-    bool is_promoting() const override { return commanded_; }
-    bool resigns_by_hand() const override { return demoted_by_hand_; }
+    bool is_promoting() const override { return role_.is_commanded(); }
+    bool resigns_by_hand() const override { return role_.is_demoted_by_hand(); }
     bool may_follow_peer() const override;
 
 private:
@@ -79,9 +80,6 @@ private:
     bool is_to_be_outdated(const resource_record& record) const;
     void outdate();
     void note_that_peer_is_out(const resource_record& record);
-    bool is_by_hand() const { return !wanted_ || wanted_by_hand_; }
-    void wait_for_promotion();
-    void wait_for_demotion();
     bool drop_link();
     bool leave_peer(const resource_record* record);
     bool waits_for_word_of_peer();
@@ -110,15 +108,8 @@ private:
     lost_peer peer_;
     peer_link link_;
     bool proposed_ = false; // and not judged, or not committed yet
-    bool wanted_ = false;   // to be primary
-    bool wanted_by_hand_ = false;
-    instant fence_again_at_ = never;   // a peer that could not be turned off
-    bool promoting_ = false;           // the engine is to become primary, and may do so at any time
-    bool commanded_ = false;           // because it was told to, and promoted() comes
-    instant promotion_seen_by_ = 0;    // or it has come to nothing
-    bool demoting_ = false;            // or not to be
-    instant demotion_seen_by_ = never; // or it is Primary again
-    bool demoted_by_hand_ = false;
+    role_change role_;
+    instant fence_again_at_ = never; // a peer that could not be turned off
     bool had_good_disk_ = false;     // since its promotion, as far as this daemon has seen
     bool parting_ = false;           // from the peer
     instant parts_until_ = 0;        // without a majority it is not waited for

@@ -1,13 +1,12 @@
 // What a node needs to become primary, and the steps to it.
 #include <algorithm>
-#include <utility>
 
 #include "daemon/arbiter/resource_arbiter.hpp"
 
 namespace lockstep::arbiter {
 
 resource_arbiter::reason resource_arbiter::obstacle(const resource_record& record) const {
-    if (!wanted_ && !questions_.about_peer()) {
+    if (!role_.is_wanted() && !questions_.about_peer()) {
         return reason::not_wanted;
     }
     if (!engine_->running) {
@@ -36,7 +35,7 @@ bool resource_arbiter::wants_majority() const {
     const bool is_suspended = settings_.automatic && engine_ && engine_->primary &&
                               engine_->up_to_date && !engine_->connected &&
                               engine_->suspended == "fencing";
-    return (wanted_ && !defers_to_peer()) || questions_.about_peer() || is_suspended;
+    return (role_.is_wanted() && !defers_to_peer()) || questions_.about_peer() || is_suspended;
 }
 
 bool resource_arbiter::defers_to_peer() const {
@@ -69,7 +68,7 @@ void resource_arbiter::follow_peer_that_is_off(const resource_record& record) {
     }
     const instant boots_until =
         std::max(engine_->separated, engine_->started) + settings_.peer_boots_within;
-    if (!is_by_hand() && ports_.now() < boots_until) {
+    if (!role_.is_by_hand() && ports_.now() < boots_until) {
         wake_at(boots_until);
         return;
     }
@@ -115,7 +114,7 @@ void resource_arbiter::become_primary(const resource_record& record) {
         if (alone && !engine_->stands_alone) {
             link_.keep_dropped(true);
         }
-        propose(claim{alone, is_by_hand()});
+        propose(claim{alone, role_.is_by_hand()});
         return;
     }
     if (alone && wait_for_lease()) {
@@ -123,19 +122,19 @@ void resource_arbiter::become_primary(const resource_record& record) {
     }
     if (questions_.about_peer()) {
         if (settle_peer(record)) {
-            promoting_ = true; // it goes on with its promotion when it has its answer
-            promotion_seen_by_ = ports_.now() + 2 * settings_.outdate_limit;
-            wake_at(promotion_seen_by_);
+            // The engine goes on with its promotion when it has its answer.
+            role_.expect_promotion(ports_.now() + 2 * settings_.outdate_limit);
+            wake_at(role_.next_deadline());
             questions_.answer_about_peer(peer_.answer());
         }
         return;
     }
-    if (alone && !promoting_ && !settle_peer(record)) {
+    if (alone && !role_.is_promoting() && !settle_peer(record)) {
         return;
     }
     wait_for(reason::promotion);
-    if (!std::exchange(promoting_, true)) {
-        commanded_ = true;
+    if (!role_.is_promoting()) {
+        role_.promotion_commanded();
         ports_.command(alone ? engine_command::promote_alone : engine_command::promote);
     }
 }
@@ -143,8 +142,8 @@ void resource_arbiter::become_primary(const resource_record& record) {
 // Its engine has connected before it has its disk, which may have what this node has lost with its
 // power. If that does not come, its daemon takes it out of the record.
 bool resource_arbiter::waits_for_disk_of_peer(const resource_record& record) {
-    if (engine_->peer_up_to_date || !record.in_sync.contains(settings_.peer) || promoting_ ||
-        ports_.now() >= peer_disk_expected_until_) {
+    if (engine_->peer_up_to_date || !record.in_sync.contains(settings_.peer) ||
+        role_.is_promoting() || ports_.now() >= peer_disk_expected_until_) {
         return false;
     }
     wait_for(reason::link);
@@ -160,13 +159,13 @@ bool resource_arbiter::drop_link() {
     }
     // The engine does one thing after the other: it would wait for the end of a promotion that
     // waits for an answer. That one was for two, and fails.
-    if (commanded_) {
+    if (role_.is_commanded()) {
         wait_for(reason::promotion);
         questions_.answer_about_peer(fence_answer::void_now);
         return true;
     }
     // It is Primary already, and its word of that is on its way.
-    if (promoting_ && !questions_.about_peer()) {
+    if (role_.is_promoting() && !questions_.about_peer()) {
         wait_for(reason::promotion);
         return true;
     }
@@ -184,7 +183,7 @@ void resource_arbiter::let_peer_back(const resource_record& record) {
     const bool ready = record.in_sync.contains(self) && has_data();
     const bool over = engine_->primary
                           ? record.primary == self
-                          : replaced || !ready || (!wanted_ && !questions_.about_peer());
+                          : replaced || !ready || (!role_.is_wanted() && !questions_.about_peer());
     if (!link_.is_dropped() || !over || parting_) {
         return;
     }
