@@ -55,15 +55,14 @@ set(LOCKSTEP_ROOMS
     kernel/replica
     kernel/host kernel/device kernel/control
     kernel
-    agent/config agent/health agent/drbdmeta agent/drbdsetup agent/drbdadm agent/drbdlinks agent/drbdmon
-    agent/scrub
-    agent/divergence
+    agent/config agent/status agent/daemon_client agent/drbdmeta agent/drbdsetup agent/drbdadm agent/drbdlinks agent/drbdmon
+    agent/monitoring agent/scrub agent/divergence
     daemon/settings daemon/xml
     daemon/arbiter daemon/placement
     daemon/loop daemon/process daemon/mounts
     daemon/cib daemon/corosync daemon/engines daemon/fencing daemon/promoter
     daemon/store daemon/control daemon/handlers daemon/fence_handlers daemon/scores
-    daemon/resources daemon/address daemon/supervision daemon/probes daemon/outlook agent/monitoring
+    daemon/resources daemon/address daemon/supervision daemon/probes
     daemon/cman daemon/doctor daemon/setup
     daemon
     ocf conf doc/man)

@@ -32,7 +32,7 @@ endforeach()
 add_executable(lockstep lockstep/handler_commands.cpp lockstep/main.cpp lockstep/status_view.cpp)
 target_include_directories(lockstep PRIVATE ${CMAKE_BINARY_DIR}/rooms/lockstep)
 target_compile_definitions(lockstep PRIVATE LOCKSTEP_VERSION="${PROJECT_VERSION}")
-target_link_libraries(lockstep PRIVATE kernel_base daemon_control daemon_handlers daemon_outlook fmt::fmt
+target_link_libraries(lockstep PRIVATE kernel_base agent_daemon_client daemon_handlers agent_status fmt::fmt
                       nlohmann_json::nlohmann_json CLI11::CLI11)
 lockstep_room_options(lockstep)
 install(TARGETS lockstep RUNTIME DESTINATION ${CMAKE_INSTALL_SBINDIR})
@@ -46,6 +46,6 @@ target_include_directories(lockstep-setup PRIVATE ${CMAKE_BINARY_DIR}/rooms/lock
                            ${CMAKE_BINARY_DIR}/rooms/lockstepd)
 target_compile_definitions(lockstep-setup PRIVATE LOCKSTEP_VERSION="${PROJECT_VERSION}")
 target_link_libraries(lockstep-setup PRIVATE kernel_base kernel_tls agent_config agent_drbdadm daemon_cib
-                      agent_monitoring daemon_outlook daemon_cman daemon_doctor daemon_fencing daemon_process daemon_promoter
+                      agent_monitoring daemon_cman daemon_doctor daemon_fencing daemon_process daemon_promoter
                       daemon_resources daemon_settings daemon_setup daemon_store fmt::fmt CLI11::CLI11)
 install(TARGETS lockstep-setup RUNTIME DESTINATION lib/lockstep)

@@ -3,7 +3,7 @@ lockstep_room(ocf
           promotion_score.cpp program_text.cpp published_score.cpp resource_state.cpp resource_tools.cpp
           trace.cpp validation.cpp
   DEPENDS kernel/base kernel/state kernel/control/protocol agent/config agent/drbdsetup
-          agent/drbdadm daemon/engines daemon/control
+          agent/drbdadm agent/status agent/daemon_client
   PRIVATE fmt::fmt)
 target_compile_definitions(ocf PRIVATE LOCKSTEP_VERSION="${PROJECT_VERSION}")
 

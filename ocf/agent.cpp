@@ -7,8 +7,8 @@
 
 #include <fmt/format.h>
 
+#include "agent/daemon_client/client.hpp"
 #include "agent/drbdadm/last_valid.hpp"
-#include "daemon/control/client.hpp"
 #include "ocf/promotion_score.hpp"
 #include "ocf/validation.hpp"
 

@@ -2,12 +2,9 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <span>
-#include <string>
 #include <vector>
 
-#include "daemon/engines/event_lines.hpp"
 #include "kernel/control/protocol/snapshot.hpp"
 #include "kernel/state/types.hpp"
 
@@ -35,39 +32,6 @@ struct resource_state {
 
 bool all_up_to_date(std::span<const state::disk> disks);
 
-// Of our own engine.
 resource_state state_of(const control::snapshot& engine);
-
-// Of the in-kernel DRBD, from what `drbdsetup events2 --now` prints.
-class state_from_events {
-public:
-    explicit state_from_events(std::string resource) : resource_(std::move(resource)) {}
-
-    void take(const engines::event_line& line);
-    resource_state state() const;
-
-private:
-    struct volume {
-        state::disk disk = state::disk::diskless;
-        std::uint32_t minor = 0;
-        bool client = false;
-        bool replicates = true; // of a peer
-    };
-    struct peer {
-        bool connected = false;
-        bool primary = false;
-        std::map<std::uint32_t, volume> volumes;
-    };
-
-    void take_device(const engines::event_line& line);
-    void take_peer_device(const engines::event_line& line);
-
-    const std::string resource_;
-    bool exists_ = false;
-    bool primary_ = false;
-    bool quorate_ = true;
-    std::map<std::uint32_t, volume> volumes_;
-    std::map<std::uint32_t, peer> peers_;
-};
 
 } // namespace lockstep::ocf

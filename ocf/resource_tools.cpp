@@ -5,14 +5,13 @@
 #include <algorithm>
 #include <array>
 #include <fstream>
-#include <sstream>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include "agent/drbdadm/runner.hpp"
 #include "agent/drbdsetup/engine_client.hpp"
-#include "daemon/engines/event_lines.hpp"
+#include "agent/status/event_reducer.hpp"
 #include "ocf/trace.hpp"
 
 namespace lockstep::ocf {
@@ -86,17 +85,12 @@ result<resource_state> resource_tools::look() const {
 result<resource_state> resource_tools::look_at_kernel() const {
     const program_end said =
         run_program({"drbdsetup", "events2", "--now", how_.with.resource}, patience_with_query);
-    state_from_events seen(how_.with.resource);
-    std::istringstream lines(said.output);
-    for (std::string line; std::getline(lines, line);) {
-        const auto read = engines::parse_event_line(line);
-        if (!read) {
-            return no_state(how_.with.resource, read.error());
-        }
-        seen.take(*read);
+    // Its exit code says nothing: it fails for a resource that it does not have, too.
+    const auto listed = status::parse_listing(said.output, how_.with.resource);
+    if (!listed) {
+        return no_state(how_.with.resource, listed.error());
     }
-    // It fails for a resource that it does not have, too.
-    return seen.state();
+    return *listed ? state_of(**listed) : resource_state{};
 }
 
 // Who was named by the cluster, where drbd.conf leaves a choice.

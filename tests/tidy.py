@@ -17,7 +17,7 @@ UNFINISHED = re.compile(r"\b(TODO|FIXME|XXX|HACK)\b")
 FOREIGN = re.compile(r"(?<![\w.])/(home|work|farm)/[a-z]|https?://(deb|security|registry)\.")
 # Parsers of bytes that others wrote, and the fuzz target that each must have.
 FUZZERS = {
-    "daemon/outlook/cluster_status.hpp": "outlook/cluster_status_fuzz.cpp",
+    "agent/status/cluster_status.hpp": "status/cluster_status_fuzz.cpp",
     "agent/config/file_snapshot.hpp": "config/fuzz_config.cpp",
     "agent/config/reader.hpp": "config/fuzz_config.cpp",
     "agent/drbdlinks/calls.hpp": "drbdlinks/calls_fuzz.cpp",
@@ -28,9 +28,9 @@ FUZZERS = {
     "daemon/cib/configuration.hpp": "cib/cib_fuzz.cpp",
     "daemon/cman/rings.hpp": "doctor/setup_fuzz.cpp",
     "daemon/cman/services.hpp": "doctor/setup_fuzz.cpp",
-    "daemon/control/request.hpp": "control/lockstepd_request_fuzz.cpp",
+    "agent/daemon_client/request.hpp": "control/lockstepd_request_fuzz.cpp",
     "daemon/doctor/corosync_conf.hpp": "doctor/setup_fuzz.cpp",
-    "daemon/engines/event_lines.hpp": "engines/event_lines_fuzz.cpp",
+    "agent/status/event_lines.hpp": "engines/event_lines_fuzz.cpp",
     "daemon/fence_handlers/disks.hpp": "cib/cib_fuzz.cpp",
     "daemon/fence_handlers/wishes.hpp": "cib/cib_fuzz.cpp",
     "daemon/fencing/agent.hpp": "fencing/cluster_conf_fuzz.cpp",
@@ -73,6 +73,7 @@ NOT_FOREIGN = ("agent/drbdadm/command_line.hpp", "agent/drbdsetup/arguments.hpp"
 # A parser that is not in the table gives itself away by the name of a function.
 PARSER = re.compile(r"^(?:\[\[nodiscard\]\] )?(?:[\w:<>,&* ]+ )?(?:parse|decode)\w*\(", re.M)
 PARSERS_WITHIN = {
+    "agent/status/event_reducer.hpp": "agent/status/event_lines.hpp",
     "agent/config/parser.hpp": "agent/config/reader.hpp",
     "agent/drbdsetup/engine_client.hpp": "kernel/control/protocol/reply.hpp",
     "kernel/control/protocol/json_fields.hpp": "kernel/control/protocol/request.hpp",
@@ -116,6 +117,8 @@ def check_code(path, lines):
         if ".." in target:
             wrong(path, number, f"include by a relative path: {target}")
         outside = room.split("/")[0] in ("agent", "daemon")
+        if room.startswith("agent/") and target.startswith("daemon/"):
+            wrong(path, number, f"{room} must not include from daemon/")
         if outside and target.startswith("kernel/") and not target.startswith(KERNEL_FOR_OTHERS):
             wrong(path, number, f"{room} must not look into {os.path.dirname(target)}")
 

@@ -2,7 +2,7 @@ pkg_check_modules(NCURSES REQUIRED IMPORTED_TARGET ncursesw)
 
 lockstep_room(agent/drbdmon
   SOURCES changes.cpp observer.cpp picture.cpp
-  DEPENDS agent/drbdsetup kernel/base agent/health kernel/options kernel/state kernel/control/protocol
+  DEPENDS agent/drbdsetup kernel/base agent/status kernel/options kernel/state kernel/control/protocol
   PRIVATE fmt::fmt)
 
 add_executable(drbdmon command.cpp main.cpp terminal.cpp)

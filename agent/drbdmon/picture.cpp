@@ -9,7 +9,7 @@
 #include <fmt/format.h>
 
 #include "agent/drbdmon/peers.hpp"
-#include "agent/health/health.hpp"
+#include "agent/status/health.hpp"
 
 namespace lockstep::drbdmon {
 

@@ -7,7 +7,7 @@ lockstep_room(agent/drbdsetup
           status_text.cpp usage.cpp wait_command.cpp wrapped_text.cpp forced_promotion.cpp
           file_system_freeze.cpp
   DEPENDS kernel/base kernel/options kernel/state kernel/format kernel/control/protocol
-          agent/drbdmeta agent/health
+          agent/drbdmeta agent/status
   PRIVATE fmt::fmt nlohmann_json::nlohmann_json)
 
 add_executable(drbdsetup main.cpp)

@@ -8,7 +8,7 @@
 #include <fmt/format.h>
 
 #include "agent/drbdsetup/wrapped_text.hpp"
-#include "agent/health/health.hpp"
+#include "agent/status/health.hpp"
 #include "kernel/control/protocol/state_words.hpp"
 
 namespace lockstep::drbdsetup {

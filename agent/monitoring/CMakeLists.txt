@@ -2,7 +2,7 @@ pkg_check_modules(MICROHTTPD REQUIRED IMPORTED_TARGET libmicrohttpd)
 
 lockstep_room(agent/monitoring
   SOURCES cluster_watch.cpp connection_limits.cpp metrics_text.cpp page_state.cpp
-  DEPENDS agent/drbdmon agent/health daemon/control daemon/outlook kernel/base kernel/options kernel/state
+  DEPENDS agent/drbdmon agent/status agent/daemon_client kernel/base kernel/options kernel/state
           kernel/control/protocol
   PRIVATE fmt::fmt nlohmann_json::nlohmann_json)
 

@@ -16,8 +16,8 @@
 #include <fmt/ranges.h>
 
 #include "agent/drbdsetup/engines.hpp"
-#include "agent/health/health.hpp"
 #include "agent/monitoring/cluster_watch.hpp"
+#include "agent/status/health.hpp"
 
 namespace {
 
@@ -118,9 +118,9 @@ bool is_accepted(const wishes& by, const std::string& part) {
 int add_cluster_faults(const wishes& by, const words& checked, words& problems) {
     monitoring::cluster_watch daemon;
     daemon.ask();
-    const auto cluster = daemon.answer().value_or(daemon::cluster_status{});
+    const auto cluster = daemon.answer().value_or(status::cluster_status{});
     int worst = 0;
-    const auto add = [&](const daemon::cluster_status::fault& each, const char* kind, int level) {
+    const auto add = [&](const status::cluster_status::fault& each, const char* kind, int level) {
         if (each.resource.empty() || wants_all(by) || contains(checked, each.resource)) {
             problems.push_back(each.line(kind));
             worst = std::max(worst, level);

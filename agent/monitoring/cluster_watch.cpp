@@ -19,7 +19,7 @@ void cluster_watch::ask() {
     }
 }
 
-std::optional<daemon::cluster_status> cluster_watch::answer() {
+std::optional<status::cluster_status> cluster_watch::answer() {
     auto said = client_.and_then([](daemon::control_client& it) { return it.await(patience); });
     if (!said) {
         client_ = tl::unexpected(said.error());
@@ -27,7 +27,7 @@ std::optional<daemon::cluster_status> cluster_watch::answer() {
     }
     if (said->text != text_) {
         text_ = std::move(said->text);
-        auto read = daemon::parse_cluster_status(text_);
+        auto read = status::parse_cluster_status(text_);
         status_ = read ? std::optional(std::move(*read)) : std::nullopt;
     }
     return status_;

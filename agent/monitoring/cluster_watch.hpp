@@ -4,8 +4,8 @@
 #include <optional>
 #include <string>
 
-#include "daemon/control/client.hpp"
-#include "daemon/outlook/cluster_status.hpp"
+#include "agent/daemon_client/client.hpp"
+#include "agent/status/cluster_status.hpp"
 
 namespace lockstep::monitoring {
 
@@ -13,12 +13,12 @@ class cluster_watch {
 public:
     void ask();
     // After ask(). None: no daemon runs, or it has not answered within two seconds.
-    std::optional<daemon::cluster_status> answer();
+    std::optional<status::cluster_status> answer();
 
 private:
     result<daemon::control_client> client_ = fail("not connected");
     std::string text_;
-    std::optional<daemon::cluster_status> status_; // read from that
+    std::optional<status::cluster_status> status_; // read from that
 };
 
 } // namespace lockstep::monitoring

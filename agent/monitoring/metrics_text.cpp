@@ -8,8 +8,8 @@
 
 #include <fmt/format.h>
 
-#include "agent/health/health.hpp"
-#include "daemon/outlook/outlook.hpp"
+#include "agent/status/health.hpp"
+#include "agent/status/outlook.hpp"
 #include "kernel/control/protocol/promotion.hpp"
 #include "kernel/control/protocol/state_words.hpp"
 
@@ -178,7 +178,7 @@ void add_volume(metrics& to, const volume_snapshot& from, const std::string& nam
              labels, static_cast<double>(from.disk_silent_ms) / 1000);
 }
 
-void add_cluster(metrics& to, const daemon::cluster_status& from) {
+void add_cluster(metrics& to, const status::cluster_status& from) {
     const auto label = [](std::string_view key, const std::string& text) {
         return fmt::format("{}=\"{}\"", key, label_text(text));
     };
@@ -211,7 +211,7 @@ void add_cluster(metrics& to, const daemon::cluster_status& from) {
     for (const auto& each : from.resources) {
         const auto any_is = [&each](auto test) {
             return std::ranges::any_of(each.replicas, test,
-                                       &daemon::cluster_status::replica::services);
+                                       &status::cluster_status::replica::services);
         };
         if (!each.maintenance && any_is([](const std::string& state) { return state != "none"; })) {
             to.flag("lockstep_cluster_services_running",
@@ -222,7 +222,7 @@ void add_cluster(metrics& to, const daemon::cluster_status& from) {
         if (each.recorded || each.was_recorded) {
             to.flag("lockstep_cluster_resource_safe",
                     "Whether the resource would survive the loss of its Primary",
-                    label("name", each.name), daemon::outlook_of(from, each).safe);
+                    label("name", each.name), status::outlook_of(from, each).safe);
         }
     }
 }

@@ -3,8 +3,8 @@
 #include <nlohmann/json.hpp>
 
 #include "agent/drbdmon/peers.hpp"
-#include "agent/health/health.hpp"
-#include "daemon/outlook/outlook.hpp"
+#include "agent/status/health.hpp"
+#include "agent/status/outlook.hpp"
 
 namespace lockstep::monitoring {
 
@@ -46,7 +46,7 @@ json resource_for_page(const std::string& name, std::string_view role, const hea
     return entry;
 }
 
-json cluster_for_page(const daemon::cluster_status& cluster) {
+json cluster_for_page(const status::cluster_status& cluster) {
     json all = {{"majority", cluster.majority},
                 {"history", cluster.history},
                 {"nodes", json::array()},
@@ -75,7 +75,7 @@ json cluster_for_page(const daemon::cluster_status& cluster) {
                                 {"connected", replica.connected},
                                 {"services", replica.services}});
         }
-        const daemon::outlook judged = daemon::outlook_of(cluster, each);
+        const status::outlook judged = status::outlook_of(cluster, each);
         all["resources"].push_back({{"name", each.name},
                                     {"safe", judged.safe},
                                     {"sentence", judged.sentence},
@@ -87,7 +87,7 @@ json cluster_for_page(const daemon::cluster_status& cluster) {
 } // namespace
 
 std::string page_state(const drbdmon::scene& now,
-                       const std::optional<daemon::cluster_status>& cluster) {
+                       const std::optional<status::cluster_status>& cluster) {
     json all = {{"node", now.node}, {"time", now.time}, {"changes", now.changes}};
     if (cluster) {
         all["cluster"] = cluster_for_page(*cluster);

@@ -4,12 +4,12 @@
 #include <string>
 
 #include "agent/drbdmon/picture.hpp"
-#include "daemon/outlook/cluster_status.hpp"
+#include "agent/status/cluster_status.hpp"
 
 namespace lockstep::monitoring {
 
 // Names and states, and no options: those may hold secrets.
 std::string page_state(const drbdmon::scene& now,
-                       const std::optional<daemon::cluster_status>& cluster = {});
+                       const std::optional<status::cluster_status>& cluster = {});
 
 } // namespace lockstep::monitoring

@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "daemon/control/request.hpp"
+#include "agent/daemon_client/request.hpp"
 
 namespace lockstep::daemon {
 

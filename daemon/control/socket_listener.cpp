@@ -8,7 +8,7 @@
 #include <cerrno>
 #include <utility>
 
-#include "daemon/control/socket.hpp"
+#include "agent/daemon_client/socket.hpp"
 #include "kernel/base/peer_user.hpp"
 
 namespace lockstep::daemon {

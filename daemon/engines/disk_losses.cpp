@@ -2,107 +2,115 @@
 
 #include <algorithm>
 #include <array>
-#include <string_view>
 #include <utility>
 
 namespace lockstep::engines {
 
 namespace {
 
-constexpr std::string_view up_to_date = "UpToDate";
-constexpr std::string_view inconsistent = "Inconsistent";
-
-bool is_without_disk(std::string_view disk) {
-    return disk == "Diskless" || disk == "Failed" || disk == "Detaching";
+bool is_without_disk(state::disk disk) {
+    return disk == state::disk::diskless || disk == state::disk::failed;
 }
 
-// Where this node is to get blocks from the peer.
-bool is_of_target(std::string_view replication) {
-    constexpr std::array<std::string_view, 6> words = {"StartingSyncT", "WFBitMapT",   "WFSyncUUID",
-                                                       "SyncTarget",    "PausedSyncT", "Behind"};
-    return std::ranges::find(words, replication) != words.end();
+// This node is to get blocks from the peer.
+bool is_of_target(state::connection replication) {
+    using state::connection;
+    constexpr std::array states = {connection::starting_sync_t, connection::wf_bitmap_t,
+                                   connection::wf_sync_uuid,    connection::sync_target,
+                                   connection::paused_sync_t,   connection::behind};
+    return std::ranges::find(states, replication) != states.end();
 }
 
 } // namespace
 
-void disk_losses::take(const event_line& event, wall_time now) {
-    const bool exists = event.action == event_action::exists;
-    if (exists && std::exchange(begins_, false)) {
-        // What is told again keeps its time.
-        for (auto& [of, known_volume] : volumes_) {
-            known_volume.disk.clear();
+void disk_losses::follow(const resource_view& view, const event_line& event, wall_time now) {
+    if (event.action != status::event_action::exists) {
+        observe(event.resource, view.status_of(event.resource), now);
+    } else if (event.object == status::event_object::none) {
+        std::erase_if(volumes_, [&view](const auto& each) {
+            return view.status_of(each.first.first) == nullptr;
+        });
+        for (const std::string& each : view.resources()) {
+            observe(each, view.status_of(each), std::nullopt);
         }
     }
-    if (event.action == event_action::destroy && event.object == event_object::resource) {
-        std::erase_if(volumes_,
-                      [&](const auto& each) { return each.first.first == event.resource; });
+}
+
+void disk_losses::observe(const std::string& resource, const control::snapshot* status,
+                          std::optional<wall_time> now) {
+    for (auto at = volumes_.lower_bound({resource, 0});
+         at != volumes_.end() && at->first.first == resource;) {
+        const bool exists =
+            status != nullptr && std::ranges::count(status->volumes, at->first.second,
+                                                    &control::volume_snapshot::volume) != 0;
+        at = exists ? std::next(at) : volumes_.erase(at);
     }
-    if (exists && event.object == event_object::none) {
-        std::erase_if(volumes_, [](const auto& each) { return each.second.disk.empty(); });
-    }
-    if (!event.volume) {
+    if (status == nullptr) {
         return;
     }
-    const name of{event.resource, *event.volume};
-    if (event.action == event_action::destroy && event.object == event_object::device) {
-        volumes_.erase(of);
-        return;
-    }
-    volume& known_volume = volumes_[of];
-    if (const std::string* const word = event.field("disk")) {
-        take_disk(known_volume, *word, exists);
-    }
-    if (const std::string* const word = event.field("peer-disk")) {
-        known_volume.peer_disk = *word;
-    }
-    if (const std::string* const word = event.field("replication")) {
-        take_replication(known_volume, *word);
-    }
-    const bool lost = is_lost(known_volume);
-    if (lost && !known_volume.is_lost && !exists) {
-        known_volume.since = now;
-    } else if (!lost) {
-        known_volume.since.reset();
-        known_volume.is_told = false;
-    }
-    known_volume.is_lost = lost;
-}
-
-void disk_losses::take_disk(volume& known_volume, const std::string& word, bool exists) {
-    const bool is_another = is_without_disk(known_volume.disk) && !is_without_disk(word);
-    known_volume.disk = word;
-    if (is_another) {
-        known_volume.was_good = known_volume.is_behind = false;
-    }
-    known_volume.was_there |= exists || !is_without_disk(word);
-    if (word == up_to_date) {
-        known_volume.was_good = true;
-        known_volume.is_behind = false;
+    for (const control::volume_snapshot& each : status->volumes) {
+        volume& known = volumes_[{resource, each.volume}];
+        known.was_there |= !now || !is_without_disk(each.state.disk);
+        known.is_detaching = each.is_detaching;
+        follow_disk(known, each.state.disk);
+        follow_replication(known, *status, each.volume);
+        const bool was_lost = std::exchange(known.is_lost, is_lost(known, *status, each.volume));
+        if (known.is_lost != was_lost) {
+            known.since = known.is_lost ? now : std::nullopt;
+            known.is_told = false;
+        }
     }
 }
 
-void disk_losses::take_replication(volume& known_volume, const std::string& word) {
-    known_volume.replication = word;
-    // Without a source it waits for one, and is behind still.
-    known_volume.is_behind =
-        is_of_target(word) || (known_volume.is_behind && word != "Established");
+void disk_losses::follow_disk(volume& known, state::disk now) {
+    const state::disk before = std::exchange(known.disk, now);
+    const bool is_another = is_without_disk(before) && !is_without_disk(now);
+    if (is_another || (now == state::disk::up_to_date && before != now)) {
+        known.was_good = now == state::disk::up_to_date;
+        known.is_behind = false;
+    }
 }
 
-bool disk_losses::is_lost(const volume& known_volume) {
-    if (is_without_disk(known_volume.disk)) {
-        return known_volume.was_there;
+// A target that has lost its source waits for another, and is still behind.
+void disk_losses::follow_replication(volume& known, const control::snapshot& status,
+                                     std::uint32_t number) {
+    for (const control::connection_snapshot& each : status.connections) {
+        const state::connection now = each.peer_device(number).state.connection;
+        if (std::exchange(known.replication[each.peer->node_id], now) != now) {
+            known.is_behind = (known.is_behind && now != state::connection::connected) ||
+                              std::ranges::any_of(known.replication, [](const auto& peer) {
+                                  return is_of_target(peer.second);
+                              });
+        }
     }
-    const bool only_peer_is_good =
-        known_volume.replication == "Established" && known_volume.peer_disk == up_to_date;
-    return known_volume.disk == inconsistent && !known_volume.is_behind &&
-           (known_volume.was_good || only_peer_is_good);
+}
+
+bool disk_losses::is_lost(const volume& known, const control::snapshot& status,
+                          std::uint32_t number) {
+    if (is_without_disk(known.disk)) {
+        return known.was_there;
+    }
+    const bool only_peers_are_good =
+        !status.connections.empty() &&
+        std::ranges::all_of(status.connections, [number](const auto& each) {
+            const state::peer_part& peer = each.peer_device(number).state;
+            return peer.connection == state::connection::connected &&
+                   peer.peer_disk == state::disk::up_to_date;
+        });
+    return known.disk == state::disk::inconsistent && !known.is_behind &&
+           (known.was_good || only_peers_are_good);
+}
+
+disk_loss disk_losses::loss_of(const name& of, const volume& known) {
+    return {of.first, of.second,
+            std::string(known.is_detaching ? "Detaching" : state::name(known.disk)), known.since};
 }
 
 std::vector<disk_loss> disk_losses::all() const {
     std::vector<disk_loss> lost;
     for (const auto& [of, known_volume] : volumes_) {
         if (known_volume.is_lost) {
-            lost.push_back({of.first, of.second, known_volume.disk, known_volume.since});
+            lost.push_back(loss_of(of, known_volume));
         }
     }
     return lost;
@@ -112,7 +120,7 @@ std::vector<disk_loss> disk_losses::news() {
     std::vector<disk_loss> lost;
     for (auto& [of, known_volume] : volumes_) {
         if (known_volume.is_lost && !std::exchange(known_volume.is_told, true)) {
-            lost.push_back({of.first, of.second, known_volume.disk, known_volume.since});
+            lost.push_back(loss_of(of, known_volume));
         }
     }
     return lost;

@@ -13,7 +13,7 @@
 #include <utility>
 #include <vector>
 
-#include "daemon/engines/event_lines.hpp"
+#include "daemon/engines/resource_view.hpp"
 
 namespace lockstep::engines {
 
@@ -30,32 +30,35 @@ struct disk_loss {
 
 class disk_losses {
 public:
-    // Another stream begins, with what exists.
-    void begin() { begins_ = true; }
-    void take(const event_line& event, wall_time now);
+    // After `view` has taken `event`.
+    void follow(const resource_view& view, const event_line& event, wall_time now);
     std::vector<disk_loss> all() const;
     // Those that this has not returned yet.
     std::vector<disk_loss> news();
 
 private:
     struct volume {
-        std::string disk;
-        std::string peer_disk;
-        std::string replication;
-        bool was_there = false; // a disk, ever
-        bool was_good = false;  // UpToDate, since it was attached
-        bool is_behind = false; // until it was resynced
+        state::disk disk = state::disk::diskless;
+        bool is_detaching = false;
+        std::map<std::uint32_t, state::connection> replication; // by the peer's node id
+        bool was_there = false;                                 // a disk, ever
+        bool was_good = false;                                  // UpToDate, since it was attached
+        bool is_behind = false;                                 // until it was resynced
         bool is_lost = false;
         bool is_told = false;
         std::optional<wall_time> since;
     };
     using name = std::pair<std::string, std::uint32_t>;
 
-    static void take_disk(volume& known_volume, const std::string& word, bool exists);
-    static void take_replication(volume& known_volume, const std::string& word);
-    static bool is_lost(const volume& known_volume);
+    // `now`: none if the resource was only listed, so that the time of a change is not known.
+    void observe(const std::string& resource, const control::snapshot* status,
+                 std::optional<wall_time> now);
+    static void follow_disk(volume& known, state::disk now);
+    static void follow_replication(volume& known, const control::snapshot& status,
+                                   std::uint32_t number);
+    static bool is_lost(const volume& known, const control::snapshot& status, std::uint32_t number);
+    static disk_loss loss_of(const name& of, const volume& known);
 
-    bool begins_ = false;
     std::map<name, volume> volumes_;
 };
 

@@ -28,7 +28,6 @@ event_stream::event_stream(qb_loop_t* loop, std::string drbdsetup, clock now,
 
 void event_stream::start() {
     view_.begin();
-    losses_.begin();
     unfinished_.clear();
     given_up_ = false;
     listed_ = false;
@@ -63,10 +62,10 @@ void event_stream::printed(std::string_view text) {
 }
 
 void event_stream::take(std::string_view line) {
-    const auto event = parse_event_line(line);
+    const auto event = status::parse_event_line(line);
     if (event) {
         view_.take(*event, now_());
-        losses_.take(*event, std::chrono::system_clock::now());
+        losses_.follow(view_, *event, std::chrono::system_clock::now());
     } else {
         give_up(event.error().text());
     }

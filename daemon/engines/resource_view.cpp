@@ -1,49 +1,81 @@
 #include "daemon/engines/resource_view.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <utility>
+
+#include "kernel/control/protocol/state_words.hpp"
 
 namespace lockstep::engines {
 
 namespace {
 
-// What a line does not say stays as it was.
-void set_if_told(bool& what, const event_line& event, std::string_view key, std::string_view word) {
-    if (const std::string* value = event.field(key)) {
-        what = *value == word;
-    }
-}
-
-// Nonsense counts as not told.
-std::optional<std::uint32_t> number_of(const event_line& event, std::string_view key) {
-    const std::string* const value = event.field(key);
-    if (value == nullptr) {
-        return std::nullopt;
-    }
-    std::uint32_t told = 0;
-    const char* const end = value->data() + value->size();
-    const auto [stop, problem] = std::from_chars(value->data(), end, told);
-    return problem == std::errc() && stop == end ? std::optional(told) : std::nullopt;
-}
-
-// Where it is not told, what the daemon is set to counts.
-void set_lease(std::optional<instant>& lease, const event_line& event) {
-    constexpr instant millisecond = 1'000'000;
-    if (event.field("peer-read-lease") != nullptr) {
-        const auto told = number_of(event, "peer-read-lease");
-        lease = told ? std::optional(*told * millisecond) : std::nullopt;
-    }
-}
-
-// The name is not always there. Who prints no number has but one peer.
-std::uint32_t peer_of(const event_line& event) {
-    return event.peer_node.value_or(0);
-}
+using control::connection_snapshot;
+using control::peer_device_snapshot;
+using control::snapshot;
+using control::volume_snapshot;
+using state::disk;
+using status::event_action;
+using status::event_object;
 
 template <class Container, class Test>
 bool some_and_all(const Container& of, Test test) {
     return !of.empty() && std::all_of(of.begin(), of.end(), test);
+}
+
+bool replicates(const peer_device_snapshot& device) {
+    return device.state.connection >= state::connection::connected;
+}
+
+bool has_current_disks(const connection_snapshot& peer) {
+    return some_and_all(peer.peer_devices, [](const peer_device_snapshot& each) {
+        return each.state.peer_disk == disk::up_to_date;
+    });
+}
+
+bool stands_alone(const connection_snapshot& peer) {
+    return peer.state == state::connection::standalone;
+}
+
+bool is_superseded(const connection_snapshot& peer) {
+    return peer.gave_up == "superseded";
+}
+
+bool has_given_up(const connection_snapshot& peer) {
+    return peer.gave_up == "yes" || is_superseded(peer);
+}
+
+// A volume of ours that the peer lacks is not replicated, either.
+bool replicates_everything(const snapshot& resource) {
+    return some_and_all(resource.connections, [&](const connection_snapshot& peer) {
+        return peer.is_linked() && std::ranges::all_of(peer.peer_devices, replicates) &&
+               some_and_all(resource.volumes, [&peer](const volume_snapshot& each) {
+                   return replicates(peer.peer_device(each.volume));
+               });
+    });
+}
+
+arbiter::mesh_facts mesh_of(const snapshot& resource) {
+    arbiter::mesh_facts now;
+    for (const connection_snapshot& each : resource.connections) {
+        const std::uint32_t bit = each.peer->node_id < 32 ? 1U << each.peer->node_id : 0;
+        now.connected |= each.is_linked() ? bit : 0;
+        now.up_to_date |= each.is_linked() && has_current_disks(each) ? bit : 0;
+        now.some_stand_alone |= stands_alone(each);
+        now.was_superseded |= is_superseded(each);
+    }
+    return now;
+}
+
+// With several peers each of them may be the one that is replaced.
+std::optional<instant> lease_of(const snapshot& resource) {
+    constexpr instant millisecond = 1'000'000;
+    std::optional<instant> longest;
+    for (const connection_snapshot& each : resource.connections) {
+        if (each.peer_was_met) {
+            longest = std::max(longest.value_or(0), each.peer_read_lease_ms * millisecond);
+        }
+    }
+    return longest;
 }
 
 } // namespace
@@ -75,14 +107,12 @@ void resource_view::take(const event_line& event, instant now) {
     } else if (event.action == event_action::create && of_resource) {
         engine fresh;
         fresh.started = now;
-        set(fresh, event);
+        follow(fresh, event);
         engines_[event.resource] = std::move(fresh);
     } else if (found == engines_.end()) {
         return; // an echo of what is gone
-    } else if (event.action == event_action::destroy) {
-        remove(found->second, event);
     } else {
-        set(found->second, event);
+        follow(found->second, event);
     }
     look(event.resource, now);
 }
@@ -91,7 +121,7 @@ void resource_view::take_exists(const event_line& event) {
     if (!begun_) {
         begun_.emplace();
     }
-    set((*begun_)[event.resource], event);
+    follow((*begun_)[event.resource], event);
 }
 
 void resource_view::take_end_of_exists(instant now) {
@@ -132,192 +162,99 @@ void resource_view::take_rename(const event_line& event, instant now) {
     look(*name, now);
 }
 
-void resource_view::set(engine& of, const event_line& event) {
-    switch (event.object) {
-    case event_object::resource:
-        set_if_told(of.primary, event, "role", "Primary");
-        set_if_told(of.is_auto_promoted, event, "auto-promoted", "yes");
-        if (const auto score = number_of(event, "promotion_score")) {
-            of.promotion_score = score;
+// Reduces the event, and notes what only the order of the changes shows.
+void resource_view::follow(engine& of, const event_line& event) {
+    const snapshot& state = of.reported.state;
+    const std::uint32_t peer = event.peer_node.value_or(0);
+    const connection_snapshot* const before = state.connection_to(peer);
+    const bool was_linked = before != nullptr && before->is_linked();
+    status::reduce(of.reported, event);
+    const connection_snapshot* const after = state.connection_to(peer);
+    if (event.object == event_object::connection && after == nullptr) {
+        of.refusals += of.meeting.erase(peer);
+    } else if (event.object == event_object::connection && event.field("connection") != nullptr) {
+        follow_link(of, *after, was_linked);
+    } else if (event.object == event_object::peer_device && after != nullptr &&
+               event.field("replication") != nullptr &&
+               replicates(after->peer_device(*event.volume))) {
+        of.meeting.erase(peer);
+    } else if (event.object == event_object::device) {
+        const auto volume =
+            std::ranges::find(state.volumes, *event.volume, &volume_snapshot::volume);
+        if (volume == state.volumes.end()) {
+            of.had_disk.erase(*event.volume);
+        } else if (volume->state.disk != disk::diskless) {
+            of.had_disk.insert(*event.volume);
         }
-        if (const std::string* const word = event.field("suspended")) {
-            of.suspended = *word == "no" ? std::string() : *word;
-        }
-        break;
-    case event_object::connection:
-        set_link(of, event);
-        break;
-    case event_object::device:
-        set_disk(of.disks[*event.volume], event.field("disk"));
-        set_if_told(of.disks[*event.volume].lacks_quorum, event, "quorum", "no");
-        if (const auto minor = number_of(event, "minor")) {
-            of.minors[*event.volume] = *minor;
-        }
-        break;
-    case event_object::peer_device: {
-        volume_link& link = of.peers[peer_of(event)].volumes[*event.volume];
-        set_if_told(link.up_to_date, event, "peer-disk", "UpToDate");
-        set_if_told(link.has_differences, event, "differences", "yes");
-        if (const std::string* word = event.field("replication")) {
-            link.replicates = *word != "Off";
-            of.peers[peer_of(event)].meets &= !link.replicates;
-        }
-        break;
-    }
-    case event_object::helper: {
-        const std::string* const name = event.field("helper");
-        of.split_brain |= event.action == event_action::call && name && *name == "split-brain";
-        break;
-    }
-    default:
-        break;
+    } else if (const std::string* const name = event.field("helper"); name != nullptr) {
+        of.split_brain |= event.action == event_action::call && *name == "split-brain";
     }
 }
 
-void resource_view::set_link(engine& of, const event_line& event) {
-    peer& known_peer = of.peers[peer_of(event)];
-    const bool was_linked = known_peer.is_linked;
-    known_peer.link = number_of(event, "link").value_or(known_peer.link);
-    set_if_told(known_peer.is_linked, event, "connection", "Connected");
-    set_if_told(known_peer.stands_alone, event, "connection", "StandAlone");
-    set_if_told(known_peer.primary, event, "role", "Primary");
-    set_lease(known_peer.lease, event);
-    const std::string* const word = event.field("connection");
-    if (word == nullptr || *word == "Disconnecting") {
+// Whoever disconnects two nodes that replicate wants them apart. Nodes that have only just met
+// disconnect by themselves, because they cannot work together as they are: that is a refusal.
+void resource_view::follow_link(engine& of, const connection_snapshot& now, bool was_linked) {
+    const std::uint32_t peer = now.peer->node_id;
+    if (now.state == state::connection::disconnecting) {
         return;
     }
-    known_peer.gave_up = known_peer.superseded = false;
-    if (const std::string* const told = event.field("gave-up"); told && known_peer.stands_alone) {
-        known_peer.meets = false;
-        known_peer.superseded = *told == "superseded";
-        known_peer.gave_up = known_peer.superseded || *told == "yes";
-        of.refusals += known_peer.gave_up ? 1 : 0;
-        of.split_brain |= *told == "split-brain";
-    } else if (known_peer.stands_alone) {
-        end_link(of, known_peer);
-    } else {
-        known_peer.meets = known_peer.is_linked && (known_peer.meets || !was_linked);
-        of.split_brain &= known_peer.is_linked; // somebody has decided, and connects them
+    if (stands_alone(now)) {
+        const bool was_meeting = of.meeting.erase(peer) != 0;
+        of.refusals += (now.gave_up.empty() ? was_meeting : has_given_up(now)) ? 1 : 0;
+        of.split_brain |= now.gave_up == "split-brain";
+    } else if (!now.is_linked()) {
+        of.meeting.erase(peer);
+        of.split_brain = false; // somebody has decided, and connects them
+    } else if (!was_linked) {
+        of.meeting.insert(peer);
     }
 }
 
-// Who disconnects two that replicate wants them to be apart. Those that have only just met part by
-// themselves: they can't work with each other as they are.
-void resource_view::end_link(engine& of, peer& known_peer) {
-    of.refusals += std::exchange(known_peer.meets, false) ? 1 : 0;
-}
-
-// An engine begins without a disk, and has it in a moment.
-void resource_view::set_disk(volume_disk& disk, const std::string* word) {
-    if (word == nullptr) {
-        return;
-    }
-    disk.up_to_date = *word == "UpToDate";
-    disk.maybe_up_to_date = *word == "Attaching" || *word == "Negotiating" ||
-                            *word == "Consistent" || (*word == "Diskless" && !disk.was_there);
-    disk.consistent = *word == "Consistent";
-    disk.was_there |= *word != "Diskless";
-}
-
-void resource_view::remove(engine& of, const event_line& event) {
-    const auto found = of.peers.find(peer_of(event));
-    if (event.object == event_object::device) {
-        of.disks.erase(*event.volume);
-        of.minors.erase(*event.volume);
-    } else if (found == of.peers.end()) {
-        return;
-    } else if (event.object == event_object::connection) {
-        end_link(of, found->second);
-        of.peers.erase(found);
-    } else if (event.object == event_object::peer_device) {
-        found->second.volumes.erase(*event.volume);
-    }
-}
-
-// That a volume of ours is missing over there is no replication, either.
-bool resource_view::is_connected(const engine& known_engine) {
-    return some_and_all(known_engine.peers, [&](const auto& each) {
-        const peer& other = each.second;
-        const bool has_all = some_and_all(known_engine.disks, [&](const auto& volume) {
-            return other.volumes.count(volume.first) != 0;
+engine_facts resource_view::facts_of(const engine& known) {
+    const snapshot& state = known.reported.state;
+    const auto all_disks = [&state](auto holds) {
+        return some_and_all(state.volumes, [&](const volume_snapshot& each) {
+            return each.state.disk == disk::up_to_date || holds(each.state.disk, each.volume);
         });
-        return other.is_linked && has_all && some_and_all(other.volumes, [](const auto& volume) {
-                   return volume.second.replicates;
-               });
-    });
-}
-
-arbiter::mesh_facts resource_view::mesh_of(const engine& known_engine) {
-    arbiter::mesh_facts now;
-    for (const auto& [number, other] : known_engine.peers) {
-        const std::uint32_t bit = number < 32 ? 1U << number : 0;
-        const bool is_good =
-            some_and_all(other.volumes, [](const auto& each) { return each.second.up_to_date; });
-        now.connected |= other.is_linked ? bit : 0;
-        now.up_to_date |= other.is_linked && is_good ? bit : 0;
-        now.some_stand_alone |= other.stands_alone;
-        now.was_superseded |= other.superseded;
-    }
-    return now;
-}
-
-engine_facts resource_view::state_of(const engine& known_engine) {
+    };
+    // An engine begins without a disk, and has it in a moment.
+    const auto may_be_current = [&known](disk is, std::uint32_t volume) {
+        return is == disk::attaching || is == disk::negotiating || is == disk::consistent ||
+               (is == disk::diskless && !known.had_disk.contains(volume));
+    };
     engine_facts now;
     now.running = true;
-    now.primary = known_engine.primary;
-    now.suspended = known_engine.suspended;
-    now.is_auto_promoted = known_engine.is_auto_promoted;
-    now.up_to_date =
-        some_and_all(known_engine.disks, [](const auto& each) { return each.second.up_to_date; });
-    now.maybe_up_to_date =
-        !now.up_to_date && !now.primary && some_and_all(known_engine.disks, [](const auto& each) {
-            return each.second.up_to_date || each.second.maybe_up_to_date;
-        });
-    now.consistent = !now.up_to_date && some_and_all(known_engine.disks, [](const auto& each) {
-        return each.second.up_to_date || each.second.consistent;
-    });
-    now.connected = is_connected(known_engine);
-    now.stands_alone = std::all_of(known_engine.peers.begin(), known_engine.peers.end(),
-                                   [](const auto& each) { return each.second.stands_alone; });
-    now.peer_up_to_date = some_and_all(known_engine.peers, [](const auto& each) {
-        return some_and_all(each.second.volumes,
-                            [](const auto& volume) { return volume.second.up_to_date; });
-    });
-    now.peer_primary = std::any_of(known_engine.peers.begin(), known_engine.peers.end(),
-                                   [](const auto& each) { return each.second.primary; });
-    now.gave_up = std::any_of(known_engine.peers.begin(), known_engine.peers.end(),
-                              [](const auto& each) { return each.second.gave_up; });
-    now.superseded =
-        now.primary && std::any_of(known_engine.peers.begin(), known_engine.peers.end(),
-                                   [](const auto& each) { return each.second.superseded; });
-    for (const auto& [number, other] : known_engine.peers) {
-        now.link = std::max<std::uint64_t>(now.link, other.link);
-        now.has_differences |= std::ranges::any_of(
-            other.volumes, [](const auto& each) { return each.second.has_differences; });
+    now.primary = state.role == state::role::primary;
+    now.suspended = state.suspended() ? control::suspended_words(state) : "";
+    now.is_auto_promoted = state.is_auto_promoted;
+    now.up_to_date = all_disks([](disk, std::uint32_t) { return false; });
+    now.maybe_up_to_date = !now.up_to_date && !now.primary && all_disks(may_be_current);
+    now.consistent =
+        !now.up_to_date && all_disks([](disk is, std::uint32_t) { return is == disk::consistent; });
+    now.connected = replicates_everything(state);
+    now.stands_alone = std::ranges::all_of(state.connections, stands_alone);
+    now.peer_up_to_date = some_and_all(state.connections, has_current_disks);
+    now.gave_up = std::ranges::any_of(state.connections, has_given_up);
+    now.superseded = now.primary && std::ranges::any_of(state.connections, is_superseded);
+    for (const connection_snapshot& each : state.connections) {
+        now.peer_primary |= each.peer_role == state::role::primary;
+        now.link = std::max(now.link, each.link);
+        now.has_differences |=
+            std::ranges::any_of(each.peer_devices, &peer_device_snapshot::has_differences);
     }
-    now.split_brain = known_engine.split_brain;
-    now.started = known_engine.started;
-    now.lacks_quorum = std::ranges::any_of(
-        known_engine.disks, [](const auto& each) { return each.second.lacks_quorum; });
+    now.split_brain = known.split_brain;
+    now.started = known.started;
+    now.lacks_quorum = !std::ranges::all_of(state.volumes, &volume_snapshot::has_quorum);
     return now;
-}
-
-// With several peers each of them may be the one that is replaced.
-std::optional<instant> resource_view::lease_of(const engine& known_engine) {
-    std::optional<instant> longest;
-    for (const auto& [number, other] : known_engine.peers) {
-        longest = std::max(longest, other.lease);
-    }
-    return longest;
 }
 
 void resource_view::look(const std::string& resource, instant now) {
     const auto found = engines_.find(resource);
     history& past = histories_[resource];
-    engine_facts facts = found == engines_.end() ? engine_facts{} : state_of(found->second);
-    const bool linked = found != engines_.end() &&
-                        std::any_of(found->second.peers.begin(), found->second.peers.end(),
-                                    [](const auto& each) { return each.second.is_linked; });
+    const snapshot* const state = status_of(resource);
+    engine_facts facts = state == nullptr ? engine_facts{} : facts_of(found->second);
+    const bool linked = state != nullptr &&
+                        std::ranges::any_of(state->connections, &connection_snapshot::is_linked);
     facts.connection = past.facts.connection + (past.facts.connected && !facts.connected ? 1 : 0);
     facts.refusals = past.facts.refusals;
     if (found != engines_.end()) {
@@ -328,10 +265,10 @@ void resource_view::look(const std::string& resource, instant now) {
     const bool is_new = facts.running && past.facts.started != facts.started;
     facts.separated = (is_lost || is_new) ? now : past.facts.separated;
     // What is gone with the connection counts until there is another one.
-    const auto lease = found != engines_.end() ? lease_of(found->second) : std::nullopt;
+    const auto lease = state != nullptr ? lease_of(*state) : std::nullopt;
     facts.peer_lease = lease.value_or(past.facts.peer_lease);
-    if (found != engines_.end() && found->second.peers.size() > 1) {
-        facts.mesh = mesh_of(found->second);
+    if (state != nullptr && state->connections.size() > 1) {
+        facts.mesh = mesh_of(*state);
         const bool is_unsettled = (past.facts.mesh.connected & ~facts.mesh.connected) != 0 ||
                                   (facts.up_to_date && !past.facts.up_to_date);
         facts.mesh.unsettled = is_unsettled ? now : past.facts.mesh.unsettled;
@@ -341,19 +278,32 @@ void resource_view::look(const std::string& resource, instant now) {
     changed_.insert(resource);
 }
 
-std::optional<std::uint32_t> resource_view::minor_of(const std::string& resource) const {
+const snapshot* resource_view::status_of(const std::string& resource) const {
     const auto found = engines_.find(resource);
-    return found != engines_.end() && found->second.disks.size() == 1 &&
-                   found->second.minors.size() == 1
-               ? std::optional(found->second.minors.begin()->second)
+    return found != engines_.end() ? &found->second.reported.state : nullptr;
+}
+
+std::vector<std::string> resource_view::resources() const {
+    std::vector<std::string> names;
+    names.reserve(engines_.size());
+    for (const auto& [name, known] : engines_) {
+        names.push_back(name);
+    }
+    return names;
+}
+
+std::optional<std::uint32_t> resource_view::minor_of(const std::string& resource) const {
+    const snapshot* const state = status_of(resource);
+    return state != nullptr && state->volumes.size() == 1
+               ? std::optional(state->volumes.front().minor)
                : std::nullopt;
 }
 
 std::optional<std::uint32_t> resource_view::primary_peer_of(const std::string& resource) const {
-    if (const auto found = engines_.find(resource); found != engines_.end()) {
-        for (const auto& [number, other] : found->second.peers) {
-            if (other.primary) {
-                return number;
+    if (const snapshot* const state = status_of(resource)) {
+        for (const connection_snapshot& each : state->connections) {
+            if (each.peer_role == state::role::primary) {
+                return each.peer->node_id;
             }
         }
     }
@@ -363,8 +313,8 @@ std::optional<std::uint32_t> resource_view::primary_peer_of(const std::string& r
 std::map<std::string, std::uint32_t> resource_view::promotion_scores() const {
     std::map<std::string, std::uint32_t> all;
     for (const auto& [name, known_engine] : engines_) {
-        if (known_engine.promotion_score) {
-            all[name] = *known_engine.promotion_score;
+        if (known_engine.reported.promotion_score) {
+            all[name] = *known_engine.reported.promotion_score;
         }
     }
     return all;

@@ -1,4 +1,5 @@
-// What the events of all engines say of each resource. Sans I/O: events go in, facts come out.
+// Follows the stream of events of all engines, and derives the arbiter's facts from each resource's
+// status and from the order of its changes. Sans I/O.
 //
 // A stream begins with what exists. What was known before is replaced by that, and as nobody knows
 // what happened between two streams, everything may have: each engine counts as started, each link
@@ -13,13 +14,14 @@
 #include <utility>
 #include <vector>
 
+#include "agent/status/event_reducer.hpp"
 #include "daemon/arbiter/resource_arbiter.hpp"
-#include "daemon/engines/event_lines.hpp"
 
 namespace lockstep::engines {
 
 using arbiter::engine_facts;
 using arbiter::instant;
+using status::event_line;
 
 struct facts_change {
     std::string resource;
@@ -36,6 +38,9 @@ public:
     // not said all that exists.
     std::vector<facts_change> changes();
     bool is_complete() const { return !begun_; } // the stream has said all that exists
+    // Null: there is no such engine.
+    const control::snapshot* status_of(const std::string& resource) const;
+    std::vector<std::string> resources() const;
     // Of its only volume; none: there is no such engine, or it has more of them, or none.
     std::optional<std::uint32_t> minor_of(const std::string& resource) const;
     std::optional<std::uint32_t> primary_peer_of(const std::string& resource) const;
@@ -44,37 +49,10 @@ public:
     std::map<std::string, std::uint32_t> promotion_scores() const;
 
 private:
-    struct volume_disk {
-        bool was_there = false; // since the engine has it
-        bool up_to_date = false;
-        bool maybe_up_to_date = false;
-        bool consistent = false;
-        bool lacks_quorum = false;
-    };
-    struct volume_link {
-        bool replicates = false;
-        bool has_differences = false;
-        bool up_to_date = false;
-    };
-    struct peer {
-        bool is_linked = false;
-        bool stands_alone = false;
-        bool gave_up = false;    // of its own accord
-        bool superseded = false; // likewise, as the peer's data is newer
-        std::uint32_t link = 0;
-        bool meets = false; // linked, and they have not agreed to replicate yet
-        bool primary = false;
-        std::optional<instant> lease; // none: no peer was met, or the engine does not say
-        std::map<std::uint32_t, volume_link> volumes;
-    };
     struct engine {
-        bool primary = false;
-        std::optional<std::uint32_t> promotion_score;
-        std::string suspended;
-        bool is_auto_promoted = false;
-        std::map<std::uint32_t, volume_disk> disks;    // by volume
-        std::map<std::uint32_t, std::uint32_t> minors; // the same
-        std::map<std::uint32_t, peer> peers;
+        status::reported_resource reported;
+        std::set<std::uint32_t> had_disk; // the volumes that have had one under this engine
+        std::set<std::uint32_t> meeting;  // peers that are linked, but do not replicate yet
         bool split_brain = false;
         std::uint64_t refusals = 0; // that the facts do not count yet
         instant started = 0;
@@ -92,15 +70,9 @@ private:
     void take_rename(const event_line& event, instant now);
     void look(const std::string& resource, instant now);
 
-    static void set(engine& of, const event_line& event);
-    static void set_link(engine& of, const event_line& event);
-    static void end_link(engine& of, peer& known_peer);
-    static void set_disk(volume_disk& disk, const std::string* word); // null: not told
-    static void remove(engine& of, const event_line& event);
-    static bool is_connected(const engine& known_engine);
-    static arbiter::mesh_facts mesh_of(const engine& known_engine);
-    static engine_facts state_of(const engine& known_engine);
-    static std::optional<instant> lease_of(const engine& known_engine);
+    static void follow(engine& of, const event_line& event);
+    static void follow_link(engine& of, const control::connection_snapshot& now, bool was_linked);
+    static engine_facts facts_of(const engine& known);
 
     engines engines_;
     std::optional<engines> begun_; // while a stream says what exists

@@ -3,13 +3,13 @@ find_package(CLI11 REQUIRED)
 lockstep_room(daemon/fence_handlers
   SOURCES awaited_fencing.cpp constraint_fencing.cpp disks.cpp judgement.cpp participants.cpp remote_outdate.cpp
           shooting.cpp this_cluster.cpp wishes.cpp
-  DEPENDS kernel/base daemon/cib daemon/engines daemon/process
+  DEPENDS kernel/base agent/status daemon/cib daemon/process
   LIBRARIES tl::expected
   PRIVATE fmt::fmt)
 
 add_executable(lockstep-fence-handler fence_handler.cpp)
 target_compile_definitions(lockstep-fence-handler PRIVATE LOCKSTEP_VERSION="${PROJECT_VERSION}")
-target_link_libraries(lockstep-fence-handler PRIVATE daemon_fence_handlers daemon_control
+target_link_libraries(lockstep-fence-handler PRIVATE daemon_fence_handlers agent_daemon_client
                       daemon_handlers daemon_store fmt::fmt CLI11::CLI11)
 install(TARGETS lockstep-fence-handler RUNTIME DESTINATION lib/lockstep)
 

@@ -8,7 +8,7 @@
 #include <sstream>
 #include <vector>
 
-#include "daemon/engines/event_lines.hpp"
+#include "agent/status/event_reducer.hpp"
 #include "daemon/process/run_to_end.hpp"
 
 namespace lockstep::fence_handlers {
@@ -106,32 +106,29 @@ disks disks_of_proc(std::string_view text, std::string_view minors) {
     return all.result();
 }
 
-result<disks> disks_of_events(std::string_view text, const std::string& resource) {
+static disks disks_of(const control::snapshot& resource) {
     sum all;
-    for (const std::string_view each : words_of(text, "\n")) {
-        const auto line = engines::parse_event_line(each);
-        if (!line) {
-            return tl::unexpected(line.error());
+    all.role(resource.role == state::role::primary);
+    for (const control::volume_snapshot& each : resource.volumes) {
+        if (!each.client) {
+            all.own(state::name(each.state.disk));
         }
-        const auto field = [&](std::string_view key) -> std::string_view {
-            const std::string* const found = line->field(key);
-            return found != nullptr ? std::string_view(*found) : std::string_view();
-        };
-        if (line->resource != resource || line->action != engines::event_action::exists) {
-            continue;
-        }
-        if (line->object == engines::event_object::resource) {
-            all.role(field("role") == "Primary");
-        } else if (line->object == engines::event_object::connection) {
-            all.link(field("connection") == "Connected");
-        } else if (line->object == engines::event_object::device && field("client") != "yes") {
-            all.own(field("disk"));
-        } else if (line->object == engines::event_object::peer_device &&
-                   field("peer-client") != "yes") {
-            all.peer(field("peer-disk"));
+    }
+    for (const control::connection_snapshot& connection : resource.connections) {
+        all.link(connection.is_linked());
+        for (const control::peer_device_snapshot& each : connection.peer_devices) {
+            if (!each.client) {
+                all.peer(state::name(each.state.peer_disk));
+            }
         }
     }
     return all.result();
+}
+
+result<disks> disks_of_events(std::string_view text, const std::string& resource) {
+    return status::parse_listing(text, resource).map([](const auto& listed) {
+        return listed ? disks_of(*listed) : disks{};
+    });
 }
 
 disks read_disks(const std::string& resource, const std::string& minors) {

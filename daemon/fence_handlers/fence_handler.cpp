@@ -39,7 +39,7 @@
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
 
-#include "daemon/control/client.hpp"
+#include "agent/daemon_client/client.hpp"
 #include "daemon/fence_handlers/awaited_fencing.hpp"
 #include "daemon/fence_handlers/remote_outdate.hpp"
 #include "daemon/fence_handlers/this_cluster.hpp"

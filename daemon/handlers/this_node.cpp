@@ -5,7 +5,7 @@
 
 #include <fmt/format.h>
 
-#include "daemon/control/client.hpp"
+#include "agent/daemon_client/client.hpp"
 #include "daemon/process/run_to_end.hpp"
 
 namespace lockstep::handlers {

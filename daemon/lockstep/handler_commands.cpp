@@ -10,7 +10,7 @@
 
 #include <fmt/format.h>
 
-#include "daemon/control/client.hpp"
+#include "agent/daemon_client/client.hpp"
 #include "daemon/handlers/plan.hpp"
 #include "daemon/handlers/this_node.hpp"
 

@@ -13,10 +13,10 @@
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
 
-#include "daemon/control/client.hpp"
+#include "agent/daemon_client/client.hpp"
+#include "agent/status/cluster_status.hpp"
 #include "daemon/lockstep/handler_commands.hpp"
 #include "daemon/lockstep/status_view.hpp"
-#include "daemon/outlook/cluster_status.hpp"
 
 namespace {
 
@@ -80,7 +80,7 @@ int run(const request& what, const options& how) {
     }
     const auto text = how.as_json                  ? result<std::string>(said->text + "\n")
                       : what.what == verb::explain ? daemon::explanation_for_people(said->text)
-                      : what.what == verb::history ? daemon::history_for_people(said->text)
+                      : what.what == verb::history ? status::history_for_people(said->text)
                       : what.what == verb::log
                           ? daemon::log_for_people(said->text)
                           : daemon::status_for_people(said->text, ::isatty(STDOUT_FILENO) != 0);

@@ -17,6 +17,7 @@
 #include <fmt/ranges.h>
 
 #include "agent/monitoring/cluster_watch.hpp"
+#include "agent/status/outlook.hpp"
 #include "daemon/cman/conversion.hpp"
 #include "daemon/doctor/checks.hpp"
 #include "daemon/doctor/report.hpp"
@@ -24,7 +25,6 @@
 #include "daemon/lockstep/setup_command.hpp"
 #include "daemon/lockstep/this_pacemaker.hpp"
 #include "daemon/lockstep/this_setup.hpp"
-#include "daemon/outlook/outlook.hpp"
 #include "daemon/setup/certificates.hpp"
 #include "daemon/setup/interview.hpp"
 #include "kernel/base/text_file.hpp"
@@ -107,7 +107,7 @@ void print_cluster_health() {
     const auto cluster = watch.answer();
     if (cluster &&
         (!cluster->faults.empty() || std::ranges::any_of(cluster->resources, [&](const auto& each) {
-            return each.was_recorded && !daemon::outlook_of(*cluster, each).safe;
+            return each.was_recorded && !status::outlook_of(*cluster, each).safe;
         }))) {
         fmt::print("The running cluster is not healthy: see lockstep status.\n");
     }

@@ -7,8 +7,8 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
-#include "daemon/outlook/cluster_status.hpp"
-#include "daemon/outlook/outlook.hpp"
+#include "agent/status/cluster_status.hpp"
+#include "agent/status/outlook.hpp"
 #include "kernel/base/local_time.hpp"
 
 namespace lockstep::daemon {
@@ -115,7 +115,7 @@ std::string fault_lines(const json& all, const std::string& resource) {
     for (const std::string kind : {"fault", "warning"}) {
         for (const json& each : all.value(kind + "s", json::array())) {
             if (text(each, "resource") == resource) {
-                const daemon::cluster_status::fault shown{text(each, "node"), text(each, "part"),
+                const status::cluster_status::fault shown{text(each, "node"), text(each, "part"),
                                                           resource, text(each, "text"),
                                                           each.value("remedy", "")};
                 lines += "  " + shown.line(kind) + "\n";
@@ -193,8 +193,9 @@ result<std::string> read(std::string_view from, const auto& as_text) {
 result<std::string> status_for_people(std::string_view status, bool with_sentences) {
     std::map<std::string, std::string> sentences;
     if (with_sentences) {
-        const cluster_status cluster = parse_cluster_status(status).value_or(cluster_status());
-        for (const cluster_status::resource& each : cluster.resources) {
+        const auto cluster =
+            status::parse_cluster_status(status).value_or(status::cluster_status());
+        for (const auto& each : cluster.resources) {
             sentences[each.name] = outlook_of(cluster, each).sentence;
         }
     }

@@ -14,7 +14,7 @@
 #include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
-#include "daemon/outlook/cluster_status.hpp"
+#include "agent/status/cluster_status.hpp"
 #include "daemon/process/run_to_end.hpp"
 
 namespace lockstep::setup {
@@ -73,18 +73,18 @@ void wait_for(const std::string& what, const auto& is_there) {
     }
 }
 
-daemon::cluster_status cluster_now() {
-    return daemon::parse_cluster_status(output_of({"lockstep", "status", "--json"}))
-        .value_or(daemon::cluster_status());
+status::cluster_status cluster_now() {
+    return status::parse_cluster_status(output_of({"lockstep", "status", "--json"}))
+        .value_or(status::cluster_status());
 }
 
-bool has_record(const daemon::cluster_status& cluster, const std::string& resource) {
+bool has_record(const status::cluster_status& cluster, const std::string& resource) {
     return std::any_of(cluster.resources.begin(), cluster.resources.end(),
                        [&](const auto& each) { return each.name == resource && each.recorded; });
 }
 
 std::vector<command> missing_records(const answers& wanted) {
-    const daemon::cluster_status cluster = cluster_now();
+    const status::cluster_status cluster = cluster_now();
     std::vector<command> all;
     for (const member& node : wanted.members()) {
         if (cluster.voters.empty() && node.name == cluster.self) {

@@ -5,7 +5,7 @@
 
 #include <fmt/format.h>
 
-#include "agent/health/health.hpp"
+#include "agent/status/health.hpp"
 
 namespace lockstep::supervision {
 

@@ -4,7 +4,7 @@
 #include <cstdlib>
 #include <string_view>
 
-#include "daemon/control/request.hpp"
+#include "agent/daemon_client/request.hpp"
 
 using namespace lockstep;
 

@@ -8,6 +8,7 @@
 
 using namespace lockstep;
 using namespace lockstep::engines;
+using status::parse_event_line;
 
 namespace {
 

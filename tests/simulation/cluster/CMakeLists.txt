@@ -5,5 +5,5 @@ add_library(simulation_cluster STATIC cluster.cpp cluster_absence.cpp cluster_fa
             testbed.cpp witness.cpp)
 target_include_directories(simulation_cluster PUBLIC ${CMAKE_SOURCE_DIR}/tests)
 target_link_libraries(simulation_cluster PUBLIC simulation_world arbiter_group agent_drbdsetup daemon_arbiter
-                      daemon_control daemon_engines daemon_outlook daemon_resources daemon_supervision kernel_control
+                      agent_daemon_client daemon_engines agent_status daemon_resources daemon_supervision kernel_control
                       kernel_control_binding)

@@ -14,12 +14,12 @@ namespace {
 constexpr instant tell_after = 4 * millisecond;
 
 // Histories print the same lines again and again.
-const result<engines::event_line>& parsed(std::string_view line) {
+const result<status::event_line>& parsed(std::string_view line) {
     static std::deque<std::string> lines;
-    static std::unordered_map<std::string_view, result<engines::event_line>> known;
+    static std::unordered_map<std::string_view, result<status::event_line>> known;
     auto found = known.find(line);
     if (found == known.end()) {
-        found = known.emplace(lines.emplace_back(line), engines::parse_event_line(line)).first;
+        found = known.emplace(lines.emplace_back(line), status::parse_event_line(line)).first;
     }
     return found->second;
 }

@@ -92,7 +92,7 @@ void mesh_daemon::delivered(node_id, node_id from, const arbiter::message& what)
 }
 
 void mesh_daemon::hear(const std::string& line) {
-    view_.take(engines::parse_event_line(line).value(), now());
+    view_.take(status::parse_event_line(line).value(), now());
 }
 
 void mesh_daemon::read_engine() {

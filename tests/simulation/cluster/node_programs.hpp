@@ -9,8 +9,8 @@
 #include <optional>
 #include <string>
 
+#include "agent/daemon_client/request.hpp"
 #include "daemon/arbiter/resource_ports.hpp"
-#include "daemon/control/request.hpp"
 #include "daemon/engines/engine_commands.hpp"
 #include "simulation/world.hpp"
 

@@ -1,6 +1,6 @@
 #include "simulated_probes.hpp"
 
-#include "daemon/outlook/outlook.hpp"
+#include "agent/status/outlook.hpp"
 #include "daemon/supervision/cluster_faults.hpp"
 #include "kernel/control/binding/resource_target.hpp"
 
@@ -104,7 +104,7 @@ bool simulated_probes::says_safe(unsigned id) {
     const daemon::node_situation& here = bed_.lockstepd(id)->node();
     const arbiter::ledger& book = here.arbiter.book();
     const auto* const record = book.committed_resource("data");
-    daemon::cluster_status cluster;
+    status::cluster_status cluster;
     health_.try_emplace(here.self);
     cluster.self = std::to_string(here.self);
     cluster.majority = book.open();
@@ -122,7 +122,7 @@ bool simulated_probes::says_safe(unsigned id) {
             cluster.faults.push_back({std::to_string(each), "system-disk", "", "writes hang"});
         }
     }
-    daemon::cluster_status::resource resource{
+    status::cluster_status::resource resource{
         "data", record != nullptr, record != nullptr && record->held, "self", true, {}};
     for (const auto& [host, said] : here.reports.of("data")) {
         resource.replicas.push_back(
@@ -133,7 +133,7 @@ bool simulated_probes::says_safe(unsigned id) {
     if (const auto* const local = resource_on(id); local != nullptr && local->is_mesh()) {
         resource.has_all_hosts = local->has_all_hosts();
     }
-    return daemon::outlook_of(cluster, resource).safe;
+    return status::outlook_of(cluster, resource).safe;
 }
 
 } // namespace lockstep::simulation

@@ -1,6 +1,6 @@
 lockstep_test(daemon_state_directory_test SOURCES state_directory_test.cpp DEPENDS daemon/store)
 lockstep_test(daemon_node_names_test SOURCES node_names_test.cpp DEPENDS daemon/store)
-lockstep_test(daemon_request_test SOURCES request_test.cpp DEPENDS daemon/control)
+lockstep_test(daemon_request_test SOURCES request_test.cpp DEPENDS agent/daemon_client)
 
 # Of the program's own sources.
 lockstep_test(daemon_resource_table_test

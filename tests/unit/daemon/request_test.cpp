@@ -3,7 +3,7 @@
 #include <cstring>
 #include <string>
 
-#include "daemon/control/request.hpp"
+#include "agent/daemon_client/request.hpp"
 #include "unit/cmocka.hpp"
 
 namespace {

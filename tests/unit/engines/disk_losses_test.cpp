@@ -8,6 +8,7 @@ namespace {
 
 using namespace lockstep;
 using namespace lockstep::engines;
+using status::parse_event_line;
 
 // The clock moves by a second with each line.
 class player {
@@ -17,7 +18,8 @@ public:
             const auto event = parse_event_line(each);
             assert_true(event.has_value());
             now += std::chrono::seconds(1);
-            losses.take(*event, now);
+            view.take(*event, 1);
+            losses.follow(view, *event, now);
         }
     }
     // "1:Diskless", or nothing.
@@ -30,13 +32,14 @@ public:
     }
     void expect(const char* wanted) const { assert_string_equal(lost().c_str(), wanted); }
 
+    resource_view view;
     disk_losses losses;
     wall_time now{};
 };
 
 player with_good_disks() {
     player it;
-    it.losses.begin();
+    it.view.begin();
     it.lines({"exists resource name:r0 role:Primary",
               "exists connection name:r0 connection:Connected",
               "exists device name:r0 volume:0 disk:UpToDate",
@@ -101,14 +104,14 @@ void another_stream_keeps_the_time_and_what_was_told(void**) {
     it.lines({"change device name:r0 volume:0 disk:Diskless"});
     const auto since = it.now;
     it.losses.news();
-    it.losses.begin();
+    it.view.begin();
     it.lines({"exists resource name:r0 role:Primary",
               "exists device name:r0 volume:0 disk:Diskless", "exists -"});
     it.expect("0:Diskless ");
     assert_true(it.losses.all().at(0).since == since);
     assert_int_equal(it.losses.news().size(), 0);
     player fresh;
-    fresh.losses.begin();
+    fresh.view.begin();
     fresh.lines({"exists resource name:r0 role:Primary",
                  "exists device name:r0 volume:0 disk:Diskless", "exists -"});
     fresh.expect("0:Diskless ");

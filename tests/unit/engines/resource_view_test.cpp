@@ -10,6 +10,7 @@ namespace {
 
 using namespace lockstep;
 using namespace lockstep::engines;
+using status::parse_event_line;
 
 // The clock moves by one with each line.
 class player {

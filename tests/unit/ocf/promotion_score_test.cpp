@@ -2,6 +2,7 @@
 #include <fstream>
 #include <string>
 
+#include "agent/status/event_reducer.hpp"
 #include "ocf/promotion_score.hpp"
 #include "unit/ocf/call.hpp"
 
@@ -126,13 +127,13 @@ void who_lacks_writes_has_no_score(void**) {
 }
 
 resource_state state_in(const std::string& events) {
-    state_from_events seen("data");
     std::ifstream file(EVENT_FIXTURES + events);
     assert_true(file.good());
+    std::string listing;
     for (std::string line; std::getline(file, line) && line != "exists -";) {
-        seen.take(engines::parse_event_line(line).value());
+        listing += line + "\n";
     }
-    return seen.state();
+    return state_of(status::parse_listing(listing, "data").value().value());
 }
 
 void the_in_kernel_drbds_events_are_read(void**) {
@@ -147,7 +148,7 @@ void the_in_kernel_drbds_events_are_read(void**) {
 }
 
 void what_drbd_9_alone_says_is_read(void**) {
-    state_from_events seen("r0");
+    std::string listing;
     for (const char* line :
          {"exists resource name:r0 role:Secondary suspended:no",
           "exists resource name:other role:Primary suspended:no",
@@ -158,13 +159,13 @@ void what_drbd_9_alone_says_is_read(void**) {
           "peer-disk:UpToDate peer-client:no",
           "exists peer-device name:r0 peer-node-id:2 conn-name:c volume:0 replication:Off "
           "peer-disk:DUnknown peer-client:no"}) {
-        seen.take(engines::parse_event_line(line).value());
+        listing += std::string(line) + "\n";
     }
-    const resource_state now = seen.state();
+    const resource_state now = state_of(status::parse_listing(listing, "r0").value().value());
     assert_true(now.running && !now.primary && now.client && !now.quorate);
     assert_true(now.peers.at(0).connected && now.peers.at(0).primary);
     assert_false(now.peers.at(1).connected || now.is_connected());
-    assert_false(state_from_events("r1").state().running);
+    assert_false(status::parse_listing(listing, "r1").value().has_value());
 }
 
 } // namespace

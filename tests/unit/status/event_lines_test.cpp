@@ -1,13 +1,13 @@
 #include <cstring>
 #include <string>
 
-#include "daemon/engines/event_lines.hpp"
+#include "agent/status/event_lines.hpp"
 #include "unit/cmocka.hpp"
 
 namespace {
 
 using namespace lockstep;
-using namespace lockstep::engines;
+using namespace lockstep::status;
 
 event_line good(const std::string& text) {
     const auto event = parse_event_line(text);

@@ -1,4 +1,4 @@
-#include "daemon/control/client.hpp"
+#include "agent/daemon_client/client.hpp"
 
 #include <unistd.h>
 

@@ -1,4 +1,4 @@
-#include "daemon/engines/event_lines.hpp"
+#include "agent/status/event_lines.hpp"
 
 #include <algorithm>
 #include <array>
@@ -6,7 +6,7 @@
 
 #include <fmt/format.h>
 
-namespace lockstep::engines {
+namespace lockstep::status {
 
 namespace {
 
@@ -199,4 +199,4 @@ result<event_line> parse_event_line(std::string_view line) {
     return line_reader(line).read();
 }
 
-} // namespace lockstep::engines
+} // namespace lockstep::status

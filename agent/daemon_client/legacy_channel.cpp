@@ -8,8 +8,8 @@
 
 #include <qb/qbipcc.h>
 
-#include "daemon/control/channel.hpp"
-#include "daemon/control/request.hpp"
+#include "agent/daemon_client/channel.hpp"
+#include "agent/daemon_client/request.hpp"
 #include "kernel/base/peer_user.hpp"
 
 namespace lockstep::daemon {

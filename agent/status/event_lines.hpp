@@ -13,7 +13,7 @@
 
 #include "kernel/base/error.hpp"
 
-namespace lockstep::engines {
+namespace lockstep::status {
 
 enum class event_action : std::uint8_t {
     exists,
@@ -54,4 +54,4 @@ struct event_line {
 // The line is without its line feed. An error names the column.
 result<event_line> parse_event_line(std::string_view line);
 
-} // namespace lockstep::engines
+} // namespace lockstep::status

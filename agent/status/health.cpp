@@ -1,4 +1,4 @@
-#include "agent/health/health.hpp"
+#include "agent/status/health.hpp"
 #include "kernel/control/protocol/promotion.hpp"
 #include "kernel/control/protocol/state_words.hpp"
 

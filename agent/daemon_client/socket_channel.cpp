@@ -5,9 +5,9 @@
 #include <cerrno>
 #include <utility>
 
-#include "daemon/control/channel.hpp"
-#include "daemon/control/request.hpp"
-#include "daemon/control/socket.hpp"
+#include "agent/daemon_client/channel.hpp"
+#include "agent/daemon_client/request.hpp"
+#include "agent/daemon_client/socket.hpp"
 #include "kernel/base/owned_fd.hpp"
 #include "kernel/base/peer_user.hpp"
 

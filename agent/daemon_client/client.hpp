@@ -7,8 +7,8 @@
 #include <optional>
 #include <utility>
 
-#include "daemon/control/channel.hpp"
-#include "daemon/control/request.hpp"
+#include "agent/daemon_client/channel.hpp"
+#include "agent/daemon_client/request.hpp"
 
 namespace lockstep::daemon {
 

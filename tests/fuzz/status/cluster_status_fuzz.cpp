@@ -2,10 +2,10 @@
 #include <cstdint>
 #include <cstdlib>
 
-#include "daemon/outlook/outlook.hpp"
+#include "agent/status/outlook.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
-    using namespace lockstep::daemon;
+    using namespace lockstep::status;
     if (const auto cluster = parse_cluster_status({reinterpret_cast<const char*>(data), size})) {
         for (const cluster_status::resource& each : cluster->resources) {
             if (outlook_of(*cluster, each).sentence.empty()) {

@@ -10,7 +10,7 @@
 
 #include "kernel/base/error.hpp"
 
-namespace lockstep::daemon {
+namespace lockstep::status {
 
 struct cluster_status {
     struct voter {
@@ -77,4 +77,4 @@ result<cluster_status> parse_cluster_status(std::string_view text);
 // From what `lockstep history --json` prints.
 result<std::string> history_for_people(std::string_view text);
 
-} // namespace lockstep::daemon
+} // namespace lockstep::status

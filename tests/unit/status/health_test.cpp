@@ -1,5 +1,5 @@
 // The sentence for each state that a resource can be in, as a person reads it in the night.
-#include "agent/health/health.hpp"
+#include "agent/status/health.hpp"
 
 #include <functional>
 #include <string>

@@ -4,9 +4,9 @@
 
 #include <string>
 
-#include "daemon/outlook/cluster_status.hpp"
+#include "agent/status/cluster_status.hpp"
 
-namespace lockstep::daemon {
+namespace lockstep::status {
 
 struct outlook {
     // It is served, and could go on with all of its data without its Primary, or without this node.
@@ -16,4 +16,4 @@ struct outlook {
 
 outlook outlook_of(const cluster_status& cluster, const cluster_status::resource& resource);
 
-} // namespace lockstep::daemon
+} // namespace lockstep::status

@@ -1,5 +1,5 @@
 // Each sentence that `lockstep status` ends a resource with.
-#include "daemon/outlook/outlook.hpp"
+#include "agent/status/outlook.hpp"
 
 #include <string>
 
@@ -7,7 +7,7 @@
 
 namespace {
 
-using namespace lockstep::daemon;
+using namespace lockstep::status;
 
 // Seen from alpha, which is Primary.
 struct trio {

@@ -1,11 +1,11 @@
-#include "daemon/outlook/outlook.hpp"
+#include "agent/status/outlook.hpp"
 
 #include <algorithm>
 #include <optional>
 
 #include <fmt/format.h>
 
-namespace lockstep::daemon {
+namespace lockstep::status {
 
 namespace {
 
@@ -166,4 +166,4 @@ outlook outlook_of(const cluster_status& cluster, const cluster_status::resource
                                resource.name)};
 }
 
-} // namespace lockstep::daemon
+} // namespace lockstep::status

@@ -1,4 +1,4 @@
-#include "daemon/control/request.hpp"
+#include "agent/daemon_client/request.hpp"
 
 #include <array>
 #include <limits>

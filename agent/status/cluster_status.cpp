@@ -1,4 +1,4 @@
-#include "daemon/outlook/cluster_status.hpp"
+#include "agent/status/cluster_status.hpp"
 
 #include <algorithm>
 
@@ -7,7 +7,7 @@
 
 #include "kernel/base/local_time.hpp"
 
-namespace lockstep::daemon {
+namespace lockstep::status {
 
 namespace {
 
@@ -142,4 +142,4 @@ result<std::string> history_for_people(std::string_view text) {
     }
 }
 
-} // namespace lockstep::daemon
+} // namespace lockstep::status

@@ -1,1 +1,0 @@
-lockstep_fuzz(cluster_status_fuzz SOURCES cluster_status_fuzz.cpp DEPENDS daemon/outlook)

@@ -1,1 +1,0 @@
-lockstep_test(daemon_outlook_test SOURCES outlook_test.cpp DEPENDS daemon/outlook)
