@@ -8,11 +8,15 @@ foreach(header blocked_daemon configuration_watch daemon_runner disk_report log 
         resource_table service_manager status)
   file(CREATE_LINK ${CMAKE_CURRENT_SOURCE_DIR}/${header}.hpp ${own}/${header}.hpp SYMBOLIC)
 endforeach()
+file(CREATE_LINK ${CMAKE_CURRENT_SOURCE_DIR}/node ${own}/node SYMBOLIC)
 
 add_executable(lockstepd blocked_daemon.cpp configuration_watch.cpp daemon_runner.cpp disk_report.cpp lockstepd.cpp log.cpp
-               missing_handlers.cpp node_daemon.cpp node_fencing.cpp node_requests.cpp
-               node_corosync.cpp node_pacemaker.cpp node_resources.cpp pacemaker_follower.cpp random.cpp
-               node_supervision.cpp node_supervisor.cpp resource_table.cpp service_manager.cpp status.cpp)
+               missing_handlers.cpp node_daemon.cpp node_supervisor.cpp pacemaker_follower.cpp random.cpp
+               resource_table.cpp service_manager.cpp status.cpp
+               node/arbiter_host.cpp node/corosync_listener.cpp node/engine_listener.cpp node/environment.cpp
+               node/fence_peer_calls.cpp node/fencing_service.cpp node/group_link.cpp node/node_configuration.cpp
+               node/node_notes.cpp node/pacemaker_wishes.cpp node/pending_requests.cpp node/placement_commands.cpp
+               node/record_commands.cpp node/request_router.cpp node/resource_host.cpp)
 target_include_directories(lockstepd PRIVATE ${CMAKE_BINARY_DIR}/rooms/lockstepd)
 target_compile_definitions(lockstepd PRIVATE LOCKSTEP_VERSION="${PROJECT_VERSION}")
 target_link_libraries(lockstepd PRIVATE kernel_base agent_config agent_drbdadm daemon_arbiter daemon_control

@@ -1,54 +1,117 @@
 #include "daemon/node_daemon.hpp"
 
-#include <ctime>
+#include <algorithm>
 #include <utility>
 
 #include <fmt/format.h>
 
-#include "daemon/arbiter/codec.hpp"
 #include "daemon/log.hpp"
-#include "daemon/random.hpp"
+#include "daemon/status.hpp"
 
 namespace lockstep::daemon {
 
-namespace {
-
-constexpr const char* group_name = "lockstep";
-constexpr std::chrono::seconds store_again_after{1};
-
-// Goes on while the machine is suspended: a lease that ran out meanwhile has run out.
-arbiter::instant clock_now() {
-    timespec time = {};
-    ::clock_gettime(CLOCK_BOOTTIME, &time);
-    return static_cast<arbiter::instant>(time.tv_sec) * 1'000'000'000 +
-           static_cast<arbiter::instant>(time.tv_nsec);
+node_names node_names_of(const corosync::cluster_settings& cluster) {
+    node_names names{cluster.name, cluster.self, {}};
+    for (const corosync::cluster_node& each : cluster.nodes) {
+        names.nodes.push_back({each.id, each.name, each.address});
+    }
+    return names;
 }
 
-} // namespace
-
 node_daemon::node_daemon(qb_loop_t* loop, daemon_settings settings, state_directory store,
+                         const std::optional<arbiter::ledger_state>& kept,
                          corosync::cluster_settings cluster, owner by)
-    : loop_(loop), owner_(std::move(by)), settings_(std::move(settings)), store_(std::move(store)),
-      cluster_(std::move(cluster)), defer_(loop, [this] { run_deferred(); }),
-      timer_(loop, [this] { arbiter_->timer(); }),
-      store_again_(loop, [this] { arbiter_->retry(); }), resources_timer_(loop, [this] {
-          resources_wake_ = arbiter::never;
-          resources_->timer();
-      }) {}
+    : owner_(std::move(by)), settings_(std::move(settings)), store_(std::move(store)),
+      cluster_(std::move(cluster)),
+      deferred_(loop), env_{loop,
+                            settings_,
+                            cluster_,
+                            store_,
+                            deferred_,
+                            [this](client_number who, const answer& what) { server_->reply(who, what); }},
+      group_(env_, group_hooks()), arbiter_host_(env_, kept, arbiter_hooks()),
+      arbiter_(arbiter_host_.get()), resource_host_(env_, arbiter_, resource_hooks()),
+      resources_(resource_host_.get()), fencing_(env_, resources_, [this] { look_at_all(); }),
+      fence_peer_(env_, resources_), configuration_(env_, resources_, fencing_),
+      notes_(env_, resources_, group_),
+      engines_(env_, resources_, configuration_,
+               {[this] { reload(); }, [this] { wishes_.look_at_scores(); }}),
+      wishes_(env_, resources_, engines_.events(), configuration_),
+      supervisor_(loop, supervisor_parts()), corosync_(env_, resources_, fencing_, supervisor_),
+      pending_(env_, resources_.node()),
+      placement_(env_, resources_, supervisor_, group_, pending_),
+      requests_(env_, request_parts()) {}
+
+group_link::hooks node_daemon::group_hooks() {
+    const auto receive = [this](node_id from, const auto& what) { received(from, what); };
+    return {[this] { return follow_corosync(); }, [this] { return arbiter_.book().format(); },
+            [this](const node_set& members) { members_changed(members); }, receive, receive};
+}
+
+arbiter_host::hooks node_daemon::arbiter_hooks() {
+    return {[this](const arbiter::message& what) { group_.broadcast(what); },
+            [this](const std::string& resource) {
+                deferred_.add([this, resource] { committed(resource); });
+            },
+            [this](const std::string& resource, arbiter::engine_command what) {
+                deferred_.add([this, resource, what] { resources_.obey(resource, what); });
+                changed();
+            },
+            [this](const std::string& resource, client_number who, arbiter::fence_answer with) {
+                fence_peer_.answer(resource, who, with);
+            },
+            [this](node_id node) { fencing_.fence(node); }};
+}
+
+resource_host::hooks node_daemon::resource_hooks() {
+    return {[this] { changed(); },
+            [this](const std::string& name) { return engines_.events().minor_of(name); },
+            [this](const std::string& name) { return engines_.events().primary_peer_of(name); }};
+}
+
+node_supervisor::parts node_daemon::supervisor_parts() {
+    return {cluster_,
+            resources_,
+            group_.responsive(),
+            notes_.maintenance(),
+            configuration_.watchdog(),
+            configuration_.unknown_hosts(),
+            store_.path(),
+            settings_.drbdadm,
+            settings_.config_file,
+            [this](const supervision::message& what) { return group_.send(what); },
+            [this](const std::string& resource) { return fence_peer_.waits(resource); },
+            [this](node_id node) { fencing_.fence_stuck(node); },
+            [this] { reload(); },
+            [this]() -> fencing::fencer& { return fencing_.fencer(); },
+            [this] { return group_.corosync_pid(); }};
+}
+
+request_router::parts node_daemon::request_parts() {
+    return {resources_,
+            pending_,
+            placement_,
+            fencing_,
+            fence_peer_,
+            [this] { return status(); },
+            [this] { return history_text(notes_.history()); },
+            [this] { return reload(); },
+            [this] { return corosync_.now() && corosync_.now()->quorate; }};
+}
 
 result<std::unique_ptr<node_daemon>>
 node_daemon::start(qb_loop_t* loop, daemon_settings settings, state_directory store,
                    const std::optional<arbiter::ledger_state>& kept,
                    corosync::cluster_settings cluster, owner by) {
     std::unique_ptr<node_daemon> made(new node_daemon(loop, std::move(settings), std::move(store),
-                                                      std::move(cluster), std::move(by)));
-    if (auto begun = made->begin(kept); !begun) {
+                                                      kept, std::move(cluster), std::move(by)));
+    if (auto begun = made->begin(); !begun) {
         return tl::unexpected(begun.error());
     }
     return made;
 }
 
-result<> node_daemon::begin(const std::optional<arbiter::ledger_state>& kept) {
+result<> node_daemon::begin() {
     const auto standby = store_.standby();
     if (!standby) {
         return tl::unexpected(standby.error());
@@ -56,47 +119,19 @@ result<> node_daemon::begin(const std::optional<arbiter::ledger_state>& kept) {
     for (const std::string& each : corosync::warnings(cluster_)) {
         log_error(each);
     }
-    arbiter::arbiter_ports& ports = *this;
-    arbiter_ = std::make_unique<arbiter::arbiter>(cluster_.self, kept, random_identity(), ports);
-    engines::command_settings commands;
-    commands.drbdadm = settings_.drbdadm;
-    commands.drbdsetup = settings_.drbdsetup;
-    commands.minor_of = [this](const std::string& resource) {
-        return events_ ? events_->minor_of(resource) : std::nullopt;
-    };
-    commands.primary_peer_of = [this](const std::string& resource) {
-        return events_->primary_peer_of(resource);
-    };
-    commands_ = std::make_unique<engines::engine_commands>(loop_, commands);
-    handlers_ = std::make_unique<missing_handlers>(
-        loop_, settings_.drbdadm,
-        [this](const std::string& handler) { return resources_with(handler); },
-        [this] { return arbiter_->book().open(); });
-    follow_with_pacemaker();
-    const auto* const own = cluster_.find(cluster_.self);
-    node_ports& needs = *this;
-    resources_ = std::make_unique<local_resources>(*arbiter_, needs, cluster_.self,
-                                                   own != nullptr ? own->name : std::string(),
-                                                   cluster_.detection);
-    resources_->leave(*standby ? departure::standby : departure::none);
-    if (auto served = serve_resources(); !served) {
-        return served;
+    resources_.leave(*standby ? departure::standby : departure::none);
+    if (auto read = configuration_.read(); !read) {
+        return read;
     }
-    start_supervision();
-    auto server = control_server::open(loop_, *this);
+    look_at_all();
+    supervisor_.publish();
+    auto server = control_server::open(env_.loop, requests_);
     if (!server) {
         return tl::unexpected(server.error());
     }
     server_ = *std::move(server);
-    engines::event_stream_user& events_to = *this;
-    events_ =
-        std::make_unique<engines::event_stream>(loop_, settings_.drbdsetup, clock_now, events_to);
-    corosync::process_group_user& group_to = *this;
-    group_ = std::make_unique<corosync::process_group>(loop_, group_name, group_to);
-    corosync::membership_user& membership_to = *this;
-    corosync_ = std::make_unique<corosync::membership>(loop_, membership_to);
     log_notice(fmt::format("node {} of cluster {}, with {} of its own resources, state in {}",
-                           cluster_.name_of(cluster_.self), cluster_.name, resources_->all().size(),
+                           cluster_.name_of(cluster_.self), cluster_.name, resources_.all().size(),
                            store_.path()));
     if (*standby) {
         log_notice("this node is on standby, and runs no resources: lockstep online ends that");
@@ -105,207 +140,139 @@ result<> node_daemon::begin(const std::optional<arbiter::ledger_state>& kept) {
     return {};
 }
 
-// --- what the arbiter asks for ---
-
-// What this daemon must know after a crash is on the disk before anything that follows from it is
-// sent or commanded: all three are deferred, and done in their order.
-
-void node_daemon::broadcast(const arbiter::message& what) {
-    defer([this, bytes = arbiter::encode(what, arbiter_->book().format())] {
-        group_->broadcast(bytes);
-    });
+result<> node_daemon::reload() {
+    owner_.manager.reloading();
+    auto done = configuration_.read().map([this] { look_at_all(); });
+    log_notice(
+        done ? "the configuration was read again"
+             : fmt::format("the previous configuration stays in effect: {}", done.error().text()));
+    owner_.manager.ready();
+    return done;
 }
 
-void node_daemon::store(const arbiter::ledger_state& state) {
-    // As the group writes: an earlier version can take over as long as there is one in the group.
-    const auto saved = store_.save(state, arbiter::state_format(arbiter_->book().format()));
-    if (saved) {
-        defer([this] { arbiter_->stored(); });
-        return;
+bool node_daemon::follow_corosync() {
+    auto current = corosync::read_cluster_settings();
+    if (!current) {
+        log_error("the previous settings of corosync stay in effect: " + current.error().text());
+        return false;
     }
-    log_error(saved.error().text());
-    store_again_.set(store_again_after);
-    defer([this] { arbiter_->store_failed(); });
-}
-
-void node_daemon::committed(const std::string& resource) {
-    if (const auto* const record = arbiter_->book().committed_resource(resource)) {
-        std::string in_sync;
-        for (const node_id each : record->in_sync) {
-            in_sync += " " + cluster_.name_of(each);
-        }
-        log_notice(fmt::format("resource {}: version {}.{}: primary {}, in sync{}{}{}", resource,
-                               record->at.view, record->at.counter,
-                               record->primary ? cluster_.name_of(*record->primary) : "none",
-                               in_sync.empty() ? " none" : in_sync, record->held ? ", held" : "",
-                               record->moving ? ", to be moved" : ""));
+    if (*current == cluster_) {
+        return true;
     }
-    defer([this, resource] {
-        follow_maintenance(resource);
-        resources_->committed(resource);
-        constraints_->look();
-        scores_->look();
-        look_at_waiting();
-    });
-}
-
-void node_daemon::cluster_committed() {
-    defer([this] { look_at_waiting(); });
-}
-
-static std::string_view reason_for(arbiter::fence_answer answer) {
-    switch (answer) {
-    case arbiter::fence_answer::outdated:
-        return "the peer has outdated its disk";
-    case arbiter::fence_answer::unreachable:
-        return "the peer is unreachable, and the record excludes it";
-    case arbiter::fence_answer::self:
-        return "the record excludes this node";
-    case arbiter::fence_answer::fenced:
-        return "the peer was fenced";
-    case arbiter::fence_answer::void_now:
-        break;
+    // The arbiter and the resources keep this node's id and name for their lifetime.
+    if (current->self != cluster_.self ||
+        current->name_of(current->self) != cluster_.name_of(cluster_.self) ||
+        store_.adopt_names(node_names_of(*current), arbiter_.book().state())) {
+        log_notice("node ids or this node's name have changed in corosync: reinitializing");
+        owner_.restart();
+        return false;
     }
-    return "the link is back, or this node cannot be Primary";
-}
-
-void node_daemon::answer(const std::string& resource, std::uint64_t request,
-                         arbiter::fence_answer with) {
-    log_notice(fmt::format("resource {}: fence-peer returns {}: {}", resource,
-                           static_cast<int>(with), reason_for(with)));
-    fencing_.erase(request);
-    server_->reply(request, {static_cast<int>(with), {}});
-}
-
-void node_daemon::keep_dropped(const std::string& resource, bool dropped) {
-    if (dropped_.empty()) {
-        defer([this] {
-            if (const auto kept = store_.keep_dropped(std::exchange(dropped_, {})); !kept) {
-                log_error(kept.error().text());
-            }
-        });
+    const corosync::cluster_settings before = std::exchange(cluster_, *std::move(current));
+    std::string names;
+    for (const corosync::cluster_node& each : cluster_.nodes) {
+        names += " " + cluster_.name_of(each.id);
     }
-    dropped_[resource] = dropped;
-}
-
-void node_daemon::set_timer(arbiter::instant when) {
-    if (when == arbiter::never) {
-        timer_.cancel();
-        return;
+    log_notice(fmt::format("corosync's settings have changed: nodes{}, token {} ms", names,
+                           cluster_.token.count()));
+    for (const std::string& each : corosync::warnings(cluster_)) {
+        log_error(each);
     }
-    const arbiter::instant present = now();
-    timer_.set(std::chrono::nanoseconds(when > present ? when - present : 0));
-}
-
-arbiter::instant node_daemon::now() const {
-    return clock_now();
-}
-
-void node_daemon::problem(const std::string& what) {
-    log_error(what);
-}
-
-// --- corosync ---
-
-void node_daemon::configured(const node_set& members) {
-    responsive_->configured(members);
-}
-
-void node_daemon::alone() {
-    log_error(
-        "corosync is not running, or this daemon is not in its group: no failover is possible");
-    responsive_->configured({});
+    resources_.set_detection(cluster_.detection);
+    group_.follow_settings();
+    supervisor_.follow_node_list();
+    // A reload cancels fencing that is under way, so it is done only if necessary.
+    if (!std::ranges::equal(before.nodes, cluster_.nodes, [](const auto& one, const auto& other) {
+            return one.id == other.id && one.name == other.name;
+        })) {
+        reload();
+    }
+    return true;
 }
 
 void node_daemon::members_changed(const node_set& members) {
-    for (const node_id each : responsive_->silent()) {
-        log_error(fmt::format("the daemon of node {} did not answer, and is excluded until it does",
-                              cluster_.name_of(each)));
-    }
-    std::string names;
-    for (const node_id each : members) {
-        names += " " + cluster_.name_of(each);
-    }
-    if (!members.empty()) {
-        log_notice(fmt::format("the daemons of nodes{} are online", names));
-    }
-    look_at_devices();
-    supervisor_->group_changed(members);
-    resources_->configured(members);
-    members.empty() ? arbiter_->alone() : arbiter_->configured(members);
+    fencing_.look_at_devices();
+    supervisor_.group_changed(members);
+    resources_.configured(members);
+    members.empty() ? arbiter_.alone() : arbiter_.configured(members);
     look_at_all();
 }
 
-void node_daemon::delivered(node_id from, const_byte_span bytes) {
-    const auto ignore = [&](const error& why) {
-        log_error(
-            fmt::format("a message of node {} is ignored: {}", cluster_.name_of(from), why.text()));
-    };
-    responsive_->heard(from);
-    if (const std::string_view text(reinterpret_cast<const char*>(bytes.data()), bytes.size());
-        text.starts_with('{')) {
-        const auto read = supervision::decode_message(text);
-        read ? supervision_delivered(from, *read) : ignore(read.error());
+void node_daemon::received(node_id from, const arbiter::message& what) {
+    if (const auto* const report = std::get_if<arbiter::report>(&what)) {
+        resources_.received(from, *report);
         return;
     }
-    const auto read = arbiter::decode_message(bytes);
-    if (!read) {
-        ignore(read.error());
-        return;
+    const bool had_majority = arbiter_.book().open();
+    arbiter_.delivered(from, what);
+    if (had_majority != arbiter_.book().open()) {
+        engines_.majority_may_differ();
     }
-    if (const auto* const first = std::get_if<arbiter::present>(&*read)) {
-        responsive_->announced(from, first->newest);
-    }
-    if (const auto* const said = std::get_if<arbiter::report>(&*read)) {
-        resources_->received(from, *said);
-        return;
-    }
-    const arbiter::ledger& book = arbiter_->book();
-    const bool had_majority = book.open();
-    arbiter_->delivered(from, *read);
-    if (had_majority != book.open()) {
-        handlers_->members_changed();
-    }
-    resources_->majority_may_differ();
-    if (!waiting_.empty() || !early_.empty()) {
+    resources_.majority_may_differ();
+    if (requests_.has_waiting()) {
         changed();
     }
 }
 
-void node_daemon::membership(const std::optional<corosync::membership_view>& now_is) {
-    const node_set nodes = now_is ? now_is->nodes : node_set{};
-    fencer_->members(nodes);
-    supervisor_->corosync_changed(nodes);
-    if (now_is) {
-        node_set lost = std::exchange(seen_in_corosync_, nodes);
-        lost.erase_if([&nodes](node_id each) { return nodes.contains(each); });
-        resources_->lost(lost);
-    }
-    if (now_is) {
-        std::string names;
-        for (const node_id each : now_is->nodes) {
-            names += " " + cluster_.name_of(each);
+void node_daemon::received(node_id from, const supervision::message& what) {
+    if (const auto* const health = std::get_if<supervision::node_health>(&what)) {
+        supervisor_.received(from, *health);
+        for (const std::string& each : health->maintenance) {
+            follow_maintenance(each);
         }
-        log_notice(fmt::format("corosync: nodes{}, {}", names,
-                               now_is->quorate ? "quorate" : "not quorate"));
+    } else if (const auto* const done = std::get_if<supervision::failover>(&what);
+               done != nullptr && from != cluster_.self) {
+        notes_.note_failover(*done);
+    } else if (const auto* const order = std::get_if<supervision::standby_order>(&what);
+               order != nullptr && order->node == cluster_.self) {
+        if (const auto set = placement_.set_leaving(order->standby ? verb::standby : verb::online);
+            !set) {
+            log_error(set.error().text());
+        }
+    } else if (const auto* const begun = std::get_if<supervision::maintenance_order>(&what);
+               begun != nullptr && notes_.set_maintenance(begun->resource, true)) {
+        supervisor_.publish();
     }
 }
 
-// --- after whoever called has returned ---
-
-void node_daemon::defer(std::function<void()> what) {
-    deferred_.push_back(std::move(what));
-    if (deferred_.size() == 1) {
-        defer_.set({});
+void node_daemon::follow_maintenance(const std::string& resource) {
+    if (notes_.follow_maintenance(resource, supervisor_.health())) {
+        supervisor_.publish();
     }
 }
 
-void node_daemon::run_deferred() {
-    while (!deferred_.empty()) {
-        const auto next = std::move(deferred_.front());
-        next();
-        deferred_.pop_front();
+void node_daemon::committed(const std::string& resource) {
+    if (!resource.empty()) {
+        follow_maintenance(resource);
+        resources_.committed(resource);
+        wishes_.look();
     }
+    requests_.look();
+}
+
+void node_daemon::changed() {
+    if (std::exchange(is_change_queued_, true)) {
+        return;
+    }
+    deferred_.add([this] {
+        is_change_queued_ = false;
+        if (const auto news = group_.is_member() ? resources_.news() : std::nullopt) {
+            group_.broadcast(*news);
+        }
+        notes_.time_failovers();
+        wishes_.look();
+        requests_.look();
+    });
+}
+
+void node_daemon::look_at_all() {
+    engines_.majority_may_differ();
+    resources_.look();
+}
+
+std::string node_daemon::status() const {
+    return status_text({cluster_, resources_, corosync_.now(), fencing_.fencer().facts(),
+                        configuration_.reports_on(engines_.events().lost_disks()), supervisor_,
+                        notes_.history()});
 }
 
 } // namespace lockstep::daemon

@@ -94,7 +94,8 @@ json lost_disks_of(const status_sources& from, const std::string& resource) {
 }
 
 json resource_of(const status_sources& from, const std::string& name) {
-    const known_of_resource known = from.known_of(name);
+    const known_of_resource known =
+        from.resources.known_of(name, [&from](node_id node) { return from.cluster.name_of(node); });
     json entry = {{"name", name}, {"nodes", nodes_of(known.reports, from.cluster)}};
     if (known.record != nullptr) {
         entry["record"] = record_of(*known.record);

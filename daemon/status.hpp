@@ -22,7 +22,6 @@ struct status_sources {
     const local_resources& resources;
     const std::optional<corosync::membership_view>& membership; // none while corosync is gone
     fencing::fencing_facts fencing;
-    std::function<known_of_resource(const std::string& resource)> known_of;
     std::vector<disk_report> lost_disks; // of this node
     const node_supervisor& supervisor;
     const std::deque<supervision::failover>& history;

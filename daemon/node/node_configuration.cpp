@@ -1,0 +1,140 @@
+#include "daemon/node/node_configuration.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include "daemon/log.hpp"
+
+namespace lockstep::daemon {
+
+using supervision::millisecond;
+
+result<> node_configuration::read() {
+    const auto configured = (was_read_ ? read_resources : read_resources_or_last_valid)(
+        env_.settings.config_file, env_.own_name());
+    if (!configured) {
+        return tl::unexpected(configured.error());
+    }
+    const auto document = settings::read_document(env_.settings.policy_file);
+    if (!document) {
+        return tl::unexpected(document.error());
+    }
+    const auto wanted = policies::read(*document);
+    if (!wanted) {
+        return tl::unexpected(wanted.error());
+    }
+    const auto dropped = env_.store.dropped();
+    if (!dropped) {
+        return tl::unexpected(dropped.error());
+    }
+    if (auto found = fencing_.configure(*document); !found) {
+        return found;
+    }
+    score_delay_ = wanted->score_delay();
+    watchdog_ = wanted->watchdog();
+    if (!configured->errors.empty()) {
+        log_error(fmt::format("{}: resources with errors stay as they were\n{}",
+                              env_.settings.config_file, configured->errors));
+    }
+    unknown_hosts_.clear();
+    std::set<std::string> names = configured->unusable;
+    for (const configured_resource& each : configured->all) {
+        names.insert(each.name);
+        serve(each, wanted->of(each.name), dropped->contains(each.name));
+    }
+    resources_.serve_only(names);
+    was_read_ = true;
+    return {};
+}
+
+void node_configuration::serve(const configured_resource& configured, const resource_policy& policy,
+                               bool dropped) {
+    const bool is_pair = !configured.is_mesh;
+    const auto peer = is_pair ? node_called(configured.peer_names) : node_id{0};
+    if (!peer) {
+        log_error(fmt::format("resource {}: its other host ({}) is no node of corosync's "
+                              "nodelist: nothing is done for it",
+                              configured.name, fmt::join(configured.peer_names, " ")));
+        warn_of_unknown_host(configured.name, configured.peer_names);
+        return;
+    }
+    if (!configured.protects) {
+        log_error(fmt::format("resource {}: without {} acknowledged writes can be lost with a node",
+                              configured.name,
+                              is_pair ? "protocol C and fencing resource-and-stonith"
+                                      : "protocol C and quorum majority"));
+    }
+    resource_terms terms;
+    terms.arbitration.name = configured.name;
+    terms.arbitration.self = env_.cluster.self;
+    terms.arbitration.peer = *peer;
+    terms.arbitration.lease = env_.settings.lease_ms * millisecond;
+    terms.arbitration.outdate_limit = env_.settings.outdate_limit_ms * millisecond;
+    terms.arbitration.fencing_device = is_pair && fencing_.fencer().has_device(*peer);
+    terms.arbitration.fenceable = fencing_.fenceable_nodes();
+    terms.arbitration.link_dropped = dropped;
+    terms.arbitration.automatic = policy.by == promotion::self;
+    terms.arbitration.peer_boots_within = env_.settings.boot_limit_ms * millisecond;
+    for (const configured_host& each : configured.mesh) {
+        const auto node = node_called(each.names);
+        if (!node) {
+            log_error(fmt::format("resource {}: its host {} is not in corosync's nodelist, so it "
+                                  "takes no part in a failover",
+                                  configured.name, fmt::join(each.names, " ")));
+            warn_of_unknown_host(configured.name, each.names);
+        }
+        // Such a host still counts for the engines' quorum. No node of corosync has the id 0.
+        terms.arbitration.mesh.push_back({node.value_or(0), 1U << each.node_id, each.has_disk});
+    }
+    terms.arbitration.is_single_host = configured.is_mesh && configured.mesh.empty();
+    terms.has_disk = configured.has_disk;
+    terms.policy = policy;
+    for (promoter::service_step& each : terms.policy.services) {
+        if (each.address) {
+            each.address->is_leased = configured.protects && !configured.two_primaries;
+        }
+    }
+    terms.protects = configured.protects;
+    terms.two_primaries = configured.two_primaries;
+    resources_.serve(std::move(terms));
+}
+
+void node_configuration::warn_of_unknown_host(const std::string& resource,
+                                              const std::vector<std::string>& names) {
+    unknown_hosts_.push_back(
+        {"configuration", resource,
+         fmt::format(
+             "the host {} of drbd.conf is not in corosync's nodelist, so it cannot take over",
+             fmt::join(names, " ")),
+         "Add it to corosync.conf on all nodes, and run corosync-cfgtool -R",
+         supervision::severity::degraded});
+}
+
+std::optional<node_id>
+node_configuration::node_called(const std::vector<std::string>& names) const {
+    for (const corosync::cluster_node& each : env_.cluster.nodes) {
+        if (std::find(names.begin(), names.end(), each.name) != names.end()) {
+            return each.id;
+        }
+    }
+    return std::nullopt;
+}
+
+std::vector<disk_report>
+node_configuration::reports_on(const std::vector<engines::disk_loss>& lost) const {
+    return reports_of(lost, env_.settings.config_file, env_.own_name());
+}
+
+std::set<std::string> node_configuration::resources_with(const std::string& handler) const {
+    auto all = resources_with_handler(env_.settings.config_file, env_.own_name(), handler);
+    if (!all) {
+        log_error(fmt::format("no handler {} is called: {}", handler, all.error().text()));
+        return {};
+    }
+    return *std::move(all);
+}
+
+} // namespace lockstep::daemon

@@ -1,0 +1,82 @@
+#include "daemon/node/node_notes.hpp"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "daemon/log.hpp"
+
+namespace lockstep::daemon {
+
+constexpr std::size_t history_max = 100;
+
+node_notes::node_notes(const node_environment& env, const local_resources& resources,
+                       group_link& group)
+    : env_(env), arbiter_(resources.node().arbiter), resources_(resources), group_(group),
+      save_notes_(env.loop, [this] { save_notes(); }) {
+    const auto notes = env_.store.notes().and_then([](const std::string& text) {
+        return text.empty() ? supervision::kept_notes{} : supervision::decode_notes(text);
+    });
+    if (!notes) {
+        log_error("the history and the maintenance marks are lost: " + notes.error().text());
+    }
+    notes_ = notes.value_or(supervision::kept_notes{});
+}
+
+void node_notes::save_notes() {
+    if (const auto kept = env_.store.keep_notes(supervision::encode(notes_)); !kept) {
+        log_error(kept.error().text());
+    }
+}
+
+void node_notes::note_failover(const supervision::failover& done) {
+    notes_.history.push_back(done);
+    if (notes_.history.size() > history_max) {
+        notes_.history.pop_front();
+    }
+    save_notes_.set(std::chrono::milliseconds(500)); // many resources fail over together
+}
+
+void node_notes::time_failovers() {
+    for (const auto& [name, resource] : resources_.all()) {
+        auto done = failovers_[name].observe(*resource, resources_.node(), [this](node_id node) {
+            return env_.cluster.name_of(node);
+        });
+        if (done) {
+            done->time_ms =
+                std::chrono::system_clock::now().time_since_epoch() / std::chrono::milliseconds(1);
+            note_failover(*done);
+            group_.send(*done);
+        }
+    }
+}
+
+bool node_notes::set_maintenance(const std::string& resource, bool is_on) {
+    if (is_on ? notes_.maintenance.insert(resource).second
+              : notes_.maintenance.erase(resource) != 0) {
+        log_notice(fmt::format("resource {}: maintenance {}", resource, is_on ? "begins" : "ends"));
+        save_notes();
+        return true;
+    }
+    return false;
+}
+
+// A node that was offline has missed the order.
+bool node_notes::follow_maintenance(const std::string& resource,
+                                    const std::map<node_id, supervision::node_health>& health) {
+    const auto* const record = arbiter_.book().committed_resource(resource);
+    if (record == nullptr) {
+        return false;
+    }
+    const auto has_order = [&](const auto& each) {
+        return arbiter_.book().members().contains(each.first) &&
+               record->primary.value_or(each.first) == each.first &&
+               each.second.maintenance.contains(resource);
+    };
+    if (!record->held || record->removed) {
+        return set_maintenance(resource, false);
+    }
+    return std::ranges::any_of(health, has_order) && set_maintenance(resource, true);
+}
+
+} // namespace lockstep::daemon

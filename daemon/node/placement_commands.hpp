@@ -1,0 +1,45 @@
+// The commands that decide where resources run: promotion, moves, standby and maintenance.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "daemon/node/group_link.hpp"
+#include "daemon/node/pending_requests.hpp"
+#include "daemon/node_supervisor.hpp"
+
+namespace lockstep::daemon {
+
+class placement_commands {
+public:
+    placement_commands(const node_environment& env, local_resources& resources,
+                       node_supervisor& supervisor, group_link& group, pending_requests& pending)
+        : env_(env), arbiter_(resources.node().arbiter), resources_(resources),
+          supervisor_(supervisor), group_(group), pending_(pending) {}
+
+    void promote(client_number who, local_resource& resource);
+    void demote(client_number who, local_resource& resource);
+    void judge_force(client_number who, const local_resource& resource);
+    void evict(client_number who, const std::string& resource, std::optional<node_id> to);
+    void begin_maintenance(client_number who, const std::string& resource);
+    // `how`: standby, online, leave or rejoin, for this node.
+    void set_leaving(client_number who, verb how);
+    result<> set_leaving(verb how);
+    void order_standby(client_number who, node_id node, bool standby);
+
+private:
+    void move(client_number who, const std::string& resource, node_id to);
+    bool can_order(client_number who, node_id node); // it refuses the request if not
+    // Covers all resources if the name is empty. A cancellation that is older than this call is
+    // ignored.
+    std::function<std::string()> cancelled_moves_on(node_id node, const std::string& resource);
+
+    const node_environment& env_;
+    arbiter::arbiter& arbiter_;
+    local_resources& resources_;
+    node_supervisor& supervisor_;
+    group_link& group_;
+    pending_requests& pending_;
+};
+
+} // namespace lockstep::daemon

@@ -1,0 +1,28 @@
+// The commands that edit the records: the voting nodes, the resources, holds.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "daemon/node/pending_requests.hpp"
+
+namespace lockstep::daemon {
+
+class record_commands {
+public:
+    record_commands(const node_environment& env, arbiter::arbiter& arbiter,
+                    pending_requests& pending)
+        : env_(env), arbiter_(arbiter), pending_(pending) {}
+
+    void change_cluster(client_number who, const request& what, std::optional<node_id> node);
+    void create(client_number who, const std::string& resource, std::optional<node_id> member);
+    void remove(client_number who, const std::string& resource);
+    void set_held(client_number who, const std::string& resource, bool held);
+
+private:
+    const node_environment& env_;
+    arbiter::arbiter& arbiter_;
+    pending_requests& pending_;
+};
+
+} // namespace lockstep::daemon
