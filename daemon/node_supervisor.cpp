@@ -223,6 +223,14 @@ void node_supervisor::examine_node() {
              in_corosync_.empty() ? "corosync does not run" : "corosync does not deliver messages",
              "Run systemctl restart corosync there"});
     }
+    if (!use_.cluster.quorum.device.empty() && !reaches_device_ &&
+        ticks_ * tick_interval > 5 * supervision::second) {
+        node_faults_.push_back(
+            {"quorum-device", "",
+             fmt::format("the quorum device {} is not connected", use_.cluster.quorum.device_host),
+             "Run corosync-qdevice-tool -s there, and check corosync-qnetd on that host",
+             supervision::severity::degraded});
+    }
     for (const fencing::device_facts& each : use_.fencer().facts().devices) {
         if (each.is == decltype(each.is)::broken) {
             node_faults_.push_back(

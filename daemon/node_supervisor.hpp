@@ -52,6 +52,7 @@ public:
     void follow_node_list();
     void group_changed(const node_set& members);
     void corosync_changed(const node_set& nodes);
+    void set_reaches_device(bool reaches) { reaches_device_ = reaches; }
     void received(node_id from, const supervision::node_health& what);
     // Passes on what has changed, without waiting for the next probes.
     void publish();
@@ -101,6 +102,7 @@ private:
     std::map<node_id, supervision::node_health> health_;
     bool is_told_ = false; // the group knows our health
     supervision::recent_faults recent_;
+    bool reaches_device_ = false; // the quorum device
     bool has_started_ = false;
     probes::scheduling_probe scheduling_;
     probes::network_watch cluster_network_{"cluster-network"};

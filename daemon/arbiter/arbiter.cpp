@@ -132,6 +132,16 @@ void arbiter::store_failed() {
     take_up();
 }
 
+void arbiter::device_connected(std::uint64_t connection) {
+    book_.device_connected(connection);
+    take_up();
+}
+
+void arbiter::corosync_counted(bool is_quorate, bool is_alone) {
+    book_.corosync_counted(is_quorate, is_alone);
+    take_up();
+}
+
 void arbiter::retry() {
     book_.retry();
     take_up();

@@ -53,6 +53,8 @@ public:
     void stored();
     void store_failed();
     void retry();
+    void device_connected(std::uint64_t connection);
+    void corosync_counted(bool is_quorate, bool is_alone);
     void timer();
     void fenced(node_id node, bool done);
     // Of a resource that is not served: nothing.

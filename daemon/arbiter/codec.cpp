@@ -311,7 +311,7 @@ void stage(reader& from, proposal::stage& value) {
 }
 
 template <class Codec, class Value>
-void message_fields(Codec& with, Value& value) {
+void message_fields(Codec& with, Value& value, [[maybe_unused]] std::uint8_t format) {
     using kind = std::remove_const_t<Value>;
     if constexpr (std::is_same_v<kind, present>) {
         with.number(value.nonce);
@@ -321,6 +321,9 @@ void message_fields(Codec& with, Value& value) {
         state_fields(with, value.state);
         fields(with, value.excused);
         with.flag(value.steady);
+        if (format >= codec_format_of_quorum_device) {
+            with.flag(value.offers_device);
+        }
     } else if constexpr (std::is_same_v<kind, promised> || std::is_same_v<kind, votes_again>) {
         with.number(value.view);
     } else if constexpr (std::is_same_v<kind, acknowledged>) {
@@ -401,7 +404,7 @@ result<const_byte_span> unframed(char what, const_byte_span bytes) {
 std::vector<std::byte> encode(const message& what, std::uint8_t format) {
     const bool for_all = std::holds_alternative<present>(what);
     writer to;
-    alternative(to, what, [&](const auto& each) { message_fields(to, each); });
+    alternative(to, what, [&](const auto& each) { message_fields(to, each, format); });
     return framed('M', for_all ? codec_format_oldest : format, std::move(to));
 }
 
@@ -410,9 +413,10 @@ result<message> decode_message(const_byte_span bytes) {
     if (!body) {
         return tl::unexpected(body.error());
     }
+    const auto format = std::to_integer<std::uint8_t>(bytes[magic.size() + 1]);
     reader from(*body);
     message out;
-    alternative(from, out, [&](auto& each) { message_fields(from, each); });
+    alternative(from, out, [&](auto& each) { message_fields(from, each, format); });
     if (!from.done()) {
         return fail(fmt::format(
             "message of a daemon: kind {} has a wrong length or an invalid field", out.index()));

@@ -16,7 +16,7 @@ namespace lockstep::arbiter {
 // The newest that this version writes, and the oldest that it reads. A test builds daemons of a
 // later version, to have both in one cluster.
 #ifndef LOCKSTEP_CODEC_FORMAT
-#define LOCKSTEP_CODEC_FORMAT 3
+#define LOCKSTEP_CODEC_FORMAT 4
 #endif
 constexpr std::uint8_t codec_format = LOCKSTEP_CODEC_FORMAT;
 constexpr std::uint8_t codec_format_oldest = 1;
@@ -24,8 +24,10 @@ constexpr std::uint8_t codec_format_oldest = 1;
 constexpr std::uint8_t codec_format_of_mesh = 2;
 // It adds the messages of daemon/supervision, and changes nothing here.
 constexpr std::uint8_t codec_format_of_supervision = 3;
+// It adds hello::offers_device.
+constexpr std::uint8_t codec_format_of_quorum_device = 4;
 constexpr std::uint8_t state_format(std::uint8_t of_group = codec_format) {
-    return of_group <= codec_format_of_supervision ? 1 : of_group;
+    return of_group <= codec_format_of_quorum_device ? 1 : of_group;
 }
 // Names of resources, as drbd.conf allows them, and lists: more is not believed.
 constexpr std::size_t name_bytes_max = 127;

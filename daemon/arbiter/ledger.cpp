@@ -49,6 +49,7 @@ void ledger::alone() {
 
 // Everybody tells again what he has.
 void ledger::start_over() {
+    device_.view_begins();
     ports_.broadcast(present{++nonce_, codec_format});
 }
 
@@ -86,7 +87,7 @@ void ledger::receive(node_id from, const present& what) {
     formats_[from] = what.newest;
     leave_view(phase::gathering);
     if (nonces_.size() == members_.size() && nonces_.at(self_) == nonce_) {
-        ports_.broadcast(hello{nonces_, state_, who_.excused, steady_});
+        ports_.broadcast(hello{nonces_, state_, who_.excused, steady_, device_.is_offered()});
     }
 }
 
@@ -119,6 +120,10 @@ void ledger::weigh() {
     for (const node_id each : members_) {
         who_.excused.erase(each);
     }
+    if (members_.size() > 1) {
+        device_.common_view_weighed(all_offer_device());
+    }
+    count_device();
     next_view_ = newest + 1;
     phase_ = phase::minority;
     judge();
@@ -194,6 +199,10 @@ void ledger::receive(node_id from, const promised& what) {
 void ledger::open_view() {
     phase_ = phase::open;
     steady_ = true;
+    if (members_.size() > 1) {
+        device_.common_view_opened(all_offer_device(), nonces_.at(self_) == nonce_);
+        count_device();
+    }
     state_.cluster = best_.cluster;
     state_.resources = std::move(best_.resources);
     state_.cluster.at.view = view_;
@@ -202,6 +211,39 @@ void ledger::open_view() {
     }
     save();
     ports_.view_moved();
+}
+
+// --- the quorum device ---
+
+bool ledger::all_offer_device() const {
+    return told_.size() == 2 &&
+           std::ranges::all_of(told_, [](const auto& each) { return each.second.offers_device; });
+}
+
+void ledger::device_connected(std::uint64_t connection) {
+    follow_device(device_.connected(connection));
+}
+
+void ledger::corosync_counted(bool is_quorate, bool is_alone) {
+    follow_device(device_.counted(is_quorate, is_alone));
+}
+
+void ledger::follow_device(bool needs_common_view) {
+    const bool had_vote = device_.has_vote();
+    count_device();
+    if (needs_common_view && members_.size() == 2) {
+        start_over();
+    } else if (device_.has_vote() && !had_vote && phase_ == phase::minority) {
+        judge();
+    }
+}
+
+void ledger::count_device() {
+    if (members_.size() == 1) {
+        device_.take_vote();
+    }
+    who_.has_device_vote = device_.has_vote();
+    who_.allows_fencing = device_.allows_fencing();
 }
 
 // --- the disk ---
@@ -511,6 +553,18 @@ node_set ledger::off_to_decide() const {
     electorate without = who_;
     without.excused.insert(absent.begin(), absent.end());
     return decisive(best_.cluster, members_, without) ? absent : node_set{};
+}
+
+bool ledger::would_decide_without(node_id lost, bool is_fenced) const {
+    node_set others = members_;
+    others.erase(lost);
+    electorate then = who_;
+    then.steady = others;
+    then.has_device_vote |= device_.may_take_vote();
+    if (is_fenced) {
+        then.excused.insert(lost);
+    }
+    return open() && decisive(state_.cluster, others, then);
 }
 
 std::uint8_t ledger::format() const {

@@ -15,6 +15,7 @@
 #include <string_view>
 
 #include "daemon/arbiter/message.hpp"
+#include "daemon/arbiter/quorum_device.hpp"
 #include "daemon/arbiter/record.hpp"
 #include "daemon/arbiter/votes.hpp"
 
@@ -57,6 +58,9 @@ public:
     void stored();
     void store_failed();
     void retry();
+    // See quorum_device.hpp. Corosync's count is passed on after the connection that it came by.
+    void device_connected(std::uint64_t connection);
+    void corosync_counted(bool is_quorate, bool is_alone);
 
     // --- what is wanted ---
 
@@ -76,6 +80,9 @@ public:
 
     // The absent nodes, if all that keeps the members from a decision is that these may be on.
     node_set off_to_decide() const;
+    // Whether the other members of the open view would decide after that node was lost, or fenced.
+    bool would_decide_without(node_id lost, bool is_fenced) const;
+    const quorum_device& device() const { return device_; }
 
     // Proposals are judged: a majority has promised this view.
     bool open() const { return phase_ == phase::open; }
@@ -135,6 +142,9 @@ private:
     void check_all();
     void check(std::string_view name, const record_head& record, progress& known);
     void regain_vote();
+    bool all_offer_device() const;
+    void follow_device(bool needs_common_view);
+    void count_device();
     bool decided_by(const node_set& nodes) const;
 
     const node_id self_;
@@ -144,6 +154,7 @@ private:
     phase phase_ = phase::alone;
     node_set members_;
     electorate who_;
+    quorum_device device_;
     bool steady_ = false; // was in an open view since the start
 
     // Gathering.

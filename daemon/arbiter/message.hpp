@@ -25,7 +25,8 @@ struct hello {
     node_map<std::uint64_t> nonces;
     ledger_state state;
     node_set excused;
-    bool steady = false; // was in a view since it was started
+    bool steady = false;        // was in a view since it was started
+    bool offers_device = false; // see quorum_device.hpp
 };
 
 // The sender has it on disk that it takes nothing of a lower view.

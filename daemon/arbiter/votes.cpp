@@ -18,7 +18,7 @@ count counted(const vote_list& list, const node_set& for_it, const electorate& w
         sum.all += votes;
         sum.given += given ? votes : 0;
         sum.steady += given && who.steady.contains(node) ? votes : 0;
-        sum.off += who.excused.contains(node) ? votes : 0;
+        sum.off += who.allows_fencing && who.excused.contains(node) ? votes : 0;
     }
     return sum;
 }
@@ -28,7 +28,9 @@ bool decisive(const vote_list& list, const node_set& for_it, const electorate& w
     const bool most = sum.given * 2 > sum.all;
     const bool half_and_most_of_the_rest =
         sum.steady * 2 >= sum.all && sum.steady * 2 > sum.all - sum.off;
-    return most || half_and_most_of_the_rest;
+    const bool half_and_device =
+        who.has_device_vote && list.size() == 2 && sum.steady * 2 == sum.all;
+    return most || half_and_most_of_the_rest || half_and_device;
 }
 
 } // namespace

@@ -30,6 +30,9 @@ struct quorum_options {
     bool auto_tie_breaker = false;
     bool allow_downscale = false;
     std::string device; // its model; empty: none
+    std::string device_host;
+    std::string device_algorithm;
+    std::uint16_t device_port = 5403;
 
     friend bool operator==(const quorum_options&, const quorum_options&) = default;
 };
@@ -54,6 +57,13 @@ struct cluster_settings {
 
 // What an administrator should know of these options: a sentence each.
 std::vector<std::string> warnings(const cluster_settings& of);
+
+// Why the daemons do not count the vote of the configured quorum device. Empty: they do, or there
+// is none.
+std::string why_device_is_ignored(const cluster_settings& of);
+
+// Whether corosync would call these nodes quorate. `has_device`: they reach the quorum device.
+bool would_be_quorate(const cluster_settings& of, const arbiter::node_set& nodes, bool has_device);
 
 // Asks corosync. The result is never a mixture of the settings before and after a reload.
 result<cluster_settings> read_cluster_settings();

@@ -1,5 +1,5 @@
-// Who is in corosync's membership, and whether corosync counts that as a quorum. For the status
-// only: what may be decided is the arbiter's matter. Connects by itself, and again.
+// Who is in corosync's membership, and whether corosync counts that as a quorum. What may be
+// decided is the arbiter's matter. Connects by itself, and again.
 #pragma once
 
 #include <cstdint>

@@ -173,7 +173,7 @@ void check_pacemaker_devices(const cib::configuration& pacemaker, findings& into
 
 // Two nodes without a device have no majority, and nobody takes over.
 void check_own_devices(const setup& all, const config::resource& resource, findings& into) {
-    if (!all.corosync || all.corosync->nodes.size() != 2) {
+    if (!all.corosync || all.corosync->nodes.size() != 2 || all.corosync->has_counted_device()) {
         return;
     }
     for (const auto* host : named_hosts(resource)) {
@@ -188,7 +188,8 @@ void check_own_devices(const setup& all, const config::resource& resource, findi
                 fmt::format("there are two nodes, and no device can fence {}: its failure causes "
                             "no failover",
                             host->names_text()),
-                "add a third node that only votes, or a fencing device: see lockstep.conf(5)");
+                "add a third node that only votes, a quorum device, or a fencing device: see "
+                "lockstep.conf(5)");
         }
     }
 }

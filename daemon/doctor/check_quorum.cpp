@@ -96,6 +96,16 @@ void check_two_nodes(const corosync_conf& conf, findings& into) {
     }
 }
 
+void check_device(const corosync_conf& conf, findings& into) {
+    if (conf.has_device && !conf.has_counted_device()) {
+        into.warning(conf.file,
+                     fmt::format("lockstepd does not count the vote of the quorum device {}",
+                                 conf.device_host),
+                     conf.nodes.size() == 2 ? "set algorithm: ffsplit"
+                                            : "run corosync and lockstepd on that host instead");
+    }
+}
+
 void check_votes(const corosync_conf& conf, findings& into) {
     std::uint32_t votes = 0;
     for (const corosync_node& each : conf.nodes) {
@@ -138,6 +148,7 @@ void check_quorum(const setup& all, findings& into) {
         }
         check_nodes(conf, all.hosts, into);
         check_two_nodes(conf, into);
+        check_device(conf, into);
         check_votes(conf, into);
     }
     if (all.pacemaker) {

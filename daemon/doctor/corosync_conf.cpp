@@ -75,6 +75,8 @@ private:
             of_node(key, text, made_.nodes.back());
         } else if (is_in({"quorum"})) {
             of_quorum(key, text);
+        } else if (is_in({"quorum", "device", "net"}) && (key == "host" || key == "algorithm")) {
+            (key == "host" ? made_.device_host : made_.device_algorithm) = text;
         } else if (is_in({"totem"})) {
             of_totem(key, text);
         }

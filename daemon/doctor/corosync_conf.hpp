@@ -38,9 +38,15 @@ struct corosync_conf {
     bool last_man_standing = false;
     bool auto_tie_breaker = false;
     bool allow_downscale = false;
-    bool has_device = false;
+    bool has_device = false; // a quorum device
+    std::string device_host;
+    std::string device_algorithm = "ffsplit";
     std::optional<std::uint32_t> expected_votes;
 
+    // Whether lockstepd counts the vote of the quorum device.
+    bool has_counted_device() const {
+        return has_device && nodes.size() == 2 && device_algorithm == "ffsplit";
+    }
     // It grows with the number of nodes.
     std::chrono::milliseconds whole_token() const;
     // After so long the others know that a node is lost.

@@ -24,6 +24,9 @@
 #ifndef NODES
 #define NODES 3            /* 2: both with disks, and a device that turns a node off */
 #endif
+#ifndef DEVICE
+#define DEVICE 0           /* 1, with two nodes: they also have corosync's quorum device */
+#endif
 #define DATA_NODES 2
 #ifndef FAULTS
 #define FAULTS 2           /* at most so many, */
@@ -73,16 +76,28 @@
 #define SYNC_TARGET  12    /* a Primary does not become sync target */
 #define PATIENCE     13    /* fence-peer waits for a majority */
 #define ONE_ORDER    14    /* who misses a message gets no later one of that configuration */
+#define NO_GAP       15    /* the quorum device counts only without a gap since the common view */
+#define ONE_METHOD   16    /* fencing does not decide in a view that uses the quorum device */
 
 #define violated(what) printf(what); assert(false)
 
 #include "state.pml"
+
+#if DEVICE
+inline note_gap(node)
+{
+	unbroken[node] = false; may_take_vote[node] = false
+}
+#endif
 
 /* The handlers connect again to the next one, which knows of no record yet. */
 inline stop_daemon(node)
 {
 	up[node] = false; group[node] = 0; steady[node] = false; sure_off[node] = false;
 	forget_view(node);
+#if DEVICE
+	note_gap(node); offers[node] = false; has_vote[node] = false; uses_device[node] = false;
+#endif
 	if
 	:: node < DATA_NODES ->
 		wanted[node] = false;
@@ -154,10 +169,30 @@ end:	do
 #if NODES == 2
 	/* arbiter.cpp, fence_to_decide: for whatever resource needs it. */
 	:: d_step { up[n] && phase[n] == MINORITY && group[n] == 1 << n && steady[n] && !sure_off[n] &&
+	            ALLOWS_FENCING(n) &&
 	            !HEARS(n, PEER(n)) ->
 		printf("daemon %d: has the other node turned off\n", n);
 		stop_node(PEER(n));
 		sure_off[n] = true;
+		configure(n) }
+#endif
+#if DEVICE
+	/* The device knows no record. It may vote for either node that is alone, after the other has
+	 * lost its quorum or its connection; it also changes its mind when that one has died. */
+	:: d_step { up[n] && phase[n] == MINORITY && group[n] == 1 << n && !HEARS(n, PEER(n)) &&
+	            reaches[n] && favours != n + 1 ->
+		printf("the quorum device votes for node %d\n", n);
+		favours = n + 1; note_gap(PEER(n));
+		has_vote[n] = has_vote[n] || may_take_vote[n] || !KEPT(NO_GAP);
+		configure(n) }
+	:: d_step { MAY_FAIL_AT(GROUP, n) && reaches[n] ->
+		printf("FAULT: node %d loses the quorum device\n", n);
+		faults++; reaches[n] = false; note_gap(n); renews[n] = true }
+	:: d_step { !reaches[n] ->
+		printf("node %d: reaches the quorum device again\n", n);
+		reaches[n] = true; renews[n] = true }
+	:: d_step { renews[n] && up[n] && HEARD(n) == ALL_NODES ->
+		printf("daemon %d: forms a new view\n", n);
 		configure(n) }
 #endif
 	od
@@ -228,6 +263,9 @@ init
 			up[n] = true; group[n] = ALL_NODES; phase[n] = OPEN; view[n] = 1; copies[n] = ALL_NODES;
 			newest[n] = RECORD(3, 0); steady[n] = NODES == 2;
 			promised[n] = 1; at_view[n] = 1; record[n] = RECORD(3, 0); votes[n] = true;
+#if DEVICE
+			reaches[n] = true; may_take_vote[n] = true; uses_device[n] = true;
+#endif
 			n++
 		:: else -> break
 		od;

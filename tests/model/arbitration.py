@@ -25,7 +25,7 @@ MODEL = os.path.join(HERE, "arbitration.pml")
 STALE = "a node serves without a write that was acknowledged"
 OUTRUN = "a node serves users who know old data"
 STUCK = "the service does not return"
-# (rule, how it ends without it, the failures that it takes, steps at most)
+# (rule, how it ends without it, the failures that it takes, steps at most; None: it is searched for each time)
 RULES = [
     ("MAJORITY", STALE, "FAULTS=2 KINDS=GROUP+LINK", 60),
     ("VIEW_FIRST", STALE, "FAULTS=2 KINDS=GROUP+LINK", 60),
@@ -41,11 +41,14 @@ RULES = [
     ("SYNC_TARGET", OUTRUN, "FAULTS=3 KINDS=GROUP+LINK+BY_HAND AT=3", 66),
     ("PATIENCE", STUCK, "FAULTS=2 KINDS=GROUP+NO_LINK", 60),
     ("ONE_ORDER", STALE, "FAULTS=3 KINDS=GROUP+LINK+BY_HAND AT=3", 60),
+    ("NO_GAP", STALE, "FAULTS=2 NODES=2 DEVICE=1 KINDS=GROUP+LINK", None),
+    ("ONE_METHOD", STALE, "FAULTS=2 NODES=2 DEVICE=1 KINDS=GROUP+LINK", None),
 ]
 # (what, settings, the least number of states: with less the model would not do what it is to do)
 RUNS = [
     ("three nodes, any two faults", {"FAULTS": 2}, 4_000_000),
     ("two nodes and a fencing device, any two faults", {"FAULTS": 2, "NODES": 2}, 200_000),
+    ("two nodes with a quorum device, any two faults", {"FAULTS": 2, "NODES": 2, "DEVICE": 1}, 300_000),
     ("no history goes on for ever", {"FAULTS": 1, "ENDS": "yes"}, 20_000),
 ]
 
@@ -110,7 +113,7 @@ def settings_of(rule):
 
 
 def story_of(rule):
-    return replay(settings_of(rule), trail_of(rule[0]))
+    return replay(settings_of(rule), trail_of(rule[0])) if rule[3] else try_all(settings_of(rule))[1]
 
 
 def ends_in(story, violation):
@@ -119,9 +122,9 @@ def ends_in(story, violation):
 
 def shown(rule):
     """Whether its absence breaks the promise, and how. With the rule the same trail does not."""
-    name, violation, _, _ = rule
-    if violation == STUCK:
-        # spin takes a trail's word for it that nothing else could happen: it is searched for.
+    name, violation, _, steps = rule
+    # spin takes a trail's word for it that nothing else could happen, so STUCK is searched for, too.
+    if violation == STUCK or steps is None:
         story = try_all(settings_of(rule))[1]
         return ends_in(story, violation), story
     story = story_of(rule)
@@ -200,7 +203,7 @@ def serve():
         print(f"{states} states: {problem or 'no error'}")
         return 1 if problem else 0
     if what == "renew":
-        problems = [problem for rule in rules if (problem := renew(rule))]
+        problems = [problem for rule in rules if rule[3] and (problem := renew(rule))]
         print("\n".join(problems) or "done")
         return 1 if problems else 0
     if what == "tell" and words:

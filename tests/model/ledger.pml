@@ -8,7 +8,13 @@
 /* --- votes (votes.cpp) --- */
 
 #define VOTE(nodes, node) (HAS(nodes, node) && (votes[node] || !KEPT(AMNESIA)))
-#if NODES == 2
+#if DEVICE
+#define ALLOWS_FENCING(node) (!uses_device[node] || !KEPT(ONE_METHOD))
+#define DECISIVE(node, nodes) \
+	(VOTE(nodes, 0) + VOTE(nodes, 1) == 2 || \
+	 (VOTE(nodes, node) && steady[node] && (has_vote[node] || (sure_off[node] && ALLOWS_FENCING(node)))))
+#elif NODES == 2
+#define ALLOWS_FENCING(node) true
 /* Half of them do if the other node is off for certain, and this one was not off itself. */
 #define DECISIVE(node, nodes) \
 	(VOTE(nodes, 0) + VOTE(nodes, 1) == 2 || (VOTE(nodes, node) && steady[node] && sure_off[node]))
@@ -86,6 +92,16 @@ inline configure(node)
 			forget_view(i);
 			group[i] = members;
 			sure_off[i] = sure_off[i] && members == 1 << i;
+#if DEVICE
+			if
+			:: members == ALL_NODES -> /* common_view_weighed */
+				favours = 0; renews[i] = false; has_vote[i] = false;
+				unbroken[i] = reaches[i]; offers[i] = reaches[0] && reaches[1];
+				may_take_vote[i] = may_take_vote[i] && offers[i];
+				uses_device[i] = uses_device[i] || offers[i]
+			:: else
+			fi;
+#endif
 			if
 			:: best != NODES && DECISIVE(i, members) ->
 				phase[i] = PROMISING; view[i] = high + 1;
@@ -278,6 +294,13 @@ end:	do
 	:: d_step { OPENS(n) ->
 		printf("daemon %d: the view is open, record %d\n", n, newest[n]);
 		phase[n] = OPEN; promises[n] = 0; steady[n] = NODES == 2;
+#if DEVICE
+		if
+		:: group[n] == ALL_NODES -> /* common_view_opened */
+			may_take_vote[n] = offers[n] && unbroken[n]; uses_device[n] = offers[n]
+		:: else
+		fi;
+#endif
 		keep_newest(n) }
 	:: d_step { phase[n] == OPEN && at_counter[n] != counter[n] ->
 		printf("daemon %d: record %d is on disk\n", n, newest[n]);

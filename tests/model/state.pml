@@ -28,6 +28,17 @@ bool hole[NODES];          /* it misses a message: of this configuration it gets
 bool steady[NODES];        /* two nodes: it was in an open view since its start */
 bool sure_off[NODES];      /* two nodes: it knows that the other one is off */
 
+#if DEVICE                 /* daemon/arbiter/quorum_device */
+byte favours;              /* 1 + the lone node that the device votes for; 0: none */
+bool reaches[NODES];       /* it has a connection to the device */
+bool renews[NODES];        /* that has changed, so it asks for a new common view */
+bool offers[NODES];        /* both nodes offered the device for the view that it forms */
+bool unbroken[NODES];
+bool may_take_vote[NODES];
+bool has_vote[NODES];
+bool uses_device[NODES];   /* the opposite of allows_fencing */
+#endif
+
 #define MINORITY  0        /* or alone */
 #define PROMISING 1
 #define PROMISED  2
