@@ -1,9 +1,12 @@
 // lockstep-unmount: see unmount_program.hpp.
+#include <dirent.h>
 #include <fcntl.h>
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <cstdio>
+#include <cstring>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -40,6 +43,23 @@ int print(int proc, const removal_report& report) {
     return report.is_busy ? exit_busy : exit_failed;
 }
 
+// A full file system works, and so does one without O_TMPFILE or a bind mount of a file.
+int test_file_system(const std::string& directory, bool writes) {
+    const owned_fd opened(
+        ::open(directory.c_str(), O_CLOEXEC | (writes ? O_TMPFILE | O_WRONLY : O_DIRECTORY), 0600));
+    std::array<char, 1024> entries;
+    const int code = opened.valid() && (writes || ::getdents64(opened.get(), entries.data(),
+                                                               entries.size()) >= 0)
+                         ? 0
+                         : errno;
+    if (code != EIO && code != EROFS && code != EUCLEAN && code != ENOTCONN && code != ESTALE) {
+        return 0;
+    }
+    complain(fmt::format("the file system does not work: {}; the kernel's log says why",
+                         std::strerror(code)));
+    return exit_broken;
+}
+
 } // namespace
 
 int main(int argc, char** argv) try {
@@ -55,11 +75,15 @@ int main(int argc, char** argv) try {
     if (verb == "mount" && objects.size() == 1) {
         return print(proc.get(), mount_removal(proc.get()).remove_mount(std::stoull(objects[0])));
     }
+    if ((verb == "reads" || verb == "writes") && objects.size() == 1) {
+        return test_file_system(objects[0], verb == "writes");
+    }
     if (verb == "sync") {
         const auto synced = sync_devices(proc.get(), objects, sync_limit);
         return synced ? 0 : complain(synced.error().text());
     }
-    return complain("usage: lockstep-unmount device DEVICE... | mount ID | sync DEVICE...");
+    return complain("usage: lockstep-unmount device DEVICE... | mount ID | sync DEVICE... | "
+                    "reads DIRECTORY | writes DIRECTORY");
 } catch (const std::exception& problem) {
     std::fprintf(stderr, "lockstep-unmount: %s\n", problem.what());
     return exit_failed;

@@ -5,6 +5,8 @@
 //   mount ID           Removes one mount of the caller's namespace, and the mounts below it.
 //   sync DEVICE...     Syncs the file systems on these devices and on those stacked on them, and
 //                      gives up after sync_limit.
+//   reads DIRECTORY    Tests that the file system there can be read.
+//   writes DIRECTORY   Tests that it accepts a new file, which has no name and is gone at once.
 //
 // The program tries once and kills no process. Its output has a line for each removed mount and
 // for each process that prevents a removal. The reason for a failure goes to standard error.
@@ -17,6 +19,7 @@ namespace lockstep::mounts {
 
 constexpr int exit_busy = 1;   // a later attempt may succeed
 constexpr int exit_failed = 2; // waiting will not help
+constexpr int exit_broken = 3; // the file system has failed a test
 
 constexpr std::string_view removed_label = "unmounted ";
 constexpr std::string_view user_label = "user "; // followed by the PID, a blank and a description

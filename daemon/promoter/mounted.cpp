@@ -22,11 +22,6 @@ namespace {
 using kind = step_end::kind;
 using mounts::mount_entry;
 
-bool has_option(const mount_step& mount, std::string_view option) {
-    return fmt::format(",{},", mount.options).find(fmt::format(",{},", option)) !=
-           std::string::npos;
-}
-
 bool is_bind(const mount_step& mount) {
     return has_option(mount, "bind") || has_option(mount, "rbind");
 }
@@ -109,6 +104,11 @@ step_end judge(const mount_step& mount, const mount_entry& entry, int proc) {
 }
 
 } // namespace
+
+bool has_option(const mount_step& mount, std::string_view option) {
+    return fmt::format(",{},", mount.options).find(fmt::format(",{},", option)) !=
+           std::string::npos;
+}
 
 mount_finding look_at_mount(const mount_step& mount) {
     const owned_fd proc(::open("/proc", O_RDONLY | O_DIRECTORY | O_CLOEXEC));

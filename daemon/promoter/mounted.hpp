@@ -19,6 +19,7 @@ struct mount_finding {
     bool is_of_root_file_system = false;
 };
 
+bool has_option(const mount_step& mount, std::string_view option);
 mount_finding look_at_mount(const mount_step& mount);
 
 // Whether the stop of a step removes all mounts of its device, and not only its own. That is the

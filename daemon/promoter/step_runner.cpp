@@ -29,7 +29,10 @@ step_runner::step_runner(qb_loop_t* loop, const service_step& step,
         guard_.emplace(loop, *step.address, [this](const std::string& line) { log(line); });
         network_.emplace(*step.address);
     }
-    if (std::holds_alternative<mount_step>(step.what)) {
+    if (const auto* const mount = std::get_if<mount_step>(&step.what)) {
+        mount_check_.emplace(loop, *mount, [this](const std::string& failure) {
+            tell({failure.empty() ? kind::done : kind::failed, failure});
+        });
         mount_stop_.emplace(loop, step, chain, slot_,
                             mount_stop::hooks{[this](const step_end& how) { tell(how); },
                                               [this](const std::string& line) { log(line); }});
@@ -43,6 +46,9 @@ void step_runner::run(verb what, bool is_probe) {
     try_again_.cancel();
     if (mount_stop_) {
         mount_stop_->cancel();
+    }
+    if (mount_check_ && (what != verb::look || is_probe)) {
+        mount_check_->cancel();
     }
     attempt();
 }
@@ -64,7 +70,7 @@ void step_runner::attempt() {
     if (const auto* const mount = std::get_if<mount_step>(&step_.what)) {
         switch (what_) {
         case verb::look:
-            tell(look_at_mount(*mount).state);
+            monitor_mount(*mount);
             return;
         case verb::start:
             start_mount(*mount);
@@ -182,6 +188,15 @@ void step_runner::update_network(const result<>& changed) {
     const std::string problem = changed ? "" : changed.error().text();
     if (std::exchange(network_problem_, problem) != problem && !changed) {
         log(fmt::format("{}: {}", step_.name, problem));
+    }
+}
+
+void step_runner::monitor_mount(const mount_step& mount) {
+    const step_end found = look_at_mount(mount).state;
+    if (found.how == kind::done && !is_probe_) {
+        mount_check_->run();
+    } else {
+        tell(found);
     }
 }
 

@@ -11,6 +11,7 @@
 #include "daemon/promoter/address_guard.hpp"
 #include "daemon/promoter/address_network.hpp"
 #include "daemon/promoter/collective_unit.hpp"
+#include "daemon/promoter/mount_check.hpp"
 #include "daemon/promoter/mount_stop.hpp"
 #include "daemon/promoter/program_slot.hpp"
 #include "daemon/promoter/recent_event.hpp"
@@ -50,6 +51,7 @@ private:
     void time_monitor();
     void ask_about_unit(const std::string& name);
     void run_program();
+    void monitor_mount(const mount_step& mount);
     void start_mount(const mount_step& mount);
 
     const service_step& step_;
@@ -60,6 +62,7 @@ private:
     collective_unit unit_; // if the step is one
     unit_watch main_processes_;
     std::optional<mount_stop> mount_stop_;
+    std::optional<mount_check> mount_check_;
     std::optional<address_guard> guard_;
     std::optional<address_network> network_;
     std::string network_problem_; // as it was logged last

@@ -1,0 +1,52 @@
+#include "daemon/promoter/mount_check.hpp"
+
+#include <utility>
+
+#include "daemon/mounts/unmount_program.hpp"
+#include "daemon/promoter/mounted.hpp"
+#include "daemon/promoter/step_program.hpp"
+
+namespace lockstep::promoter {
+
+mount_check::mount_check(qb_loop_t* loop, const mount_step& mount,
+                         std::function<void(const std::string&)> ended)
+    : loop_(loop), mount_(mount), ended_(std::move(ended)),
+      patience_(loop, [this] { ended_({}); }) {}
+
+void mount_check::run() {
+    if (child_ == nullptr && late_failure_.empty()) {
+        const daemon::program test{{helper_program("lockstep-unmount"),
+                                    has_option(mount_, "ro") ? "reads" : "writes",
+                                    mount_.directory},
+                                   {},
+                                   {}};
+        auto started = daemon::child_process::start(
+            loop_, test,
+            {[](std::string_view) {}, [this](const daemon::child_end& how) { exited(how); }});
+        if (started) {
+            child_ = *std::move(started);
+            patience_.set(std::chrono::milliseconds(900));
+            return;
+        }
+    }
+    ended_(std::exchange(late_failure_, {}));
+}
+
+void mount_check::cancel() {
+    patience_.cancel();
+    child_.reset();
+    late_failure_.clear();
+}
+
+void mount_check::exited(const daemon::child_end& how) {
+    late_failure_ = how.exit_code == mounts::exit_broken
+                        ? how.complaint.substr(0, how.complaint.find('\n'))
+                        : "";
+    child_.reset();
+    if (patience_.is_set()) {
+        patience_.cancel();
+        ended_(std::exchange(late_failure_, {}));
+    }
+}
+
+} // namespace lockstep::promoter
