@@ -61,14 +61,14 @@ set(LOCKSTEP_ROOMS
     daemon/arbiter daemon/placement
     daemon/loop daemon/process daemon/mounts
     daemon/cib daemon/corosync daemon/engines daemon/fencing daemon/promoter
-    daemon/store daemon/control daemon/handlers daemon/fence_handlers daemon/scores
+    daemon/store daemon/control daemon/handlers daemon/fence_handlers daemon/scores daemon/forecast
     daemon/resources daemon/address daemon/supervision daemon/probes
     daemon/cman daemon/doctor daemon/setup
     daemon
     ocf conf doc/man)
 if(LOCKSTEP_CORE)
   list(REMOVE_ITEM LOCKSTEP_ROOMS agent/drbdmon agent/monitoring agent/scrub agent/divergence daemon/cib daemon/scores
-       daemon/fence_handlers daemon/cman daemon/doctor daemon/setup ocf doc/man)
+       daemon/forecast daemon/fence_handlers daemon/cman daemon/doctor daemon/setup ocf doc/man)
 endif()
 foreach(room IN LISTS LOCKSTEP_ROOMS)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${room}/CMakeLists.txt)
@@ -81,7 +81,7 @@ add_custom_target(programs DEPENDS lockstep-engine lockstep-notify lockstep-scop
                   drbdsetup lockstepd lockstep lockstep-address lockstep-unmount)
 if(NOT LOCKSTEP_CORE)
   add_dependencies(programs lockstep-fence-handler lockstep-promotion-scores lockstep-stonith lockstep-ocf-drbd
-                   lockstep-exporter check_drbd drbdmon lockstep-setup lockstep-scrub lockstep-divergence manual)
+                   lockstep-forecast lockstep-exporter check_drbd drbdmon lockstep-setup lockstep-scrub lockstep-divergence manual)
 endif()
 
 if(LOCKSTEP_TESTS)

@@ -15,8 +15,8 @@ add_executable(lockstepd blocked_daemon.cpp configuration_watch.cpp daemon_runne
                resource_table.cpp service_manager.cpp status.cpp
                node/arbiter_host.cpp node/corosync_listener.cpp node/engine_listener.cpp node/environment.cpp
                node/fence_peer_calls.cpp node/fencing_service.cpp node/group_link.cpp node/node_configuration.cpp
-               node/node_notes.cpp node/pacemaker_wishes.cpp node/pending_requests.cpp node/placement_commands.cpp
-               node/record_commands.cpp node/request_router.cpp node/resource_host.cpp)
+               node/node_notes.cpp node/pacemaker_refusal.cpp node/pacemaker_wishes.cpp node/pending_requests.cpp
+               node/placement_commands.cpp node/record_commands.cpp node/request_router.cpp node/resource_host.cpp)
 target_include_directories(lockstepd PRIVATE ${CMAKE_BINARY_DIR}/rooms/lockstepd)
 target_compile_definitions(lockstepd PRIVATE LOCKSTEP_VERSION="${PROJECT_VERSION}")
 target_link_libraries(lockstepd PRIVATE kernel_base agent_config agent_drbdadm daemon_arbiter daemon_control
@@ -50,6 +50,6 @@ target_include_directories(lockstep-setup PRIVATE ${CMAKE_BINARY_DIR}/rooms/lock
                            ${CMAKE_BINARY_DIR}/rooms/lockstepd)
 target_compile_definitions(lockstep-setup PRIVATE LOCKSTEP_VERSION="${PROJECT_VERSION}")
 target_link_libraries(lockstep-setup PRIVATE kernel_base kernel_tls agent_config agent_drbdadm daemon_cib
-                      agent_monitoring daemon_cman daemon_doctor daemon_fencing daemon_process daemon_promoter
+                      agent_drbdmon daemon_cman daemon_doctor daemon_fencing daemon_process daemon_promoter
                       daemon_resources daemon_settings daemon_setup daemon_store fmt::fmt CLI11::CLI11)
 install(TARGETS lockstep-setup RUNTIME DESTINATION lib/lockstep)

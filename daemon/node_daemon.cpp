@@ -89,6 +89,7 @@ node_supervisor::parts node_daemon::supervisor_parts() {
 
 request_router::parts node_daemon::request_parts() {
     return {resources_,
+            supervisor_,
             pending_,
             placement_,
             fencing_,
@@ -258,7 +259,7 @@ void node_daemon::changed() {
         if (const auto news = group_.is_member() ? resources_.news() : std::nullopt) {
             group_.broadcast(*news);
         }
-        notes_.time_failovers();
+        notes_.time_failovers(supervisor_);
         wishes_.look();
         requests_.look();
     });

@@ -50,8 +50,13 @@ void log_changes(const node_health& before, const node_health& after) {
 } // namespace
 
 node_supervisor::node_supervisor(qb_loop_t* loop, parts use)
-    : loop_(loop), use_(std::move(use)), directory_(loop, use_.state_directory),
-      scheduling_(tick_interval), tick_(loop, [this] { tick(); }) {
+    : loop_(loop), use_(std::move(use)),
+      pacemaker_(loop, node().name,
+                 {[this] { return question_for_pacemaker(); }, [this] { forecasts_changed(); }}),
+      takeovers_(loop, use_.resources,
+                 [this](const std::string& name) { return front_end_of(name); }),
+      directory_(loop, use_.state_directory), scheduling_(tick_interval),
+      tick_(loop, [this] { tick(); }) {
     follow_node_list();
     publish();
     tick_.set(std::chrono::nanoseconds(tick_interval));
@@ -116,6 +121,7 @@ void node_supervisor::tick() {
         }
     } else if (ticks_ % round == 1) {
         examine_resources();
+        takeovers_.poll();
         examine_node();
         fence_stuck_nodes();
         time_replication_faults();
@@ -182,7 +188,8 @@ void node_supervisor::examine_resources() {
     probes::network_watch::addresses peers;
     for (const auto& [name, resource] : use_.resources.all()) {
         probes::resource_watch& watch =
-            watches_.try_emplace(name, loop_, name, use_.drbdadm, node().ports).first->second;
+            watches_.try_emplace(name, loop_, name, use_.drbdadm, node().ports, pacemaker_)
+                .first->second;
         watch.examine(*resource, {.fence_handler_waits = use_.fence_handler_waits(name),
                                   .peer_disk_hangs = disk_hangs_elsewhere(name)});
         wants_reload |= watch.take_reload_request();
@@ -248,6 +255,78 @@ void node_supervisor::examine_node() {
     feed_watchdog();
 }
 
+std::string node_supervisor::question_for_pacemaker() const {
+    std::string lines;
+    for (const auto& [name, resource] : use_.resources.all()) {
+        if (resource->is_pacemakers()) {
+            lines += "resource " + name;
+            for (const node_id each : resource->hosts_with_disks()) {
+                lines += " " + use_.cluster.name_of(each);
+            }
+            lines += "\n";
+        }
+    }
+    for (const node_id each : lines.empty() ? node_set{} : in_corosync_) {
+        node_set others = in_corosync_;
+        others.erase(each);
+        if (!corosync::would_be_quorate(use_.cluster, others, reaches_device_)) {
+            lines += "quorum " + use_.cluster.name_of(each) + "\n";
+        }
+    }
+    return lines;
+}
+
+// The fencer looks for Pacemaker's devices only seldom by itself.
+void node_supervisor::forecasts_changed() {
+    for (const auto& [name, resource] : use_.resources.all()) {
+        if (resource->is_pacemakers()) {
+            const status::pacemaker_forecast any = pacemaker_.forecast_of(name);
+            if (any.unknown.empty() &&
+                std::exchange(fenceable_by_pacemaker_, any.fenceable) != any.fenceable) {
+                use_.fencer().look_for_pacemaker_devices();
+            }
+            break;
+        }
+    }
+    publish();
+    node().ports.changed();
+}
+
+std::string node_supervisor::front_end_of(const std::string& resource) const {
+    const auto watch = watches_.find(resource);
+    const auto* const state = watch != watches_.end() && watch->second.sample().state
+                                  ? &*watch->second.sample().state
+                                  : nullptr;
+    return state != nullptr && !state->volumes.empty() ? state->volumes.front().chosen_front_end
+                                                       : "";
+}
+
+std::optional<lockstep::health> node_supervisor::engine_health(const std::string& resource) const {
+    const auto watch = watches_.find(resource);
+    if (watch == watches_.end()) {
+        return std::nullopt;
+    }
+    const supervision::engine_sample& sample = watch->second.sample();
+    if (sample.has_died || sample.silent_for >= 2 * supervision::second) {
+        return sample.has_died ? health_of_dead_engine() : health_of_silent_engine();
+    }
+    return sample.state ? std::optional(health_of(*sample.state)) : std::nullopt;
+}
+
+const supervision::takeover_outlook*
+node_supervisor::outlook_of(const std::string& resource) const {
+    const supervision::takeover_outlook* found = nullptr;
+    for (const auto& [id, reported] : health_) {
+        const auto its = reported.takeovers.find(resource);
+        if (its != reported.takeovers.end() &&
+            (id == node().self ||
+             (found == nullptr && node().arbiter.book().members().contains(id)))) {
+            found = &its->second;
+        }
+    }
+    return found;
+}
+
 void node_supervisor::feed_watchdog() {
     const auto before = watchdog_.facts();
     if (const auto fed = watchdog_.feed(use_.watchdog); !fed) {
@@ -296,6 +375,7 @@ node_health node_supervisor::own_health() const {
                               "the previous lockstepd died within seconds of its start",
                               "See journalctl -u lockstepd there"});
     }
+    std::ranges::copy(takeovers_.faults(), std::back_inserter(own.faults));
     for (const auto& [name, watch] : watches_) {
         own.faults.insert(own.faults.end(), watch.found().faults.begin(),
                           watch.found().faults.end());
@@ -309,6 +389,12 @@ node_health node_supervisor::own_health() const {
         own.needs_fencing |= resource->escalated() == escalation::fencing;
         if (resource->terms().has_disk) {
             own.settings[name] = supervision::digest_of(resource->terms());
+            own.takeovers[name] = {std::string(name_of(resource->terms().policy.by)),
+                                   resource->terms().protects && !resource->terms().two_primaries,
+                                   takeovers_.is_checked(*resource),
+                                   resource->is_pacemakers()
+                                       ? std::optional(pacemaker_.forecast_of(name))
+                                       : std::nullopt};
         }
         if (auto peers = supervision::unconnected_peers(*resource); !peers.empty()) {
             own.unconnected[name] = std::move(peers);

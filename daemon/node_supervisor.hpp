@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "agent/status/health.hpp"
 #include "daemon/configuration_watch.hpp"
 #include "daemon/corosync/cluster_settings.hpp"
 #include "daemon/fencing/facts.hpp"
@@ -18,6 +19,7 @@
 #include "daemon/probes/network_watch.hpp"
 #include "daemon/probes/resource_watch.hpp"
 #include "daemon/probes/scheduling_probe.hpp"
+#include "daemon/probes/takeover_probe.hpp"
 #include "daemon/probes/watchdog.hpp"
 #include "daemon/resources/local_resources.hpp"
 #include "daemon/supervision/cluster_faults.hpp"
@@ -60,6 +62,11 @@ public:
     std::vector<supervision::node_fault> faults() const;
     // The last report of each node, also of those that have left.
     const std::map<node_id, supervision::node_health>& health() const { return health_; }
+    // As this node's engine was last seen. None: it is not up, or is the in-kernel DRBD.
+    std::optional<lockstep::health> engine_health(const std::string& resource) const;
+    // This node's if it has a replica, or else that of any member. Null: no member has reported
+    // one.
+    const supervision::takeover_outlook* outlook_of(const std::string& resource) const;
     const std::optional<probes::watchdog_facts>& watchdog() const { return watchdog_.facts(); }
 
 private:
@@ -80,6 +87,9 @@ private:
     void time_replication_faults();
     void examine_resources();
     void examine_node();
+    std::string question_for_pacemaker() const;
+    void forecasts_changed();
+    std::string front_end_of(const std::string& resource) const;
     void feed_watchdog();
     void fence_stuck_nodes();
     supervision::node_health own_health() const;
@@ -88,6 +98,9 @@ private:
 
     qb_loop_t* const loop_;
     const parts use_;
+    probes::pacemaker_probe pacemaker_;
+    probes::takeover_probe takeovers_;
+    std::set<std::string> fenceable_by_pacemaker_;
     std::map<std::string, probes::resource_watch> watches_;
     std::map<node_id, other_node> others_;
     probes::directory_probe directory_;

@@ -1,10 +1,6 @@
 #include "daemon/pacemaker_follower.hpp"
 
-#include <sys/inotify.h>
-#include <unistd.h>
-
 #include <algorithm>
-#include <array>
 #include <filesystem>
 #include <utility>
 
@@ -16,8 +12,6 @@ namespace lockstep::daemon {
 
 namespace {
 
-// Where Pacemaker keeps its configuration: a new file takes the place of the old one.
-constexpr const char* configuration_directory = "/var/lib/pacemaker/cib";
 constexpr int nobody_there = 3; // see fence_handlers/wishes.hpp
 constexpr std::chrono::seconds again_after{10};
 constexpr std::chrono::minutes limit{5};
@@ -32,40 +26,17 @@ std::vector<std::string> installed_program(std::vector<std::string> words) {
 } // namespace
 
 pacemaker_follower::pacemaker_follower(qb_loop_t* loop, task what)
-    : loop_(loop), task_(std::move(what)), soon_(loop, [this] { run(); }) {
-    watch();
-}
-
-void pacemaker_follower::watch() {
-    const int descriptor = ::inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
-    if (descriptor < 0) {
-        return;
-    }
-    if (::inotify_add_watch(descriptor, configuration_directory, IN_MOVED_TO | IN_CLOSE_WRITE) <
-        0) {
-        ::close(descriptor);
-        return;
-    }
-    writes_ = std::make_unique<watched_descriptor>(loop_, descriptor, [this] { written(); });
-}
-
-void pacemaker_follower::written() {
-    std::array<char, 4096> events = {};
-    while (::read(writes_->descriptor(), events.data(), events.size()) > 0) {
-    }
-    is_written_ = true;
-    look();
-}
+    : loop_(loop), task_(std::move(what)), soon_(loop, [this] { run(); }), writes_(loop, [this] {
+          is_written_ = true;
+          look();
+      }) {}
 
 bool pacemaker_follower::is_news(const std::string& wishes) const {
     return told_ != wishes || (is_written_ && !wishes.empty());
 }
 
 void pacemaker_follower::look() {
-    if (!writes_) {
-        watch(); // it may have been installed meanwhile
-    }
-    if (!writes_ || program_ || has_failed_) {
+    if (!writes_.watch() || program_ || has_failed_) {
         return;
     }
     const auto wishes = task_.wishes();

@@ -14,8 +14,8 @@
 #include <string>
 #include <vector>
 
-#include "daemon/loop/descriptor.hpp"
 #include "daemon/loop/timer.hpp"
+#include "daemon/probes/cib_file_watch.hpp"
 #include "daemon/process/child_process.hpp"
 
 namespace lockstep::daemon {
@@ -39,8 +39,6 @@ public:
     void look();
 
 private:
-    void watch();
-    void written();
     void run();
     void ended(const child_end& end);
     void try_later();
@@ -53,7 +51,7 @@ private:
     bool has_failed_ = false;                     // and waits for a while, whatever happens
     std::chrono::steady_clock::time_point since_; // there is something to tell
     loop_timer soon_;
-    std::unique_ptr<watched_descriptor> writes_; // none: there is no Pacemaker on this node
+    probes::cib_file_watch writes_;
     std::unique_ptr<child_process> program_;
 };
 

@@ -5,6 +5,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "agent/status/forecast_json.hpp"
 #include "daemon/log.hpp"
 
 namespace lockstep::daemon {
@@ -41,13 +42,24 @@ json record_of(const arbiter::resource_record& record) {
                   {"moving", record.moving}};
 }
 
+const supervision::takeover_outlook* outlook_on(const status_sources& from, node_id node,
+                                                const std::string& resource) {
+    const auto health = from.supervisor.health().find(node);
+    if (health == from.supervisor.health().end() || !health->second.takeovers.contains(resource)) {
+        return nullptr;
+    }
+    return &health->second.takeovers.at(resource);
+}
+
 // As each node's daemon has said.
-json nodes_of(const placement::reports::of_nodes& reports,
-              const corosync::cluster_settings& cluster) {
+json nodes_of(const status_sources& from, const std::string& resource,
+              const placement::reports::of_nodes& reports) {
     json all = json::array();
     for (const auto& [node, reported] : reports) {
+        const auto* const outlook = outlook_on(from, node, resource);
         all.emplace_back(object{{"id", node},
-                                {"name", cluster.name_of(node)},
+                                {"name", from.cluster.name_of(node)},
+                                {"checked", outlook != nullptr && outlook->is_checked},
                                 {"running", reported.running},
                                 {"primary", reported.primary},
                                 {"up-to-date", reported.up_to_date},
@@ -93,10 +105,29 @@ json lost_disks_of(const status_sources& from, const std::string& resource) {
     return all;
 }
 
+// The scheduler on one node cannot know that Pacemaker hangs on another.
+void add_outlook(const status_sources& from, const std::string& name, json& into) {
+    const supervision::takeover_outlook* const outlook = from.supervisor.outlook_of(name);
+    if (outlook == nullptr) {
+        return;
+    }
+    into["promotion"] = outlook->promotion;
+    into["protects"] = outlook->protects;
+    if (auto forecast = outlook->pacemaker) {
+        for (const node_id each : from.resources.node().arbiter.book().members()) {
+            if (const auto* const its = outlook_on(from, each, name);
+                forecast->unknown.empty() && its != nullptr && its->pacemaker) {
+                forecast->unknown = its->pacemaker->unknown;
+            }
+        }
+        into["pacemaker"] = *forecast;
+    }
+}
+
 json resource_of(const status_sources& from, const std::string& name) {
     const known_of_resource known =
         from.resources.known_of(name, [&from](node_id node) { return from.cluster.name_of(node); });
-    json entry = {{"name", name}, {"nodes", nodes_of(known.reports, from.cluster)}};
+    json entry = {{"name", name}, {"nodes", nodes_of(from, name, known.reports)}};
     if (known.record != nullptr) {
         entry["record"] = record_of(*known.record);
     }
@@ -106,6 +137,7 @@ json resource_of(const status_sources& from, const std::string& name) {
     }
     entry["maintenance"] =
         from.supervisor.health().at(from.cluster.self).maintenance.contains(name);
+    add_outlook(from, name, entry);
     const auto found = from.resources.all().find(name);
     if (found == from.resources.all().end()) {
         return entry;
@@ -114,9 +146,13 @@ json resource_of(const status_sources& from, const std::string& name) {
     if (here.engine()) {
         entry["engine"] = engine_of(*here.engine());
     }
+    if (const auto seen = from.supervisor.engine_health(name)) {
+        entry["health"] = object{{"urgency", static_cast<int>(seen->how)},
+                                 {"sentence", seen->sentence},
+                                 {"warning", seen->warning}};
+    }
     const explanation why = explain(known);
-    constexpr std::array<std::string_view, 3> promotions = {"manual", "self", "pacemaker"};
-    entry["promotion"] = promotions.at(static_cast<std::size_t>(known.by));
+    entry["promotion"] = name_of(known.by);
     entry["protects"] = known.protects && !known.two_primaries;
     if (here.is_mesh()) {
         entry["has-all-hosts"] = here.has_all_hosts();
@@ -132,6 +168,7 @@ json resource_of(const status_sources& from, const std::string& name) {
 }
 
 json cluster_nodes(const status_sources& from, const arbiter::cluster_record& record) {
+    const arbiter::ledger& book = from.resources.node().arbiter.book();
     json all = json::array();
     for (const auto& [node, votes] : record.nodes) {
         const auto health = from.supervisor.health().find(node);
@@ -140,9 +177,25 @@ json cluster_nodes(const status_sources& from, const arbiter::cluster_record& re
              {"standby", health != from.supervisor.health().end() && health->second.standby},
              {"name", from.cluster.name_of(node)},
              {"votes", votes},
-             {"here", from.resources.node().arbiter.book().members().contains(node)}});
+             {"dispensable", book.would_decide_without(node, false)  ? "yes"
+                             : book.would_decide_without(node, true) ? "if-fenced"
+                                                                     : "no"},
+             {"here", book.members().contains(node)}});
     }
     return all;
+}
+
+json quorum_device_of(const status_sources& from) {
+    const std::string& host = from.cluster.quorum.device_host;
+    const arbiter::quorum_device& device = from.resources.node().arbiter.book().device();
+    const bool counts = device.may_take_vote() || device.has_vote();
+    std::string problem = corosync::why_device_is_ignored(from.cluster);
+    if (problem.empty() && !counts) {
+        problem = "The quorum device " + host +
+                  " counts only if both nodes are connected to it, and run lockstepd 0.3.0 or "
+                  "later: see corosync-qdevice-tool -s on each";
+    }
+    return object{{"host", host}, {"counts", counts}, {"problem", problem}};
 }
 
 json fencing_of(const fencing::fencing_facts& facts) {
@@ -234,8 +287,10 @@ std::string blocked_status_text(const corosync::cluster_settings& cluster,
     text["faults"].push_back(fault_of(name, fault));
     for (const auto& [resource, record] : state.resources) {
         if (!record.removed) {
-            text["resources"].emplace_back(
-                object{{"name", resource}, {"nodes", json::array()}, {"maintenance", false}});
+            text["resources"].emplace_back(object{{"name", resource},
+                                                  {"nodes", json::array()},
+                                                  {"maintenance", false},
+                                                  {"blocked", true}});
         }
     }
     return text.dump(-1, ' ', false, json::error_handler_t::replace);
@@ -253,6 +308,9 @@ std::string status_text(const status_sources& from) {
     if (from.membership) {
         text["corosync"] = {{"quorate", from.membership->quorate},
                             {"nodes", from.membership->nodes}};
+    }
+    if (!from.cluster.quorum.device.empty()) {
+        text["quorum-device"] = quorum_device_of(from);
     }
     text["fencing"] = fencing_of(from.fencing);
     if (const auto& armed = from.supervisor.watchdog()) {

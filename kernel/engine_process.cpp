@@ -143,6 +143,7 @@ result<> process::choose_device() {
             return fail(prepared.error().text(), "--device=ublk",
                         "--device=auto takes what the kernel has", 162);
         }
+        ublk_failure_ = prepared || !device::is_ublk_expected() ? "" : prepared.error().text();
         settings_.device = prepared ? settings_.device : device_choice::loop;
     }
     may_have_successor_ = settings_.recovery == device::recovery_choice::automatic

@@ -62,6 +62,10 @@ void process::set_discard_granularity(replica::volume_number volume,
 void process::describe_device(control::volume_snapshot& into) const {
     auto facts = front_ends_->block_device(static_cast<replica::volume_number>(into.volume));
     into.front_end = std::move(facts.front_end);
+    if (settings_.device_nodes) {
+        into.chosen_front_end = settings_.device == device::device_choice::loop ? "loop" : "ublk";
+        into.front_end_fallback = may_have_successor_ ? "" : ublk_failure_;
+    }
     into.device_outlives_engine = facts.outlives_engine;
     into.discard_granularity_bytes =
         volumes_->discard_granularity(static_cast<replica::volume_number>(into.volume));

@@ -36,6 +36,7 @@ FUZZERS = {
     "daemon/fencing/agent.hpp": "fencing/cluster_conf_fuzz.cpp",
     "daemon/fencing/cluster_conf.hpp": "fencing/cluster_conf_fuzz.cpp",
     "daemon/fencing/settings.hpp": "fencing/fencing_settings_fuzz.cpp",
+    "daemon/forecast/scheduler_report.hpp": "cib/scheduler_report_fuzz.cpp",
     "daemon/promoter/collective_unit.hpp": "promoter/collective_unit_fuzz.cpp",
     "daemon/promoter/service_settings.hpp": "promoter/service_settings_fuzz.cpp",
     "daemon/scores/attributes.hpp": "cib/cib_fuzz.cpp",

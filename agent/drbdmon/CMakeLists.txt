@@ -1,8 +1,8 @@
 pkg_check_modules(NCURSES REQUIRED IMPORTED_TARGET ncursesw)
 
 lockstep_room(agent/drbdmon
-  SOURCES changes.cpp observer.cpp picture.cpp
-  DEPENDS agent/drbdsetup kernel/base agent/status kernel/options kernel/state kernel/control/protocol
+  SOURCES changes.cpp cluster_watch.cpp observer.cpp picture.cpp
+  DEPENDS agent/daemon_client agent/drbdsetup kernel/base agent/status kernel/options kernel/state kernel/control/protocol
   PRIVATE fmt::fmt)
 
 add_executable(drbdmon command.cpp main.cpp terminal.cpp)

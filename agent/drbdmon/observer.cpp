@@ -27,7 +27,9 @@ std::string host_name() {
 } // namespace
 
 void observer::look(scene& into) {
+    cluster_.ask();
     engines_.look(into.resources, into.silent);
+    into.daemon = cluster_.answer();
     into.node = host_name();
     into.time = time_now();
     // The page looks only while somebody visits it.

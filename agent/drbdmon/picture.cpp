@@ -9,7 +9,6 @@
 #include <fmt/format.h>
 
 #include "agent/drbdmon/peers.hpp"
-#include "agent/status/health.hpp"
 
 namespace lockstep::drbdmon {
 
@@ -25,7 +24,7 @@ constexpr std::array<look, 3> look_of_urgency = {look::good, look::warning, look
 // A resource, and the lines that belong to it.
 struct block {
     std::string name;
-    urgency how = urgency::none;
+    status::verdict verdict;
     std::vector<line> lines;
 };
 
@@ -90,10 +89,10 @@ line row_of(const snapshot& resource, const control::connection_snapshot& connec
             {cut(disks, 21), look::plain}};
 }
 
-block block_of(const snapshot& resource, bool is_chosen, std::size_t columns) {
-    const health how = health_of(resource);
+block block_of(const snapshot& resource, const status::verdict& how, bool is_chosen,
+               std::size_t columns) {
     const look colour = look_of_urgency.at(static_cast<std::size_t>(how.how));
-    block made{resource.resource, how.how, {}};
+    block made{resource.resource, how, {}};
     for (const volume_snapshot& each : resource.volumes) {
         const std::string name = resource.volumes.size() == 1
                                      ? resource.resource
@@ -125,34 +124,34 @@ block block_of(const snapshot& resource, bool is_chosen, std::size_t columns) {
 
 std::vector<block> blocks_of(const scene& now, const std::string& chosen, std::size_t columns) {
     std::vector<block> all;
-    for (const std::string& each : now.silent) {
-        const look how = each == chosen ? look::chosen : look::bad;
-        all.push_back(
-            {each, urgency::at_once, {{{each, how}, {"  its engine does not answer", look::bad}}}});
-    }
+    auto verdicts = status::verdicts_of(now.daemon, now.resources, now.silent);
     for (const snapshot& each : now.resources) {
-        all.push_back(block_of(each, each.resource == chosen, columns));
+        all.push_back(block_of(each, verdicts.at(each.resource), each.resource == chosen, columns));
+        verdicts.erase(each.resource);
+    }
+    // No engine on this node answers for the others.
+    for (const auto& [name, verdict] : verdicts) {
+        snapshot unseen;
+        unseen.resource = name;
+        all.push_back(block_of(unseen, verdict, name == chosen, columns));
     }
     std::sort(all.begin(), all.end(), [](const block& one, const block& other) {
-        return one.how != other.how ? one.how > other.how : one.name < other.name;
+        return one.verdict.how != other.verdict.how ? one.verdict.how > other.verdict.how
+                                                    : one.name < other.name;
     });
     return all;
 }
 
 line head(const scene& now, const std::vector<block>& all, std::size_t columns) {
-    std::array<std::size_t, 3> count{};
-    for (const block& each : all) {
-        ++count.at(static_cast<std::size_t>(each.how));
-    }
     line made = {{now.node + "  ", look::strong}};
     if (all.empty()) {
         made.push_back({"no resource is up: drbdadm up all", look::plain});
     }
-    constexpr std::array<std::string_view, 3> words = {"safe", "not protected", "needs somebody"};
-    for (std::size_t at = count.size(); at-- > 0;) {
-        if (count.at(at) != 0) {
-            made.push_back(
-                {fmt::format("{}: {}  ", words.at(at), count.at(at)), look_of_urgency.at(at)});
+    for (const std::string_view label : {"needs somebody", "not protected", "in sync", "safe"}) {
+        const auto has_it = [label](const block& each) { return each.verdict.label() == label; };
+        if (const auto first = std::ranges::find_if(all, has_it); first != all.end()) {
+            made.push_back({fmt::format("{}: {}  ", label, std::ranges::count_if(all, has_it)),
+                            look_of_urgency.at(static_cast<std::size_t>(first->verdict.how))});
         }
     }
     std::size_t used = 0;

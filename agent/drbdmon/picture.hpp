@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "agent/status/verdict.hpp"
 #include "kernel/control/protocol/snapshot.hpp"
 
 namespace lockstep::drbdmon {
@@ -18,6 +19,7 @@ struct scene {
     std::vector<std::string> changes; // the newest last
     std::string chosen;               // a resource; empty: the first
     std::string says;                 // what a command has said, or is to be confirmed
+    status::daemon_answer daemon{};
 };
 
 enum class look : std::uint8_t { plain, strong, good, warning, bad, faint, chosen };

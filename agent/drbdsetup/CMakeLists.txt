@@ -5,7 +5,7 @@ lockstep_room(agent/drbdsetup
           proc_text.cpp program.cpp query_commands.cpp session.cpp sh_status_text.cpp show_text.cpp
           state_lines.cpp engine_watch.cpp commands_of_9.cpp grammar_of_9.cpp settings_of_9.cpp
           status_text.cpp usage.cpp wait_command.cpp wrapped_text.cpp forced_promotion.cpp
-          file_system_freeze.cpp
+          engine_kill.cpp file_system_freeze.cpp
   DEPENDS kernel/base kernel/options kernel/state kernel/format kernel/control/protocol
           agent/drbdmeta agent/status
   PRIVATE fmt::fmt nlohmann_json::nlohmann_json)

@@ -8,7 +8,7 @@
 #include <fmt/format.h>
 
 #include "agent/drbdsetup/wrapped_text.hpp"
-#include "agent/status/health.hpp"
+#include "agent/status/verdict.hpp"
 #include "kernel/control/protocol/state_words.hpp"
 
 namespace lockstep::drbdsetup {
@@ -306,7 +306,7 @@ void painter::peer_device(const control::peer_device_snapshot& volume) {
 }
 
 void painter::in_words() {
-    std::istringstream sentence(health_of(from_).sentence);
+    std::istringstream sentence(status::verdict_of({}, from_.resource, health_of(from_)).sentence);
     for (std::string word; sentence >> word;) {
         out_.add(2, " " + word);
     }

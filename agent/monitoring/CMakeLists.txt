@@ -1,8 +1,8 @@
 pkg_check_modules(MICROHTTPD REQUIRED IMPORTED_TARGET libmicrohttpd)
 
 lockstep_room(agent/monitoring
-  SOURCES cluster_watch.cpp connection_limits.cpp metrics_text.cpp page_state.cpp
-  DEPENDS agent/drbdmon agent/status agent/daemon_client kernel/base kernel/options kernel/state
+  SOURCES connection_limits.cpp metrics_text.cpp page_state.cpp
+  DEPENDS agent/drbdmon agent/status kernel/base kernel/options kernel/state
           kernel/control/protocol
   PRIVATE fmt::fmt nlohmann_json::nlohmann_json)
 

@@ -15,9 +15,8 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "agent/drbdmon/cluster_watch.hpp"
 #include "agent/drbdsetup/engines.hpp"
-#include "agent/monitoring/cluster_watch.hpp"
-#include "agent/status/health.hpp"
 
 namespace {
 
@@ -115,10 +114,8 @@ bool is_accepted(const wishes& by, const std::string& part) {
     return std::ranges::any_of(states, [&](const auto& each) { return contains(by.fine, each); });
 }
 
-int add_cluster_faults(const wishes& by, const words& checked, words& problems) {
-    monitoring::cluster_watch daemon;
-    daemon.ask();
-    const auto cluster = daemon.answer().value_or(status::cluster_status{});
+int add_cluster_faults(const wishes& by, const status::cluster_status& cluster,
+                       const words& checked, words& problems) {
     int worst = 0;
     const auto add = [&](const status::cluster_status::fault& each, const char* kind, int level) {
         if (each.resource.empty() || wants_all(by) || contains(checked, each.resource)) {
@@ -165,12 +162,16 @@ int check(const wishes& by) {
         fmt::print("DRBD UNKNOWN: only root may look into {}\n", where.root());
         return unknown;
     }
+    drbdmon::cluster_watch watch;
+    watch.ask();
+    const auto engines = drbdsetup::engines(where).look_at_all();
+    const status::daemon_answer daemon = watch.answer();
     int worst = 0;
     words problems;
     words numbers;
     words found;
     words checked;
-    for (const drbdsetup::sighting& each : drbdsetup::engines(where).look_at_all()) {
+    for (const drbdsetup::sighting& each : engines) {
         found.push_back(each.resource);
         if (!each.state) {
             worst = std::max(worst, 2);
@@ -181,7 +182,8 @@ int check(const wishes& by) {
             continue;
         }
         checked.push_back(each.resource);
-        const health judged = health_of(*each.state);
+        const status::verdict judged =
+            status::verdict_of(daemon, each.resource, health_of(*each.state));
         const int level = level_of(by, *each.state, judged.how);
         worst = std::max(worst, level);
         if (level != 0) {
@@ -203,7 +205,9 @@ int check(const wishes& by) {
         fmt::print("DRBD UNKNOWN: no such resource runs here\n");
         return unknown;
     }
-    worst = std::max(worst, add_cluster_faults(by, checked, problems));
+    if (daemon.status) {
+        worst = std::max(worst, add_cluster_faults(by, *daemon.status, checked, problems));
+    }
     std::string text = problems.empty()
                            ? fmt::format("{} {}", count, count == 1 ? "resource" : "resources")
                            : fmt::format("{}", fmt::join(problems, " "));

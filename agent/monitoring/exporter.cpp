@@ -23,7 +23,6 @@
 #include <microhttpd.h>
 
 #include "agent/drbdmon/observer.hpp"
-#include "agent/monitoring/cluster_watch.hpp"
 #include "agent/monitoring/connection_limits.hpp"
 #include "agent/monitoring/metrics_text.hpp"
 #include "agent/monitoring/page_state.hpp"
@@ -91,9 +90,9 @@ private:
 class this_node {
 public:
     std::string metrics() {
-        cluster_.ask();
+        observer_.cluster().ask();
         observer_.engines().look(measured_.resources, measured_.silent);
-        measured_.cluster = cluster_.answer();
+        measured_.daemon = observer_.cluster().answer();
         measured_.certificate_expiry = std::ranges::any_of(measured_.resources, uses_tls)
                                            ? certificate_.expiry()
                                            : std::nullopt;
@@ -101,15 +100,13 @@ public:
     }
 
     std::string page_state() {
-        cluster_.ask();
         observer_.look(now_);
-        return monitoring::page_state(now_, cluster_.answer());
+        return monitoring::page_state(now_);
     }
 
 private:
     drbdmon::observer observer_;
     drbdmon::scene now_;
-    monitoring::cluster_watch cluster_;
     certificate_watch certificate_;
     monitoring::node_view measured_{{}, {}, LOCKSTEP_VERSION};
 };

@@ -8,8 +8,6 @@
 
 #include <fmt/format.h>
 
-#include "agent/status/health.hpp"
-#include "agent/status/outlook.hpp"
 #include "kernel/control/protocol/promotion.hpp"
 #include "kernel/control/protocol/state_words.hpp"
 
@@ -27,6 +25,9 @@ constexpr std::array<std::string_view, 10> connections = {
 constexpr std::array<std::string_view, 10> disks = {
     "Diskless",     "Attaching", "Detaching", "Failed",     "Negotiating",
     "Inconsistent", "Outdated",  "DUnknown",  "Consistent", "UpToDate"};
+
+constexpr std::string_view services_help =
+    "Whether all services of the resource run on an online node";
 
 constexpr std::uint64_t kib = 1024;
 constexpr std::uint64_t sector = 512;
@@ -102,9 +103,6 @@ void add_resource(metrics& to, const snapshot& from, const std::string& name) {
             from.fails_io);
     to.flag("drbd_resource_maypromote", "Whether this node can be promoted", name, chance.possible);
     to.gauge("drbd_resource_promotionscore", "Promotion score of this node", name, chance.score);
-    to.gauge("lockstep_resource_urgency",
-             "0: healthy, 1: reduced redundancy, 2: an administrator must act", name,
-             static_cast<int>(health_of(from).how));
 }
 
 void add_peer_device(metrics& to, const control::peer_device_snapshot& from,
@@ -213,16 +211,30 @@ void add_cluster(metrics& to, const status::cluster_status& from) {
             return std::ranges::any_of(each.replicas, test,
                                        &status::cluster_status::replica::services);
         };
-        if (!each.maintenance && any_is([](const std::string& state) { return state != "none"; })) {
-            to.flag("lockstep_cluster_services_running",
-                    "Whether all services of the resource run on an online node",
-                    label("name", each.name),
+        if (each.pacemaker && each.pacemaker->has_service) {
+            to.flag("lockstep_cluster_services_running", services_help, label("name", each.name),
+                    each.pacemaker->down.empty());
+        } else if (!each.maintenance &&
+                   any_is([](const std::string& state) { return state != "none"; })) {
+            to.flag("lockstep_cluster_services_running", services_help, label("name", each.name),
                     any_is([](const std::string& state) { return state == "running"; }));
         }
-        if (each.recorded || each.was_recorded) {
+    }
+}
+
+void add_verdicts(metrics& to, const node_view& now) {
+    for (const auto& [resource, verdict] :
+         status::verdicts_of(now.daemon, now.resources, now.silent)) {
+        const std::string name = fmt::format("name=\"{}\"", label_text(resource));
+        to.gauge("lockstep_resource_urgency",
+                 "0: healthy, 1: not protected, 2: an administrator must act", name,
+                 static_cast<int>(verdict.how));
+        if (const auto* const known =
+                now.daemon.status ? now.daemon.status->find(resource) : nullptr;
+            known != nullptr && known->was_recorded) {
             to.flag("lockstep_cluster_resource_safe",
-                    "Whether the resource would survive the loss of its Primary",
-                    label("name", each.name), status::outlook_of(from, each).safe);
+                    "Whether the resource would survive the loss of each node", name,
+                    verdict.after_loss != status::takeover::not_promised);
         }
     }
 }
@@ -273,10 +285,11 @@ std::string metrics_text(const node_view& now) {
         }
     }
     all.flag("lockstep_daemon_answers", "Whether lockstepd runs here, and answers", "",
-             now.cluster.has_value());
-    if (now.cluster) {
-        add_cluster(all, *now.cluster);
+             now.daemon.status.has_value());
+    if (now.daemon.status) {
+        add_cluster(all, *now.daemon.status);
     }
+    add_verdicts(all, now);
     return all.text();
 }
 

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "agent/status/cluster_status.hpp"
+#include "agent/status/verdict.hpp"
 #include "kernel/control/protocol/snapshot.hpp"
 
 namespace lockstep::monitoring {
@@ -16,7 +16,7 @@ struct node_view {
     std::vector<control::snapshot> resources;
     std::vector<std::string> silent; // whose engines run, and do not answer
     std::string version;
-    std::optional<status::cluster_status> cluster = std::nullopt; // none: no lockstepd answers
+    status::daemon_answer daemon{};
     // Seconds since 1970, or 0 if the files can't be read. None: no connection uses TLS.
     std::optional<std::int64_t> certificate_expiry = std::nullopt;
 };

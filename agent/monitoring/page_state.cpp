@@ -3,8 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "agent/drbdmon/peers.hpp"
-#include "agent/status/health.hpp"
-#include "agent/status/outlook.hpp"
+#include "agent/status/verdict.hpp"
 
 namespace lockstep::monitoring {
 
@@ -36,17 +35,19 @@ json volume_for_page(const control::snapshot& resource,
     return entry;
 }
 
-json resource_for_page(const std::string& name, std::string_view role, const health& how) {
+json resource_for_page(const std::string& name, std::string_view role, const status::verdict& how) {
     json entry;
     entry["name"] = name;
     entry["role"] = role;
     entry["urgency"] = static_cast<int>(how.how);
+    entry["label"] = how.label();
     entry["sentence"] = how.sentence;
     entry["volumes"] = json::array();
     return entry;
 }
 
-json cluster_for_page(const status::cluster_status& cluster) {
+json cluster_for_page(const status::cluster_status& cluster,
+                      const std::map<std::string, status::verdict>& verdicts) {
     json all = {{"majority", cluster.majority},
                 {"history", cluster.history},
                 {"nodes", json::array()},
@@ -75,9 +76,10 @@ json cluster_for_page(const status::cluster_status& cluster) {
                                 {"connected", replica.connected},
                                 {"services", replica.services}});
         }
-        const status::outlook judged = status::outlook_of(cluster, each);
+        const auto found = verdicts.find(each.name);
+        const status::verdict judged = found != verdicts.end() ? found->second : status::verdict{};
         all["resources"].push_back({{"name", each.name},
-                                    {"safe", judged.safe},
+                                    {"safe", judged.after_loss != status::takeover::not_promised},
                                     {"sentence", judged.sentence},
                                     {"replicas", replicas}});
     }
@@ -86,25 +88,25 @@ json cluster_for_page(const status::cluster_status& cluster) {
 
 } // namespace
 
-std::string page_state(const drbdmon::scene& now,
-                       const std::optional<status::cluster_status>& cluster) {
+std::string page_state(const drbdmon::scene& now) {
+    auto verdicts = status::verdicts_of(now.daemon, now.resources, now.silent);
     json all = {{"node", now.node}, {"time", now.time}, {"changes", now.changes}};
-    if (cluster) {
-        all["cluster"] = cluster_for_page(*cluster);
+    if (now.daemon.status) {
+        all["cluster"] = cluster_for_page(*now.daemon.status, verdicts);
     }
     json& resources = all["resources"] = json::array();
-    for (const std::string& each : now.silent) {
-        resources.push_back(
-            resource_for_page(each, "", {urgency::at_once, "Its engine does not answer."}));
-    }
     for (const control::snapshot& each : now.resources) {
         resources.push_back(
-            resource_for_page(each.resource, state::name(each.role), health_of(each)));
+            resource_for_page(each.resource, state::name(each.role), verdicts.at(each.resource)));
+        verdicts.erase(each.resource);
         for (const control::volume_snapshot& volume : each.volumes) {
             for (const control::connection_snapshot& connection : each.connections) {
                 resources.back()["volumes"].push_back(volume_for_page(each, connection, volume));
             }
         }
+    }
+    for (const auto& [name, verdict] : verdicts) {
+        resources.push_back(resource_for_page(name, "", verdict));
     }
     return all.dump(-1, ' ', false, json::error_handler_t::replace);
 }

@@ -4,12 +4,10 @@
 #include <string>
 
 #include "agent/drbdmon/picture.hpp"
-#include "agent/status/cluster_status.hpp"
 
 namespace lockstep::monitoring {
 
 // Names and states, and no options: those may hold secrets.
-std::string page_state(const drbdmon::scene& now,
-                       const std::optional<status::cluster_status>& cluster = {});
+std::string page_state(const drbdmon::scene& now);
 
 } // namespace lockstep::monitoring

@@ -1,10 +1,12 @@
 #include "agent/status/cluster_status.hpp"
 
 #include <algorithm>
+#include <map>
 
 #include <fmt/chrono.h>
 #include <nlohmann/json.hpp>
 
+#include "agent/status/forecast_json.hpp"
 #include "kernel/base/local_time.hpp"
 
 namespace lockstep::status {
@@ -33,13 +35,65 @@ bool can_be_fenced(const std::string& node, const json& fencing, const cluster_s
     return false;
 }
 
-cluster_status::resource resource_of(const json& from) {
+using node_names = std::map<std::uint32_t, std::string>;
+
+cluster_status::record record_of(const json& from, const node_names& names) {
+    const auto named = [&names](const json& node) {
+        const auto found = names.find(node.get<std::uint32_t>());
+        return found != names.end() ? found->second : std::to_string(node.get<std::uint32_t>());
+    };
+    const json& primary = from.at("primary");
+    cluster_status::record made{primary.is_null() ? "" : named(primary),
+                                {},
+                                from.at("held").get<bool>(),
+                                from.at("moving").get<bool>()};
+    for (const json& each : from.at("in-sync")) {
+        made.in_sync.push_back(named(each));
+    }
+    return made;
+}
+
+void take_local_parts(const json& from, cluster_status::resource& into) {
+    if (from.contains("health")) {
+        const json& engine = from.at("health");
+        into.engine = {static_cast<urgency>(std::clamp(engine.at("urgency").get<int>(), 0, 2)),
+                       engine.at("sentence"), engine.value("warning", "")};
+    }
+    for (const json& each : from.value("services", json::array())) {
+        into.steps.push_back({each.at("name"), each.at("state"), each.at("problem")});
+    }
+    for (const json& each : from.value("failed-disks", json::array())) {
+        into.explanations.push_back(each.at("explanation"));
+    }
+    if (from.contains("explanation")) {
+        into.explanations.push_back(from.at("explanation"));
+    }
+}
+
+cluster_status::voter::dispensable dispensable_of(const std::string& word) {
+    using answer = cluster_status::voter::dispensable;
+    return word == "yes"         ? answer::yes
+           : word == "if-fenced" ? answer::if_fenced
+           : word == "no"        ? answer::no
+                                 : answer::unknown;
+}
+
+cluster_status::resource resource_of(const json& from, const node_names& names) {
     cluster_status::resource resource;
     from.at("name").get_to(resource.name);
     resource.promotion = from.value("promotion", "");
     resource.protects = from.value("protects", true);
     resource.recorded = from.contains("record");
     resource.was_recorded = resource.recorded || from.contains("last-record");
+    if (resource.was_recorded) {
+        resource.last_record =
+            record_of(from.at(resource.recorded ? "record" : "last-record"), names);
+    }
+    resource.was_recorded |= from.value("blocked", false);
+    if (from.contains("pacemaker")) {
+        resource.pacemaker = from.at("pacemaker").get<pacemaker_forecast>();
+    }
+    take_local_parts(from, resource);
     resource.maintenance = from.value("maintenance", false);
     if (from.contains("has-all-hosts")) {
         resource.has_all_hosts = from.at("has-all-hosts").get<bool>();
@@ -55,9 +109,10 @@ cluster_status::resource resource_of(const json& from) {
         };
         const bool on_record =
             std::count(in_sync.begin(), in_sync.end(), each.at("id").get<std::uint32_t>()) != 0;
-        resource.replicas.push_back({each.at("name").get<std::string>(), is("primary"),
-                                     on_record && is("up-to-date"), is("connected"), is("able"),
-                                     each.value("trouble", ""), each.value("services", "none")});
+        resource.replicas.push_back(
+            {each.at("name").get<std::string>(), is("primary"), on_record && is("up-to-date"),
+             is("connected"), is("able"), each.value("trouble", ""), each.value("services", "none"),
+             each.value("checked", false), is("running"), is("up-to-date")});
     }
     return resource;
 }
@@ -82,8 +137,9 @@ cluster_status cluster_of(const json& from) {
     from.at("view").get_to(status.view);
     status.members = from.at("members").size();
     for (const json& each : from.at("fencing").at("devices")) {
-        status.devices.push_back(
-            {each.at("name").get<std::string>(), each.at("health").get<std::string>() == "broken"});
+        status.devices.push_back({each.at("name").get<std::string>(),
+                                  each.at("health").get<std::string>() == "broken",
+                                  each.value("complaint", "")});
     }
     for (const auto& [key, list] :
          {std::pair{"faults", &status.faults}, {"warnings", &status.warnings}}) {
@@ -95,18 +151,24 @@ cluster_status cluster_of(const json& from) {
     for (const json& each : from.value("history", json::array())) {
         status.history.push_back(failover_line(each));
     }
+    status.watchdog = from.value(json::json_pointer("/watchdog/explanation"), "");
+    status.quorum_device = from.value(json::json_pointer("/quorum-device/problem"), "");
+    node_names names;
     if (const char* const key = from.contains("nodes") ? "nodes" : "last-nodes";
         from.contains(key)) {
         for (const json& each : from.at(key)) {
             const auto name = each.at("name").get<std::string>();
             status.voters.push_back(
                 {name, each.at("votes").get<std::uint32_t>(), each.at("here").get<bool>(),
-                 can_be_fenced(name, from.at("fencing"), status), each.value("standby", false)});
+                 can_be_fenced(name, from.at("fencing"), status), each.value("standby", false),
+                 dispensable_of(each.value("dispensable", ""))});
+            names[each.value("id", 0U)] = name;
         }
     }
     for (const json& each : from.at("resources")) {
-        status.resources.push_back(resource_of(each));
+        status.resources.push_back(resource_of(each, names));
     }
+    std::ranges::sort(status.resources, {}, &cluster_status::resource::name);
     return status;
 }
 
@@ -115,6 +177,11 @@ cluster_status cluster_of(const json& from) {
 std::string cluster_status::fault::line(std::string_view kind) const {
     return fmt::format("{} {} on {}: {}.{}", part, kind, node, text,
                        remedy.empty() ? "" : " " + remedy + ".");
+}
+
+const cluster_status::resource* cluster_status::find(std::string_view name) const {
+    const auto found = std::ranges::lower_bound(resources, name, std::less<>(), &resource::name);
+    return found != resources.end() && found->name == name ? &*found : nullptr;
 }
 
 result<cluster_status> parse_cluster_status(std::string_view text) {

@@ -1,4 +1,4 @@
-// What `lockstep status --json` says, as far as other programs go by it.
+// The state of the cluster, read from what `lockstep status --json` prints.
 #pragma once
 
 #include <cstddef>
@@ -8,21 +8,28 @@
 #include <string_view>
 #include <vector>
 
+#include "agent/status/health.hpp"
+#include "agent/status/pacemaker_forecast.hpp"
 #include "kernel/base/error.hpp"
 
 namespace lockstep::status {
 
 struct cluster_status {
     struct voter {
+        // Whether the other nodes could decide without it, by the arbiter's own count.
+        enum class dispensable : std::uint8_t { unknown, no, if_fenced, yes };
+
         std::string name;
         std::uint32_t votes = 1;
         bool here = false;
         bool can_be_fenced = false;
         bool standby = false;
+        dispensable is_dispensable = dispensable::unknown;
     };
     struct fencing_device {
         std::string name;
         bool broken = false;
+        std::string complaint{};
     };
     struct replica {
         std::string node;
@@ -32,18 +39,37 @@ struct cluster_status {
         bool able = false;
         std::string trouble{};
         std::string services = "none";
+        bool is_checked = false; // it has checked that it could take over
+        bool is_running = true;  // its engine
+        bool is_up_to_date = false;
+    };
+    struct record {
+        std::string primary; // empty: none
+        std::vector<std::string> in_sync;
+        bool is_held = false;
+        bool is_moving = false;
+    };
+    struct step {
+        std::string name;
+        std::string state;
+        std::string problem;
     };
     struct resource {
         std::string name;
         bool recorded = false;
         bool held = false;
-        std::string
-            promotion; // as in lockstep.conf; empty: this node has no replica, and can't tell
-        bool protects = true; // one Primary, protocol C, fencing resource-and-stonith
+        std::string promotion; // as in lockstep.conf; empty: no online node has said
+        bool protects = true;  // one Primary, protocol C, fencing resource-and-stonith
         std::vector<replica> replicas;
         std::optional<bool> has_all_hosts{}; // of a mesh that this node belongs to
         bool maintenance = false;
         bool was_recorded = false; // also without a majority
+        std::optional<record> last_record{};
+        std::optional<pacemaker_forecast> pacemaker{};
+        // These are about this node.
+        std::optional<health> engine{};
+        std::vector<step> steps{};
+        std::vector<std::string> explanations{};
     };
     struct fault {
         std::string node;
@@ -64,10 +90,14 @@ struct cluster_status {
     std::size_t members = 0; // daemons in the group, voters or not
     std::vector<voter> voters;
     std::vector<fencing_device> devices;
-    std::vector<resource> resources;
+    std::vector<resource> resources; // sorted by name
     std::vector<fault> faults{};
     std::vector<std::string> history{}; // a line for each failover, the oldest first
     std::vector<fault> warnings{};      // slow parts, and faults that have just ended
+    std::string watchdog{};             // a sentence about it; empty: none is armed
+    std::string quorum_device{};        // why the vote of the configured one does not count
+
+    const resource* find(std::string_view name) const;
 };
 
 // A resource takes about a kibibyte.

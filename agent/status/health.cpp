@@ -132,6 +132,17 @@ health differing_from(const snapshot& of, std::string_view peers) {
                 peers, of.resource)};
 }
 
+bool is_synchronous(const snapshot& of) {
+    return std::ranges::all_of(of.connections, [](const connection_snapshot& each) {
+        return each.net.protocol == options::protocol::c;
+    });
+}
+
+health asynchronous() {
+    return {urgency::none, "Connected: all disks are UpToDate, but without protocol C a peer may "
+                           "lack the last writes."};
+}
+
 health connected(const snapshot& of) {
     const bool nobody_has_data = any_volume(of, [&of](const volume_snapshot& each) {
         return is_behind(each) && peer_disk(of, each) <= disk::outdated;
@@ -165,12 +176,14 @@ health connected(const snapshot& of) {
                         [](const auto& each) { return each.out_of_sync_kib != 0; })) {
         return differing_from(of, "the peer");
     }
-    if (is_primary(of)) {
-        return {
-            urgency::none,
-            "Safe: both nodes are UpToDate. If this node failed now, the peer could be promoted."};
+    if (!is_synchronous(of)) {
+        return asynchronous();
     }
-    return {urgency::none, "Safe: both nodes are UpToDate."};
+    if (is_primary(of)) {
+        return {urgency::none, "In sync: both nodes are UpToDate. If this node failed now, the "
+                               "peer could be promoted."};
+    }
+    return {urgency::none, "In sync: both nodes are UpToDate."};
 }
 
 // The peers towards which that holds for some volume: "beta, gamma".
@@ -271,7 +284,10 @@ health of_mesh(const snapshot& of) {
     if (const std::string peers = differing_peers(of); !peers.empty()) {
         return differing_from(of, peers);
     }
-    return {urgency::none, "Safe: all nodes are connected, and all disks are UpToDate."};
+    if (!is_synchronous(of)) {
+        return asynchronous();
+    }
+    return {urgency::none, "In sync: all nodes are connected, and all disks are UpToDate."};
 }
 
 } // namespace
@@ -328,17 +344,20 @@ health health_of(const snapshot& of) {
     health found = health_of_data(of);
     for (const connection_snapshot& link : of.connections) {
         if (!link.security_warning.empty()) {
-            auto& [how, text] = found;
-            const auto& peer = link.peer;
-            if (how == urgency::none) {
-                text.clear();
-            }
-            text += fmt::format("{}{}{}", text.empty() ? "" : " ", peer ? peer->name + ": " : "",
-                                link.security_warning);
-            how = std::max(how, urgency::soon);
+            found.warning +=
+                fmt::format("{}{}{}", found.warning.empty() ? "" : " ",
+                            link.peer ? link.peer->name + ": " : "", link.security_warning);
         }
     }
     return found;
+}
+
+health health_of_silent_engine() {
+    return {urgency::at_once, "Its engine does not answer."};
+}
+
+health health_of_dead_engine() {
+    return {urgency::at_once, "Its engine has died."};
 }
 
 } // namespace lockstep

@@ -1,5 +1,5 @@
-// Whether a resource is safe, what would happen if this node died now, and what to do about it: one
-// sentence for people, and how urgent it is for programs. Pure.
+// The state of a resource's replicas, as one engine sees it: a sentence for people, and how urgent
+// it is for programs. It is one input of verdict.hpp, which alone may say "Safe". Pure.
 #pragma once
 
 #include <cstdint>
@@ -18,11 +18,14 @@ enum class urgency : std::uint8_t {
 struct health {
     urgency how = urgency::none;
     std::string sentence;
+    std::string warning{}; // about the security of the links, in sentences
 
     friend bool operator==(const health&, const health&) = default;
 };
 
 health health_of(const control::snapshot& resource);
+health health_of_silent_engine();
+health health_of_dead_engine();
 // Its disk has requests, and has completed none for eight seconds.
 bool is_hung(const control::volume_snapshot& volume);
 

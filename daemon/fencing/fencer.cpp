@@ -317,6 +317,12 @@ void fencer::check_devices_now() {
     parts_->devices.check_now();
 }
 
+void fencer::look_for_pacemaker_devices() {
+    if (parts_->cluster_manager) {
+        parts_->cluster_manager->look_for_devices();
+    }
+}
+
 bool fencer::has_device(node_id node) const {
     return parts_->has_device(node);
 }

@@ -58,6 +58,7 @@ public:
     void members(const node_set& now);
 
     void check_devices_now();
+    void look_for_pacemaker_devices();
     fencing_facts facts() const;
 
 private:

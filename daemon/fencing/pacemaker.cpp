@@ -1,5 +1,6 @@
 #include "daemon/fencing/pacemaker.hpp"
 
+#include <csignal>
 #include <filesystem>
 #include <utility>
 
@@ -37,6 +38,14 @@ pacemaker::pacemaker(qb_loop_t* loop, std::string client, std::vector<std::strin
 bool pacemaker::has_device(const std::string& node) const {
     const auto found = has_device_.find(node);
     return runs_ && found != has_device_.end() && found->second;
+}
+
+void pacemaker::look_for_devices() {
+    if (watcher_ == nullptr) {
+        later_.set({});
+    } else {
+        watcher_->send_signal(SIGURG);
+    }
 }
 
 // --- what it says by itself ---

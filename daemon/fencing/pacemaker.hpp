@@ -36,6 +36,8 @@ public:
     bool runs() const { return runs_; }
     const std::string& complaint() const { return complaint_; } // what was the last problem
     bool has_device(const std::string& node) const;
+    // Pacemaker runs, and its devices may have changed.
+    void look_for_devices();
 
     // One at a time for each node. It counts if that was done within `fresh` before.
     void fence(const std::string& node, power action, std::chrono::seconds limit,

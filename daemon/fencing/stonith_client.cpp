@@ -7,6 +7,7 @@
 //           device NODE yes|no       it has a device for the node
 //           action off|reboot        what Pacemaker does to a lost node by itself
 //           fenced NODE              it has turned the node off, whoever asked for that
+//       SIGURG makes it look for devices again.
 //   lockstep-stonith fence NODE off|reboot LIMIT FRESH
 //       Has the node turned off. LIMIT: seconds for each device; FRESH: it counts if that was done
 //       within so many seconds before.
@@ -47,6 +48,8 @@ constexpr int query_seconds = 20;
 constexpr int nobody_asked = 3;
 constexpr int library_unusable = 4;
 
+volatile sig_atomic_t is_asked_to_look = 0;
+
 int seconds(const char* text) {
     return static_cast<int>(std::strtol(text, nullptr, 10));
 }
@@ -82,12 +85,25 @@ void told(stonith_t*, stonith_event_t* of) {
     }
 }
 
+// SIGURG is blocked at all other times, so that it interrupts no call of Pacemaker's library.
+void wait_for_event(pollfd& ready, std::int64_t limit_ms) {
+    const timespec limit = {limit_ms / 1000, limit_ms % 1000 * 1'000'000};
+    sigset_t none;
+    ::sigemptyset(&none);
+    ::ppoll(&ready, 1, &limit, &none);
+}
+
 class watcher {
 public:
     watcher(const fencing_library& by, std::vector<std::string> nodes)
         : by_(by), nodes_(std::move(nodes)) {}
 
     [[noreturn]] void run() {
+        sigset_t urgent;
+        ::sigemptyset(&urgent);
+        ::sigaddset(&urgent, SIGURG);
+        ::sigprocmask(SIG_BLOCK, &urgent, nullptr);
+        ::signal(SIGURG, [](int) { is_asked_to_look = 1; });
         for (;;) {
             stonith_t* const fencer = by_.make();
             int descriptor = -1;
@@ -117,6 +133,11 @@ private:
         std::chrono::seconds pause = devices_again_first;
         pollfd ready = {descriptor, POLLIN, 0};
         do {
+            if (is_asked_to_look != 0) {
+                is_asked_to_look = 0;
+                due = clock::now();
+                pause = devices_again_first;
+            }
             if (clock::now() >= due) {
                 look_for_devices(fencer);
                 due = clock::now() + pause;
@@ -125,7 +146,7 @@ private:
             const auto left =
                 std::chrono::ceil<std::chrono::milliseconds>(due - clock::now()).count();
             ready.revents = 0;
-            ::poll(&ready, 1, static_cast<int>(std::max<std::int64_t>(left, 0)));
+            wait_for_event(ready, std::max<std::int64_t>(left, 0));
         } while ((ready.revents & (POLLHUP | POLLERR | POLLNVAL)) == 0 && by_.dispatch(fencer));
     }
 

@@ -31,7 +31,7 @@ int complain(const std::string& text) {
     return code_no_answer;
 }
 
-struct options {
+struct client_options {
     std::uint32_t wait_s = 30;
     bool as_json = false;
 };
@@ -57,7 +57,7 @@ void warn_of_force(const request& move) {
     }
 }
 
-int run(const request& what, const options& how) {
+int run(const request& what, const client_options& how) {
     std::string why;
     const auto said = daemon::ask(what, std::chrono::seconds(how.wait_s), [&] {
         why = what.what == verb::promote ? what_it_waits_for(what.resource) : "";
@@ -113,7 +113,7 @@ int run_setup(const CLI::App& command) {
 
 int main(int argc, char** argv) try {
     request what;
-    options how;
+    client_options how;
     CLI::App program("lockstep: the cluster's view of its replicated resources");
     program.set_version_flag("--version", LOCKSTEP_VERSION);
     program.require_subcommand(1);

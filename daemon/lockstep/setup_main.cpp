@@ -16,8 +16,8 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "agent/monitoring/cluster_watch.hpp"
-#include "agent/status/outlook.hpp"
+#include "agent/drbdmon/cluster_watch.hpp"
+#include "agent/status/verdict.hpp"
 #include "daemon/cman/conversion.hpp"
 #include "daemon/doctor/checks.hpp"
 #include "daemon/doctor/report.hpp"
@@ -102,13 +102,14 @@ void add_doctor(CLI::App& program, doctor_options& into) {
 
 // This is no finding: the exit code and the counts are about the configuration.
 void print_cluster_health() {
-    monitoring::cluster_watch watch;
+    drbdmon::cluster_watch watch;
     watch.ask();
-    const auto cluster = watch.answer();
-    if (cluster &&
-        (!cluster->faults.empty() || std::ranges::any_of(cluster->resources, [&](const auto& each) {
-            return each.was_recorded && !status::outlook_of(*cluster, each).safe;
-        }))) {
+    const status::daemon_answer said = watch.answer();
+    if (said.status &&
+        (!said.status->faults.empty() ||
+         std::ranges::any_of(status::verdicts_of(said, {}, {}), [](const auto& each) {
+             return each.second.after_loss == status::takeover::not_promised;
+         }))) {
         fmt::print("The running cluster is not healthy: see lockstep status.\n");
     }
 }

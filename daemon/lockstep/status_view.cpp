@@ -1,14 +1,14 @@
 #include "daemon/lockstep/status_view.hpp"
 
 #include <ctime>
-#include <map>
 
 #include <fmt/chrono.h>
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
 #include "agent/status/cluster_status.hpp"
-#include "agent/status/outlook.hpp"
+#include "agent/status/verdict.hpp"
 #include "kernel/base/local_time.hpp"
 
 namespace lockstep::daemon {
@@ -16,144 +16,95 @@ namespace lockstep::daemon {
 namespace {
 
 using json = nlohmann::json;
-using node_names = std::map<std::uint32_t, std::string>;
+using status::cluster_status;
 
 std::string text(const json& from, const char* key) {
     return from.at(key).get<std::string>();
 }
 
-json voters_of(const json& all) {
-    return all.value("nodes", all.value("last-nodes", json::array()));
-}
-
-std::string head(const json& all) {
-    std::string nodes;
-    for (const json& each : voters_of(all)) {
-        const auto votes = each.at("votes").get<std::uint32_t>();
-        nodes += fmt::format("  {}{}{}\n", text(each, "name"),
-                             votes == 1 ? "" : fmt::format(", {} votes", votes),
-                             !each.at("here").get<bool>()   ? ": its daemon is offline"
-                             : each.value("standby", false) ? ": on standby"
-                                                            : "");
+std::string head(const cluster_status& all) {
+    std::string lines = fmt::format("{}: {}{}\n", all.self,
+                                    all.majority ? "a majority is here" : "no majority is here",
+                                    all.standby ? "; this node is on standby" : "");
+    for (const cluster_status::voter& each : all.voters) {
+        lines += fmt::format("  {}{}{}\n", each.name,
+                             each.votes == 1 ? "" : fmt::format(", {} votes", each.votes),
+                             !each.here     ? ": its daemon is offline"
+                             : each.standby ? ": on standby"
+                                            : "");
     }
-    return fmt::format("{}: {}{}\n", text(all, "name"),
-                       all.at("majority").get<bool>() ? "a majority is here"
-                                                      : "no majority is here",
-                       all.at("standby").get<bool>() ? "; this node is on standby" : "") +
-           nodes;
-}
-
-node_names names_of(const json& all) {
-    node_names names;
-    for (const json& each : voters_of(all)) {
-        names[each.at("id").get<std::uint32_t>()] = text(each, "name");
+    for (const cluster_status::fencing_device& each : all.devices) {
+        lines +=
+            each.broken ? fmt::format("  fencing device {}: {}\n", each.name, each.complaint) : "";
     }
-    return names;
+    return lines;
 }
 
-std::string named(const node_names& names, const json& node) {
-    const auto found = names.find(node.get<std::uint32_t>());
-    return found != names.end() ? found->second : std::to_string(node.get<std::uint32_t>());
-}
-
-std::string record_line(const json& record, const node_names& names) {
-    std::string in_sync;
-    for (const json& each : record.at("in-sync")) {
-        in_sync += " " + named(names, each);
+std::string record_line(const cluster_status::resource& of) {
+    if (!of.last_record) {
+        return "  no record of it is committed\n";
     }
-    const json& primary = record.at("primary");
-    return fmt::format(
-        "  primary: {}, in sync:{}{}{}\n", primary.is_null() ? "none" : named(names, primary),
-        in_sync.empty() ? " none" : in_sync, record.at("held").get<bool>() ? ", on hold" : "",
-        record.at("moving").get<bool>() ? ", to be moved" : "");
+    const cluster_status::record& record = *of.last_record;
+    return fmt::format("  {}primary: {}, in sync: {}{}{}\n", of.recorded ? "" : "last known, ",
+                       record.primary.empty() ? "none" : record.primary,
+                       record.in_sync.empty() ? "none"
+                                              : fmt::format("{}", fmt::join(record.in_sync, " ")),
+                       record.is_held ? ", on hold" : "", record.is_moving ? ", to be moved" : "");
 }
 
-std::string node_line(const json& node, bool is_in_maintenance) {
-    const auto said = [&](const char* key, const char* yes, const char* no) {
-        return node.at(key).get<bool>() ? yes : no;
-    };
-    if (!node.at("running").get<bool>()) {
-        return fmt::format("  {}: no engine runs\n", text(node, "name"));
+std::string node_line(const cluster_status::replica& of, bool is_in_maintenance) {
+    if (!of.is_running) {
+        return fmt::format("  {}: no engine runs\n", of.node);
     }
-    const std::string services = is_in_maintenance && text(node, "services") == "running"
-                                     ? "not monitored"
-                                     : text(node, "services");
-    const std::string trouble = text(node, "trouble");
-    return fmt::format(
-        "  {}: {}, {}, {}{}{}\n", text(node, "name"), said("primary", "Primary", "Secondary"),
-        said("up-to-date", "UpToDate", "not UpToDate"),
-        said("connected", "connected", "not connected"),
-        services == "none" ? "" : ", services " + services, trouble.empty() ? "" : "; " + trouble);
+    const std::string services =
+        is_in_maintenance && of.services == "running" ? "not monitored" : of.services;
+    return fmt::format("  {}: {}, {}, {}{}{}\n", of.node, of.primary ? "Primary" : "Secondary",
+                       of.is_up_to_date ? "UpToDate" : "not UpToDate",
+                       of.connected ? "connected" : "not connected",
+                       services == "none" ? "" : ", services " + services,
+                       of.trouble.empty() ? "" : "; " + of.trouble);
 }
 
-std::string step_lines(const json& entry) {
-    std::string all;
-    for (const json& each : entry.value("services", json::array())) {
-        const std::string problem = text(each, "problem");
-        all += fmt::format("    {}: {}{}\n", text(each, "name"), text(each, "state"),
-                           problem.empty()
-                               ? ""
-                               : (text(each, "state") == "running" ? "; last failure: " : "; ") +
-                                     problem);
-    }
-    return all;
-}
-
-std::string broken_devices(const json& fencing) {
+std::string step_lines(const cluster_status::resource& of) {
     std::string lines;
-    for (const json& each : fencing.at("devices")) {
-        if (text(each, "health") == "broken") {
-            lines += fmt::format("  fencing device {}: {}\n", text(each, "name"),
-                                 text(each, "complaint"));
+    for (const cluster_status::step& each : of.steps) {
+        lines +=
+            fmt::format("    {}: {}{}\n", each.name, each.state,
+                        each.problem.empty()
+                            ? ""
+                            : (each.state == "running" ? "; last failure: " : "; ") + each.problem);
+    }
+    return lines;
+}
+
+std::string fault_lines(const cluster_status& all, const std::string& resource) {
+    std::string lines;
+    for (const auto& [kind, list] : {std::pair{"fault", &all.faults}, {"warning", &all.warnings}}) {
+        for (const cluster_status::fault& each : *list) {
+            lines += each.resource == resource ? "  " + each.line(kind) + "\n" : "";
         }
     }
     return lines;
 }
 
-std::string fault_lines(const json& all, const std::string& resource) {
-    std::string lines;
-    for (const std::string kind : {"fault", "warning"}) {
-        for (const json& each : all.value(kind + "s", json::array())) {
-            if (text(each, "resource") == resource) {
-                const status::cluster_status::fault shown{text(each, "node"), text(each, "part"),
-                                                          resource, text(each, "text"),
-                                                          each.value("remedy", "")};
-                lines += "  " + shown.line(kind) + "\n";
-            }
+std::string text_of_status(const status::daemon_answer& said, bool with_verdicts) {
+    const cluster_status& all = *said.status;
+    std::string out = head(all) + fault_lines(all, "");
+    out += all.watchdog.empty() ? "" : fmt::format("  {}\n", all.watchdog);
+    for (const cluster_status::resource& resource : all.resources) {
+        out += fmt::format("{}:\n{}", resource.name, record_line(resource));
+        for (const cluster_status::replica& each : resource.replicas) {
+            out += node_line(each, resource.maintenance);
+            out += each.node == all.self && !resource.maintenance ? step_lines(resource) : "";
         }
-    }
-    return lines;
-}
-
-std::string text_of_status(const json& all, const std::map<std::string, std::string>& sentences) {
-    const node_names names = names_of(all);
-    std::string out = head(all) + broken_devices(all.at("fencing")) + fault_lines(all, "");
-    if (all.contains("watchdog")) {
-        out += fmt::format("  {}\n", text(all.at("watchdog"), "explanation"));
-    }
-    for (const json& entry : all.at("resources")) {
-        out += fmt::format("{}:\n", text(entry, "name"));
-        out += entry.contains("record") ? record_line(entry.at("record"), names)
-               : entry.contains("last-record")
-                   ? "  last known," + record_line(entry.at("last-record"), names).substr(1)
-                   : "  no record of it is committed\n";
-        for (const json& each : entry.at("nodes")) {
-            const bool is_in_maintenance = entry.value("maintenance", false);
-            out +=
-                node_line(each, is_in_maintenance) +
-                (text(each, "name") == text(all, "name") && !is_in_maintenance ? step_lines(entry)
-                                                                               : "");
+        out += resource.maintenance ? "  in maintenance\n" : "";
+        out += fault_lines(all, resource.name);
+        for (const std::string& each : resource.explanations) {
+            out += fmt::format("  here: {}\n", each);
         }
-        out += entry.value("maintenance", false) ? "  in maintenance\n" : "";
-        out += fault_lines(all, text(entry, "name"));
-        for (const json& disk : entry.value("failed-disks", json::array())) {
-            out += fmt::format("  here: {}\n", text(disk, "explanation"));
-        }
-        out += entry.contains("explanation")
-                   ? fmt::format("  here: {}\n", text(entry, "explanation"))
-                   : "";
-        if (const auto found = sentences.find(text(entry, "name")); found != sentences.end()) {
-            out += fmt::format("  {}\n", found->second);
+        if (with_verdicts) {
+            out += fmt::format("  {}\n",
+                               status::verdict_of(said, resource.name, std::nullopt).sentence);
         }
     }
     return out;
@@ -191,15 +142,9 @@ result<std::string> read(std::string_view from, const auto& as_text) {
 } // namespace
 
 result<std::string> status_for_people(std::string_view status, bool with_sentences) {
-    std::map<std::string, std::string> sentences;
-    if (with_sentences) {
-        const auto cluster =
-            status::parse_cluster_status(status).value_or(status::cluster_status());
-        for (const auto& each : cluster.resources) {
-            sentences[each.name] = outlook_of(cluster, each).sentence;
-        }
-    }
-    return read(status, [&](const json& all) { return text_of_status(all, sentences); });
+    return status::parse_cluster_status(status).map([with_sentences](cluster_status&& all) {
+        return text_of_status({std::move(all)}, with_sentences);
+    });
 }
 
 result<std::string> explanation_for_people(std::string_view explanation) {
@@ -208,16 +153,15 @@ result<std::string> explanation_for_people(std::string_view explanation) {
 
 result<std::string> forced_demotions_for_people(std::string_view status,
                                                 const std::string& resource) {
-    return read(status, [&](const json& all) {
+    return status::parse_cluster_status(status).map([&resource](const cluster_status& all) {
         std::string lines;
-        for (const json& entry : all.at("resources")) {
-            for (const json& node : entry.at("nodes")) {
+        for (const cluster_status::resource& entry : all.resources) {
+            for (const cluster_status::replica& each : entry.replicas) {
                 // These are the forced_demotion_words of daemon/resources/planned_move.hpp.
-                if ((resource.empty() || text(entry, "name") == resource) &&
-                    text(node, "trouble").starts_with("demoted by force")) {
-                    lines +=
-                        fmt::format("lockstep: warning: resource {} on {} was {}\n",
-                                    text(entry, "name"), text(node, "name"), text(node, "trouble"));
+                if ((resource.empty() || entry.name == resource) &&
+                    each.trouble.starts_with("demoted by force")) {
+                    lines += fmt::format("lockstep: warning: resource {} on {} was {}\n",
+                                         entry.name, each.node, each.trouble);
                 }
             }
         }

@@ -37,11 +37,16 @@ void node_notes::note_failover(const supervision::failover& done) {
     save_notes_.set(std::chrono::milliseconds(500)); // many resources fail over together
 }
 
-void node_notes::time_failovers() {
+void node_notes::time_failovers(const node_supervisor& supervisor) {
     for (const auto& [name, resource] : resources_.all()) {
-        auto done = failovers_[name].observe(*resource, resources_.node(), [this](node_id node) {
-            return env_.cluster.name_of(node);
-        });
+        const auto* const outlook =
+            resource->is_pacemakers() ? supervisor.outlook_of(name) : nullptr;
+        const bool awaits_pacemaker = outlook != nullptr && outlook->pacemaker &&
+                                      !outlook->pacemaker->clone.empty() &&
+                                      outlook->pacemaker->runs_on != env_.own_name();
+        auto done =
+            failovers_[name].observe(*resource, resources_.node(), awaits_pacemaker,
+                                     [this](node_id node) { return env_.cluster.name_of(node); });
         if (done) {
             done->time_ms =
                 std::chrono::system_clock::now().time_since_epoch() / std::chrono::milliseconds(1);

@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "daemon/log.hpp"
+#include "daemon/node/pacemaker_refusal.hpp"
 
 namespace lockstep::daemon {
 
@@ -176,10 +177,12 @@ void placement_commands::order_standby(client_number who, node_id node, bool sta
         [this, node, standby] {
             const auto found = supervisor_.health().find(node);
             return found != supervisor_.health().end() && found->second.standby == standby &&
-                   (!standby || std::ranges::none_of(arbiter_.book().state().resources,
-                                                     [node](const auto& each) {
-                                                         return each.second.primary == node;
-                                                     }));
+                   (!standby ||
+                    std::ranges::none_of(
+                        arbiter_.book().state().resources, [this, node](const auto& each) {
+                            return each.second.primary == node &&
+                                   !is_managed_by_pacemaker(resources_, supervisor_, each.first);
+                        }));
         },
         standby ? cancelled_moves_on(node, {}) : nullptr);
 }
@@ -204,7 +207,8 @@ std::function<std::string()> placement_commands::cancelled_moves_on(node_id node
         const auto present = cancellations();
         std::string text;
         for (const auto& [name, record] : arbiter_.book().state().resources) {
-            if (record.primary != node || (!resource.empty() && name != resource)) {
+            if (record.primary != node || is_managed_by_pacemaker(resources_, supervisor_, name) ||
+                (!resource.empty() && name != resource)) {
                 continue;
             }
             if (!present.contains(name) ||

@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 
 #include "daemon/log.hpp"
+#include "daemon/node/pacemaker_refusal.hpp"
 #include "daemon/status.hpp"
 
 namespace lockstep::daemon {
@@ -48,7 +49,10 @@ void request_router::asked(client_number who, const request& what) {
                     fmt::format("{} is not in corosync's nodelist, which has{}", what.node, known));
         return;
     }
-    route(who, what, node);
+    const std::string refusal =
+        refusal_for_pacemaker(use_.resources, use_.supervisor, what,
+                              env_.cluster.name_of(node.value_or(env_.cluster.self)));
+    refusal.empty() ? route(who, what, node) : env_.refuse(who, refusal);
 }
 
 void request_router::route(client_number who, const request& what, std::optional<node_id> node) {

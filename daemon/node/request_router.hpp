@@ -16,6 +16,7 @@ class request_router final : public control_user {
 public:
     struct parts {
         local_resources& resources;
+        const node_supervisor& supervisor;
         pending_requests& pending;
         placement_commands& placement;
         fencing_service& fencing;

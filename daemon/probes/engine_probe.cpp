@@ -1,28 +1,15 @@
 #include "daemon/probes/engine_probe.hpp"
 
 #include <sys/socket.h>
-#include <sys/syscall.h>
-#include <unistd.h>
 
-#include <csignal>
-#include <fstream>
 #include <utility>
+
+#include "agent/drbdsetup/engine_kill.hpp"
 
 namespace lockstep::probes {
 
-// The name guards against a process ID that was reused.
-static owned_fd open_process(std::int64_t pid, std::string_view expected_name) {
-    owned_fd process(static_cast<int>(::syscall(SYS_pidfd_open, static_cast<pid_t>(pid), 0)));
-    std::string name;
-    std::ifstream("/proc/" + std::to_string(pid) + "/comm") >> name;
-    return name == expected_name ? std::move(process) : owned_fd();
-}
-
-static void kill_process(const owned_fd& process) {
-    if (process.valid()) {
-        ::syscall(SYS_pidfd_send_signal, process.get(), SIGKILL, nullptr, 0);
-    }
-}
+using drbdsetup::kill_process;
+using drbdsetup::open_process;
 
 engine_probe::engine_probe(qb_loop_t* loop, std::string resource)
     : resource_(std::move(resource)), watch_(loop, [this](int) { read(); }) {}

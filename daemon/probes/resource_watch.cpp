@@ -18,13 +18,16 @@ constexpr const char* see_log =
 constexpr unsigned mismatches_before_reload = 2;
 
 resource_watch::resource_watch(qb_loop_t* loop, const std::string& resource, std::string drbdadm,
-                               daemon::node_ports& ports)
-    : resource_(resource), drbdadm_(std::move(drbdadm)), ports_(ports), engine_(loop, resource),
-      supervisor_(resource), attach_(loop) {}
+                               daemon::node_ports& ports, pacemaker_probe& pacemaker)
+    : resource_(resource), drbdadm_(std::move(drbdadm)), ports_(ports), pacemaker_(pacemaker),
+      engine_(loop, resource), supervisor_(resource), attach_(loop) {}
 
 void resource_watch::examine(const daemon::local_resource& resource,
                              supervision::engine_context context) {
-    context.is_managed = resource.is_automatic() && !resource.is_in_maintenance();
+    context.is_pacemakers = resource.is_pacemakers();
+    context.is_managed = context.is_pacemakers
+                             ? pacemaker_.forecast_of(resource_).is_managed
+                             : resource.is_automatic() && !resource.is_in_maintenance();
     context.services_are_stopped = resource.is_free_of_services();
     context.must_step_down = resource.must_step_down();
     context.forced_demotion_failed = resource.escalated() == daemon::escalation::kill_engine;
@@ -177,6 +180,8 @@ void resource_watch::apply(const supervision::remedy& what) {
                                                   name, how.complaint));
                               }
                           });
+    case action::tell_pacemaker:
+        return pacemaker_.report_failure(resource_);
     case action::attach_disk:
         return attach_when_readable(what.volume);
     case action::detach_disk:

@@ -9,6 +9,7 @@
 
 #include "daemon/probes/engine_probe.hpp"
 #include "daemon/probes/network_watch.hpp"
+#include "daemon/probes/pacemaker_probe.hpp"
 #include "daemon/promoter/program_slot.hpp"
 #include "daemon/resources/local_resource.hpp"
 
@@ -17,12 +18,13 @@ namespace lockstep::probes {
 class resource_watch {
 public:
     resource_watch(qb_loop_t* loop, const std::string& resource, std::string drbdadm,
-                   daemon::node_ports& ports);
+                   daemon::node_ports& ports, pacemaker_probe& pacemaker);
 
     void ask(arbiter::instant interval) { engine_.ask(interval); }
     // `context` brings what the resource does not know.
     void examine(const daemon::local_resource& resource, supervision::engine_context context);
 
+    const supervision::engine_sample& sample() const { return engine_.sample(); }
     const supervision::diagnosis& found() const { return found_; }
     const network_watch::addresses& peer_addresses() const { return peer_addresses_; }
     // True once after the engine's hosts or guarantees have come to differ from the daemon's.
@@ -39,6 +41,7 @@ private:
     const std::string resource_;
     const std::string drbdadm_;
     daemon::node_ports& ports_;
+    pacemaker_probe& pacemaker_;
     engine_probe engine_;
     supervision::engine_supervisor supervisor_;
     supervision::diagnosis found_;

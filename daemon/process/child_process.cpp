@@ -220,6 +220,12 @@ void child_process::kill() {
     }
 }
 
+void child_process::send_signal(int number) const {
+    if (!is_reaped_) {
+        ::kill(pid_, number);
+    }
+}
+
 bool child_process::read_output() {
     std::string all;
     const bool goes_on =

@@ -54,6 +54,7 @@ public:
     // Together with what it started. `ended` comes when it is gone, which takes as long as the
     // kernel likes.
     void kill();
+    void send_signal(int number) const; // only to the program itself
 
 private:
     child_process(qb_loop_t* loop, pid_t pid, hooks calls);

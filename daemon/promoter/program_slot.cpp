@@ -6,13 +6,8 @@
 
 namespace lockstep::promoter {
 
-namespace {
-
-constexpr std::size_t printed_bytes_max = 65536;
-
-} // namespace
-
-program_slot::program_slot(qb_loop_t* loop) : loop_(loop), limit_(loop, [this] { expired(); }) {}
+program_slot::program_slot(qb_loop_t* loop, std::size_t printed_bytes_max)
+    : loop_(loop), printed_bytes_max_(printed_bytes_max), limit_(loop, [this] { expired(); }) {}
 
 void program_slot::run(daemon::program what, on_end ended) {
     cancel();
@@ -47,7 +42,7 @@ void program_slot::begin() {
     }
     daemon::child_process::hooks calls;
     calls.printed = [this](std::string_view part) {
-        printed_ += part.substr(0, printed_bytes_max - printed_.size());
+        printed_ += part.substr(0, printed_bytes_max_ - printed_.size());
     };
     calls.ended = [this](const daemon::child_end& how) { exited(how); };
     auto child = daemon::child_process::start(loop_, next_, std::move(calls));

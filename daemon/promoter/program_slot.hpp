@@ -23,7 +23,8 @@ public:
     };
     using on_end = std::function<void(const program_end&)>;
 
-    explicit program_slot(qb_loop_t* loop);
+    // Output beyond that limit is dropped.
+    explicit program_slot(qb_loop_t* loop, std::size_t printed_bytes_max = 65536);
 
     // Takes the place of the one before, which is killed and of which nobody hears, and begins when
     // that is gone. `ended` is called at the latest two seconds after what.limit, which counts from
@@ -39,6 +40,7 @@ private:
     void tell(const program_end& end);
 
     qb_loop_t* const loop_;
+    const std::size_t printed_bytes_max_;
     daemon::program next_;
     on_end ended_;         // none: nobody waits
     bool is_next_ = false; // `next_` has not begun: the one before is not gone

@@ -27,8 +27,6 @@ constexpr unsigned doublings_max = 6;
 constexpr instant well_after = 600 * second;
 // The survivors of a Primary compare its last writes. For so long the best place stays the best.
 constexpr instant reconciled_within = 3 * second;
-// Of a node that leaves. Longer than any lease; the machine may be about to lose its power.
-constexpr instant taken_over_within = 10 * second;
 constexpr instant preferred_starts_within = 10 * second;
 constexpr unsigned promotions_tried = 3;
 constexpr instant demotion_repeated_after = second / 2;
@@ -86,7 +84,7 @@ void local_resource::configure(resource_terms terms) {
     terms_ = std::move(terms);
     doubt_.clear();
     // A reload must not start another attempt of a standby or of move-back.
-    if (node_.leaving == departure::none && chosen().because != placement::rule::back) {
+    if (leaving() == departure::none && chosen().because != placement::rule::back) {
         move_.reset();
     }
     node_.arbiter.serve(terms_.arbitration);
@@ -143,6 +141,15 @@ bool local_resource::has_peer_among(const node_set& nodes) const {
            });
 }
 
+node_set local_resource::hosts_with_disks() const {
+    node_set hosts{terms_.has_disk ? node_.self : 0, terms_.arbitration.peer};
+    for (const arbiter::mesh_host& each : terms_.arbitration.mesh) {
+        hosts.insert(each.has_disk ? each.node : 0);
+    }
+    hosts.erase(0);
+    return hosts;
+}
+
 bool local_resource::has_all_hosts() const {
     return engine_ && (engine_->up_to_date || !terms_.has_disk) &&
            std::ranges::all_of(terms_.arbitration.mesh, [this](const arbiter::mesh_host& each) {
@@ -183,7 +190,7 @@ bool local_resource::is_able() const {
         engine_ && (engine_->primary || engine_->up_to_date || reconciled_by_ != never ||
                     (resource != nullptr && resource->may_follow_peer()));
     return has_data && engine_->running && !engine_->lacks_quorum && trouble().empty() &&
-           (node_.leaving == departure::none || move_.is_cancelled());
+           (leaving() == departure::none || move_.is_cancelled());
 }
 
 // Without a majority the record as it was.
@@ -292,7 +299,7 @@ void local_resource::wake_at(instant& alarm, instant when) {
 }
 
 instant local_resource::wakes() const {
-    return std::min({again_at_, patient_until_, successor_late_at_, driver_.wakes(), reconciled_by_,
+    return std::min({again_at_, patient_until_, departure_.wakes(), driver_.wakes(), reconciled_by_,
                      hesitation_alarm_, demote_again_at_});
 }
 
@@ -312,7 +319,7 @@ void local_resource::timer() {
         }
     }
     is_due(demote_again_at_);
-    successor_is_late_ |= is_due(successor_late_at_);
+    departure_.timer(node_.ports.now());
     is_due(patient_until_);
     is_due(reconciled_by_);
     is_due(hesitation_alarm_);
@@ -334,7 +341,7 @@ placement::local_situation local_resource::situation() const {
     now.engine_connected = engine_ && (is_mesh() ? !engine_->lacks_quorum : engine_->connected);
     now.asked_to_promote = !promoting_.empty();
     now.asked_to_demote =
-        !demoting_.empty() || (node_.leaving != departure::none && !move_.is_cancelled());
+        !demoting_.empty() || (leaving() != departure::none && !move_.is_cancelled());
     const auto* const role = node_.arbiter.resource(name());
     now.resigns = role != nullptr && role->resigns_by_hand() && (now.holds || !now.decided);
     now.was_wanted = duty_.want_primary;
@@ -417,8 +424,9 @@ void local_resource::look() {
                (terms_.policy.fail_without_quorum || (engine_->superseded && is_automatic()))) {
         node_.arbiter.abandon(name());
     }
-    if (node_.leaving == departure::leaves && is_free()) {
-        leave_peer();
+    if (leaving() == departure::leaves && is_free() &&
+        departure_.is_due(is_taken_over(), node_.ports)) {
+        node_.arbiter.part(name(), true);
     }
     node_.ports.changed();
 }
@@ -520,7 +528,7 @@ bool local_resource::is_planned_move() const {
     const placement::rule because = chosen().because;
     return duty_.demote && is_healthy_primary() && !terms_.policy.services.empty() &&
            (because == placement::rule::moved || because == placement::rule::back ||
-            node_.leaving != departure::none || !demoting_.empty());
+            leaving() != departure::none || !demoting_.empty());
 }
 
 void local_resource::follow_planned_move() {
@@ -656,31 +664,14 @@ void local_resource::forget(asker who) {
 
 // --- the node leaves ---
 
-// A peer that is not Primary yet when the link ends would have to fence this node first.
-void local_resource::leave_peer() {
-    if (has_left_peer_ || !engine_) {
-        return;
-    }
-    if (successor_late_at_ == never && !successor_is_late_) {
-        wake_at(successor_late_at_, node_.ports.now() + taken_over_within);
-    }
-    if (is_taken_over() || successor_is_late_) {
-        has_left_peer_ = true;
-        node_.arbiter.part(name(), true);
-    }
-}
-
 void local_resource::depart() {
     move_.reset();
-    has_left_peer_ = false;
-    successor_is_late_ = false;
-    successor_late_at_ = never;
+    departure_ = {};
 }
 
 void local_resource::stay() {
     move_.reset();
-    successor_late_at_ = never;
-    has_left_peer_ = false;
+    departure_ = {};
     node_.arbiter.part(name(), false);
 }
 

@@ -14,6 +14,7 @@
 #include "daemon/placement/reports.hpp"
 #include "daemon/resources/engine_driver.hpp"
 #include "daemon/resources/node_ports.hpp"
+#include "daemon/resources/peer_departure.hpp"
 #include "daemon/resources/planned_move.hpp"
 #include "daemon/resources/resource_policy.hpp"
 
@@ -124,6 +125,8 @@ public:
     bool has_left() const; // nor is it connected
     const arbiter::resource_record* record() const;
     bool is_automatic() const;
+    bool is_pacemakers() const { return terms_.policy.by == promotion::pacemaker; }
+    node_set hosts_with_disks() const;
     bool is_free_of_services() const;
     placement::choice chosen() const;
     promoter::chain_facts services() const { return services_->facts(); }
@@ -163,7 +166,8 @@ private:
     void promotion_ended(const engines::command_end& how);
     void wake_at(arbiter::instant& alarm, arbiter::instant when);
     bool is_taken_over() const;
-    void leave_peer();
+    // Pacemaker alone moves its resources, also away from a node that leaves.
+    departure leaving() const { return is_pacemakers() ? departure::none : node_.leaving; }
     void try_again_later(const std::string& because);
 
     node_situation& node_;
@@ -179,9 +183,8 @@ private:
     arbiter::instant serving_from_ = 0;
     bool is_stepping_down_ = false;
     bool could_not_step_down_ = false; // and is not tried again before a while
-    bool has_left_peer_ = false;
-    bool successor_is_late_ = false; // and is not waited for
-    std::string trouble_;            // why it can't run here for now
+    peer_departure departure_;
+    std::string trouble_; // why it can't run here for now
     std::string doubt_;
     std::string forced_; // precedes the reported trouble after a forced demotion
     planned_move move_;
@@ -201,7 +204,6 @@ private:
     arbiter::instant again_at_ = arbiter::never;      // after a trouble
     arbiter::instant patient_until_ = arbiter::never; // without a majority
     arbiter::instant demote_again_at_ = arbiter::never;
-    arbiter::instant successor_late_at_ = arbiter::never;
     // In a mesh: its disk has been UpToDate a moment ago.
     arbiter::instant reconciled_by_ = arbiter::never;
 };

@@ -149,11 +149,15 @@ void local_resources::forget(asker who) {
 // --- what is known ---
 
 bool local_resources::is_free() const {
-    return std::ranges::all_of(all_, [](const auto& each) { return each.second->is_free(); });
+    return std::ranges::all_of(all_, [](const auto& each) {
+        return each.second->is_pacemakers() || each.second->is_free();
+    });
 }
 
 bool local_resources::has_left() const {
-    return std::ranges::all_of(all_, [](const auto& each) { return each.second->has_left(); });
+    return std::ranges::all_of(all_, [](const auto& each) {
+        return each.second->is_pacemakers() || each.second->has_left();
+    });
 }
 
 std::string local_resources::cancelled_moves() const {
@@ -162,8 +166,9 @@ std::string local_resources::cancelled_moves() const {
         if (!resource->cancelled_move().empty()) {
             all += (all.empty() ? "resource " : "\nresource ") + name + ": " +
                    resource->cancelled_move();
-        } else if (node_.leaving == departure::leaves ? !resource->has_left()
-                                                      : !resource->is_free()) {
+        } else if (!resource->is_pacemakers() &&
+                   (node_.leaving == departure::leaves ? !resource->has_left()
+                                                       : !resource->is_free())) {
             return {};
         }
     }

@@ -57,7 +57,7 @@ public:
 
     const node_situation& node() const { return node_; }
     bool is_leaving() const { return node_.leaving != departure::none; }
-    bool is_free() const;  // all of them are
+    bool is_free() const;  // all of them are, except those of Pacemaker
     bool has_left() const; // likewise
     // Why resources stay here, once all others have moved (and left their peers, if they are to).
     std::string cancelled_moves() const;

@@ -162,4 +162,8 @@ const resource_policy& policies::of(const std::string& resource) const {
     return found != resources_.end() ? found->second : common_;
 }
 
+std::string_view name_of(promotion by) {
+    return by == promotion::self ? "self" : by == promotion::pacemaker ? "pacemaker" : "manual";
+}
+
 } // namespace lockstep::daemon

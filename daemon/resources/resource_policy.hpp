@@ -25,6 +25,9 @@ enum class promotion : std::uint8_t {
     pacemaker, // Pacemaker does
 };
 
+// As lockstep.conf spells it.
+std::string_view name_of(promotion by);
+
 struct resource_policy {
     promotion by = promotion::manual;
     std::vector<std::string> prefer;  // names of nodes, the best place first

@@ -38,6 +38,9 @@ bool has_good_peer(const snapshot& state, const volume_snapshot& volume) {
 }
 
 const char* how_to_restart(const engine_context& context) {
+    if (context.is_managed && context.is_pacemakers) {
+        return "Pacemaker restarts it; if it stays so, see crm status";
+    }
     return context.is_managed
                ? "lockstepd restarts it; if it stays so, see journalctl -u lockstepd there"
                : "Stop the users of the device there, kill lockstep-engine if it still runs, and "
@@ -67,6 +70,18 @@ void report_link_security(const snapshot& state, diagnosis& found) {
     }
 }
 
+void report_front_end(const snapshot& state, diagnosis& found) {
+    if (!state.volumes.empty() && !state.volumes.front().front_end_fallback.empty()) {
+        found.faults.push_back(
+            {"front-end", state.resource,
+             "the device would not outlive its engine, which fell back from ublk to loop: " +
+                 state.volumes.front().front_end_fallback,
+             "Make ublk usable there and restart the resource, or set --recovery=yes as in "
+             "lockstep-engine(8)",
+             severity::degraded});
+    }
+}
+
 } // namespace
 
 bool backoff::is_due(bool holds, instant now) {
@@ -88,7 +103,9 @@ bool backoff::is_due(bool holds, instant now) {
 diagnosis engine_supervisor::examine(const engine_sample& sample, const engine_context& context,
                                      instant now) {
     diagnosis found;
-    if (restart_.is_due(sample.has_died && context.is_managed && context.services_are_stopped,
+    tell_pacemaker(sample, context, found);
+    if (restart_.is_due(sample.has_died && context.is_managed && !context.is_pacemakers &&
+                            context.services_are_stopped,
                         now)) {
         found.remedies.push_back(
             {action::start_engine, "starting the engine, because it has died"});
@@ -128,6 +145,7 @@ diagnosis engine_supervisor::examine(const engine_sample& sample, const engine_c
     examine_speed(sample, now, found);
     examine_keeper(state, context, found);
     report_link_security(state, found);
+    report_front_end(state, found);
     for (const volume_snapshot& each : state.volumes) {
         examine_disk(state, each, context, now, found);
     }
@@ -147,6 +165,20 @@ diagnosis engine_supervisor::examine(const engine_sample& sample, const engine_c
     }
     report_brief_faults(state, now, found);
     return found;
+}
+
+void engine_supervisor::tell_pacemaker(const engine_sample& sample, const engine_context& context,
+                                       diagnosis& found) {
+    const bool lacks_keeper =
+        sample.state && !sample.state->keeper_fault.empty() &&
+        (sample.state->role == state::role::primary || is_dispensable(*sample.state));
+    is_pacemaker_told_ &= sample.has_died || lacks_keeper;
+    if ((sample.has_died || lacks_keeper) && context.is_managed && context.is_pacemakers &&
+        !std::exchange(is_pacemaker_told_, true)) {
+        found.remedies.push_back(
+            {action::tell_pacemaker, fmt::format("telling Pacemaker that the {} has failed",
+                                                 sample.has_died ? "engine" : "keeper")});
+    }
 }
 
 void engine_supervisor::report_brief_faults(const snapshot& state, instant now, diagnosis& found) {
@@ -210,7 +242,7 @@ void engine_supervisor::examine_keeper(const snapshot& state, const engine_conte
     found.faults.push_back({"keeper", resource_, found.obstacle, how_to_restart(context)});
     const bool is_unused =
         state.role == state::role::primary ? context.must_step_down : is_dispensable(state);
-    if (context.is_managed && context.services_are_stopped && is_unused) {
+    if (context.is_managed && !context.is_pacemakers && context.services_are_stopped && is_unused) {
         if (state.keeper_pid != 0) {
             found.remedies.push_back(
                 {action::kill_keeper, "killing the keeper, because it does not answer"});

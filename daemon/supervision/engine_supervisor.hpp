@@ -7,6 +7,8 @@
 //   disk           does not answer      8 s        detached after 30 s; attached when it answers
 //   disk           has returned errors  at once    attach is tried for a minute, once an hour
 //   fence handler  does not ask us      5 s        started again, with backoff
+//
+// Where Pacemaker manages the resource, it is told of a dead engine or keeper, and restarts them.
 #pragma once
 
 #include <cstdint>
@@ -29,7 +31,8 @@ struct engine_sample {
 };
 
 struct engine_context {
-    bool is_managed = false; // lockstepd places the resource, and it is not in maintenance
+    bool is_managed = false;    // lockstepd or Pacemaker places it, and it is not in maintenance
+    bool is_pacemakers = false; // Pacemaker stops and starts the engine
     bool services_are_stopped = false;
     bool must_step_down = false;
     bool forced_demotion_failed = false;
@@ -43,6 +46,7 @@ struct remedy {
         kill_engine,
         kill_keeper,
         start_engine,
+        tell_pacemaker,
         detach_disk,
         attach_disk,
         restart_fence_handler
@@ -92,6 +96,8 @@ private:
         slowness speed;
     };
 
+    void tell_pacemaker(const engine_sample& sample, const engine_context& context,
+                        diagnosis& found);
     void examine_speed(const engine_sample& sample, instant now, diagnosis& found);
     void report_brief_faults(const control::snapshot& state, instant now, diagnosis& found);
     void examine_keeper(const control::snapshot& state, const engine_context& context,
@@ -110,7 +116,8 @@ private:
     instant fence_peer_failure_shown_until_ = 0;
     std::optional<std::uint32_t> fence_peer_failures_; // of the last sample
     backoff fence_handler_{5 * second};
-    instant distrusted_until_ = 0; // an engine that stalls repeatedly may fail a takeover
+    instant distrusted_until_ = 0;   // an engine that stalls repeatedly may fail a takeover
+    bool is_pacemaker_told_ = false; // of the present failure
     bool fence_handler_is_stuck_ = false;
     std::map<std::uint32_t, watched_disk> disks_; // by volume
 };

@@ -30,6 +30,8 @@ void failover_timer::note_cause(const daemon::local_resource& resource,
         cause_ = "the administrator moved it";
     } else if (resource.chosen().because == placement::rule::back) {
         cause_ = "the preferred node is eligible again";
+    } else if (resource.is_pacemakers() && found->second.running && !found->second.primary) {
+        cause_ = "Pacemaker demoted the node";
     } else if (const auto& said = found->second; !said.able) {
         cause_ = !trouble.empty()  ? trouble
                  : !said.running   ? "the engine died or hung"
@@ -40,7 +42,7 @@ void failover_timer::note_cause(const daemon::local_resource& resource,
 
 std::optional<failover>
 failover_timer::observe(const daemon::local_resource& resource, const daemon::node_situation& node,
-                        const std::function<std::string(node_id)>& name_of) {
+                        bool awaits_pacemaker, const std::function<std::string(node_id)>& name_of) {
     for (const auto& [id, said] : node.reports.of(resource.name())) {
         if (id != node.self && serves(said) && said.able && resource.engine() &&
             resource.engine()->peer_primary) {
@@ -61,7 +63,7 @@ failover_timer::observe(const daemon::local_resource& resource, const daemon::no
     if (resource.is_promoted()) {
         promoted_ = std::min(promoted_, now);
     }
-    if (!serves(resource.report())) {
+    if (!serves(resource.report()) || awaits_pacemaker) {
         return std::nullopt;
     }
     // A second Primary replaces the first only if the record says so.

@@ -13,8 +13,9 @@ namespace lockstep::supervision {
 class failover_timer {
 public:
     // After each change. Returns the failover, without its time, once the services run here.
+    // `awaits_pacemaker`: Pacemaker has not started them yet.
     std::optional<failover> observe(const daemon::local_resource& resource,
-                                    const daemon::node_situation& node,
+                                    const daemon::node_situation& node, bool awaits_pacemaker,
                                     const std::function<std::string(node_id)>& name_of);
 
 private:

@@ -4,14 +4,14 @@
 
 #include <nlohmann/json.hpp>
 
+#include "agent/status/forecast_json.hpp"
+
 namespace lockstep::supervision {
 
 using json = nlohmann::json;
 
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(fault, part, resource, text, remedy, level)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(exclusion, node)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(node_health, standby, needs_fencing, faults, maintenance,
-                                   leased_addresses, unconnected, settings)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(standby_order, node, standby)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(maintenance_order, resource)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(failover, time_ms, resource, from, to, cause, takeover_ms,
@@ -19,6 +19,49 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(failover, time_ms, resource, from, to, cause,
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(kept_notes, maintenance, history)
 static void to_json(json& /*to*/, const heartbeat& /*from*/) {}
 static void from_json(const json& /*from*/, heartbeat& /*to*/) {}
+
+static void to_json(json& to, const takeover_outlook& from) {
+    to = {{"promotion", from.promotion},
+          {"protects", from.protects},
+          {"is_checked", from.is_checked}};
+    if (from.pacemaker) {
+        to["pacemaker"] = *from.pacemaker;
+    }
+}
+
+static void from_json(const json& from, takeover_outlook& to) {
+    to = {from.at("promotion").get<std::string>(), from.at("protects").get<bool>(),
+          from.at("is_checked").get<bool>()};
+    if (from.contains("pacemaker")) {
+        to.pacemaker = from.at("pacemaker").get<status::pacemaker_forecast>();
+    }
+}
+
+static void to_json(json& to, const node_health& from) {
+    to = {{"standby", from.standby},
+          {"needs_fencing", from.needs_fencing},
+          {"faults", from.faults},
+          {"maintenance", from.maintenance},
+          {"leased_addresses", from.leased_addresses},
+          {"unconnected", from.unconnected},
+          {"settings", from.settings}};
+    if (!from.takeovers.empty()) {
+        to["takeovers"] = from.takeovers;
+    }
+}
+
+static void from_json(const json& from, node_health& to) {
+    from.at("standby").get_to(to.standby);
+    from.at("needs_fencing").get_to(to.needs_fencing);
+    from.at("faults").get_to(to.faults);
+    from.at("maintenance").get_to(to.maintenance);
+    from.at("leased_addresses").get_to(to.leased_addresses);
+    from.at("unconnected").get_to(to.unconnected);
+    from.at("settings").get_to(to.settings);
+    if (from.contains("takeovers")) {
+        from.at("takeovers").get_to(to.takeovers);
+    }
+}
 
 namespace {
 

@@ -5,12 +5,14 @@
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
 #include <variant>
 #include <vector>
 
+#include "agent/status/pacemaker_forecast.hpp"
 #include "daemon/arbiter/resource_ports.hpp"
 #include "kernel/base/error.hpp"
 
@@ -44,6 +46,16 @@ struct exclusion {
     node_id node = 0;
 };
 
+// What a node with a replica knows about a takeover.
+struct takeover_outlook {
+    std::string promotion; // as in lockstep.conf
+    bool protects = false;
+    bool is_checked = false; // the node has checked that it could start the services
+    std::optional<status::pacemaker_forecast> pacemaker{};
+
+    bool operator==(const takeover_outlook&) const = default;
+};
+
 struct node_health {
     bool standby = false;
     bool needs_fencing = false; // it cannot stop its services
@@ -51,7 +63,8 @@ struct node_health {
     std::set<std::string> maintenance;
     std::set<std::string> leased_addresses; // resources whose addresses expire by themselves
     std::map<std::string, std::set<node_id>> unconnected; // the peers that each mesh lacks here
-    std::map<std::string, std::uint32_t> settings; // digests of what must be equal on all nodes
+    std::map<std::string, std::uint32_t> settings;     // digests of what must be equal on all nodes
+    std::map<std::string, takeover_outlook> takeovers; // by resource; none before release 0.3.0
 
     bool operator==(const node_health&) const = default;
 };

@@ -139,6 +139,11 @@ bool is_recent_kernel(const std::string& release) {
 
 } // namespace
 
+bool is_ublk_expected() {
+    utsname system = {};
+    return ::uname(&system) == 0 && is_recent_kernel(system.release);
+}
+
 result<> prepare_ublk() {
     utsname system = {};
     ::uname(&system);

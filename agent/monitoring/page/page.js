@@ -3,13 +3,13 @@
 /** @typedef {{permille: number, speedKib: number, text: string}} Sync */
 /** @typedef {{minor: number, connection: string, disk: string, peerDisk: string, writtenKib: number,
  *             peer?: string, waitsFor?: string, sync?: Sync}} Volume */
-/** @typedef {{name: string, role: string, urgency: number, sentence: string, volumes: Volume[]}} Resource */
+/** @typedef {{name: string, role: string, urgency: number, label: string, sentence: string, volumes: Volume[]}} Resource */
 /** @typedef {{name: string, votes: number, online: boolean, standby: boolean, faults: string[]}} Voter */
 /** @typedef {{node: string, primary: boolean, inSync: boolean, connected: boolean, services: string}} Replica */
 /** @typedef {{majority: boolean, nodes: Voter[], history: string[],
  *             resources: {name: string, safe: boolean, sentence: string, replicas: Replica[]}[]}} Cluster */
 
-const URGENCIES = ["safe", "not protected", "needs somebody"];
+const LABELS = ["needs somebody", "not protected", "in sync", "safe"];
 const GRAPH_SECONDS = 120;
 
 /** @type {{at: number, written: number, synced: number}[]} */
@@ -70,8 +70,8 @@ function showCluster(cluster) {
   place.append(element("h2", cluster.majority ? "Cluster" : "Cluster: no majority"),
     table(["node", "votes", "state", "faults"], cluster.nodes.map(each => [
       each.name, `${each.votes}`, !each.online ? "offline" : each.standby ? "standby" : "online", each.faults.join("; ")])));
-  for (const {name, sentence, replicas} of cluster.resources) {
-    place.append(element("h2", `Failover of ${name}`), element("p", sentence),
+  for (const {name, replicas} of cluster.resources) {
+    place.append(element("h2", `Replicas of ${name}`),
       table(["node", "role", "link", "in sync", "services"], replicas.map(each => [
         each.node, each.primary ? "Primary" : "Secondary", each.connected ? "connected" : "not connected",
         each.inSync ? "yes" : "no", each.services])));
@@ -102,13 +102,9 @@ function showGraph(volumes) {
 
 /** @type {(state: {node: string, time: string, changes: string[], resources: Resource[], cluster?: Cluster}) => void} */
 function show({node, time, changes, resources, cluster}) {
-  const endangered = new Map(cluster?.resources.filter(each => !each.safe).map(each => [each.name, each.sentence]));
-  for (const each of resources) {
-    if (each.urgency === 0 && endangered.has(each.name)) Object.assign(each, {urgency: 1, sentence: endangered.get(each.name)});
-  }
   showCluster(cluster);
-  const counts = URGENCIES.map((word, at) => [word, resources.filter(each => each.urgency === at).length])
-    .filter(([, count]) => count).reverse().map(each => each.join(": ")).join(", ") || "no resource is up";
+  const counts = LABELS.map(word => [word, resources.filter(each => each.label === word).length])
+    .filter(([, count]) => count).map(each => each.join(": ")).join(", ") || "no resource is up";
   document.title = `${node}: ${counts}`;
   say("node", node);
   say("counts", counts);

@@ -38,6 +38,8 @@ constexpr auto volume_table = std::make_tuple(
     named{"client", &volume_snapshot::client}, named{"open", &volume_snapshot::open},
     named{"open-is-known", &volume_snapshot::open_is_known},
     named{"front-end", &volume_snapshot::front_end},
+    named{"chosen-front-end", &volume_snapshot::chosen_front_end},
+    named{"front-end-fallback", &volume_snapshot::front_end_fallback},
     named{"outlives-engine", &volume_snapshot::device_outlives_engine},
     named{"was-degraded", &volume_snapshot::was_degraded},
     named{"backing-device", &volume_snapshot::backing_device},

@@ -1,6 +1,6 @@
 #include "simulated_probes.hpp"
 
-#include "agent/status/outlook.hpp"
+#include "agent/status/verdict.hpp"
 #include "daemon/supervision/cluster_faults.hpp"
 #include "kernel/control/binding/resource_target.hpp"
 
@@ -110,6 +110,9 @@ bool simulated_probes::says_safe(unsigned id) {
     cluster.majority = book.open();
     for (const auto& [voter, votes] : book.state().cluster.nodes) {
         cluster.voters.push_back({std::to_string(voter), votes, book.members().contains(voter)});
+        using dispensable = status::cluster_status::voter::dispensable;
+        cluster.voters.back().is_dispensable =
+            book.would_decide_without(voter, false) ? dispensable::yes : dispensable::no;
     }
     for (const auto& [where, what] :
          supervision::cluster_faults({here, health_, book.members(), {}, {}})) {
@@ -128,12 +131,14 @@ bool simulated_probes::says_safe(unsigned id) {
         resource.replicas.push_back(
             {std::to_string(host), said.primary,
              said.up_to_date && record != nullptr && record->in_sync.contains(host), said.connected,
-             said.able, said.trouble});
+             said.able, said.trouble, "none", true});
     }
     if (const auto* const local = resource_on(id); local != nullptr && local->is_mesh()) {
         resource.has_all_hosts = local->has_all_hosts();
     }
-    return status::outlook_of(cluster, resource).safe;
+    resource.was_recorded = true;
+    cluster.resources = {resource};
+    return status::verdict_of({cluster}, "data", std::nullopt).is_safe();
 }
 
 } // namespace lockstep::simulation

@@ -78,9 +78,9 @@ void an_engine_that_does_not_answer_is_counted(void**) {
 void a_daemon_adds_its_view_and_its_fencing_devices(void**) {
     monitoring::node_view now;
     has_line(metrics_text(now), "lockstep_daemon_answers 0");
-    now.cluster = status::cluster_status();
-    now.cluster->view = 7;
-    now.cluster->devices = {{"left \"pdu\"", true}, {"right", false}};
+    now.daemon.status = status::cluster_status();
+    now.daemon.status->view = 7;
+    now.daemon.status->devices = {{"left \"pdu\"", true}, {"right", false}};
     const std::string text = metrics_text(now);
     has_line(text, "lockstep_daemon_answers 1");
     has_line(text, "lockstep_cluster_view 7");

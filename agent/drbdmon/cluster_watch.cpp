@@ -1,9 +1,13 @@
-#include "agent/monitoring/cluster_watch.hpp"
+#include "agent/drbdmon/cluster_watch.hpp"
+
+#include <unistd.h>
 
 #include <chrono>
 #include <utility>
 
-namespace lockstep::monitoring {
+#include "agent/daemon_client/socket.hpp"
+
+namespace lockstep::drbdmon {
 
 constexpr std::chrono::seconds patience{2};
 
@@ -19,18 +23,19 @@ void cluster_watch::ask() {
     }
 }
 
-std::optional<status::cluster_status> cluster_watch::answer() {
+status::daemon_answer cluster_watch::answer() {
     auto said = client_.and_then([](daemon::control_client& it) { return it.await(patience); });
     if (!said) {
         client_ = tl::unexpected(said.error());
-        return std::nullopt;
+        // A daemon that is stopped in good order removes its socket.
+        return {std::nullopt, ::access(daemon::control_socket, F_OK) == 0};
     }
     if (said->text != text_) {
         text_ = std::move(said->text);
         auto read = status::parse_cluster_status(text_);
         status_ = read ? std::optional(std::move(*read)) : std::nullopt;
     }
-    return status_;
+    return {status_, !status_};
 }
 
-} // namespace lockstep::monitoring
+} // namespace lockstep::drbdmon

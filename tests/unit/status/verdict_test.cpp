@@ -1,5 +1,5 @@
 // Each sentence that `lockstep status` ends a resource with.
-#include "agent/status/outlook.hpp"
+#include "agent/status/verdict.hpp"
 
 #include <string>
 

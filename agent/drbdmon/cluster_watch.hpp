@@ -5,15 +5,15 @@
 #include <string>
 
 #include "agent/daemon_client/client.hpp"
-#include "agent/status/cluster_status.hpp"
+#include "agent/status/verdict.hpp"
 
-namespace lockstep::monitoring {
+namespace lockstep::drbdmon {
 
 class cluster_watch {
 public:
     void ask();
-    // After ask(). None: no daemon runs, or it has not answered within two seconds.
-    std::optional<status::cluster_status> answer();
+    // After ask(). It waits two seconds at most.
+    status::daemon_answer answer();
 
 private:
     result<daemon::control_client> client_ = fail("not connected");
@@ -21,4 +21,4 @@ private:
     std::optional<status::cluster_status> status_; // read from that
 };
 
-} // namespace lockstep::monitoring
+} // namespace lockstep::drbdmon

@@ -1,0 +1,27 @@
+// What Pacemaker's scheduler says of one replicated resource and its service.
+#pragma once
+
+#include <set>
+#include <string>
+
+namespace lockstep::status {
+
+// The service consists of all resources that must run where the clone is promoted.
+struct pacemaker_forecast {
+    std::string unknown{};   // why Pacemaker could not be asked; the other fields are then empty
+    std::string primitive{}; // Pacemaker's name for the replica
+    std::string clone{};
+    bool is_managed = false; // Pacemaker would recover a failed replica
+    std::set<std::string> active_on{};
+    std::set<std::string> fenceable{}; // the nodes for which a fencing device runs
+    bool has_service = false;
+    std::string runs_on{};    // where the clone is promoted and the whole service is started
+    std::string down{};       // otherwise: what does not run
+    bool is_disabled = false; // by a target-role
+    std::string successor{};  // where it would run after the loss of that node
+    std::string obstacle{};   // the first loss that it would not survive, and what is in the way
+
+    bool operator==(const pacemaker_forecast&) const = default;
+};
+
+} // namespace lockstep::status

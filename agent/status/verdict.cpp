@@ -1,0 +1,379 @@
+#include "agent/status/verdict.hpp"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+namespace lockstep::status {
+
+namespace {
+
+using replica = cluster_status::replica;
+using voter = cluster_status::voter;
+
+verdict not_safe(const std::string& why) {
+    return {urgency::soon, takeover::not_promised, "Not safe: " + why};
+}
+
+verdict unknown(const std::string& why) {
+    return {urgency::soon, takeover::not_promised, "Unknown whether it is safe: " + why + "."};
+}
+
+std::string joined(const std::string& first, const std::string& second) {
+    return first.empty() || second.empty() ? first + second : first + " " + second;
+}
+
+bool has_current_data(const replica& each) {
+    return each.current && each.connected;
+}
+
+bool is_heir(const replica& each) {
+    return !each.primary && has_current_data(each) && each.able;
+}
+
+// Judges one resource that has a record.
+class judge {
+public:
+    judge(const cluster_status& cluster, const cluster_status::resource& resource)
+        : cluster_(cluster), resource_(resource) {
+        const auto found = std::ranges::find_if(resource.replicas, &replica::primary);
+        primary_ = found != resource.replicas.end() ? &*found : nullptr;
+    }
+
+    // Its `how` is none only if the service runs, or if nothing is meant to start it.
+    verdict service() const;
+    bool is_served() const { return primary_ != nullptr && service().how == urgency::none; }
+    std::optional<verdict> against_record() const;
+    verdict survival() const;
+
+private:
+    std::string called(const std::string& node) const {
+        return node == cluster_.self ? "this node" : node;
+    }
+    bool is_pacemakers() const { return resource_.promotion == "pacemaker"; }
+    std::string if_primary_died() const { return "if " + called(primary_->node) + " died now"; }
+    std::string first_trouble() const;
+    verdict without_primary() const;
+    std::string heirs() const;
+    std::optional<verdict> against_data() const;
+    std::optional<verdict> against_votes(const voter& lost) const;
+    std::optional<verdict> against_votes() const;
+    std::optional<verdict> against_nodes() const;
+    bool endangers(const cluster_status::fault& fault) const;
+    std::optional<verdict> against_manager() const;
+
+    const cluster_status& cluster_;
+    const cluster_status::resource& resource_;
+    const replica* primary_ = nullptr;
+};
+
+std::string judge::first_trouble() const {
+    for (const replica& each : resource_.replicas) {
+        if (!each.trouble.empty()) {
+            return fmt::format("on {}, {}", called(each.node), each.trouble);
+        }
+    }
+    return {};
+}
+
+verdict judge::without_primary() const {
+    const std::string explain = fmt::format("lockstep explain {} says why.", resource_.name);
+    if (!cluster_.majority) {
+        return {urgency::soon, {}, "No node that this one reaches is Primary."};
+    }
+    if (resource_.promotion == "manual" || !resource_.protects) {
+        return {urgency::none, {}, "No online node is Primary: " + explain};
+    }
+    const auto& forecast = resource_.pacemaker;
+    const bool is_wanted = forecast ? !forecast->is_disabled : !resource_.held;
+    const std::string cause =
+        forecast && !forecast->down.empty() ? forecast->down : first_trouble();
+    return {is_wanted ? urgency::at_once : urgency::soon,
+            {},
+            fmt::format("The service is down: no online node is Primary{}{}. {}",
+                        cause.empty() ? "" : "; ", cause, explain)};
+}
+
+verdict judge::service() const {
+    if (primary_ == nullptr) {
+        return without_primary();
+    }
+    const std::string where = called(primary_->node);
+    const auto& forecast = resource_.pacemaker;
+    if (forecast && !forecast->down.empty()) {
+        return {forecast->is_disabled ? urgency::soon : urgency::at_once,
+                {},
+                fmt::format("The service is down: {}. See crm status.", forecast->down)};
+    }
+    if (forecast ? !forecast->has_service : primary_->services == "none" || resource_.maintenance) {
+        return {urgency::none, {}, fmt::format("The Primary is {}.", where)};
+    }
+    if (forecast || primary_->services == "running") {
+        return {urgency::none, {}, fmt::format("The service runs on {}.", where)};
+    }
+    const std::string trouble = first_trouble();
+    if (primary_->services == "starting" && trouble.empty()) {
+        return {urgency::soon, {}, fmt::format("The service is starting on {}.", where)};
+    }
+    return {urgency::at_once,
+            {},
+            fmt::format("The service is down: {}.",
+                        !trouble.empty()
+                            ? trouble
+                            : fmt::format("its state on {} is {}", where, primary_->services))};
+}
+
+std::optional<verdict> judge::against_record() const {
+    if (!cluster_.majority) {
+        return not_safe(fmt::format("without a majority nothing is promoted here. lockstep explain "
+                                    "{} lists the missing nodes.",
+                                    resource_.name));
+    }
+    if (!resource_.recorded) {
+        return not_safe("a change of the record waits for a majority to store it. If that lasts, "
+                        "check the system disks of the nodes.");
+    }
+    return std::nullopt;
+}
+
+std::optional<verdict> judge::against_data() const {
+    const std::vector<replica>& all = resource_.replicas;
+    const auto other = std::ranges::find_if(
+        all, [](const replica& each) { return !each.primary && has_current_data(each); });
+    if (!primary_->current && other == all.end()) {
+        return not_safe(
+            fmt::format("{} is Primary without current data. lockstep explain {} says what to do.",
+                        called(primary_->node), resource_.name));
+    }
+    if (!resource_.protects) {
+        return not_safe(resource_.has_all_hosts
+                            ? "a failover needs quorum majority and protocol C in drbd.conf."
+                            : "a failover could lose writes. That needs one Primary, protocol C "
+                              "and fencing resource-and-stonith in drbd.conf.");
+    }
+    if (other == all.end() ||
+        (!primary_->current && std::ranges::count_if(all, has_current_data) < 2)) {
+        return not_safe(fmt::format(
+            "if {} died now, no online node would have current data. See drbdadm status {}.",
+            called(primary_->current ? primary_->node : other->node), resource_.name));
+    }
+    if (!resource_.has_all_hosts.value_or(all.size() <= 2 ||
+                                          std::ranges::all_of(all, &replica::connected))) {
+        return not_safe(fmt::format(
+            "a host or a disk is missing, and one more may cost the quorum. See drbdadm status {}.",
+            resource_.name));
+    }
+    return std::nullopt;
+}
+
+std::optional<verdict> judge::against_votes(const voter& lost) const {
+    if (lost.is_dispensable == voter::dispensable::yes ||
+        (lost.is_dispensable == voter::dispensable::if_fenced && lost.can_be_fenced)) {
+        return std::nullopt;
+    }
+    if (lost.is_dispensable == voter::dispensable::unknown) {
+        return unknown("this lockstepd is older than its tools, so restart it");
+    }
+    const auto away = std::ranges::find(cluster_.voters, false, &voter::here);
+    return not_safe(
+        fmt::format("if {} died now, no majority would be left. {}.", called(lost.name),
+                    away != cluster_.voters.end() ? "Start lockstepd on " + away->name
+                    : !cluster_.quorum_device.empty()
+                        ? cluster_.quorum_device
+                        : "It needs a fencing device that works, or one more node that votes"));
+}
+
+// The loss of the Primary is named first.
+std::optional<verdict> judge::against_votes() const {
+    std::optional<verdict> first;
+    for (const voter& each : cluster_.voters) {
+        if (auto found = each.here ? against_votes(each) : std::nullopt;
+            found && (!first || each.name == primary_->node)) {
+            first = std::move(found);
+        }
+    }
+    return first;
+}
+
+// The count of votes covers absent nodes, and the fencing devices that it depends on.
+bool judge::endangers(const cluster_status::fault& fault) const {
+    const bool is_absent = std::ranges::any_of(
+        cluster_.voters, [&](const voter& each) { return each.name == fault.node && !each.here; });
+    if (fault.part == "fencing-device") {
+        return std::ranges::count(cluster_.voters, voter::dispensable::if_fenced,
+                                  &voter::is_dispensable) != 0;
+    }
+    return fault.resource.empty() ? !is_absent : fault.resource == resource_.name;
+}
+
+std::optional<verdict> judge::against_nodes() const {
+    if (heirs().empty()) {
+        const auto other = std::ranges::find_if(resource_.replicas, [](const replica& each) {
+            return !each.primary && has_current_data(each);
+        });
+        return not_safe(
+            fmt::format("{}, {} would have the data, but could not run the services. Correct the "
+                        "problem shown for that node, or end its standby: lockstep online.",
+                        if_primary_died(), called(other->node)));
+    }
+    for (const replica& each : resource_.replicas) {
+        if (each.able && !each.trouble.empty()) {
+            return not_safe(fmt::format("on {}, {}.", called(each.node), each.trouble));
+        }
+    }
+    for (const cluster_status::fault& each : cluster_.faults) {
+        if (endangers(each)) {
+            return not_safe(fmt::format("on {}, {}.", called(each.node), each.text));
+        }
+    }
+    return std::nullopt;
+}
+
+std::optional<verdict> judge::against_manager() const {
+    if (const auto& forecast = resource_.pacemaker; is_pacemakers()) {
+        if (forecast && !forecast->obstacle.empty()) {
+            return not_safe(forecast->obstacle + ". See crm status.");
+        }
+        if (!forecast || !forecast->unknown.empty() || forecast->runs_on != primary_->node) {
+            return unknown(forecast && !forecast->unknown.empty()
+                               ? forecast->unknown
+                               : "Pacemaker has not seen this Primary yet");
+        }
+    } else if (resource_.maintenance) {
+        return verdict{urgency::soon,
+                       {},
+                       fmt::format("In maintenance: nothing is monitored, restarted or moved until "
+                                   "lockstep release {}.",
+                                   resource_.name)};
+    } else if (resource_.held) {
+        return verdict{
+            urgency::soon,
+            {},
+            fmt::format("On hold: {}, {} would have the data, and wait for lockstep release {}.",
+                        if_primary_died(), heirs(), resource_.name)};
+    }
+    for (const replica& each : resource_.replicas) {
+        if (is_heir(each) && !each.is_checked) {
+            return unknown(fmt::format("{} has not checked yet whether it could take over",
+                                       called(each.node)));
+        }
+    }
+    return std::nullopt;
+}
+
+std::string judge::heirs() const {
+    std::vector<std::string> names;
+    for (const replica& each : resource_.replicas) {
+        if (is_heir(each)) {
+            names.push_back(called(each.node));
+        }
+    }
+    return fmt::format("{}", fmt::join(names, " or "));
+}
+
+verdict judge::survival() const {
+    using objection = std::optional<verdict> (judge::*)() const;
+    for (const objection each :
+         std::initializer_list<objection>{&judge::against_data, &judge::against_votes,
+                                          &judge::against_nodes, &judge::against_manager}) {
+        if (auto found = (this->*each)()) {
+            return *std::move(found);
+        }
+    }
+    if (resource_.promotion != "self" && !is_pacemakers()) {
+        return {urgency::none, takeover::by_hand,
+                fmt::format("In sync: {}, {} would wait for lockstep promote {}.",
+                            if_primary_died(), heirs(), resource_.name)};
+    }
+    return {urgency::none, takeover::automatic,
+            fmt::format("Safe: {}, {}. It would also survive the loss of any other node.",
+                        if_primary_died(),
+                        is_pacemakers()
+                            ? "Pacemaker would move it to " + called(resource_.pacemaker->successor)
+                            : heirs() + " would take over by itself")};
+}
+
+// The engine's sentence is the more precise one if somebody must act, or if only it knows of a
+// fault.
+verdict with_engine(verdict cluster, const health& local) {
+    if (local.how == urgency::at_once || local.how > cluster.how) {
+        return {local.how, takeover::not_promised, "Not safe. " + local.sentence};
+    }
+    return cluster;
+}
+
+verdict of_cluster(const cluster_status& cluster, const cluster_status::resource& resource,
+                   const health& local) {
+    const judge asked(cluster, resource);
+    const verdict service = asked.service();
+    const auto against_record = asked.against_record();
+    verdict made = with_engine(against_record      ? *against_record
+                               : asked.is_served() ? asked.survival()
+                                                   : verdict{service.how, {}, {}},
+                               local);
+    made.how = std::max(made.how, service.how);
+    made.sentence = joined(service.sentence, made.sentence);
+    return made;
+}
+
+verdict judged(const daemon_answer& daemon, const cluster_status::resource* resource,
+               const std::optional<health>& fresh) {
+    const health local = fresh                 ? *fresh
+                         : resource != nullptr ? resource->engine.value_or(health{})
+                                               : health{};
+    verdict made{local.how, takeover::not_promised, local.sentence};
+    if (resource != nullptr && resource->was_recorded) {
+        made = of_cluster(*daemon.status, *resource, local);
+    } else if (resource != nullptr) {
+        made.sentence =
+            joined(made.sentence, fmt::format("lockstepd does not manage this resource until you "
+                                              "run: lockstep create {} --in-sync NODE.",
+                                              resource->name));
+    } else if (daemon.is_silent) {
+        made.how = std::max(made.how, urgency::soon);
+        made.sentence =
+            joined(made.sentence, unknown("lockstepd does not answer on this node").sentence);
+    }
+    if (!local.warning.empty()) {
+        made.how = std::max(made.how, urgency::soon);
+        made.sentence = joined(made.sentence, local.warning);
+    }
+    return made;
+}
+
+} // namespace
+
+std::string_view verdict::label() const {
+    return how == urgency::at_once ? "needs somebody"
+           : how == urgency::soon  ? "not protected"
+           : is_safe()             ? "safe"
+                                   : "in sync";
+}
+
+verdict verdict_of(const daemon_answer& daemon, const std::string& resource,
+                   const std::optional<health>& local) {
+    return judged(daemon, daemon.status ? daemon.status->find(resource) : nullptr, local);
+}
+
+std::map<std::string, verdict> verdicts_of(const daemon_answer& daemon,
+                                           const std::vector<control::snapshot>& engines,
+                                           const std::vector<std::string>& silent) {
+    std::map<std::string, verdict> all;
+    for (const control::snapshot& each : engines) {
+        all[each.resource] = verdict_of(daemon, each.resource, health_of(each));
+    }
+    for (const std::string& each : silent) {
+        all[each] = verdict_of(daemon, each, health_of_silent_engine());
+    }
+    if (daemon.status) {
+        for (const cluster_status::resource& each : daemon.status->resources) {
+            if (each.was_recorded && !all.contains(each.name)) {
+                all[each.name] = judged(daemon, &each, std::nullopt);
+            }
+        }
+    }
+    return all;
+}
+
+} // namespace lockstep::status

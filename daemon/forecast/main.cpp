@@ -1,0 +1,172 @@
+// lockstep-forecast DIRECTORY: asks Pacemaker's scheduler what would happen after the loss of each
+// node, for lockstepd. It changes nothing in the cluster. It creates DIRECTORY for copies of the
+// CIB, which holds passwords, and removes it at the end.
+//
+// Standard input has these lines:
+//   resource NAME HOST...   a replicated resource, and the nodes that have a disk of it
+//   quorum NODE             corosync would lose its quorum with that node
+// Standard output is a JSON object with the forecast of each resource.
+#include <sys/resource.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstdio>
+#include <filesystem>
+#include <iostream>
+#include <iterator>
+#include <sstream>
+
+#include <fmt/format.h>
+
+#include "agent/status/forecast_json.hpp"
+#include "daemon/forecast/forecast.hpp"
+#include "daemon/process/run_to_end.hpp"
+#include "kernel/base/file_replacement.hpp"
+
+namespace {
+
+using namespace lockstep;
+using names = std::set<std::string>;
+
+struct question {
+    std::map<std::string, names> hosts; // by resource
+    names needed_for_quorum;
+};
+
+question read_question(std::istream& input) {
+    question asked;
+    for (std::string line; std::getline(input, line);) {
+        std::istringstream words(line);
+        std::string kind;
+        std::string name;
+        words >> kind >> name;
+        if (kind == "quorum") {
+            asked.needed_for_quorum.insert(name);
+        } else if (kind == "resource") {
+            asked.hosts[name] = {std::istream_iterator<std::string>(words), {}};
+        }
+    }
+    return asked;
+}
+
+result<std::string> output_of(std::vector<std::string> words,
+                              std::vector<std::string> environment = {}) {
+    const std::string name = words.front();
+    auto done = daemon::run_to_end(
+        {std::move(words), {}, std::move(environment), std::chrono::seconds(20)});
+    if (!done.good()) {
+        return fail(done.end.text(), name);
+    }
+    return std::move(done.output);
+}
+
+// A device counts only while its resource works. With a watchdog, a lost node fences itself.
+bool can_fence(const forecast::evidence& seen, const std::string& node) {
+    const auto timeout = seen.configuration.properties.find("stonith-watchdog-timeout");
+    if (seen.configuration.is_on("have-watchdog", false) &&
+        timeout != seen.configuration.properties.end() &&
+        timeout->second.find_first_of("123456789") != std::string::npos) {
+        return true;
+    }
+    const std::string listed =
+        output_of({"stonith_admin", "--list", node, "--output-as=xml"}).value_or("");
+    return std::ranges::any_of(seen.now.instances, [&listed](const auto& each) {
+        return each.is_fencing_device && each.is_working &&
+               listed.find(">" + each.id + "<") != std::string::npos;
+    });
+}
+
+result<> simulate_losses(forecast::evidence& seen, const std::string& directory) {
+    for (const std::string& node : seen.now.online) {
+        std::vector<std::string> words{"crm_simulate", "--simulate", "--output-as=xml",
+                                       "--xml-file=" + directory + "/cib.xml",
+                                       "--node-fail=" + node};
+        if (seen.needed_for_quorum.contains(node)) {
+            words.emplace_back("--quorum=false");
+        }
+        auto report =
+            output_of(words, {"CIB_shadow_dir=" + directory}).and_then([](const std::string& text) {
+                return forecast::parse_report(text, "crm_simulate");
+            });
+        if (!report) {
+            return tl::unexpected(report.error());
+        }
+        seen.without[node] = *std::move(report);
+        if (seen.configuration.is_on("stonith-enabled", true) && can_fence(seen, node)) {
+            seen.fenceable.insert(node);
+        }
+    }
+    return {};
+}
+
+// All tools read one copy of the CIB, so that their answers fit together.
+result<> gather(forecast::evidence& seen, const std::string& directory) {
+    const std::string copy = directory + "/cib.xml";
+    return output_of({"cibadmin", "--query", "--local"})
+        .and_then([&](const std::string& text) {
+            return replace_file(copy, text, {.is_durable = false}).and_then([&text] {
+                return cib::parse_configuration(text, "cibadmin");
+            });
+        })
+        .and_then([&](cib::configuration&& read) {
+            seen.configuration = std::move(read);
+            return output_of(
+                {"crm_mon", "--output-as=xml", "--inactive", "--include=all", "--exclude=fencing"},
+                {"CIB_file=" + copy});
+        })
+        .and_then([](const std::string& text) { return forecast::parse_report(text, "crm_mon"); })
+        .and_then([&](forecast::scheduler_report&& report) {
+            seen.now = std::move(report);
+            return simulate_losses(seen, directory);
+        });
+}
+
+result<> answer(const question& asked, const std::string& directory) {
+    if (::mkdir(directory.c_str(), 0700) != 0) {
+        return fail_errno(errno, "cannot create the directory", directory);
+    }
+    forecast::evidence seen;
+    seen.needed_for_quorum = asked.needed_for_quorum;
+    return gather(seen, directory).map([&] {
+        auto all = nlohmann::json::object();
+        for (const auto& [resource, hosts] : asked.hosts) {
+            all[resource] = forecast::forecast_for(seen, resource, hosts);
+        }
+        fmt::print("{}\n", all.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace));
+    });
+}
+
+// Only what this program and crm_simulate put there.
+void remove_copies(const std::string& directory) {
+    std::error_code ignored;
+    for (const auto& each : std::filesystem::directory_iterator(directory, ignored)) {
+        if (const std::string name = each.path().filename();
+            name.starts_with("cib.xml") || name.starts_with("shadow.")) {
+            std::filesystem::remove(each.path(), ignored);
+        }
+    }
+    ::rmdir(directory.c_str());
+}
+
+} // namespace
+
+int main(int argc, char** argv) try {
+    if (argc != 2) {
+        std::fputs("usage: lockstep-forecast DIRECTORY\n", stderr);
+        return 2;
+    }
+    // Pacemaker's own work in a failover comes first.
+    ::setpriority(PRIO_PROCESS, 0, 10);
+    remove_copies(argv[1]);
+    const result<> done = answer(read_question(std::cin), argv[1]);
+    remove_copies(argv[1]);
+    if (!done) {
+        fmt::print(stderr, "{}\n", done.error().text());
+    }
+    return done ? 0 : 1;
+} catch (const std::exception& problem) {
+    std::fprintf(stderr, "%s\n", problem.what());
+    return 1;
+}
