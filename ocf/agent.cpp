@@ -9,6 +9,7 @@
 
 #include "agent/daemon_client/client.hpp"
 #include "agent/drbdadm/last_valid.hpp"
+#include "kernel/control/protocol/runtime_directory.hpp"
 #include "ocf/promotion_score.hpp"
 #include "ocf/validation.hpp"
 
@@ -25,6 +26,7 @@ constexpr auto shortest_program = 1s;
 // At an engine that does not answer.
 constexpr auto between_attempts = 1s;
 constexpr auto time_for_attempt = 2s;
+constexpr auto patience_with_engine = 8s; // as lockstepd's
 
 void log(const std::string& text) {
     fmt::print(stderr, "{}\n", text);
@@ -139,15 +141,37 @@ bool agent::use_last_valid(const error& of_file) {
     return configured_.has_value();
 }
 
-// An engine that does not answer may be busy: it is asked again as long as there is time. A monitor
-// that fails costs the service a restart.
-result<resource_state> agent::look() const {
-    for (;;) {
+// The users of the device cannot be stopped while its engine hangs, and Pacemaker stops them before
+// it stops this resource. So the monitor that finds the engine hung has to kill it.
+bool agent::may_kill_engine() const {
+    const bool is_recovery =
+        how_.what == action::monitor && how_.by_pacemaker && how_.is_managed && !how_.is_probe;
+    return !has_killed_ &&
+           (is_recovery || how_.what == action::stop || how_.what == action::demote);
+}
+
+// An engine that does not answer may be busy, and a monitor that fails costs the service a restart.
+// It is therefore asked again. Only a notification does not wait, because it delays a failover.
+result<resource_state> agent::look() {
+    const auto patience =
+        how_.what == action::monitor
+            ? limit_ / 2
+            : std::min<std::chrono::milliseconds>(limit_ / 2, patience_with_engine);
+    for (const auto began = elapsed();;) {
         auto now = tools_->look();
-        if (now || left() < between_attempts + time_for_attempt) {
+        const bool lacks_keeper = now && !now->keeper_fault.empty() && how_.what != action::monitor;
+        if (may_kill_engine() &&
+            (now ? lacks_keeper : elapsed() - began + between_attempts >= patience) &&
+            tools_->kill_engine(now ? now->keeper_pid : 0)) {
+            log(fmt::format("the engine of {} was killed, because {}", how_.with.resource,
+                            now ? "its keeper " + now->keeper_fault : "it did not answer"));
+            has_killed_ = true;
+        } else if (now || how_.what == action::notify ||
+                   left() < between_attempts + time_for_attempt) {
             return now;
+        } else {
+            std::this_thread::sleep_for(between_attempts);
         }
-        std::this_thread::sleep_for(between_attempts);
     }
 }
 
@@ -187,6 +211,8 @@ result<int> agent::end_course(const step& last, const resource_state& now) {
     } else if (how_.what == action::stop && code == code_success) {
         outdate_if_promoted_elsewhere(now);
         score_.set(0);
+        // An engine that has died is no fault any more once the resource is meant to be stopped.
+        control::runtime_directory().mark_started(how_.with.resource, false);
     } else if (how_.what == action::promote && code == code_success) {
         if (how_.with.connect_only_after_promote) {
             adjust();
@@ -206,6 +232,11 @@ result<int> agent::monitor() {
     if (!now) {
         return tl::unexpected(now.error());
     }
+    if (!now->keeper_fault.empty()) {
+        return fail(
+            fmt::format("the keeper of resource {} {}", how_.with.resource, now->keeper_fault), {},
+            "a restart of the resource replaces it", code_failure);
+    }
     if (now->running) {
         update_score(*now);
         unfence_if_wanted(*now);
@@ -215,6 +246,11 @@ result<int> agent::monitor() {
         return code_not_running;
     }
     score_.set(0);
+    if (has_killed_) {
+        return fail(fmt::format("the engine of resource {} did not answer, and was killed",
+                                how_.with.resource),
+                    {}, {}, code_not_running);
+    }
     return code_not_running;
 }
 

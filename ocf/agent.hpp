@@ -21,7 +21,8 @@ public:
 private:
     result<> prepare();
     bool use_last_valid(const error& of_file);
-    result<resource_state> look() const;
+    bool may_kill_engine() const;
+    result<resource_state> look();
     result<int> follow_course();
     result<int> end_course(const step& last, const resource_state& now);
     result<int> monitor();
@@ -45,6 +46,7 @@ private:
     std::optional<error> misconfigured_; // why there is none
     std::optional<resource_tools> tools_;
     published_score score_;
+    bool has_killed_ = false; // the engine; a successor is not killed by the same action
 };
 
 } // namespace lockstep::ocf

@@ -174,6 +174,9 @@ result<call> read_call(int argc, const char* const* argv, const environment& fro
     made.is_probe = made.what == action::monitor &&
                     number_of(from("OCF_RESKEY_CRM_meta_interval")).value_or(0) == 0;
     made.by_pacemaker = from("OCF_RESKEY_crm_feature_set") != nullptr;
+    if (const char* const managed = from("OCF_RESKEY_CRM_meta_is_managed")) {
+        made.is_managed = is_true(managed);
+    }
     if (const char* instance = from("OCF_RESOURCE_INSTANCE")) {
         made.instance = instance;
     }

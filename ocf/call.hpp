@@ -74,6 +74,7 @@ struct call {
     std::chrono::milliseconds limit{}; // then the cluster manager kills the agent
     bool is_probe = false;             // a monitor that asks what runs before anything was started
     bool by_pacemaker = false;         // which says more than a person or a test would
+    bool is_managed = true;            // false: the cluster only watches the resource
     std::string instance;              // the name of the cluster's resource; may be empty
     std::string node;                  // this one
     clone_facts clone;

@@ -1,5 +1,6 @@
 #include "ocf/resource_tools.hpp"
 
+#include <poll.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -11,6 +12,7 @@
 
 #include "agent/drbdadm/runner.hpp"
 #include "agent/drbdsetup/engine_client.hpp"
+#include "agent/drbdsetup/engine_kill.hpp"
 #include "agent/status/event_reducer.hpp"
 #include "ocf/trace.hpp"
 
@@ -91,6 +93,14 @@ result<resource_state> resource_tools::look_at_kernel() const {
         return no_state(how_.with.resource, listed.error());
     }
     return *listed ? state_of(**listed) : resource_state{};
+}
+
+bool resource_tools::kill_engine(std::uint32_t keeper_pid) const {
+    const owned_fd engine = drbdsetup::open_engine_process({}, how_.with.resource);
+    drbdsetup::kill_process(drbdsetup::open_process(keeper_pid, "lockstep-keeper"));
+    drbdsetup::kill_process(engine);
+    pollfd ended = {engine.get(), POLLIN, 0};
+    return engine.valid() && ::poll(&ended, 1, 1000) >= 0;
 }
 
 // Who was named by the cluster, where drbd.conf leaves a choice.

@@ -38,6 +38,9 @@ public:
     // An error: something runs, and does not answer.
     result<resource_state> look() const;
 
+    // Kills Lockstep's engine, and that keeper unless it is 0. False: there is no such engine.
+    bool kill_engine(std::uint32_t keeper_pid = 0) const;
+
     deed_end carry_out(deed what, const resource_state& now, std::chrono::milliseconds limit) const;
 
     // A command of drbdadm for this resource.
