@@ -57,11 +57,16 @@ result<> commission(const setup::plan& what, const setup::answers& wanted,
             return setup::join_the_others(what, wanted, host);
         })
         .and_then([&] {
-            // Until Pacemaker has the resource its handlers would be named as wrong.
-            return wanted.failover == "pacemaker" ? result<>() : consult_doctor(wanted, host);
+            return what.loads_clone ? setup::hand_over_to_pacemaker(wanted, host) : result<>();
         })
         .and_then([&] {
-            std::cout << setup::what_comes_next(wanted);
+            // Until Pacemaker has the resource its handlers would be named as wrong.
+            return wanted.failover == "pacemaker" && !what.loads_clone
+                       ? result<>()
+                       : consult_doctor(wanted, host);
+        })
+        .and_then([&] {
+            std::cout << setup::what_comes_next(what, wanted);
             return wanted.disk_of(host).empty() ? result<>() : setup::follow_sync(wanted.resource);
         });
 }

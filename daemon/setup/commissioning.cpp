@@ -22,6 +22,7 @@ namespace lockstep::setup {
 namespace {
 
 constexpr std::chrono::milliseconds looks_again_after{500};
+constexpr std::chrono::minutes promoted_within{5};
 
 void tell(const std::string& line) {
     fmt::print("{}\n", line);
@@ -185,6 +186,31 @@ result<> join_the_others(const plan& what, const answers& wanted, const std::str
         wait_for(wanted.nodes[0].name, [&] { return has_record(cluster_now(), wanted.resource); });
     }
     return {};
+}
+
+result<> hand_over_to_pacemaker(const answers& wanted, const std::string& host) {
+    const bool is_first = host == wanted.nodes[0].name;
+    if (is_first) {
+        if (result<> loaded =
+                run_all({{"crm", "configure", "load", "update", pacemaker_file_of(wanted)}});
+            !loaded) {
+            return loaded;
+        }
+    }
+    const std::string clone = "ms_" + wanted.resource;
+    const auto deadline = std::chrono::steady_clock::now() + promoted_within;
+    bool runs = false;
+    wait_for("Pacemaker to promote " + clone, [&] {
+        const std::string places = output_of({"crm_resource", "--locate", "--resource", clone});
+        runs = std::ranges::count(places, '\n') >= std::ssize(wanted.replicas()) &&
+               (places.find(" Promoted") != std::string::npos ||
+                places.find(" Master") != std::string::npos);
+        return runs || (is_first && std::chrono::steady_clock::now() >= deadline);
+    });
+    return runs
+               ? result<>()
+               : fail("Pacemaker has not promoted it within five minutes", clone,
+                      "crm status and crm_verify -LV say why; then repeat the same lockstep setup");
 }
 
 result<> follow_sync(const std::string& resource) {

@@ -12,6 +12,8 @@ result<> carry_out(const plan& what);
 
 // Waits for the others as long as they take. Only the first node changes anything.
 result<> join_the_others(const plan& what, const answers& wanted, const std::string& host);
+// The first node loads the clone, and all nodes wait until it is promoted.
+result<> hand_over_to_pacemaker(const answers& wanted, const std::string& host);
 
 result<> follow_sync(const std::string& resource);
 

@@ -54,6 +54,7 @@ plan plan_for(const answers& wanted, const survey& here, std::vector<planned_fil
         }
         made.commands.push_back({"drbdadm", "adjust", wanted.resource});
     }
+    made.loads_clone = wanted.failover == "pacemaker" && here.has_crmsh;
     if (here.has_systemd) {
         add_units(made, wanted, here);
     }
@@ -80,22 +81,31 @@ std::string text_of(const plan& what, const answers& wanted) {
     for (const command& each : what.commands) {
         text += fmt::format("    {}\n", fmt::join(each, " "));
     }
-    return text + fmt::format("\nThen, unless the resource has data already, {} of {} is copied "
-                              "over {} of {}{}.\n",
-                              wanted.nodes[0].disk, wanted.nodes[0].name, wanted.nodes[1].disk,
-                              wanted.nodes[1].name,
-                              wanted.is_mesh() ? fmt::format(" and {} of {}", wanted.nodes[2].disk,
-                                                             wanted.nodes[2].name)
-                                               : "");
+    return text +
+           fmt::format("\nThen, unless the resource has data already, {} of {} is copied "
+                       "over {} of {}{}.\n",
+                       wanted.nodes[0].disk, wanted.nodes[0].name, wanted.nodes[1].disk,
+                       wanted.nodes[1].name,
+                       wanted.is_mesh() ? fmt::format(" and {} of {}", wanted.nodes[2].disk,
+                                                      wanted.nodes[2].name)
+                                        : "") +
+           (what.loads_clone ? fmt::format("At last {} runs: crm configure load update {}\n",
+                                           wanted.nodes[0].name, pacemaker_file_of(wanted))
+                             : "");
 }
 
-std::string what_comes_next(const answers& wanted) {
+std::string what_comes_next(const plan& what, const answers& wanted) {
     const std::string use = fmt::format(
         "Use /dev/drbd{} where it is Primary, and never the disk below it.\n", wanted.minor);
+    if (what.loads_clone) {
+        return use +
+               fmt::format("Colocate your services with ms_{}:Promoted, as pacemaker.md shows.\n",
+                           wanted.resource);
+    }
     if (wanted.failover == "pacemaker") {
-        return use + fmt::format("To give it to Pacemaker, on one node: crm configure load update "
-                                 "/etc/drbd.d/{}.crm\nand then: lockstep doctor\n",
-                                 wanted.resource);
+        return use + fmt::format("To give it to Pacemaker, install crmsh, and on one node: crm "
+                                 "configure load update {}\nand then: lockstep doctor\n",
+                                 pacemaker_file_of(wanted));
     }
     return use + (wanted.failover == "lockstepd"
                       ? "Configure its services in /etc/lockstep.conf: see lockstep.conf(5).\n"

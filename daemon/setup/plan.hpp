@@ -28,9 +28,11 @@ struct plan {
     std::vector<planned_file> files;
     std::vector<command> commands; // that need no other node
     bool brings_data = false;
+    bool loads_clone = false; // into Pacemaker, by crmsh
 };
 
 std::string resource_file_of(const answers& wanted);
+std::string pacemaker_file_of(const answers& wanted);
 
 // An error: something is in the way.
 result<std::vector<planned_file>> files_for(const answers& wanted, const survey& here);
@@ -41,6 +43,6 @@ plan plan_for(const answers& wanted, const survey& here, std::vector<planned_fil
 std::string text_of(const plan& what, const answers& wanted);
 
 // What is left to people.
-std::string what_comes_next(const answers& wanted);
+std::string what_comes_next(const plan& what, const answers& wanted);
 
 } // namespace lockstep::setup

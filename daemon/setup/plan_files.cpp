@@ -145,6 +145,10 @@ std::string resource_file_of(const answers& wanted) {
     return "/etc/drbd.d/" + wanted.resource + ".res";
 }
 
+std::string pacemaker_file_of(const answers& wanted) {
+    return "/etc/drbd.d/" + wanted.resource + ".crm";
+}
+
 result<std::vector<planned_file>> files_for(const answers& wanted, const survey& here) {
     using way = planned_file::way;
     if (const result<> good =
@@ -154,7 +158,7 @@ result<std::vector<planned_file>> files_for(const answers& wanted, const survey&
     }
     std::vector<planned_file> all = {{resource_file_of(wanted), resource_text(wanted)}};
     if (wanted.failover == "pacemaker") {
-        all.push_back({"/etc/drbd.d/" + wanted.resource + ".crm", pacemaker_text(wanted)});
+        all.push_back({pacemaker_file_of(wanted), pacemaker_text(wanted)});
     }
     if (wanted.failover == "lockstepd" && here.cluster.empty()) {
         all.push_back({corosync_file, corosync_text(wanted),

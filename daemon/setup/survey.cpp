@@ -95,6 +95,8 @@ survey survey_of(const doctor::setup& configured) {
     }
     here.has_corosync = daemon::run_to_end({{"corosync", "-v"}, {}, {}}).good();
     here.has_pacemaker = configured.pacemaker.has_value();
+    here.has_crmsh =
+        here.has_pacemaker && daemon::run_to_end({{"crm", "--version"}, {}, {}}).good();
     here.has_systemd = std::filesystem::exists("/run/systemd/system");
     const auto files = tls::find_files();
     here.has_certificate =

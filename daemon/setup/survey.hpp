@@ -24,6 +24,7 @@ struct survey {
     bool has_example_cluster = false;
     bool has_corosync = false;
     bool has_pacemaker = false;
+    bool has_crmsh = false;
     bool has_systemd = false;
     bool has_certificate = false; // for TLS
     std::uint64_t generation = 0; // a random one, for data that is there already
