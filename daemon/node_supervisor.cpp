@@ -53,7 +53,7 @@ node_supervisor::node_supervisor(qb_loop_t* loop, parts use)
     : loop_(loop), use_(std::move(use)),
       pacemaker_(loop, node().name,
                  {[this] { return question_for_pacemaker(); }, [this] { forecasts_changed(); }}),
-      takeovers_(loop, use_.resources,
+      takeovers_(loop, use_.resources, pacemaker_,
                  [this](const std::string& name) { return front_end_of(name); }),
       directory_(loop, use_.state_directory), scheduling_(tick_interval),
       tick_(loop, [this] { tick(); }) {
@@ -389,12 +389,14 @@ node_health node_supervisor::own_health() const {
         own.needs_fencing |= resource->escalated() == escalation::fencing;
         if (resource->terms().has_disk) {
             own.settings[name] = supervision::digest_of(resource->terms());
+            const auto forecast = resource->is_pacemakers()
+                                      ? std::optional(pacemaker_.forecast_of(name))
+                                      : std::nullopt;
             own.takeovers[name] = {std::string(name_of(resource->terms().policy.by)),
                                    resource->terms().protects && !resource->terms().two_primaries,
-                                   takeovers_.is_checked(*resource),
-                                   resource->is_pacemakers()
-                                       ? std::optional(pacemaker_.forecast_of(name))
-                                       : std::nullopt};
+                                   takeovers_.is_checked(*resource) &&
+                                       (!forecast || forecast->unknown.empty()),
+                                   forecast};
         }
         if (auto peers = supervision::unconnected_peers(*resource); !peers.empty()) {
             own.unconnected[name] = std::move(peers);

@@ -120,6 +120,17 @@ private:
         }
     }
 
+    static bool has_plain_parameters(const xmlNode* of) {
+        const auto is_indirect = [](const xmlNode* each) {
+            return name_of(each) == "rule" || attribute(each, "id-ref") ||
+                   text_of(each, "value") == "lrm://";
+        };
+        return elements(of->parent, "instance_attributes").empty() &&
+               std::ranges::none_of(elements(of, "instance_attributes"), [&](const xmlNode* set) {
+                   return is_indirect(set) || std::ranges::any_of(elements(set, ""), is_indirect);
+               });
+    }
+
     static node_state state(const xmlNode* of) {
         node_state made;
         made.is_member = is_since(text_of(of, "in_ccm"), "true");
@@ -161,6 +172,7 @@ private:
                                      provider.empty() ? "" : ":", text_of(of, "type"));
         }
         add_pairs(of, "instance_attributes", into.parameters);
+        into.has_plain_parameters &= has_plain_parameters(of);
         add_pairs(of, "meta_attributes", into.meta);
         for (const xmlNode* list : elements(of, "operations")) {
             for (const xmlNode* each : elements(list, "op")) {

@@ -53,6 +53,8 @@ struct resource {
     values meta;
     std::vector<operation> operations;
     std::string parent; // group or clone; empty: none
+    // It has no parameters from rules, references, secrets or its group.
+    bool has_plain_parameters = true;
 };
 
 // A group or a clone.

@@ -198,4 +198,19 @@ status::pacemaker_forecast forecast_for(const evidence& seen, const std::string&
     return made;
 }
 
+std::vector<cib::resource> members_of(const cib::configuration& all, const std::string& resource) {
+    const cib::collection* const clone = all.clone_of(resource);
+    const names ids = clone != nullptr ? service_of(all, resource, clone->id).members : names{};
+    std::vector<cib::resource> members;
+    for (const cib::resource& each : all.resources) {
+        if (ids.contains(each.id)) {
+            // The agent of a clone expects further variables.
+            const auto* const around = all.find_collection(outermost(all, each.id));
+            members.push_back(each);
+            members.back().has_plain_parameters &= around == nullptr || !around->is_clone;
+        }
+    }
+    return members;
+}
+
 } // namespace lockstep::forecast

@@ -7,6 +7,7 @@
 #include <map>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "agent/status/pacemaker_forecast.hpp"
 #include "daemon/cib/configuration.hpp"
@@ -26,5 +27,8 @@ struct evidence {
 // `hosts` are the nodes that have a disk of the resource.
 status::pacemaker_forecast forecast_for(const evidence& seen, const std::string& resource,
                                         const std::set<std::string>& hosts);
+
+// The primitives that must run where that resource is promoted, without the replica.
+std::vector<cib::resource> members_of(const cib::configuration& all, const std::string& resource);
 
 } // namespace lockstep::forecast

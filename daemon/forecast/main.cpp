@@ -5,7 +5,8 @@
 // Standard input has these lines:
 //   resource NAME HOST...   a replicated resource, and the nodes that have a disk of it
 //   quorum NODE             corosync would lose its quorum with that node
-// Standard output is a JSON object with the forecast of each resource.
+// Standard output is a JSON object with the forecast of each resource, and the primitives of its
+// service as "members". Their parameters may be passwords, so they are no part of the forecast.
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -133,6 +134,13 @@ result<> answer(const question& asked, const std::string& directory) {
         auto all = nlohmann::json::object();
         for (const auto& [resource, hosts] : asked.hosts) {
             all[resource] = forecast::forecast_for(seen, resource, hosts);
+            for (const cib::resource& each : forecast::members_of(seen.configuration, resource)) {
+                nlohmann::json member = {{"id", each.id}, {"agent", each.agent}};
+                if (each.has_plain_parameters) {
+                    member["parameters"] = each.parameters;
+                }
+                all[resource]["members"].push_back(std::move(member));
+            }
         }
         fmt::print("{}\n", all.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace));
     });

@@ -4,6 +4,7 @@
 
 #include "agent/status/forecast_json.hpp"
 #include "daemon/process/printable.hpp"
+#include "daemon/promoter/pacemaker_steps.hpp"
 #include "daemon/promoter/step_program.hpp"
 
 namespace lockstep::probes {
@@ -14,6 +15,17 @@ constexpr std::chrono::seconds version_poll_interval{2};
 constexpr std::chrono::seconds simulation_interval{60};
 // For so long after a change of Pacemaker's status the previous forecast is still shown.
 constexpr std::chrono::seconds outdated_after{5};
+
+static std::vector<promoter::service_step> steps_in(const nlohmann::json& answer) {
+    std::vector<promoter::pacemaker_primitive> service;
+    for (const nlohmann::json& each : answer.value("members", nlohmann::json::array())) {
+        service.push_back({each.value("id", ""), each.value("agent", "")});
+        if (each.contains("parameters")) {
+            each.at("parameters").get_to(service.back().parameters.emplace());
+        }
+    }
+    return promoter::steps_for(service);
+}
 
 pacemaker_probe::pacemaker_probe(qb_loop_t* loop, std::string node, hooks calls)
     : loop_(loop), node_(std::move(node)), calls_(std::move(calls)),
@@ -34,6 +46,12 @@ status::pacemaker_forecast pacemaker_probe::forecast_of(const std::string& resou
     return found->second;
 }
 
+std::span<const promoter::service_step>
+pacemaker_probe::steps_of(const std::string& resource) const {
+    const auto found = steps_.find(resource);
+    return found != steps_.end() ? found->second : std::span<const promoter::service_step>();
+}
+
 // Whoever has just changed the configuration must not see the verdict from before.
 void pacemaker_probe::configuration_written() {
     if (!basis_.empty()) {
@@ -49,6 +67,7 @@ void pacemaker_probe::poll() {
     if (calls_.question().empty()) {
         basis_.clear();
         forecasts_.clear();
+        steps_.clear();
         poll_.set(version_poll_interval);
         return;
     }
@@ -86,6 +105,9 @@ void pacemaker_probe::simulate(const std::string& version) {
                       return;
                   }
                   read.get_to(forecasts_);
+                  for (const auto& [resource, answer] : read.items()) {
+                      steps_[resource] = steps_in(answer);
+                  }
                   basis_ = basis;
                   simulated_at_ = clock::now();
                   end_round({});

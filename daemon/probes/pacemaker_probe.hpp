@@ -7,11 +7,14 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <span>
 #include <string>
+#include <vector>
 
 #include "agent/status/pacemaker_forecast.hpp"
 #include "daemon/probes/cib_file_watch.hpp"
 #include "daemon/promoter/program_slot.hpp"
+#include "daemon/promoter/service_settings.hpp"
 
 namespace lockstep::probes {
 
@@ -26,6 +29,8 @@ public:
     pacemaker_probe(qb_loop_t* loop, std::string node, hooks calls);
 
     status::pacemaker_forecast forecast_of(const std::string& resource) const;
+    // The resources that Pacemaker would have to start here in a takeover.
+    std::span<const promoter::service_step> steps_of(const std::string& resource) const;
     // Tells Pacemaker that the replica here has failed, so that it need not wait for a monitor.
     void report_failure(const std::string& resource);
 
@@ -42,6 +47,7 @@ private:
     const std::string node_;
     const hooks calls_;
     std::map<std::string, status::pacemaker_forecast> forecasts_;
+    std::map<std::string, std::vector<promoter::service_step>> steps_;
     std::string basis_; // the version and the question that they are for
     std::string problem_;
     clock::time_point simulated_at_;

@@ -51,14 +51,20 @@ std::string obstacle_of_front_end(const std::string& front_end) {
 } // namespace
 
 takeover_probe::takeover_probe(qb_loop_t* loop, const daemon::local_resources& resources,
+                               const pacemaker_probe& pacemaker,
                                std::function<std::string(const std::string&)> front_end_of)
-    : resources_(resources), front_end_of_(std::move(front_end_of)), slot_(loop),
-      next_(loop, [this] { running_ ? go_on() : poll(); }) {}
+    : resources_(resources), pacemaker_(pacemaker), front_end_of_(std::move(front_end_of)),
+      slot_(loop), next_(loop, [this] { running_ ? go_on() : poll(); }) {}
+
+std::span<const promoter::service_step>
+takeover_probe::steps_of(const daemon::local_resource& resource) const {
+    return resource.is_pacemakers() ? pacemaker_.steps_of(resource.name())
+                                    : std::span(resource.terms().policy.services);
+}
 
 bool takeover_probe::is_checked(const daemon::local_resource& resource) const {
     const auto found = findings_.find(resource.name());
-    return found != findings_.end() &&
-           promoter::are_same(found->second.steps, resource.terms().policy.services);
+    return found != findings_.end() && promoter::are_same(found->second.steps, steps_of(resource));
 }
 
 const daemon::local_resource* takeover_probe::next_due() const {
@@ -86,7 +92,8 @@ void takeover_probe::poll() {
         return found == resources_.all().end() || found->second->is_serving();
     });
     while (const daemon::local_resource* const resource = running_ ? nullptr : next_due()) {
-        running_ = {resource->name(), {resource->terms().policy.services, {}}, 0, now()};
+        const auto steps = steps_of(*resource);
+        running_ = {resource->name(), {{steps.begin(), steps.end()}, {}}, 0, now()};
         if (std::string obstacle = obstacle_of_front_end(front_end_of_(resource->name()));
             !obstacle.empty()) {
             running_->so_far.obstacles.push_back(std::move(obstacle));

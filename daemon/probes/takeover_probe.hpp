@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "daemon/probes/pacemaker_probe.hpp"
 #include "daemon/promoter/step_check.hpp"
 #include "daemon/resources/local_resources.hpp"
 #include "daemon/supervision/messages.hpp"
@@ -20,6 +21,7 @@ class takeover_probe {
 public:
     // `front_end_of` gives the front end that a promotion would use; empty if that is not known.
     takeover_probe(qb_loop_t* loop, const daemon::local_resources& resources,
+                   const pacemaker_probe& pacemaker,
                    std::function<std::string(const std::string&)> front_end_of);
 
     // Starts a check if one is due.
@@ -41,6 +43,7 @@ private:
         arbiter::instant began = 0;
     };
 
+    std::span<const promoter::service_step> steps_of(const daemon::local_resource& resource) const;
     const daemon::local_resource* next_due() const;
     void go_on();
     void note(const std::string& obstacle);
@@ -48,6 +51,7 @@ private:
     arbiter::instant now() const { return resources_.node().ports.now(); }
 
     const daemon::local_resources& resources_;
+    const pacemaker_probe& pacemaker_;
     const std::function<std::string(const std::string&)> front_end_of_;
     std::map<std::string, finding> findings_;
     std::optional<running_check> running_;

@@ -1,0 +1,25 @@
+// Describes the resources of Pacemaker's service as steps, so that a standby can check them as it
+// checks its own services. These steps are never started. Pure.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "daemon/promoter/service_settings.hpp"
+
+namespace lockstep::promoter {
+
+struct pacemaker_primitive {
+    std::string id;
+    std::string agent; // "ocf:heartbeat:IPaddr2"
+    // None: only Pacemaker knows them all. Then the agent must exist, but it is not validated.
+    std::optional<std::map<std::string, std::string>> parameters{};
+};
+
+// Mounts and links come first, because the checks of the others must know of them.
+std::vector<service_step> steps_for(std::span<const pacemaker_primitive> service);
+
+} // namespace lockstep::promoter
