@@ -125,8 +125,9 @@ void add_outlook(const status_sources& from, const std::string& name, json& into
 }
 
 json resource_of(const status_sources& from, const std::string& name) {
-    const known_of_resource known =
+    known_of_resource known =
         from.resources.known_of(name, [&from](node_id node) { return from.cluster.name_of(node); });
+    known.quorum_device = from.cluster.quorum.device_host;
     json entry = {{"name", name}, {"nodes", nodes_of(from, name, known.reports)}};
     if (known.record != nullptr) {
         entry["record"] = record_of(*known.record);

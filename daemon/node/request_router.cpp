@@ -142,8 +142,10 @@ bool request_router::lacks_writes(const std::string& resource) const {
 }
 
 known_of_resource request_router::known_of(const std::string& resource) const {
-    return use_.resources.known_of(resource,
-                                   [this](node_id node) { return env_.cluster.name_of(node); });
+    known_of_resource known = use_.resources.known_of(
+        resource, [this](node_id node) { return env_.cluster.name_of(node); });
+    known.quorum_device = env_.cluster.quorum.device_host;
+    return known;
 }
 
 void request_router::explain_to(client_number who, const std::string& resource) {

@@ -96,8 +96,14 @@ std::string votes(const known_of_resource& known) {
         all += count;
         here += known.members.contains(node) ? count : 0;
     }
-    return fmt::format("daemons online: {}, with {} of {} votes; offline: {}",
-                       names(known, known.members), here, all, names(known, offline));
+    return fmt::format(
+        "daemons online: {}, with {} of {} votes; offline: {}{}", names(known, known.members), here,
+        all, names(known, offline),
+        known.quorum_device.empty()
+            ? ""
+            : fmt::format("; the quorum device {} counts only for one of two nodes that has stayed "
+                          "quorate and connected to it since both were online",
+                          known.quorum_device));
 }
 
 std::string record(const known_of_resource& known) {

@@ -68,6 +68,7 @@ struct known_of_resource {
     bool two_primaries = false;
     placement::choice chosen;
     std::string trouble;
+    std::string quorum_device;                        // the host of corosync's; empty: it has none
     const arbiter::resource_record* record = nullptr; // the committed one
     const arbiter::cluster_record* cluster = nullptr; // committed or not
     const arbiter::node_set& members;
