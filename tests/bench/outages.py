@@ -9,15 +9,12 @@ import time
 
 sys.path.append(f"{os.path.dirname(os.path.dirname(os.path.abspath(__file__)))}/cluster")
 
-import commit_log
 import postgresql_scenarios
 from matrix_client import Client
-from matrix_cluster import DISK, TOPOLOGIES, MatrixCluster, MatrixNode
-from matrix_scenarios import DETECTION, ROWS
-from daemon_nodes import FENCING, HANDLERS
-from nodes import Failed, resource_text, run, until
-from pacemaker_nodes import PacemakerCluster, PacemakerNode
-from pacemaker_scenarios import lines_for_crm
+from matrix_cluster import TOPOLOGIES, MatrixCluster
+from matrix_pacemaker import PacemakerMatrixCluster
+from matrix_rows import DETECTION, ROWS
+from nodes import Failed, run, until
 from package_scenarios import make_package, make_root
 
 GIVEN_UP_AFTER = 75  # seconds
@@ -31,10 +28,6 @@ FAULTS = {"power loss": ("node/dies", DETECTION + 4, DETECTION + 0.5),
 INJECT = {f"{each.part}/{each.fault}": each.inject for each in ROWS}
 
 
-class ManagedNode(PacemakerNode, MatrixNode):
-    pass
-
-
 @contextlib.contextmanager
 def under_lockstepd(bench, topology):
     with MatrixCluster("outage", bench.stage, TOPOLOGIES[topology], ("alpha", "sdb1")) as cluster:
@@ -44,29 +37,8 @@ def under_lockstepd(bench, topology):
 
 @contextlib.contextmanager
 def under_pacemaker(bench):
-    cluster = PacemakerCluster("outage", bench.stage, ("alpha", "beta", "gamma"), networks=2,
-                               properties={"stonith-action": "off"})
-    cluster.node_type, cluster.at_boot = ManagedNode, MatrixNode.start_daemons
-    with cluster:
-        alpha, beta, _ = cluster.nodes
-        alpha.faulty["sdb1"] = alpha.add_faulty_disk("sdb1", DISK)
-        beta.add_disk("sdb1", DISK)
-        for node in cluster.nodes:
-            node.put("etc/lockstep.conf", "common { promotion pacemaker; }")
-            node.put("etc/drbd.conf", resource_text("r0", [alpha, beta], net="ping-int 1;", disk_options=FENCING,
-                                                    handlers=HANDLERS))
-            node.put_program(commit_log.__file__, "commit_log")
+    with PacemakerMatrixCluster("outage", bench.stage, TOPOLOGIES["pacemaker_pair"], ("alpha", "sdb1")) as cluster:
         cluster.start()
-        for node in alpha, beta:
-            node.shell("ln -s /usr/bin/commit_log /etc/init.d && drbdadm create-md r0 && drbdadm up r0")
-        alpha.shell("set -e; drbdadm wait-connect r0; drbdadm -- --clear-bitmap new-current-uuid r0; lockstep init; "
-                    "lockstep add-node beta; lockstep add-node gamma; lockstep create r0 --in-sync alpha; "
-                    "drbdadm primary r0; mkfs.ext4 -q /dev/drbd0")
-        alpha.configure(lines_for_crm().replace("/srv/data", "/srv").replace("ocf:lockstep:drbdlinks", "lsb:commit_log")
-                        + "location first service 50: alpha\n"
-                        + "location not-on-gamma service resource-discovery=never -inf: gamma\n")
-        cluster.until_runs("address", on=alpha)
-        cluster.settle()
         yield cluster
 
 

@@ -19,6 +19,13 @@ add_test(NAME fault_matrix
                  pair/primary/engine/hangs tiebreaker/primary/client-network/dies pair/voter/system-disk/dies)
 set_tests_properties(fault_matrix PROPERTIES LABELS cluster TIMEOUT 300 RESOURCE_LOCK demo)
 lockstep_label(failover fault_matrix)
+add_test(NAME pacemaker_matrix
+         COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/matrix_scenarios.py ${CMAKE_BINARY_DIR}/stage --jobs 2
+                 pacemaker_pair/primary/engine/hangs pacemaker_alone/primary/engine/hangs
+                 pacemaker_pair/secondary/pacemaker/ban pacemaker_two_nodes/primary/node/dies)
+add_test(NAME quorum_device
+         COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/quorum_device_scenarios.py ${CMAKE_BINARY_DIR}/stage)
+set_tests_properties(pacemaker_matrix quorum_device PROPERTIES LABELS cluster TIMEOUT 600)
 foreach(topology IN ITEMS pair fenced_pair tiebreaker three fenced_three)
   add_test(NAME supervision_${topology} COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/supervision_scenarios.py
                                                 ${CMAKE_BINARY_DIR}/stage ${topology})

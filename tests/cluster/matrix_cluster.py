@@ -13,6 +13,7 @@ from corosync_nodes import CorosyncCluster, CorosyncNode
 from daemon_nodes import ENVIRONMENT, FENCING, HANDLERS, LOG
 from nodes import NETWORK, Failed, resource_text, until
 from power_switch import PowerSwitch, put_agent
+from quorum_device import QUORUM, QuorumDevice
 
 ADDRESS = f"{NETWORK}.100"
 STATE = "/var/lib/lockstepd"
@@ -38,6 +39,9 @@ class Topology:
     hosts: int
     disks: int
     fenced: bool
+    has_device: bool = False  # a quorum device
+    has_pacemaker: bool = False
+    has_daemon: bool = True
 
 
 TOPOLOGIES = {each.name: each for each in (
@@ -47,7 +51,13 @@ TOPOLOGIES = {each.name: each for each in (
     Topology("tiebreaker", 3, 3, 2, False),
     Topology("fenced_tiebreaker", 3, 3, 2, True),
     Topology("three", 3, 3, 3, False),
-    Topology("fenced_three", 3, 3, 3, True))}
+    Topology("fenced_three", 3, 3, 3, True),
+    Topology("quorum_device", 2, 2, 2, False, has_device=True),
+    Topology("pacemaker_pair", 3, 2, 2, True, has_pacemaker=True),
+    Topology("pacemaker_two_nodes", 2, 2, 2, True, has_pacemaker=True),
+    Topology("pacemaker_device", 2, 2, 2, True, has_device=True, has_pacemaker=True),
+    Topology("pacemaker_three", 3, 3, 3, True, has_pacemaker=True),
+    Topology("pacemaker_alone", 2, 2, 2, True, has_pacemaker=True, has_daemon=False))}
 
 
 def processes_of(node, name=None):
@@ -81,7 +91,10 @@ class MatrixNode(CorosyncNode):
         """Those that do not run, as systemd would."""
         if not processes_of(self, "corosync"):
             self.start_corosync()
-        if not processes_of(self, "lockstepd"):
+        if self.cluster.topology.has_device and not processes_of(self, "corosync-qdevice"):
+            self.wait_for_corosync()
+            self.shell("mkdir -p /run/corosync-qdevice && corosync-qdevice")
+        if self.cluster.topology.has_daemon and not processes_of(self, "lockstepd"):
             self.shell(f"setsid lockstepd --log-to-stderr >>{DAEMON_LOG} 2>&1 </dev/null &")
 
     def stop_daemon(self, name, number=signal.SIGTERM):
@@ -94,7 +107,7 @@ class MatrixNode(CorosyncNode):
             self.shell(f"{'mkfs.ext4 -q /dev/sda1 && ' * first}mkdir -p {STATE} && mount /dev/sda1 {STATE}")
         if first and "sdb1" in self.disks:
             self.run("drbdadm", "create-md", "r0")
-        if self in self.cluster.hosts:
+        if self in self.cluster.hosts and (first or not self.cluster.topology.has_pacemaker):
             self.run("drbdadm", "up", "r0")
         self.start_daemons()
 
@@ -111,10 +124,13 @@ class MatrixNode(CorosyncNode):
 
     def status_on_terminal(self):
         """Only there does it end with the sentence "Safe" or "Not safe"."""
+        return self.on_terminal("lockstep", "status")
+
+    def on_terminal(self, *words):
         ours, its = os.openpty()
         with open(ours, "rb", buffering=0) as screen:
             with open(its, "wb") as terminal, contextlib.suppress(Failed):
-                subprocess.run(self.command("NO_COLOR=1", "timeout", "3", "lockstep", "status"), check=False,
+                subprocess.run(self.command("NO_COLOR=1", "timeout", "3", *words), check=False,
                                stdin=subprocess.DEVNULL, stdout=terminal, stderr=terminal)
             text = b""
             with contextlib.suppress(OSError):  # the end of a terminal is an error
@@ -148,12 +164,13 @@ class MatrixCluster(CorosyncCluster):
 
     def __init__(self, name, stage, topology, faulty=None, faulty_handler=False, **options):
         super().__init__(name, stage, ("alpha", "beta", "gamma")[:topology.nodes], networks=2, environment=ENVIRONMENT,
-                         quorum="two_node: 1" if topology.nodes == 2 else "", **options)
+                         quorum=QUORUM if topology.has_device else "two_node: 1" * (topology.nodes == 2), **options)
         self.topology = topology
         self.faulty = faulty
         self.policy = POLICY
         self.faulty_handler = faulty_handler
         self.switch = PowerSwitch(self)
+        self.device = QuorumDevice(self)
 
     def __enter__(self):
         super().__enter__()
@@ -165,6 +182,7 @@ class MatrixCluster(CorosyncCluster):
     def __exit__(self, kind, *rest):
         if kind is not None:
             self.tell_all()
+        self.device.stop()
         self.switch.__exit__()
         super().__exit__()
 
@@ -185,6 +203,14 @@ class MatrixCluster(CorosyncCluster):
             f"    device switch {{ agent fence_power; ip {self.switch.address}; }} }}\n")
 
     def start(self):
+        self.boot_all()
+        self.keep_record()
+        self.until_redundant()
+
+    def boot_all(self):
+        """Until alpha is Primary, with a file system."""
+        if self.topology.has_device:
+            self.device.start()
         for node in self.nodes:
             if self.faulty and self.faulty[0] == node.name:
                 node.faulty[self.faulty[1]] = node.add_faulty_disk(self.faulty[1], DISK)
@@ -197,12 +223,14 @@ class MatrixCluster(CorosyncCluster):
             node.boot(first=True)
         for node in self.hosts:
             node.run("drbdadm", "wait-connect", "r0")
-        until(lambda: len(self.alpha.status().get("members", ())) == len(self.nodes), "all daemons are online")
+        if self.topology.has_daemon:
+            until(lambda: len(self.alpha.status().get("members", ())) == len(self.nodes), "all daemons are online")
         self.alpha.shell("set -e; drbdadm -- --clear-bitmap new-current-uuid r0; drbdadm primary r0; "
-                         "mkfs.ext4 -q /dev/drbd0; lockstep init; "
-                         + "".join(f"lockstep add-node {each}; " for each in self.names[1:])
+                         "mkfs.ext4 -q /dev/drbd0")
+
+    def keep_record(self):
+        self.alpha.shell("set -e; lockstep init; " + "".join(f"lockstep add-node {each}; " for each in self.names[1:])
                          + "lockstep create r0 --in-sync alpha")
-        self.until_redundant()
 
     def power_on(self):
         for node in self.nodes:

@@ -57,11 +57,11 @@ def power_loss(node):
     yield
 
 
-def stopped(name=None):
+def stopped(*names):
     """Without a name: all processes of the node."""
     @contextmanager
     def injected(node):
-        pids = processes_of(node, name)
+        pids = [pid for name in names or [None] for pid in processes_of(node, name)]
         send_signal(pids, signal.SIGSTOP)
         try:
             yield
@@ -163,6 +163,30 @@ system_disk_full = by_commands(f"! dd if=/dev/zero of={STATE}/filler bs=1k conv=
 # What errors=remount-ro leaves of a disk that has failed.
 system_disk_dead = by_commands(f"mount --bind -o ro {STATE} {STATE}", f"umount {STATE}")
 service_broken = by_commands(f"touch {commit_log.BROKEN}; commit_log stop", f"rm {commit_log.BROKEN}")
+
+
+file_system_shut_down = by_commands("xfs_io -x -c shutdown /srv", "true")
+
+
+def file_missing(path):
+    return by_commands(f"mv {path} {path}.away", f"mv {path}.away {path}")
+
+
+def then_cleaned_up(fault):
+    """Pacemaker remembers a failed start until an administrator has seen it."""
+    @contextmanager
+    def injected(node):
+        with fault(node):
+            yield
+        next(each for each in node.cluster.nodes if each.is_up).run("crm_resource", "--cleanup")
+    return injected
+
+
+@contextmanager
+def quorum_device_dead(node):
+    node.cluster.device.stop()
+    yield
+    node.cluster.device.start()
 
 
 def handler_fails_once(script):

@@ -68,6 +68,29 @@ class View:
                 for each in self.document.findall("failures/failure")]
 
 
+def first_cib(cluster, properties, device):
+    """With Pacemaker's own start values a cluster takes 20 s to find its first DC."""
+    def pairs(owner, values):
+        return "".join(f'<nvpair id="{owner}-{name}" name="{name}" value="{value}"/>'
+                       for name, value in values.items())
+    # A node that starts more slowly than the others is not turned off for that.
+    properties = {"dc-deadtime": "1s", "startup-fencing": "false", "stonith-enabled": "true", **properties}
+    options = {"ip": cluster.switch.address, "user": "pacemaker", "pcmk_host_check": "static-list",
+               "pcmk_host_list": " ".join(cluster.names), **device}
+    if len(cluster.names) == 2:
+        options.setdefault("pcmk_delay_base", f"{cluster.names[0]}:5s;{cluster.names[1]}:0s")
+    empty = subprocess.run(["cibadmin", "--empty"], stdout=subprocess.PIPE, text=True,
+                           check=True).stdout
+    return empty.replace(
+        "<crm_config/>", '<crm_config><cluster_property_set id="cib-bootstrap-options">'
+        f'{pairs("cib-bootstrap-options", properties)}</cluster_property_set></crm_config>'
+    ).replace(
+        "<resources/>", '<resources><primitive id="switch" class="stonith" type="fence_power">'
+        f'<instance_attributes id="switch-options">{pairs("switch", options)}'
+        "</instance_attributes></primitive></resources>"
+    ).replace('epoch="0"', 'epoch="1"')
+
+
 class PacemakerNode(CorosyncNode):
     def boot(self):
         """Power on, and all that is started then."""
@@ -117,9 +140,7 @@ class PacemakerCluster(CorosyncCluster):
         if len(names) == 2:
             options.setdefault("quorum", "two_node: 1")
         super().__init__(name, stage, names, **options)
-        # A node that starts more slowly than the others is not turned off for that.
-        self.properties = {"dc-deadtime": "1s", "startup-fencing": "false", "stonith-enabled": "true",
-                           **(properties or {})}
+        self.properties = properties or {}
         self.device = device or {}
         self.at_boot = lambda node: None
         self.coordinator = None  # the name of the last one
@@ -130,7 +151,7 @@ class PacemakerCluster(CorosyncCluster):
         super().__enter__()
         try:
             self.switch.__enter__()
-            text = self._first_cib()
+            text = first_cib(self, self.properties, self.device)
             for node in self.nodes:
                 put_agent(node)
                 node.put(CIB[1:], text)
@@ -163,26 +184,6 @@ class PacemakerCluster(CorosyncCluster):
             pass
         with contextlib.suppress(Failed, OSError, subprocess.SubprocessError):  # it was turned off again
             node.start_services()
-
-    def _first_cib(self):
-        """With Pacemaker's own start values a cluster takes 20 s to find its first DC."""
-        def pairs(owner, values):
-            return "".join(f'<nvpair id="{owner}-{name}" name="{name}" value="{value}"/>'
-                           for name, value in values.items())
-        options = {"ip": self.switch.address, "user": "pacemaker", "pcmk_host_check": "static-list",
-                   "pcmk_host_list": " ".join(self.names), **self.device}
-        if len(self.names) == 2:
-            options.setdefault("pcmk_delay_base", f"{self.names[0]}:5s;{self.names[1]}:0s")
-        empty = subprocess.run(["cibadmin", "--empty"], stdout=subprocess.PIPE, text=True,
-                               check=True).stdout
-        return empty.replace(
-            "<crm_config/>", '<crm_config><cluster_property_set id="cib-bootstrap-options">'
-            f'{pairs("cib-bootstrap-options", self.properties)}</cluster_property_set></crm_config>'
-        ).replace(
-            "<resources/>", '<resources><primitive id="switch" class="stonith" type="fence_power">'
-            f'<instance_attributes id="switch-options">{pairs("switch", options)}'
-            "</instance_attributes></primitive></resources>"
-        ).replace('epoch="0"', 'epoch="1"')
 
     # --- what the cluster says ---
 
