@@ -167,13 +167,17 @@ diagnosis engine_supervisor::examine(const engine_sample& sample, const engine_c
     return found;
 }
 
+// Only for a Primary, whose services Pacemaker has to stop before it restarts the replica. The
+// report for a Secondary can overlap with a restart after Pacemaker's own monitor. It then gets the
+// call number of that start, and the next DC restarts the replica again, in the middle of a
+// failover.
 void engine_supervisor::tell_pacemaker(const engine_sample& sample, const engine_context& context,
                                        diagnosis& found) {
-    const bool lacks_keeper =
-        sample.state && !sample.state->keeper_fault.empty() &&
-        (sample.state->role == state::role::primary || is_dispensable(*sample.state));
-    is_pacemaker_told_ &= sample.has_died || lacks_keeper;
-    if ((sample.has_died || lacks_keeper) && context.is_managed && context.is_pacemakers &&
+    was_primary_ = sample.state ? sample.state->role == state::role::primary : was_primary_;
+    const bool has_failed =
+        sample.has_died || (sample.state && !sample.state->keeper_fault.empty());
+    is_pacemaker_told_ &= has_failed;
+    if (has_failed && was_primary_ && context.is_managed && context.is_pacemakers &&
         !std::exchange(is_pacemaker_told_, true)) {
         found.remedies.push_back(
             {action::tell_pacemaker, fmt::format("telling Pacemaker that the {} has failed",

@@ -117,6 +117,7 @@ private:
     std::optional<std::uint32_t> fence_peer_failures_; // of the last sample
     backoff fence_handler_{5 * second};
     instant distrusted_until_ = 0;   // an engine that stalls repeatedly may fail a takeover
+    bool was_primary_ = false;       // when the engine last answered
     bool is_pacemaker_told_ = false; // of the present failure
     bool fence_handler_is_stuck_ = false;
     std::map<std::uint32_t, watched_disk> disks_; // by volume

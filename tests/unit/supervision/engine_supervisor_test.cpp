@@ -58,6 +58,19 @@ void a_dead_engine_is_restarted_after_its_services_have_stopped(void**) {
     assert_int_equal(it.count(action::start_engine, 60), 3);
 }
 
+void under_pacemaker_a_dead_primary_is_reported_once_and_not_restarted(void**) {
+    for (const bool is_primary : {true, false}) {
+        for (const action each : {action::tell_pacemaker, action::start_engine}) {
+            watched it;
+            it.context.is_pacemakers = it.context.services_are_stopped = true;
+            it.sample.state->role = is_primary ? state::role::primary : state::role::secondary;
+            assert_int_equal(it.count(each, 1), 0);
+            it.sample = {std::nullopt, 0, true};
+            assert_int_equal(it.count(each, 60), is_primary && each == action::tell_pacemaker);
+        }
+    }
+}
+
 void the_last_good_disk_is_never_detached(void**) {
     watched it;
     it.volume().disk_silent_ms = 30'000;
@@ -143,6 +156,7 @@ int main() {
     const CMUnitTest tests[] = {
         cmocka_unit_test(a_silent_engine_is_killed_only_if_lockstepd_manages_it),
         cmocka_unit_test(a_dead_engine_is_restarted_after_its_services_have_stopped),
+        cmocka_unit_test(under_pacemaker_a_dead_primary_is_reported_once_and_not_restarted),
         cmocka_unit_test(the_last_good_disk_is_never_detached),
         cmocka_unit_test(a_written_disk_timeout_of_0_waits_for_ever),
         cmocka_unit_test(a_disk_that_a_person_detached_stays_detached),
