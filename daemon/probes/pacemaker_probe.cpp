@@ -46,6 +46,11 @@ status::pacemaker_forecast pacemaker_probe::forecast_of(const std::string& resou
     return found->second;
 }
 
+bool pacemaker_probe::is_managed(const std::string& resource) const {
+    const auto found = forecasts_.find(resource);
+    return !basis_.empty() && found != forecasts_.end() && found->second.is_managed;
+}
+
 std::span<const promoter::service_step>
 pacemaker_probe::steps_of(const std::string& resource) const {
     const auto found = steps_.find(resource);

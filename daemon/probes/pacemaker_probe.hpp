@@ -29,6 +29,8 @@ public:
     pacemaker_probe(qb_loop_t* loop, std::string node, hooks calls);
 
     status::pacemaker_forecast forecast_of(const std::string& resource) const;
+    // By the last forecast for the present configuration, even if Pacemaker's status has changed.
+    bool is_managed(const std::string& resource) const;
     // The resources that Pacemaker would have to start here in a takeover.
     std::span<const promoter::service_step> steps_of(const std::string& resource) const;
     // Tells Pacemaker that the replica here has failed, so that it need not wait for a monitor.

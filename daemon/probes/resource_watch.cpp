@@ -26,7 +26,7 @@ void resource_watch::examine(const daemon::local_resource& resource,
                              supervision::engine_context context) {
     context.is_pacemakers = resource.is_pacemakers();
     context.is_managed = context.is_pacemakers
-                             ? pacemaker_.forecast_of(resource_).is_managed
+                             ? pacemaker_.is_managed(resource_)
                              : resource.is_automatic() && !resource.is_in_maintenance();
     context.services_are_stopped = resource.is_free_of_services();
     context.must_step_down = resource.must_step_down();
