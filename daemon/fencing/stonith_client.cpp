@@ -45,6 +45,9 @@ constexpr unsigned connect_again_seconds = 5;
 constexpr std::chrono::seconds devices_again_first{2};
 constexpr std::chrono::seconds devices_again_last{256};
 constexpr int query_seconds = 20;
+// st_opt_allow_suicide, which Pacemaker 3 has renamed. Without it the fencer lists no device for
+// its own node, although the others can use one.
+constexpr int including_this_node = 0x2;
 constexpr int nobody_asked = 3;
 constexpr int library_unusable = 4;
 
@@ -157,8 +160,9 @@ private:
         }
         for (const std::string& each : nodes_) {
             stonith_key_value_t* devices = nullptr;
-            const int count = by_.commands_of(fencer)->query(fencer, st_opt_sync_call, each.c_str(),
-                                                             &devices, query_seconds);
+            const int count =
+                by_.commands_of(fencer)->query(fencer, st_opt_sync_call | including_this_node,
+                                               each.c_str(), &devices, query_seconds);
             by_.free_list(devices, 1, 1);
             changed("device " + each, count > 0);
         }
