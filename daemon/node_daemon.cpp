@@ -22,13 +22,7 @@ node_daemon::node_daemon(qb_loop_t* loop, daemon_settings settings, state_direct
                          const std::optional<arbiter::ledger_state>& kept,
                          corosync::cluster_settings cluster, owner by)
     : owner_(std::move(by)), settings_(std::move(settings)), store_(std::move(store)),
-      cluster_(std::move(cluster)),
-      deferred_(loop), env_{loop,
-                            settings_,
-                            cluster_,
-                            store_,
-                            deferred_,
-                            [this](client_number who, const answer& what) { server_->reply(who, what); }},
+      cluster_(std::move(cluster)), deferred_(loop), env_(environment(loop)),
       group_(env_, group_hooks()), arbiter_host_(env_, kept, arbiter_hooks()),
       arbiter_(arbiter_host_.get()), resource_host_(env_, arbiter_, resource_hooks()),
       resources_(resource_host_.get()), fencing_(env_, resources_, [this] { look_at_all(); }),
@@ -41,6 +35,11 @@ node_daemon::node_daemon(qb_loop_t* loop, daemon_settings settings, state_direct
       pending_(env_, resources_.node()),
       placement_(env_, resources_, supervisor_, group_, pending_),
       requests_(env_, request_parts()) {}
+
+node_environment node_daemon::environment(qb_loop_t* loop) {
+    const auto reply = [this](client_number who, const answer& what) { server_->reply(who, what); };
+    return {loop, settings_, cluster_, store_, deferred_, reply};
+}
 
 group_link::hooks node_daemon::group_hooks() {
     const auto receive = [this](node_id from, const auto& what) { received(from, what); };

@@ -44,6 +44,7 @@ private:
                 const std::optional<arbiter::ledger_state>& kept,
                 corosync::cluster_settings cluster, owner by);
     result<> begin();
+    node_environment environment(qb_loop_t* loop);
     group_link::hooks group_hooks();
     arbiter_host::hooks arbiter_hooks();
     resource_host::hooks resource_hooks();
