@@ -163,7 +163,8 @@ std::string obstacle_without(const evidence& seen, const service& of, const name
         return {};
     }
     return fmt::format("if {} died now, Pacemaker would {}{}", lost,
-                       !then.promoted_on.empty()
+                       seen.without.at(lost).is_blocked ? "not complete its recovery"
+                       : !then.promoted_on.empty()
                            ? fmt::format("not run {}", fmt::join(then.missing, ", "))
                        : lost == server ? "promote no other node"
                                         : "stop it",

@@ -31,6 +31,8 @@ namespace {
 using namespace lockstep;
 using names = std::set<std::string>;
 
+constexpr std::chrono::seconds tool_limit{20};
+
 struct question {
     std::map<std::string, names> hosts; // by resource
     names needed_for_quorum;
@@ -55,8 +57,7 @@ question read_question(std::istream& input) {
 result<std::string> output_of(std::vector<std::string> words,
                               std::vector<std::string> environment = {}) {
     const std::string name = words.front();
-    auto done = daemon::run_to_end(
-        {std::move(words), {}, std::move(environment), std::chrono::seconds(20)});
+    auto done = daemon::run_to_end({std::move(words), {}, std::move(environment), tool_limit});
     if (!done.good()) {
         return fail(done.end.text(), name);
     }
@@ -87,10 +88,13 @@ result<> simulate_losses(forecast::evidence& seen, const std::string& directory)
         if (seen.needed_for_quorum.contains(node)) {
             words.emplace_back("--quorum=false");
         }
-        auto report =
-            output_of(words, {"CIB_shadow_dir=" + directory}).and_then([](const std::string& text) {
-                return forecast::parse_report(text, "crm_simulate");
-            });
+        // It also fails, with a report, if the transition cannot complete.
+        const auto done =
+            daemon::run_to_end({words, {}, {"CIB_shadow_dir=" + directory}, tool_limit});
+        auto report = forecast::parse_report(done.output, "crm_simulate");
+        if (!done.good() && !(report && report->is_blocked)) {
+            return fail(done.end.text(), "crm_simulate");
+        }
         if (!report) {
             return tl::unexpected(report.error());
         }

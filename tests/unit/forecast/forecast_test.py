@@ -1,0 +1,95 @@
+"""lockstep-forecast with Pacemaker's own scheduler, on a CIB that is a file.
+
+    forecast_test.py LOCKSTEP-FORECAST     prints TAP
+"""
+
+import json
+import os
+import subprocess
+import sys
+
+sys.path.insert(0, f"{os.path.dirname(os.path.abspath(__file__))}/../doctor")
+from offline_cluster import ROOM, OfflineCluster, enter, functions_of, run_tests
+
+RESOURCES = """<resources>
+<clone id="ms"><meta_attributes id="m"><nvpair id="m1" name="promotable" value="true"/></meta_attributes>
+  <primitive id="r0" class="ocf" provider="pacemaker" type="Stateful">
+    <instance_attributes id="i"><nvpair id="i1" name="drbd_resource" value="r0"/></instance_attributes>
+  </primitive></clone>
+<group id="service">
+  <primitive id="data" class="ocf" provider="pacemaker" type="Dummy">
+    <instance_attributes id="d"><nvpair id="d1" name="passwd" value="lrm://"/></instance_attributes></primitive>
+  <primitive id="log" class="ocf" provider="pacemaker" type="Dummy"/>
+  <primitive id="address" class="ocf" provider="pacemaker" type="Dummy">
+    <instance_attributes id="a"><nvpair id="a1" name="fake" value="1"/></instance_attributes></primitive></group>
+<primitive id="unrelated" class="ocf" provider="pacemaker" type="Dummy"/></resources>"""
+CONSTRAINTS = """<constraints>
+<rsc_colocation id="with" score="INFINITY" rsc="service" with-rsc="ms" with-rsc-role="Promoted"/>
+<rsc_order id="after" first="ms" first-action="promote" then="service" then-action="start"/></constraints>"""
+
+
+class Case:
+    def __init__(self, program):
+        self.program = program
+        self.cluster = OfflineCluster(("alpha", "beta"))
+        self.cluster.text = self.cluster.text.replace("<resources/>", RESOURCES).replace("<constraints/>", CONSTRAINTS)
+        self.cluster.run("crm_attribute", "--name=stonith-enabled", "--update=false")
+        for node, score in (("alpha", 1000), ("beta", 10)):
+            self.cluster.run("crm_attribute", f"--node={node}", "--name=master-r0", f"--update={score}")
+        self.cluster.simulate()
+        self.first = self.cluster.text
+
+    def after(self, *command, question=""):
+        self.cluster.text = self.first
+        if command:
+            self.cluster.run(*command)
+            self.cluster.simulate()
+        return self.forecast(question)
+
+    def forecast(self, question=""):
+        done = subprocess.run([self.program, f"{ROOM}/copies"], input=f"resource r0 alpha beta\n{question}", text=True,
+                              env={**os.environ, "CIB_file": self.cluster.path}, capture_output=True, check=False)
+        assert done.returncode == 0, done.stderr
+        assert not os.path.exists(f"{ROOM}/copies"), "a copy of the CIB was left"
+        return json.loads(done.stdout)["r0"]
+
+
+def the_successor_and_the_members_of_the_service_are_found(case):
+    found = case.after()
+    assert (found["runs_on"], found["successor"], found["obstacle"], found["down"]) == ("alpha", "beta", "", ""), found
+    assert [(each["id"], each.get("parameters")) for each in found["members"]] == [
+        ("data", None), ("log", {}), ("address", {"fake": "1"})], found
+
+
+def whatever_keeps_pacemaker_from_a_takeover_is_named(case):
+    for cause, *command in (
+            ("maintenance mode", "crm_attribute", "--name=maintenance-mode", "--update=true"),
+            ("beta is in standby", "crm_attribute", "--node=beta", "--name=standby", "--update=on"),
+            ("bans service from beta", "crm_resource", "--resource=service", "--ban", "--node=beta"),
+            ("log is unmanaged", "crm_resource", "--resource=log", "--meta", "--set-parameter=is-managed",
+             "--parameter-value=false"),
+            ("promote no other node", "crm_attribute", "--node=beta", "--name=master-r0", "--delete")):
+        found = case.after(*command)
+        assert found["runs_on"] == "alpha" and cause in found["obstacle"], (cause, found)
+    assert "corosync would lose its quorum" in case.after(question="quorum beta\n")["obstacle"]
+
+
+def a_failed_start_on_the_standby_counts(case):
+    found = case.after("crm_attribute", "--node=beta", "--type=status", "--name=fail-count-log#start_0",
+                       "--update=INFINITY")
+    assert "would not run address, log" in found["obstacle"], found
+
+
+def a_ban_of_another_resource_does_not_count(case):
+    assert case.after("crm_resource", "--resource=unrelated", "--ban", "--node=beta")["obstacle"] == ""
+
+
+def a_stopped_service_is_down(case):
+    found = case.after("crm_resource", "--resource=address", "--meta", "--set-parameter=target-role",
+                       "--parameter-value=Stopped")
+    assert found["is_disabled"] and "does not run address on alpha" in found["down"], found
+
+
+if __name__ == "__main__":
+    enter({})
+    sys.exit(run_tests([each for each in functions_of(globals()) if each is not Case], Case(sys.argv[1])))
