@@ -12,7 +12,7 @@ from screen import Screen
 def a_pair_is_promoted_and_loses_its_peer_on_the_screen(pair):
     pair.fresh()
     with Screen(pair.alpha, "drbdmon") as screen:
-        screen.shows("alpha  safe: 1")
+        screen.shows("alpha  in sync: 1")
         screen.shows("Secondary Connected      UpToDate/UpToDate")
         screen.press("p")
         screen.shows("drbdadm primary r0? y/n")
@@ -29,7 +29,7 @@ def a_pair_is_promoted_and_loses_its_peer_on_the_screen(pair):
         screen.shows("q quit")
         keep_text("monitoring.md", "drbdmon", screen.text())
         pair.beta.run("drbdadm", "connect", "r0")
-        screen.shows("alpha  safe: 1")
+        screen.shows("alpha  in sync: 1")
         pair.alpha.run("drbdadm", "suspend-io", "r0")
         screen.shows("frozen by suspend-io")
         pair.alpha.run("drbdadm", "resume-io", "r0")
@@ -48,7 +48,7 @@ def who_comes_later_reads_why_the_disk_is_gone(pair):
 def without_a_terminal_it_prints_once(pair):
     pair.fresh(primary=pair.alpha)
     text = pair.alpha.run("drbdmon")
-    expect(text.startswith("alpha  safe: 1") and "Primary   Connected" in text, text)
+    expect(text.startswith("alpha  in sync: 1") and "Primary   Connected" in text, text)
 
 
 if __name__ == "__main__":

@@ -51,7 +51,7 @@ class PacemakerMatrixCluster(MatrixCluster):
         return "common { promotion pacemaker; }\n" * self.topology.has_daemon
 
     def start(self):
-        cib = first_cib(self, {"stonith-action": "off"}, {"pcmk_delay_base": "0"}).replace(
+        cib = first_cib(self, {"stonith-action": "off"}, {"pcmk_delay_base": "alpha:0s;beta:0s"}).replace(
             "</primitive>", '<operations><op id="switch-monitor" name="monitor" interval="5s"/></operations></primitive>')
         for node in self.nodes:
             node.put(CIB[1:], cib)

@@ -101,7 +101,7 @@ ROWS = [
     Row("file-system", "dies", faults.file_system_shut_down, 14, None, warned=("service",)),
     Row("program", "missing", faults.file_missing("/usr/bin/commit_log"), None, 0, ("takeover",),
         cause="there is no program commit_log"),
-    Row("quorum-device", "dies", faults.quorum_device_dead, 0, None, ("quorum-device",), undisturbed=True,
+    Row("quorum-device", "dies", faults.quorum_device_dead, 0, None, undisturbed=True, warned=("quorum-device",),
         cause="quorum device"),
     Row("fencing-device", "dies", faults.switch_fails("broken"), 0, None, ("fencing-device",), undisturbed=True),
     Row("fencing-device", "hangs", faults.switch_fails("hung"), 0, None, ("fencing-device",), undisturbed=True),

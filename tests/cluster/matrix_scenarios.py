@@ -110,8 +110,8 @@ class Cell:
         with self.row.inject(self.victim):
             outage = self.watch(began)
             compare_monitors(self.witness)
-            said = in_one_line(self.witness.status_on_terminal())
-            expect(self.row.cause in said, f"status does not say {self.row.cause!r}")
+            until(lambda: self.row.cause in in_one_line(self.witness.status_on_terminal()),
+                  f"status says {self.row.cause!r}", 5)
             was_safe = self.witness.says_safe() or (self.row.part != "node" and self.victim.says_safe())
             if was_safe:
                 self.cut_power()

@@ -172,6 +172,19 @@ def an_engine_that_is_busy_is_waited_for(pair):
         answers(pair.alpha, "monitor", 0)
 
 
+def a_hung_engine_is_killed_by_pacemakers_monitor_and_by_stop(pair):
+    alpha, by_pacemaker = pair.alpha, {"crm_feature_set": "3.16.1", "CRM_meta_interval": 10000, "limit": 8000}
+    with stopped_program(alpha, "lockstep-engine"):
+        answers(alpha, "monitor", 1, "r0", CRM_meta_is_managed="false", **by_pacemaker)
+        notified(alpha, "pre", "promote", limit=8000)
+    for action, code, *words in (("monitor", 7, "did not answer, and was killed"), ("stop", 0)):
+        alpha.shell("kill -STOP $(pidof lockstep-engine)")
+        answers(alpha, action, code, *words, **by_pacemaker)
+        answers(alpha, "stop", 0)
+        answers(alpha, "start", 0)
+        pair.in_sync()
+
+
 # --- without the file, or with a wrong one ---
 
 def without_a_configuration_it_is_found_stopped_and_can_be_stopped(pair):
@@ -311,6 +324,7 @@ SCENARIOS = [
     ocf_tester_finds_nothing_wrong, the_cases_of_ocft_hold, a_start_that_fails_leaves_nothing,
     start_waits_for_the_peer_as_long_as_it_is_told, start_can_leave_the_network_to_promote,
     a_device_in_use_is_named_and_stays, an_engine_that_is_busy_is_waited_for,
+    a_hung_engine_is_killed_by_pacemakers_monitor_and_by_stop,
     without_a_configuration_it_is_found_stopped_and_can_be_stopped,
     a_running_resource_is_promoted_despite_an_error_in_the_file,
     a_mistake_in_the_cluster_does_not_keep_it_from_stopping,

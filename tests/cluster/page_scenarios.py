@@ -21,7 +21,7 @@ def start_exporter(node):
 
 
 def it_follows_a_pair_that_parts_and_syncs(pair, page):
-    page.shows("safe: 1")
+    page.shows("in sync: 1")
     pair.beta.run("drbdadm", "disconnect", "r0")
     page.shows("The peer can't be reached")
     expect(page.value("document.title") == "alpha: not protected: 1", page.value("document.title"))
@@ -35,7 +35,7 @@ def it_follows_a_pair_that_parts_and_syncs(pair, page):
     expect(re.search(r"\d+ % \d+ MiB/s \d+ \w+ left", page.text()), page.text())
     keep_image("page.png", page.picture())
     pair.beta.run("drbdsetup", "disk-options", "0", "--resync-rate=100M")
-    page.shows("safe: 1")
+    page.shows("in sync: 1")
     page.shows("r0 peer's disk: Inconsistent -> UpToDate")
 
 
@@ -53,19 +53,19 @@ def an_engine_that_stands_still_is_named_and_a_new_one_is_found(pair, page):
     pair.alpha.run("pkill", "-STOP", "-x", "lockstep-engine")
     page.shows("Its engine does not answer.")
     pair.alpha.run("pkill", "-CONT", "-x", "lockstep-engine")
-    page.shows("safe: 1")
+    page.shows("in sync: 1")
     pair.alpha.shell("drbdadm down r0 && drbdadm up r0")
     until(lambda: "Secondary" in (page.value("document.querySelector('article')?.innerText") or ""), "the new one")
-    page.shows("safe: 1")
+    page.shows("in sync: 1")
 
 
 def a_node_that_is_silent_is_not_called_safe(pair, page):
-    page.shows("safe: 1")
+    page.shows("in sync: 1")
     pair.alpha.shell("kill $(cat /run/exporter)")
     page.shows("The node does not answer")
-    expect("safe: 1" not in page.text(), page.text())
+    expect("in sync: 1" not in page.text(), page.text())
     start_exporter(pair.alpha)
-    page.shows("safe: 1")
+    page.shows("in sync: 1")
     expect("does not answer" not in page.text(), page.text())
 
 

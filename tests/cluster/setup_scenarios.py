@@ -184,7 +184,7 @@ def a_trio_by_a_script_does_what_its_status_promises():
         expect(alpha.run("cat", "/etc/corosync/corosync.conf.example") == example, "the example is lost")
         keep_text("monitoring.md", "status",
                   status_says(alpha, "Safe: if this node died now, beta would take over by itself."))
-        status_says(gamma, "Safe: if alpha died now, beta could take over.")
+        status_says(gamma, "Safe: if alpha died now, beta would take over by itself.")
         expect("Safe" not in alpha.shell("lockstep status && lockstep status --json"), "a program gets the sentence")
         ended(beta.try_run("lockstep-exporter", "--once"), 0, 'lockstep_cluster_resource_safe{name="r0"} 1')
         alpha.power_off()
@@ -211,9 +211,9 @@ def a_cluster_of_pacemaker_is_found_and_takes_the_resource():
             node.add_disk("sdb1", DISK)
         cluster.start()
         cluster.until_online(*cluster.nodes)
-        said, _ = beside.map(lambda node: node.run(*SCRIPTED, "--yes"), cluster.nodes)
-        cluster.nodes[0].shell(re.search(r"crm configure load .*", said).group())
-        cluster.until(lambda view: view.promoted_on("drbd_r0") and len(view.runs_on("drbd_r0")) == 2, "it runs")
+        list(beside.map(lambda node: node.run(*SCRIPTED, "--yes", seconds=120), cluster.nodes))
+        expect(cluster.view().promoted_on("drbd_r0"), f"setup has ended without a Primary: {cluster.view()}")
+        cluster.until(lambda view: len(view.runs_on("drbd_r0")) == 2, "both replicas run")
         cluster.nodes[0].run("lockstep", "doctor")
 
 

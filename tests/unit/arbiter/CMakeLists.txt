@@ -21,6 +21,7 @@ add_library(arbiter_group STATIC group.cpp)
 target_include_directories(arbiter_group PUBLIC ${CMAKE_SOURCE_DIR}/tests)
 target_link_libraries(arbiter_group PUBLIC daemon_arbiter)
 lockstep_test(arbiter_standstill_test SOURCES standstill_test.cpp LIBRARIES arbiter_group)
+lockstep_test(arbiter_quorum_device_test SOURCES quorum_device_test.cpp LIBRARIES arbiter_group)
 lockstep_test(arbiter_ledger_test LONG SOURCES ledger_test.cpp LIBRARIES arbiter_group)
 
 # The same program as it ships, with many more histories.

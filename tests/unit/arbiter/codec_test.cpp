@@ -57,7 +57,7 @@ void the_state_reads_as_it_was_written(void**) {
 void every_message_reads_as_it_was_written(void**) {
     const message all[] = {
         present{5, 1},
-        hello{{{1, 5}, {2, 6}}, some_state(), {3}, true},
+        hello{{{1, 5}, {2, 6}}, some_state(), {3}, true, true},
         promised{42},
         acknowledged{42, {{true, "", 7, 1}, {false, "data", 2, 0xABCDEF}}},
         votes_again{42},
@@ -93,6 +93,9 @@ void every_message_reads_as_it_was_written(void**) {
     assert_true(std::get<hello>(*said).state == some_state());
     assert_true(std::get<hello>(*said).excused == node_set{3});
     assert_true(std::get<hello>(*said).steady);
+    assert_true(std::get<hello>(*said).offers_device);
+    const auto older = decode_message(encode(all[1], codec_format_of_quorum_device - 1));
+    assert_false(std::get<hello>(older.value()).offers_device);
 }
 
 void every_bit_that_is_changed_is_noticed(void**) {
@@ -122,8 +125,8 @@ void an_error_says_what_is_wrong(void**) {
     refused(bad, "wrong magic number");
     refused(encode(message(present{1})), "wrong magic number");
     bad = good;
-    written(bad, 5, 4);
-    refused(bad, "format 4, this version knows 1 to 3");
+    written(bad, 5, 5);
+    refused(bad, "format 5, this version knows 1 to 4");
     bad = good;
     written(bad, 20, 0xFF);
     refused(bad, "checksum does not match");

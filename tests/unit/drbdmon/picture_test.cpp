@@ -53,8 +53,9 @@ void a_small_terminal_shows_what_matters(void**) {
     now.silent = {"r2"};
     const std::vector<std::string> shown = text_of(now, {24, 80});
     const std::vector<std::string> wanted = {
-        "alpha  needs somebody: 1  not protected: 1  safe: 1                     12:00:00",
-        "r2  its engine does not answer",
+        "alpha  needs somebody: 1  not protected: 1  in sync: 1                  12:00:00",
+        "r2",
+        "  Its engine does not answer.",
         "r1                                Primary   SyncSource     UpToDate/Inconsistent",
         "  [=========================..........................]  50 %  1 MiB/s  4 h left",
         "  The peer's disk is not in sync yet (50 % done, 261 min left): only this node",

@@ -324,8 +324,8 @@ void colour_and_width_follow_the_terminal(void**) {
     assert_true(contains(shown(false, {"--color=always"}), escape));
     assert_false(contains(shown(true, {"--color=never"}), escape));
     // A sentence for people, which no program has to read.
-    assert_true(contains(shown(true, {"--color=never"}), "\n  Safe: both nodes are UpToDate."));
-    assert_false(contains(shown(false, {"--color"}), "Safe"));
+    assert_true(contains(shown(true, {"--color=never"}), "\n  In sync: both nodes are UpToDate."));
+    assert_false(contains(shown(false, {"--color"}), "In sync"));
     // 80 columns on that terminal: the details of the device take more than one line.
     const std::string wide = shown(true, {"--verbose", "--statistics", "--color=never"});
     std::size_t longest = 0;

@@ -1,5 +1,6 @@
 lockstep_test(promoter_settings_test SOURCES service_settings_test.cpp DEPENDS daemon/promoter)
 lockstep_test(promoter_sequence_test SOURCES step_sequence_test.cpp DEPENDS daemon/promoter)
+lockstep_test(promoter_check_test SOURCES step_check_test.cpp DEPENDS daemon/promoter)
 
 # Real mounts, agents and addresses, as the installed daemon has them.
 if(NOT LOCKSTEP_SANITIZE)

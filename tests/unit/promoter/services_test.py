@@ -371,6 +371,20 @@ def a_mount_that_is_no_good_any_more_is_seen(bench):
     within("rw", run("findmnt", "-n", "-o", "OPTIONS", data))
 
 
+def a_file_system_that_was_shut_down_is_mounted_anew(bench):
+    for kind in ("ext4", "xfs"):
+        device, data = bench.disk(size=320 << 20), f"{bench.path}/{kind}"
+        run(f"mkfs.{kind}", "-q", "-f" if kind == "xfs" else "-F", device)
+        chain = bench.chain(f"monitor-interval 1; mount {device} {data} {kind};")
+        equal(chain.ask("start 0"), "running")
+        since = len(chain.lines)
+        run("xfs_io", "-x", "-c", "shutdown -f", data)
+        chain.wait("said .* failed.*", since)
+        chain.wait("running", since)
+        os.mkdir(f"{data}/new")
+        equal(chain.ask("stop"), "stopped")
+
+
 def a_device_that_was_replaced_is_mounted_anew(bench):
     old, new = (os.stat(bench.disk()).st_rdev for _ in range(2))
     device, data = f"{bench.path}/drbd0", f"{bench.path}/data"
@@ -541,7 +555,7 @@ TESTS = [a_whole_chain_goes_up_and_down, a_restarted_daemon_starts_and_stops_not
          a_stop_ends_though_writes_are_frozen,
          a_stop_does_not_wait_for_a_hanging_start, what_agents_say_is_understood,
          users_of_a_busy_mount_are_told_and_killed, a_busy_mount_may_be_left_to_people,
-         a_mount_that_is_no_good_any_more_is_seen,
+         a_mount_that_is_no_good_any_more_is_seen, a_file_system_that_was_shut_down_is_mounted_anew,
          a_device_that_was_replaced_is_mounted_anew, a_filesystem_of_others_stays,
          a_stop_removes_all_mounts_of_the_device_and_those_below,
          the_source_of_a_recursive_bind_mount_below_keeps_its_mounts_and_users,

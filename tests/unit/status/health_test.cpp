@@ -24,9 +24,9 @@ void says(urgency how, const std::string& sentence, const std::function<void(sna
 }
 
 void a_pair_in_sync_is_safe(void**) {
-    says(urgency::none, "Safe: both nodes are UpToDate.", [](snapshot&) {});
+    says(urgency::none, "In sync: both nodes are UpToDate.", [](snapshot&) {});
     says(urgency::none,
-         "Safe: both nodes are UpToDate. If this node failed now, the peer could be promoted.",
+         "In sync: both nodes are UpToDate. If this node failed now, the peer could be promoted.",
          [](snapshot& now) { samples::set_role(now, state::role::primary); });
 }
 
@@ -108,7 +108,7 @@ void a_missing_disk_is_urgent(void**) {
          "attach on the peer.",
          [](snapshot& now) { samples::peer(now).state.peer_disk = disk::diskless; });
     // Without one by intention.
-    says(urgency::none, "Safe: both nodes are UpToDate.", [](snapshot& now) {
+    says(urgency::none, "In sync: both nodes are UpToDate.", [](snapshot& now) {
         now.volumes[0].state.disk = disk::diskless;
         now.volumes[0].client = true;
     });

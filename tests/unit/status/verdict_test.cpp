@@ -1,4 +1,4 @@
-// Each sentence that `lockstep status` ends a resource with.
+// The sentence that every monitor shows for a resource.
 #include "agent/status/verdict.hpp"
 
 #include <string>
@@ -7,92 +7,140 @@
 
 namespace {
 
+using namespace lockstep;
 using namespace lockstep::status;
 
-// Seen from alpha, which is Primary.
+using dispensable = cluster_status::voter::dispensable;
+
+// Seen from alpha, which is Primary and runs the service.
 struct trio {
     trio() {
         cluster.self = "alpha";
         cluster.majority = true;
-        cluster.voters = {{"alpha", 1, true}, {"beta", 1, true}, {"gamma", 1, true}};
+        for (const char* each : {"alpha", "beta", "gamma"}) {
+            cluster.voters.push_back({each, 1, true, false, false, dispensable::yes});
+        }
+        r0.name = "r0";
+        r0.recorded = r0.was_recorded = true;
+        r0.promotion = "self";
+        r0.replicas = {{"alpha", true, true, true, true, "", "running"},
+                       {"beta", false, true, true, true, "", "stopped", true}};
     }
 
-    void says(const std::string& sentence) const {
-        const outlook its = outlook_of(cluster, r0);
-        assert_string_equal(its.sentence.c_str(), sentence.c_str());
-        assert_int_equal(its.safe, sentence.starts_with("Safe"));
+    void use_pacemaker() {
+        r0.promotion = "pacemaker";
+        r0.pacemaker = {.has_service = true, .runs_on = "alpha", .successor = "beta"};
+    }
+
+    void says(urgency how, const std::string& part, const std::optional<health>& engine = {}) {
+        cluster.resources = {r0};
+        const verdict its = verdict_of({cluster}, "r0", engine);
+        if (its.sentence.find(part) == std::string::npos) {
+            fail_msg("\"%s\" is not in: %s", part.c_str(), its.sentence.c_str());
+        }
+        assert_int_equal(its.how, how);
+        assert_int_equal(its.is_safe(), part.find("Safe: ") != std::string::npos);
     }
 
     cluster_status cluster;
-    cluster_status::resource r0 = {
-        "r0",   true, false,
-        "self", true, {{"alpha", true, true, true, true}, {"beta", false, true, true, true}}};
+    cluster_status::resource r0;
 };
 
-void it_says_who_would_take_over_and_how(void**) {
+void it_says_where_the_service_runs_and_who_would_take_over(void**) {
     trio now;
-    now.says("Safe: if this node died now, beta would take over by itself.");
+    now.says(urgency::none,
+             "The service runs on this node. Safe: if this node died now, beta would take over by "
+             "itself. It would also survive the loss of any other node.");
     now.r0.promotion = "manual";
-    now.says("Safe: if this node died now, beta would wait for lockstep promote r0.");
-    now.r0.promotion = "pacemaker";
+    now.says(urgency::none, "In sync: if this node died now, beta would wait for lockstep promote");
+    now.use_pacemaker();
     now.cluster.self = "beta";
-    now.says("Safe: if alpha died now, this node could be promoted by Pacemaker. Without this node "
-             "alpha would go on.");
-    now.r0.promotion = "";
-    now.cluster.self = "gamma";
-    now.says("Safe: if alpha died now, beta could take over. Without this node alpha would go on.");
+    now.says(urgency::none, "The service runs on alpha. Safe: if alpha died now, Pacemaker would "
+                            "move it to this node.");
 }
 
-void two_copies_are_not_enough_without_the_votes(void**) {
+void a_service_that_is_down_comes_first(void**) {
+    trio now;
+    now.r0.replicas[0].services = "starting";
+    now.says(urgency::soon, "The service is starting on this node.");
+    now.r0.replicas[0].trouble = "mount /srv has failed";
+    now.says(urgency::at_once, "The service is down: on this node, mount /srv has failed.");
+    now.r0.replicas[0].primary = false;
+    now.says(urgency::at_once, "The service is down: no online node is Primary");
+    now.r0.held = true;
+    now.says(urgency::soon, "The service is down: no online node is Primary");
+}
+
+void the_loss_of_each_node_must_leave_a_majority(void**) {
     trio now;
     now.cluster.voters[2].here = false;
-    now.cluster.voters[0].can_be_fenced = true;
-    now.says(
-        "Not safe: if this node died now, no majority would be left. Start lockstepd on gamma.");
+    now.cluster.voters[1].is_dispensable = dispensable::no;
+    now.says(urgency::soon,
+             "Not safe: if beta died now, no majority would be left. Start lockstepd on gamma.");
     now.cluster.voters.pop_back();
-    now.says("Safe: if this node died now, beta would take over by itself.");
-    now.cluster.self = "beta";
-    now.says("Not safe: if this node died now, no majority would be left. It needs a fencing "
-             "device that works, or one more node that votes.");
+    now.cluster.voters[1].is_dispensable = dispensable::if_fenced;
+    now.says(urgency::soon, "It needs a fencing device that works");
+    now.cluster.quorum_device = "The quorum device q is not connected";
+    now.says(urgency::soon, "no majority would be left. The quorum device q is not connected.");
+    now.cluster.voters[1].can_be_fenced = true;
+    now.says(urgency::none, "Safe: ");
     now.cluster.majority = false;
-    now.says("Not safe: without a majority nothing is promoted here. lockstep explain r0 lists the "
-             "missing nodes.");
+    now.says(urgency::soon, "Not safe: without a majority nothing is promoted here.");
 }
 
-void what_keeps_the_other_from_taking_over_is_named(void**) {
+void what_keeps_the_standby_from_taking_over_is_named(void**) {
     trio now;
+    now.r0.replicas[1].is_checked = false;
+    now.says(urgency::soon, "Unknown whether it is safe: beta has not checked yet");
     now.r0.held = true;
-    now.says("On hold: if this node died now, beta would have the data, and wait for lockstep "
-             "release r0.");
+    now.says(urgency::soon, "On hold: if this node died now, beta would have the data");
+    now.cluster.faults = {{"beta", "takeover", "r0", "there is no program psql"}};
+    now.says(urgency::soon, "Not safe: on beta, there is no program psql.");
     now.r0.replicas[1].able = false;
-    now.says(
-        "Not safe: if this node died now, beta would have the data, but could not run the "
-        "services. Correct the problem shown for that node, or end its standby: lockstep online.");
-    now.r0.protects = false;
-    now.says("Not safe: a failover could lose writes. That needs one Primary, protocol C and "
-             "fencing resource-and-stonith in drbd.conf.");
+    now.says(urgency::soon, "beta would have the data, but could not run the services.");
     now.r0.replicas[1].current = false;
-    now.says("Not safe: if this node died now, no online node would have current data. See drbdadm "
-             "status r0.");
+    now.says(urgency::soon, "if this node died now, no online node would have current data.");
+    now.r0.protects = false;
+    now.says(urgency::soon, "Not safe: a failover could lose writes.");
 }
 
-void a_primary_that_lacks_something_is_named(void**) {
+void a_fault_of_another_resource_does_not_count(void**) {
     trio now;
-    now.r0.replicas[0].current = false;
-    now.says("Not safe: if beta died now, no online node would have current data. See drbdadm "
-             "status r0.");
-    now.r0.replicas[1].connected = false;
-    now.says("Not safe: this node is Primary without current data. lockstep explain r0 says what "
-             "to do.");
-    now.r0.replicas[0].primary = false;
-    now.says("No online node is Primary: lockstep explain r0 says why.");
+    now.cluster.faults = {{"beta", "takeover", "r1", "there is no program psql"}};
+    now.says(urgency::none, "Safe: ");
+}
+
+void under_pacemaker_only_its_scheduler_can_promise_a_takeover(void**) {
+    trio now;
+    now.use_pacemaker();
+    now.r0.pacemaker->runs_on = "beta";
+    now.says(urgency::soon, "Unknown whether it is safe: Pacemaker has not seen this Primary yet.");
+    now.r0.pacemaker->obstacle = "beta is in standby";
+    now.says(urgency::soon, "Not safe: beta is in standby. See crm status.");
+    now.r0.pacemaker->down = "Pacemaker does not run data on alpha";
+    now.says(urgency::at_once, "The service is down: Pacemaker does not run data on alpha.");
+    now.r0.pacemaker->is_disabled = true;
+    now.says(urgency::soon, "The service is down");
+    now.r0.pacemaker = {.unknown = "Pacemaker does not answer on alpha"};
+    now.says(urgency::soon, "Unknown whether it is safe: Pacemaker does not answer on alpha.");
+}
+
+void the_local_engine_can_overrule_the_cluster(void**) {
+    trio now;
+    now.says(urgency::at_once, "Not safe. Its engine does not answer.", health_of_silent_engine());
     now.r0.recorded = false;
-    now.r0.was_recorded = true;
-    now.says("Not safe: a change of the record waits for a majority to store it. If that lasts, "
-             "check the system disks of the nodes.");
+    now.says(urgency::soon, "Not safe: a change of the record waits for a majority to store it.");
     now.r0.was_recorded = false;
-    now.says("lockstepd does not manage this resource until you run: lockstep create r0 --in-sync "
-             "NODE.");
+    now.says(urgency::none,
+             "lockstepd does not manage this resource until you run: lockstep create");
+}
+
+void without_an_answer_of_the_daemon_nothing_is_safe(void**) {
+    const health engine{urgency::none, "In sync: both nodes are UpToDate."};
+    assert_true(verdict_of({}, "r0", engine).label() == "in sync");
+    const verdict silent = verdict_of({std::nullopt, true}, "r0", engine);
+    assert_true(silent.label() == "not protected");
+    assert_true(silent.sentence.ends_with("lockstepd does not answer on this node."));
 }
 
 void a_broken_device_fences_nobody(void**) {
@@ -115,10 +163,14 @@ void a_broken_device_fences_nobody(void**) {
 
 int main() {
     const CMUnitTest tests[] = {
-        cmocka_unit_test(it_says_who_would_take_over_and_how),
-        cmocka_unit_test(two_copies_are_not_enough_without_the_votes),
-        cmocka_unit_test(what_keeps_the_other_from_taking_over_is_named),
-        cmocka_unit_test(a_primary_that_lacks_something_is_named),
+        cmocka_unit_test(it_says_where_the_service_runs_and_who_would_take_over),
+        cmocka_unit_test(a_service_that_is_down_comes_first),
+        cmocka_unit_test(the_loss_of_each_node_must_leave_a_majority),
+        cmocka_unit_test(what_keeps_the_standby_from_taking_over_is_named),
+        cmocka_unit_test(a_fault_of_another_resource_does_not_count),
+        cmocka_unit_test(under_pacemaker_only_its_scheduler_can_promise_a_takeover),
+        cmocka_unit_test(the_local_engine_can_overrule_the_cluster),
+        cmocka_unit_test(without_an_answer_of_the_daemon_nothing_is_safe),
         cmocka_unit_test(a_broken_device_fences_nobody),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
