@@ -127,6 +127,25 @@ def a_split_brain_is_solved(reader):
         other.shell("umount /mnt && drbdadm secondary r0")
 
 
+@after(a_split_brain_is_solved)
+def each_policy_for_disk_errors_is_tried(reader):
+    page = "doc/disk-errors.md"
+    reader.alpha.shell("drbdadm primary r0 && mount /dev/drbd0 /mnt")
+    reader.beta.write("/etc/lockstep.conf", blocks(page, "The handler")[0])
+    for policy, state in zip(blocks(page, "Choose a policy"), ("Diskless", "Inconsistent", "Diskless"), strict=True):
+        for node in reader.both:
+            node.write("/etc/drbd.d/global_common.conf", policy)
+        reader.types(blocks(page, "Choose a policy", "sh")[0])
+        reader.types(blocks(page, "Try it", "sh")[0])
+        reader.beta.wait_for("Connected", f"{state}/UpToDate")
+        told = reader.beta.try_run("cat", "/var/log/disk-errors").stdout
+        expect(("resource r0: local-io-error" in told) == ("call-local" in policy), f"the handler's file has: {told}")
+        for commands in blocks(page, "Repair", "sh"):
+            reader.types(commands)
+            reader.in_sync()
+    reader.alpha.shell("umount /mnt && drbdadm secondary r0")
+
+
 def served_by(reader, node):
     """The file system is mounted there, and nowhere else."""
     until(lambda: [each.try_run("mountpoint", "-q", "/srv/data").returncode == 0 for each in reader.both]
@@ -186,7 +205,8 @@ def the_link_gets_tls(reader):
 
 
 ON_A_PAIR = first_of([readme_alone_gets_a_pair_running, a_service_is_moved_by_hand, a_pair_is_upgraded,
-                      a_split_brain_is_solved, the_link_gets_a_secret, the_link_gets_tls])
+                      a_split_brain_is_solved, each_policy_for_disk_errors_is_tried, the_link_gets_a_secret,
+                      the_link_gets_tls])
 ON_THREE = first_of([a_cluster_is_set_up_as_the_page_has_it, its_nodes_are_upgraded])
 
 
