@@ -162,7 +162,7 @@ result<resource_state> agent::look() {
         const bool lacks_keeper = now && !now->keeper_fault.empty() && how_.what != action::monitor;
         if (may_kill_engine() &&
             (now ? lacks_keeper : elapsed() - began + between_attempts >= patience) &&
-            tools_->kill_engine(now ? now->keeper_pid : 0)) {
+            tools_->kill_engine(lacks_keeper)) {
             log(fmt::format("the engine of {} was killed, because {}", how_.with.resource,
                             now ? "its keeper " + now->keeper_fault : "it did not answer"));
             has_killed_ = true;
@@ -209,6 +209,11 @@ result<int> agent::end_course(const step& last, const resource_state& now) {
             tools_->carry_out(deed::take_down, now, how_.limit - elapsed());
         }
     } else if (how_.what == action::stop && code == code_success) {
+        if (tools_->kill_leftover_keeper(
+                std::clamp<std::chrono::milliseconds>(left() / 2, 0s, patience_with_engine))) {
+            log(fmt::format("the keeper of {} was killed, because it did not end",
+                            how_.with.resource));
+        }
         outdate_if_promoted_elsewhere(now);
         score_.set(0);
         // An engine that has died is no fault any more once the resource is meant to be stopped.

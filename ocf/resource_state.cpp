@@ -38,7 +38,6 @@ resource_state state_of(const control::snapshot& engine) {
     resource_state now;
     now.running = true;
     now.keeper_fault = engine.keeper_fault;
-    now.keeper_pid = engine.keeper_pid;
     now.primary = engine.role == state::role::primary;
     now.client = !engine.volumes.empty() &&
                  std::ranges::all_of(engine.volumes, &control::volume_snapshot::client);

@@ -27,7 +27,6 @@ struct resource_state {
     std::vector<std::uint32_t> minors; // of the same volumes
     std::vector<peer_state> peers;     // those that it is configured for
     std::string keeper_fault{};        // in words; the engine then cannot change its role
-    std::uint32_t keeper_pid = 0;
 
     bool is_connected() const; // with all of them; there is one at least
     bool peer_is_primary() const;

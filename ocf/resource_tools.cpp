@@ -1,6 +1,5 @@
 #include "ocf/resource_tools.hpp"
 
-#include <poll.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -95,12 +94,27 @@ result<resource_state> resource_tools::look_at_kernel() const {
     return *listed ? state_of(**listed) : resource_state{};
 }
 
-bool resource_tools::kill_engine(std::uint32_t keeper_pid) const {
-    const owned_fd engine = drbdsetup::open_engine_process({}, how_.with.resource);
-    drbdsetup::kill_process(drbdsetup::open_process(keeper_pid, "lockstep-keeper"));
+owned_fd resource_tools::open_process(std::string_view name) const {
+    return drbdsetup::open_process_of({}, how_.with.resource, name);
+}
+
+bool resource_tools::kill_engine(bool with_keeper) const {
+    const owned_fd engine = open_process("lockstep-engine");
+    if (with_keeper) {
+        drbdsetup::kill_process(open_process("lockstep-keeper"));
+    }
     drbdsetup::kill_process(engine);
-    pollfd ended = {engine.get(), POLLIN, 0};
-    return engine.valid() && ::poll(&ended, 1, 1000) >= 0;
+    drbdsetup::wait_for_end(engine, std::chrono::seconds(1));
+    return engine.valid();
+}
+
+bool resource_tools::kill_leftover_keeper(std::chrono::milliseconds patience) const {
+    const owned_fd keeper = open_process("lockstep-keeper");
+    if (drbdsetup::wait_for_end(keeper, patience) || open_process("lockstep-engine").valid()) {
+        return false;
+    }
+    drbdsetup::kill_process(keeper);
+    return true;
 }
 
 // Who was named by the cluster, where drbd.conf leaves a choice.

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "agent/config/tree.hpp"
+#include "kernel/base/owned_fd.hpp"
 #include "ocf/call.hpp"
 #include "ocf/configuration.hpp"
 #include "ocf/course.hpp"
@@ -38,8 +39,10 @@ public:
     // An error: something runs, and does not answer.
     result<resource_state> look() const;
 
-    // Kills Lockstep's engine, and that keeper unless it is 0. False: there is no such engine.
-    bool kill_engine(std::uint32_t keeper_pid = 0) const;
+    // False: there is no engine of Lockstep.
+    bool kill_engine(bool with_keeper) const;
+    // A keeper that outlasts its engine would block the next start. False: none was left.
+    bool kill_leftover_keeper(std::chrono::milliseconds patience) const;
 
     deed_end carry_out(deed what, const resource_state& now, std::chrono::milliseconds limit) const;
 
@@ -48,6 +51,7 @@ public:
                      std::chrono::milliseconds limit) const;
 
 private:
+    owned_fd open_process(std::string_view name) const;
     result<resource_state> look_at_kernel() const;
     std::optional<std::string> peer() const;
 

@@ -1,14 +1,13 @@
 #include "agent/drbdsetup/engine_kill.hpp"
 
-#include <sys/socket.h>
+#include <poll.h>
 #include <sys/syscall.h>
+#include <unistd.h>
 
 #include <csignal>
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
-
-#include "agent/drbdsetup/engine_client.hpp"
 
 namespace lockstep::drbdsetup {
 
@@ -16,21 +15,14 @@ namespace {
 
 namespace fs = std::filesystem;
 
-std::string first_argument(const fs::path& process) {
-    std::ifstream words(process / "cmdline");
-    std::string word;
-    std::getline(std::getline(words, word, '\0'), word, '\0');
-    return word;
-}
-
-// Another runtime directory, such as a container's, may have a resource of the same name.
-bool holds_claim_in(const fs::path& process, const control::runtime_directory& where) {
+// Both the engine and its keeper hold this lock, also after a rename or a change of the engine.
+bool holds_claim(const fs::path& process, const fs::path& claim) {
     std::error_code ignored;
     for (fs::directory_iterator at(process / "fd", ignored); at != fs::directory_iterator();
          at.increment(ignored)) {
-        const fs::path file = fs::read_symlink(*at, ignored);
-        if (file.parent_path().filename() == "claims" &&
-            fs::equivalent(*at, fs::path(where.root()) / "claims" / file.filename(), ignored)) {
+        // The name comes first, because a look at the file of a hung device would wait.
+        if (fs::read_symlink(*at, ignored).filename() == claim.filename() &&
+            fs::equivalent(*at, claim, ignored)) {
             return true;
         }
     }
@@ -46,25 +38,25 @@ owned_fd open_process(std::int64_t pid, std::string_view expected_name) {
     return name == expected_name ? std::move(process) : owned_fd();
 }
 
-// The credentials of the socket name only the first engine that listened at it. A successor
-// inherits the socket, and is found by its command line.
-owned_fd open_engine_process(const control::runtime_directory& where, const std::string& resource) {
-    ucred listener = {};
-    socklen_t size = sizeof listener;
-    if (const auto client = engine_client::begin(where, resource, now_ms())) {
-        ::getsockopt((*client)->descriptor(), SOL_SOCKET, SO_PEERCRED, &listener, &size);
-    }
+owned_fd open_process_of(const control::runtime_directory& where, const std::string& resource,
+                         std::string_view name) {
+    const fs::path claim =
+        where.root() + "/claims/resource-" + control::encode_name(resource) + ".lock";
     std::error_code ignored;
     for (fs::directory_iterator at("/proc", ignored); at != fs::directory_iterator();
          at.increment(ignored)) {
         const long pid = std::strtol(at->path().filename().c_str(), nullptr, 10);
-        owned_fd process = pid > 0 ? open_process(pid, "lockstep-engine") : owned_fd();
-        if (process.valid() && (pid == listener.pid || first_argument(*at) == resource) &&
-            holds_claim_in(*at, where)) {
+        owned_fd process = pid > 0 ? open_process(pid, name) : owned_fd();
+        if (process.valid() && holds_claim(*at, claim)) {
             return process;
         }
     }
     return {};
+}
+
+bool wait_for_end(const owned_fd& process, std::chrono::milliseconds limit) {
+    pollfd ended = {process.get(), POLLIN, 0};
+    return !process.valid() || ::poll(&ended, 1, static_cast<int>(limit.count())) > 0;
 }
 
 void kill_process(const owned_fd& process) {

@@ -178,9 +178,9 @@ def a_hung_engine_is_killed_by_pacemakers_monitor_and_by_stop(pair):
         answers(alpha, "monitor", 1, "r0", CRM_meta_is_managed="false", **by_pacemaker)
         notified(alpha, "pre", "promote", limit=8000)
     for action, code, *words in (("monitor", 7, "did not answer, and was killed"), ("stop", 0)):
-        alpha.shell("kill -STOP $(pidof lockstep-engine)")
+        alpha.shell("kill -STOP $(pidof lockstep-engine)")  # and its keeper
         answers(alpha, action, code, *words, **by_pacemaker)
-        answers(alpha, "stop", 0)
+        answers(alpha, "stop", 0, limit=4000)
         answers(alpha, "start", 0)
         pair.in_sync()
 
