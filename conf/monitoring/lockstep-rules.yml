@@ -7,13 +7,13 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.name }} on {{ $labels.instance }} needs somebody: drbdadm status {{ $labels.name }} says for what"
+          summary: "{{ $labels.name }} on {{ $labels.instance }} needs somebody: drbdmon says for what"
       - alert: ReplicationNotProtected
         expr: lockstep_resource_urgency == 1
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.name }} on {{ $labels.instance }} has been without a second current copy for 15 minutes"
+          summary: "{{ $labels.name }} on {{ $labels.instance }} has not been protected for 15 minutes: drbdmon says why"
       - alert: ReplicationNobodyServes
         expr: sum by (name) (drbd_resource_role{drbd_resource_role="Primary"}) == 0
         for: 2m
