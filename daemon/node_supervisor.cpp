@@ -466,7 +466,10 @@ std::vector<supervision::node_fault> node_supervisor::faults() const {
 // The nodes that are still missing while a cluster starts are not worth remembering.
 void node_supervisor::remember_faults() {
     const auto present = present_faults();
-    has_started_ |= (present.empty() && node().arbiter.book().open()) ||
+    const bool has_fault = std::ranges::any_of(present, [](const supervision::node_fault& each) {
+        return each.what.level == supervision::severity::failed;
+    });
+    has_started_ |= (!has_fault && node().arbiter.book().open()) ||
                     ticks_ * tick_interval > 60 * supervision::second;
     if (has_started_) {
         recent_.note(present, node().ports.now());
