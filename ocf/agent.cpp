@@ -219,6 +219,11 @@ result<int> agent::end_course(const step& last, const resource_state& now) {
         // An engine that has died is no fault any more once the resource is meant to be stopped.
         control::runtime_directory().mark_started(how_.with.resource, false);
     } else if (how_.what == action::promote && code == code_success) {
+        // A change of the score interrupts the failover. But with the score that it had as a
+        // Secondary, this node would lose its role to a third one whose monitor runs earlier.
+        if (now.peers.size() > 1) {
+            update_score(now);
+        }
         if (how_.with.connect_only_after_promote) {
             adjust();
         }
