@@ -258,13 +258,13 @@ void engine_supervisor::examine_keeper(const snapshot& state, const engine_conte
 
 // A disk that keeps returning errors, or that a person has detached, stays detached.
 void engine_supervisor::examine_detached(watched_disk& disk, const volume_snapshot& volume,
-                                         const engine_context& context, instant now) {
+                                         instant now) {
     if (!disk.attached || disk.has_hung) {
         return;
     }
     const bool has_failed =
         std::exchange(disk.attached->disk_errors, volume.disk_errors) < volume.disk_errors;
-    if (has_failed && context.is_managed && now >= disk.errors_forgiven_from &&
+    if (has_failed && now >= disk.errors_forgiven_from &&
         disk.attached->disk.on_io_error == options::on_io_error::detach) {
         disk.attach_until = now + errors_transient_for;
         disk.errors_forgiven_from = now + errors_forgiven_every;
@@ -293,7 +293,7 @@ void engine_supervisor::examine_disk(const snapshot& state, const volume_snapsho
                  volume});
         }
     } else if (is_detached && (was_detached || disk.has_hung)) {
-        examine_detached(disk, volume, context, now);
+        examine_detached(disk, volume, now);
         found.faults.push_back(
             {"disk", resource_,
              disk.has_hung ? fmt::format("the disk {} hung, and is detached until it answers",
@@ -311,7 +311,9 @@ void engine_supervisor::examine_disk(const snapshot& state, const volume_snapsho
              fmt::format("the idle disk {} cannot be read", volume.backing_device), check_disk});
     }
     found.disk_hangs |= disk.has_hung;
-    if (disk.attach.is_due(is_detached && now < disk.attach_until && !context.disk_is_being_probed,
+    if (disk.attach.is_due(is_detached && now < disk.attach_until &&
+                               (disk.has_hung || context.is_managed) &&
+                               !context.disk_is_being_probed,
                            now)) {
         found.remedies.push_back({action::attach_disk,
                                   fmt::format("attaching the disk {} as soon as it answers",

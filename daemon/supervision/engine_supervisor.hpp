@@ -106,7 +106,7 @@ private:
                       const engine_context& context, instant now, diagnosis& found);
 
     static void examine_detached(watched_disk& disk, const control::volume_snapshot& volume,
-                                 const engine_context& context, instant now);
+                                 instant now);
 
     std::string resource_;
     backoff restart_{2 * second};

@@ -182,6 +182,15 @@ def then_cleaned_up(fault):
     return injected
 
 
+def then_attached(fault):
+    @contextmanager
+    def injected(node):
+        with fault(node):
+            yield
+        node.run("drbdadm", "attach", "r0")
+    return injected
+
+
 @contextmanager
 def quorum_device_dead(node):
     node.cluster.device.stop()

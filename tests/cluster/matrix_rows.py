@@ -182,11 +182,12 @@ def is_meaningful(topology, role, row):
 
 
 def adapted(topology, row):
-    """Without lockstepd, the agent's monitor is the first to notice a fault of the engine. It waits for half its
-    timeout, and a Secondary's runs half as often."""
+    """Without lockstepd, the agent's monitor is the first to notice a fault of the engine or its disk. It waits
+    for half its timeout, and nobody attaches a disk again."""
     if not topology.has_daemon:
-        later = {"engine": 2 * MONITOR, "keeper": MONITOR}.get(row.part, 0) * (not row.undisturbed)
-        return replace(row, on_primary=row.on_primary + later, named=(), warned=())
+        later = {"engine": 2 * MONITOR, "keeper": MONITOR, "disk": MONITOR}.get(row.part, 0) * (not row.undisturbed)
+        inject = faults.then_attached(row.inject) if row.part == "disk" else row.inject
+        return replace(row, inject=inject, on_primary=row.on_primary + later, named=(), warned=())
     if topology.has_device and row.part in ("node", "client-network", "corosync") and not row.undisturbed:
         return replace(row, on_primary=row.on_primary + DEVICE, elsewhere=row.elsewhere + DEVICE)
     return row

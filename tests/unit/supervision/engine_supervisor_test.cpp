@@ -107,6 +107,17 @@ void a_disk_that_keeps_failing_is_given_up(void**) {
     }
 }
 
+// The constraint that follows a disk error changes the CIB, and Pacemaker's view is unknown then.
+void a_failed_disk_is_attached_once_the_resource_is_managed(void**) {
+    watched it;
+    it.context.is_managed = false;
+    it.volume().state.disk = state::disk::diskless;
+    ++it.volume().disk_errors;
+    assert_int_equal(it.count(action::attach_disk, 10), 0);
+    it.context.is_managed = true;
+    assert_true(it.count(action::attach_disk, 10) > 0);
+}
+
 void one_stall_is_not_slow_but_many_are(void**) {
     watched it;
     const auto is_slow_after = [&it](unsigned samples, std::uint64_t stall_ms) {
@@ -161,6 +172,7 @@ int main() {
         cmocka_unit_test(a_written_disk_timeout_of_0_waits_for_ever),
         cmocka_unit_test(a_disk_that_a_person_detached_stays_detached),
         cmocka_unit_test(a_disk_that_keeps_failing_is_given_up),
+        cmocka_unit_test(a_failed_disk_is_attached_once_the_resource_is_managed),
         cmocka_unit_test(one_stall_is_not_slow_but_many_are),
         cmocka_unit_test(an_ended_fault_is_shown_for_a_minute),
         cmocka_unit_test(a_brief_fault_of_keeper_or_handler_is_listed_for_a_minute),
