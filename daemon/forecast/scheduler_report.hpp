@@ -32,7 +32,7 @@ struct scheduler_report {
     std::set<std::string> online;
     std::vector<restriction> restrictions; // only crm_mon gives all of them
     bool is_in_maintenance = false;
-    bool is_blocked = false; // the simulated transition cannot complete; nothing else is known then
+    bool is_blocked = false; // the simulated transition cannot complete
 };
 
 constexpr std::size_t report_bytes_max = std::size_t{64} << 20U;

@@ -80,6 +80,14 @@ def a_failed_start_on_the_standby_counts(case):
     assert "would not run address, log" in found["obstacle"], found
 
 
+def a_recovery_that_cannot_complete_is_named(case):
+    case.after("crm_resource", "--resource=log", "--meta", "--set-parameter=is-managed", "--parameter-value=false")
+    for name, value in (("stonith-enabled", "true"), ("have-watchdog", "true"), ("stonith-watchdog-timeout", "10")):
+        case.cluster.run("crm_attribute", f"--name={name}", f"--update={value}")
+    found = case.forecast()
+    assert "would not" in found["obstacle"] and "log is unmanaged" in found["obstacle"], found
+
+
 def a_ban_of_another_resource_does_not_count(case):
     assert case.after("crm_resource", "--resource=unrelated", "--ban", "--node=beta")["obstacle"] == ""
 
