@@ -12,9 +12,9 @@ import os
 import re
 import sys
 
-from nodes import NETWORK, first_of, main, resource_text, run_scenarios, until
+from nodes import NETWORK, after, first_of, main, resource_text, run_scenarios, until
 from pacemaker_nodes import LOG, PacemakerCluster
-from pair import expect
+from pair import ended, expect
 
 EXAMPLES = f"{os.path.dirname(os.path.abspath(__file__))}/../../conf/pacemaker"
 DISK = 64 << 20
@@ -189,6 +189,23 @@ def it_moves_when_it_is_told_to(it):
     expect(not it.cluster.view().failures, it.cluster.view().failures)
 
 
+@after(it_moves_when_it_is_told_to)
+def commands_that_would_bypass_pacemaker_name_its_own(it):
+    active = it.active
+    for node in (active, it.gamma):
+        for words, named in ((("evict", "r0", "--to", "beta"), "crm resource move ms_r0 beta"),
+                             (("hold", "r0"), "crm resource unmanage ms_r0"),
+                             (("maintenance", "r0"), "crm resource maintenance ms_r0 on"),
+                             (("standby", "beta"), "crm node standby beta")):
+            # The name of the clone is unknown for a moment after a change of the CIB.
+            until(lambda: named in node.try_run("lockstep", *words).stdout, f"{words} names {named}")
+    ended(active.try_run("lockstep", "demote", "r0"), 1, "Pacemaker manages resource r0", "crm resource demote")
+    ended(it.other(active).try_run("lockstep", "promote", "r0"), 1, "crm resource move")
+    it.until_served(active)
+    until(lambda: re.search(f"r0 moved from .* to {active.name}", it.gamma.run("lockstep", "history")),
+          "the history has Pacemaker's move")
+
+
 def a_node_in_standby_gives_it_away(it):
     old = it.active
     old.crm("node", "standby")
@@ -293,6 +310,7 @@ def linbits_own_agent_runs_it_as_well(it):
 SCENARIOS = first_of([
     crm_takes_the_lines_and_the_service_runs,
     it_moves_when_it_is_told_to,
+    commands_that_would_bypass_pacemaker_name_its_own,
     a_node_in_standby_gives_it_away,
     a_node_that_lacks_writes_is_not_promoted,
     a_lost_replica_is_told_at_once_and_the_rest_when_it_has_settled,
