@@ -80,21 +80,39 @@ bool can_fence(const forecast::evidence& seen, const std::string& node) {
     });
 }
 
+result<forecast::scheduler_report> report_of(const std::string& cib_file) {
+    return output_of(
+               {"crm_mon", "--output-as=xml", "--inactive", "--include=all", "--exclude=fencing"},
+               {"CIB_file=" + cib_file})
+        .and_then([](const std::string& text) { return forecast::parse_report(text, "crm_mon"); });
+}
+
+// crm_mon reads the resulting CIB, because the XML of crm_simulate 3.0.0 lacks the revised status.
+result<forecast::scheduler_report> simulate_loss(const std::string& node, bool loses_quorum,
+                                                 const std::string& directory) {
+    const std::string after = directory + "/cib.xml.after";
+    std::vector<std::string> words{"crm_simulate", "--simulate",
+                                   "--xml-file=" + directory + "/cib.xml", "--save-output=" + after,
+                                   "--node-fail=" + node};
+    if (loses_quorum) {
+        words.emplace_back("--quorum=false");
+    }
+    ::unlink(after.c_str());
+    const auto done = daemon::run_to_end({words, {}, {"CIB_shadow_dir=" + directory}, tool_limit});
+    const bool is_blocked =
+        (done.output + done.end.complaint).find("Transition failed") != std::string::npos;
+    if (is_blocked) {
+        return forecast::scheduler_report{{}, {}, {}, false, true};
+    }
+    if (!done.good()) {
+        return fail(done.end.text(), "crm_simulate");
+    }
+    return report_of(after);
+}
+
 result<> simulate_losses(forecast::evidence& seen, const std::string& directory) {
     for (const std::string& node : seen.now.online) {
-        std::vector<std::string> words{"crm_simulate", "--simulate", "--output-as=xml",
-                                       "--xml-file=" + directory + "/cib.xml",
-                                       "--node-fail=" + node};
-        if (seen.needed_for_quorum.contains(node)) {
-            words.emplace_back("--quorum=false");
-        }
-        // It also fails, with a report, if the transition cannot complete.
-        const auto done =
-            daemon::run_to_end({words, {}, {"CIB_shadow_dir=" + directory}, tool_limit});
-        auto report = forecast::parse_report(done.output, "crm_simulate");
-        if (!done.good() && !(report && report->is_blocked)) {
-            return fail(done.end.text(), "crm_simulate");
-        }
+        auto report = simulate_loss(node, seen.needed_for_quorum.contains(node), directory);
         if (!report) {
             return tl::unexpected(report.error());
         }
@@ -117,11 +135,8 @@ result<> gather(forecast::evidence& seen, const std::string& directory) {
         })
         .and_then([&](cib::configuration&& read) {
             seen.configuration = std::move(read);
-            return output_of(
-                {"crm_mon", "--output-as=xml", "--inactive", "--include=all", "--exclude=fencing"},
-                {"CIB_file=" + copy});
+            return report_of(copy);
         })
-        .and_then([](const std::string& text) { return forecast::parse_report(text, "crm_mon"); })
         .and_then([&](forecast::scheduler_report&& report) {
             seen.now = std::move(report);
             return simulate_losses(seen, directory);

@@ -108,15 +108,11 @@ result<scheduler_report> parse_report(std::string_view text, const std::string& 
     }
     return xml::parse(text, program)
         .and_then([&](const xml::document& document) -> result<scheduler_report> {
-            const xmlNode* root = xmlDocGetRootElement(document.get());
-            if (const auto revised = elements(root, "revised_cluster_status"); !revised.empty()) {
-                root = revised.front();
-            }
+            const xmlNode* const root = xmlDocGetRootElement(document.get());
             if (elements(root, "nodes").empty()) {
                 return fail("its output lists no nodes", program);
             }
             scheduler_report made;
-            made.is_blocked = text.find("<error>Transition failed") != std::string_view::npos;
             add_nodes(root, made);
             add_bans_and_failures(root, made);
             for (const xmlNode* each : elements(root, "resources")) {

@@ -1,4 +1,4 @@
-// The XML that crm_mon and crm_simulate print: where resources run, and what keeps them away.
+// The XML that crm_mon prints: where resources run, and what keeps them away.
 #pragma once
 
 #include <cstddef>
@@ -30,14 +30,13 @@ struct scheduler_report {
 
     std::vector<instance> instances;
     std::set<std::string> online;
-    std::vector<restriction> restrictions; // only crm_mon gives all of them
+    std::vector<restriction> restrictions;
     bool is_in_maintenance = false;
-    bool is_blocked = false; // the simulated transition cannot complete
+    bool is_blocked = false; // the simulated transition cannot complete; nothing else is known
 };
 
 constexpr std::size_t report_bytes_max = std::size_t{64} << 20U;
 
-// For crm_simulate it is the state after the simulated transition.
 result<scheduler_report> parse_report(std::string_view text, const std::string& program);
 
 } // namespace lockstep::forecast
