@@ -20,6 +20,8 @@ STATE = "/var/lib/lockstepd"
 DAEMON_LOG = "/var/log/lockstepd.log"
 HANDLER_FAULT = "/run/handler-fault"  # the fence-peer handler runs this script first
 DISK = 32 << 20
+# The warning about a fall back from ublk would keep check_drbd from ever saying OK.
+ON_LOOP = [f"{ENVIRONMENT[0]} --device=loop"]
 POLICY = f"""resource r0 {{
     promotion self;
     prefer alpha;
@@ -163,7 +165,7 @@ class MatrixCluster(CorosyncCluster):
     node_type = MatrixNode
 
     def __init__(self, name, stage, topology, faulty=None, faulty_handler=False, **options):
-        super().__init__(name, stage, ("alpha", "beta", "gamma")[:topology.nodes], networks=2, environment=ENVIRONMENT,
+        super().__init__(name, stage, ("alpha", "beta", "gamma")[:topology.nodes], networks=2, environment=ON_LOOP,
                          quorum=QUORUM if topology.has_device else "two_node: 1" * (topology.nodes == 2), **options)
         self.topology = topology
         self.faulty = faulty
