@@ -96,7 +96,7 @@ std::optional<bool> watchdog::read_nowayout() const {
                                 : fmt::format("{}/dev/char/{}:{}/nowayout", sysfs_,
                                               major(about.st_rdev), minor(about.st_rdev)));
     bool value = false;
-    return attribute >> value ? std::optional(value) : std::nullopt;
+    return (attribute >> value) ? std::optional(value) : std::nullopt;
 }
 
 bool watchdog::starve() {

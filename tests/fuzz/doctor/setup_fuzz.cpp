@@ -16,7 +16,7 @@ cman::agent_here any_agent(const std::string& name) {
     cman::agent_here its;
     its.is_missing = name.size() % 5 == 0;
     if (name.size() % 3 == 0) {
-        its.description.emplace().parameters = {{"ip", {true, "ipaddr"}}, {"device", {}}};
+        its.description.emplace().parameters = {{"ip", {true, false, "ipaddr"}}, {"device", {}}};
     }
     return its;
 }
