@@ -13,13 +13,15 @@ file(CREATE_LINK ${CMAKE_CURRENT_SOURCE_DIR}/node ${own}/node SYMBOLIC)
 add_executable(lockstepd blocked_daemon.cpp configuration_watch.cpp daemon_runner.cpp disk_report.cpp lockstepd.cpp log.cpp
                missing_handlers.cpp node_daemon.cpp node_supervisor.cpp pacemaker_follower.cpp random.cpp
                resource_table.cpp service_manager.cpp status.cpp
-               node/arbiter_host.cpp node/corosync_listener.cpp node/engine_listener.cpp node/environment.cpp
+               node/apply_commands.cpp node/apply_helper.cpp node/move_preview.cpp node/notifier.cpp node/remote_orders.cpp
+               node/version_follower.cpp node/arbiter_host.cpp node/corosync_listener.cpp node/engine_listener.cpp node/environment.cpp
                node/fence_peer_calls.cpp node/fencing_service.cpp node/group_link.cpp node/node_configuration.cpp
                node/node_notes.cpp node/pacemaker_refusal.cpp node/pacemaker_wishes.cpp node/pending_requests.cpp
                node/placement_commands.cpp node/record_commands.cpp node/request_router.cpp node/resource_host.cpp)
 target_include_directories(lockstepd PRIVATE ${CMAKE_BINARY_DIR}/rooms/lockstepd)
 target_compile_definitions(lockstepd PRIVATE LOCKSTEP_VERSION="${PROJECT_VERSION}")
-target_link_libraries(lockstepd PRIVATE kernel_base agent_config agent_drbdadm daemon_arbiter daemon_control
+target_link_libraries(lockstepd PRIVATE kernel_base agent_config agent_drbdadm daemon_apply daemon_arbiter daemon_control
+                      daemon_handlers
                       daemon_corosync daemon_engines daemon_fencing daemon_placement daemon_promoter daemon_resources daemon_settings
                       daemon_probes daemon_supervision daemon_store fmt::fmt PkgConfig::LIBSYSTEMD
                       nlohmann_json::nlohmann_json CLI11::CLI11)
@@ -30,10 +32,12 @@ install(TARGETS lockstepd RUNTIME DESTINATION ${CMAKE_INSTALL_SBINDIR})
 
 set(own ${CMAKE_BINARY_DIR}/rooms/lockstep/daemon/lockstep)
 file(MAKE_DIRECTORY ${own})
-foreach(header handler_commands setup_command status_view this_host this_pacemaker this_setup)
+foreach(header apply_command apply_here drain_command handler_commands move_commands setup_command status_view
+        this_host this_pacemaker this_setup version_text)
   file(CREATE_LINK ${CMAKE_CURRENT_SOURCE_DIR}/lockstep/${header}.hpp ${own}/${header}.hpp SYMBOLIC)
 endforeach()
-add_executable(lockstep lockstep/handler_commands.cpp lockstep/main.cpp lockstep/status_view.cpp)
+add_executable(lockstep lockstep/drain_command.cpp lockstep/handler_commands.cpp lockstep/main.cpp
+               lockstep/move_commands.cpp lockstep/status_view.cpp)
 target_include_directories(lockstep PRIVATE ${CMAKE_BINARY_DIR}/rooms/lockstep)
 target_compile_definitions(lockstep PRIVATE LOCKSTEP_VERSION="${PROJECT_VERSION}")
 target_link_libraries(lockstep PRIVATE kernel_base agent_daemon_client daemon_handlers agent_status fmt::fmt
@@ -45,11 +49,13 @@ if(LOCKSTEP_CORE)
   return()
 endif()
 add_executable(lockstep-setup lockstep/setup_command.cpp lockstep/setup_main.cpp lockstep/this_pacemaker.cpp
-               lockstep/this_setup.cpp lockstep/this_host.cpp)
+               lockstep/this_setup.cpp lockstep/this_host.cpp lockstep/apply_command.cpp lockstep/apply_here.cpp
+               lockstep/version_text.cpp)
 target_include_directories(lockstep-setup PRIVATE ${CMAKE_BINARY_DIR}/rooms/lockstep
                            ${CMAKE_BINARY_DIR}/rooms/lockstepd)
 target_compile_definitions(lockstep-setup PRIVATE LOCKSTEP_VERSION="${PROJECT_VERSION}")
 target_link_libraries(lockstep-setup PRIVATE kernel_base kernel_tls agent_config agent_drbdadm daemon_cib
                       agent_drbdmon daemon_cman daemon_doctor daemon_fencing daemon_process daemon_promoter
-                      daemon_resources daemon_settings daemon_setup daemon_store fmt::fmt CLI11::CLI11)
+                      daemon_resources daemon_settings daemon_setup daemon_store daemon_apply daemon_handlers
+                      fmt::fmt nlohmann_json::nlohmann_json CLI11::CLI11)
 install(TARGETS lockstep-setup RUNTIME DESTINATION lib/lockstep)

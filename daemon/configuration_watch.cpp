@@ -64,7 +64,7 @@ std::optional<std::string> fence_peer_problem(const config::resource& resource) 
 const std::vector<supervision::fault>& configuration_watch::poll(std::set<std::string> resources,
                                                                  arbiter::instant now) {
     std::erase_if(resources, [](const std::string& each) { return !drbdadm::may_be_up(each); });
-    if (std::string present = stamps();
+    if (std::string present = stamps_of(paths_);
         present != stamps_ || resources != running_ || now >= due_at_) {
         stamps_ = std::move(present);
         running_ = std::move(resources);
@@ -74,9 +74,9 @@ const std::vector<supervision::fault>& configuration_watch::poll(std::set<std::s
     return faults_;
 }
 
-std::string configuration_watch::stamps() const {
+std::string stamps_of(const std::set<std::string>& paths) {
     std::string all;
-    for (const std::string& path : paths_) {
+    for (const std::string& path : paths) {
         struct stat status = {};
         ::stat(path.c_str(), &status); // a missing file has zeroes
         all += fmt::format("{} {} {}.{}\n", status.st_ino, status.st_size, status.st_ctim.tv_sec,

@@ -10,6 +10,9 @@
 
 namespace lockstep::daemon {
 
+// It changes whenever one of these files or directories does.
+std::string stamps_of(const std::set<std::string>& paths);
+
 class configuration_watch {
 public:
     explicit configuration_watch(std::string file) : file_(std::move(file)), paths_{file_} {}
@@ -19,7 +22,6 @@ public:
                                                 arbiter::instant now);
 
 private:
-    std::string stamps() const;
     void examine();
 
     const std::string file_;

@@ -25,15 +25,23 @@ node_daemon::node_daemon(qb_loop_t* loop, daemon_settings settings, state_direct
       cluster_(std::move(cluster)), deferred_(loop), env_(environment(loop)),
       group_(env_, group_hooks()), arbiter_host_(env_, kept, arbiter_hooks()),
       arbiter_(arbiter_host_.get()), resource_host_(env_, arbiter_, resource_hooks()),
-      resources_(resource_host_.get()), fencing_(env_, resources_, [this] { look_at_all(); }),
+      resources_(resource_host_.get()), fencing_(env_, resources_,
+                                                 [this](node_id node, const fencing::outcome& how) {
+                                                     notifier_.fenced(node, how);
+                                                     look_at_all();
+                                                 }),
       fence_peer_(env_, resources_), configuration_(env_, resources_, fencing_),
       notes_(env_, resources_, group_),
+      versions_(env_, resources_, group_, [this] { return reload(); }),
+      notifier_(env_, resources_, group_, configuration_.handler_rules(),
+                [this] { return status(); }),
       engines_(env_, resources_, configuration_,
                {[this] { reload(); }, [this] { wishes_.look_at_scores(); }}),
       wishes_(env_, resources_, engines_.events(), configuration_),
       supervisor_(loop, supervisor_parts()), corosync_(env_, resources_, fencing_, supervisor_),
       pending_(env_, resources_.node()),
       placement_(env_, resources_, supervisor_, group_, pending_),
+      orders_(env_, resources_, group_, pending_), files_(env_, resources_, group_),
       requests_(env_, request_parts()) {}
 
 node_environment node_daemon::environment(qb_loop_t* loop) {
@@ -43,8 +51,12 @@ node_environment node_daemon::environment(qb_loop_t* loop) {
 
 group_link::hooks node_daemon::group_hooks() {
     const auto receive = [this](node_id from, const auto& what) { received(from, what); };
-    return {[this] { return follow_corosync(); }, [this] { return arbiter_.book().format(); },
-            [this](const node_set& members) { members_changed(members); }, receive, receive};
+    return {[this] { return follow_corosync(); },
+            [this] { return arbiter_.book().format(); },
+            [this](const node_set& members) { members_changed(members); },
+            receive,
+            receive,
+            receive};
 }
 
 arbiter_host::hooks node_daemon::arbiter_hooks() {
@@ -83,7 +95,8 @@ node_supervisor::parts node_daemon::supervisor_parts() {
             [this](node_id node) { fencing_.fence_stuck(node); },
             [this] { reload(); },
             [this]() -> fencing::fencer& { return fencing_.fencer(); },
-            [this] { return group_.corosync_pid(); }};
+            [this] { return group_.corosync_pid(); },
+            [this] { return versions_.faults(); }};
 }
 
 request_router::parts node_daemon::request_parts() {
@@ -93,9 +106,14 @@ request_router::parts node_daemon::request_parts() {
             placement_,
             fencing_,
             fence_peer_,
+            orders_,
+            files_,
             [this] { return status(); },
             [this] { return history_text(notes_.history()); },
-            [this] { return reload(); },
+            [this] {
+                versions_.clear_warnings();
+                return reload();
+            },
             [this] { return corosync_.now() && corosync_.now()->quorate; }};
 }
 
@@ -120,6 +138,7 @@ result<> node_daemon::begin() {
         log_error(each);
     }
     resources_.leave(*standby ? departure::standby : departure::none);
+    versions_.begin();
     if (auto read = configuration_.read(); !read) {
         return read;
     }
@@ -194,6 +213,9 @@ void node_daemon::members_changed(const node_set& members) {
     supervisor_.group_changed(members);
     resources_.configured(members);
     members.empty() ? arbiter_.alone() : arbiter_.configured(members);
+    notifier_.members_changed(members);
+    orders_.members_changed(members);
+    files_.members_changed(members);
     look_at_all();
 }
 
@@ -208,7 +230,7 @@ void node_daemon::received(node_id from, const arbiter::message& what) {
         engines_.majority_may_differ();
     }
     resources_.majority_may_differ();
-    if (requests_.has_waiting()) {
+    if (requests_.has_waiting() || std::holds_alternative<arbiter::present>(what)) {
         changed();
     }
 }
@@ -231,7 +253,28 @@ void node_daemon::received(node_id from, const supervision::message& what) {
     } else if (const auto* const begun = std::get_if<supervision::maintenance_order>(&what);
                begun != nullptr && notes_.set_maintenance(begun->resource, true)) {
         supervisor_.publish();
+    } else {
+        pass_on_order(from, what);
     }
+}
+
+void node_daemon::pass_on_order(node_id from, const supervision::message& what) {
+    if (const auto* const restart = std::get_if<supervision::restart_order>(&what)) {
+        orders_.received(*restart);
+    } else if (const auto* const reboot = std::get_if<supervision::reboot_order>(&what)) {
+        orders_.received(*reboot);
+    } else if (const auto* const outcome = std::get_if<supervision::order_result>(&what)) {
+        orders_.received(*outcome);
+    } else if (const auto* const notices = std::get_if<supervision::notices>(&what)) {
+        notifier_.received(*notices);
+    } else if (const auto* const handled = std::get_if<supervision::notices_handled>(&what)) {
+        notifier_.received(from, *handled);
+    }
+}
+
+void node_daemon::received(node_id from, const apply::message& what) {
+    versions_.received(what);
+    files_.received(from, what);
 }
 
 void node_daemon::follow_maintenance(const std::string& resource) {
@@ -244,6 +287,9 @@ void node_daemon::committed(const std::string& resource) {
     if (!resource.empty()) {
         follow_maintenance(resource);
         resources_.committed(resource);
+        if (resource == arbiter::configuration_record) {
+            versions_.look();
+        }
         wishes_.look();
     }
     requests_.look();
@@ -255,10 +301,15 @@ void node_daemon::changed() {
     }
     deferred_.add([this] {
         is_change_queued_ = false;
-        if (const auto news = group_.is_member() ? resources_.news() : std::nullopt) {
+        // A report in the oldest format would lack the rules of the placement.
+        const bool can_report = group_.is_member() && arbiter_.book().knows_format();
+        if (const auto news = can_report ? resources_.news() : std::nullopt) {
             group_.broadcast(*news);
         }
-        notes_.time_failovers(supervisor_);
+        for (const supervision::failover& each : notes_.time_failovers(supervisor_)) {
+            notifier_.failed_over(each);
+        }
+        notifier_.verdicts_may_differ();
         wishes_.look();
         requests_.look();
     });

@@ -11,6 +11,7 @@
 #include "daemon/node/corosync_listener.hpp"
 #include "daemon/node/engine_listener.hpp"
 #include "daemon/node/node_notes.hpp"
+#include "daemon/node/notifier.hpp"
 #include "daemon/node/pacemaker_wishes.hpp"
 #include "daemon/node/request_router.hpp"
 #include "daemon/node/resource_host.hpp"
@@ -54,6 +55,8 @@ private:
     void members_changed(const node_set& members);
     void received(node_id from, const arbiter::message& what);
     void received(node_id from, const supervision::message& what);
+    void received(node_id from, const apply::message& what);
+    void pass_on_order(node_id from, const supervision::message& what);
     void committed(const std::string& resource);
     void follow_maintenance(const std::string& resource);
     // Something has changed that other daemons are told, or that a request waits for.
@@ -79,12 +82,16 @@ private:
     fence_peer_calls fence_peer_;
     node_configuration configuration_;
     node_notes notes_;
+    version_follower versions_;
+    notifier notifier_;
     engine_listener engines_;
     pacemaker_wishes wishes_;
     node_supervisor supervisor_;
     corosync_listener corosync_;
     pending_requests pending_;
     placement_commands placement_;
+    remote_orders orders_;
+    apply_commands files_;
     request_router requests_;
     std::unique_ptr<control_server> server_;
 };

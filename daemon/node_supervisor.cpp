@@ -33,6 +33,46 @@ bool has_only_leased_addresses(const local_resource& resource) {
         });
 }
 
+// A verify has a progress too, but all its disks are UpToDate.
+std::optional<unsigned> resync_percent(const control::snapshot& resource) {
+    std::optional<unsigned> least;
+    for (const control::connection_snapshot& connection : resource.connections) {
+        for (const control::volume_snapshot& volume : resource.volumes) {
+            const control::peer_device_snapshot& peer = connection.peer_device(volume.volume);
+            if (peer.progress.running && (volume.state.disk != state::disk::up_to_date ||
+                                          peer.state.peer_disk != state::disk::up_to_date)) {
+                least = std::min(least.value_or(100), peer.progress.done_permille / 10);
+            }
+        }
+    }
+    return least;
+}
+
+void add_placement_warnings(const local_resource& resource, const cluster_placement& plan,
+                            std::vector<supervision::fault>& into) {
+    constexpr auto degraded = supervision::severity::degraded;
+    if (!resource.is_serving()) {
+        return;
+    }
+    if (const std::string cancelled = resource.cancelled_move(); !cancelled.empty()) {
+        into.push_back({"service", resource.name(), cancelled,
+                        "Correct the cause, then repeat lockstep evict or standby", degraded});
+    }
+    if (const std::string& rival = resource.decision().shares_node; !rival.empty()) {
+        into.push_back(
+            {"configuration", resource.name(),
+             fmt::format("it runs on one node with {}, although they are to be apart", rival),
+             "One of them moves as soon as another node can run it", degraded});
+    }
+    const resource_policy& policy = resource.terms().policy;
+    if (!plan.follows_relations() &&
+        (policy.is_spread || policy.with.size() + policy.apart.size() + policy.after.size() > 0)) {
+        into.push_back({"configuration", resource.name(),
+                        "its relations and placement have no effect beside an older lockstepd",
+                        "Upgrade all nodes to 0.3.0 or later", degraded});
+    }
+}
+
 void log_changes(const node_health& before, const node_health& after) {
     for (const supervision::fault& each : after.faults) {
         if (std::ranges::count(before.faults, each) == 0) {
@@ -375,17 +415,18 @@ node_health node_supervisor::own_health() const {
                               "the previous lockstepd died within seconds of its start",
                               "See journalctl -u lockstepd there"});
     }
+    std::ranges::copy(use_.faults_of_files(), std::back_inserter(own.faults));
     std::ranges::copy(takeovers_.faults(), std::back_inserter(own.faults));
     for (const auto& [name, watch] : watches_) {
         own.faults.insert(own.faults.end(), watch.found().faults.begin(),
                           watch.found().faults.end());
+        if (const auto& seen = watch.sample().state;
+            const auto percent = seen ? resync_percent(*seen) : std::nullopt) {
+            own.resyncs[name] = *percent;
+        }
     }
     for (const auto& [name, resource] : use_.resources.all()) {
-        if (!resource->cancelled_move().empty()) {
-            own.faults.push_back({"service", name, resource->cancelled_move(),
-                                  "Correct the cause, then repeat lockstep evict or standby",
-                                  supervision::severity::degraded});
-        }
+        add_placement_warnings(*resource, node().plan, own.faults);
         own.needs_fencing |= resource->escalated() == escalation::fencing;
         if (resource->terms().has_disk) {
             own.settings[name] = supervision::digest_of(resource->terms());

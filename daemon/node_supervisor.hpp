@@ -46,6 +46,7 @@ public:
         std::function<void()> reload;
         std::function<fencing::fencer&()> fencer; // a reload replaces it
         std::function<int()> corosync_pid;
+        std::function<std::vector<supervision::fault>()> faults_of_files; // of lockstep apply
     };
 
     node_supervisor(qb_loop_t* loop, parts use);

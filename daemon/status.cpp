@@ -67,6 +67,11 @@ json nodes_of(const status_sources& from, const std::string& resource,
                                 {"able", reported.able},
                                 {"services", word(reported.services)},
                                 {"trouble", reported.trouble}});
+        if (const auto health = from.supervisor.health().find(node);
+            !reported.up_to_date && health != from.supervisor.health().end() &&
+            health->second.resyncs.contains(resource)) {
+            all.back()["resync-percent"] = health->second.resyncs.at(resource);
+        }
     }
     return all;
 }
@@ -166,6 +171,35 @@ json resource_of(const status_sources& from, const std::string& name) {
         std::chrono::duration_cast<std::chrono::milliseconds>(here.settling_time());
     entry["settling-ms"] = settling.count();
     return entry;
+}
+
+// What the relations make of the loss of each Primary, by the function that would then decide.
+void add_relations(const status_sources& from, json& resources) {
+    const cluster_placement& plan = from.resources.node().plan;
+    if (!plan.has_joint_decisions()) {
+        return;
+    }
+    std::map<node_id, placement::plan> after_loss;
+    for (json& entry : resources) {
+        const std::string name = entry.at("name");
+        if (const std::string& group = plan.of(name).group; !group.empty()) {
+            entry["group"] = group;
+        }
+        const auto index = plan.input().index_of(name);
+        const auto primary = index ? plan.input().online_primary(*index) : std::nullopt;
+        if (!primary || !plan.input().resources[*index].is_placed()) {
+            continue;
+        }
+        if (!after_loss.contains(*primary)) {
+            after_loss[*primary] = placement::plan_cluster(plan.input().without(*primary));
+        }
+        const placement::decision& then = after_loss.at(*primary).at(name);
+        if (then.will_run) {
+            entry["successor"] = from.cluster.name_of(then.chosen.node.value_or(*primary));
+        } else {
+            entry["takeover-obstacle"] = obstacle_in(then);
+        }
+    }
 }
 
 json cluster_nodes(const status_sources& from, const arbiter::cluster_record& record) {
@@ -341,6 +375,10 @@ std::string status_text(const status_sources& from) {
     text["resources"] = json::array();
     for (const std::string& name : names) {
         text["resources"].push_back(resource_of(from, name));
+    }
+    add_relations(from, text["resources"]);
+    if (const auto applied = arbiter::configuration_in(book.state()); applied.number != 0) {
+        text["configuration-version"] = applied.number;
     }
     return text.dump(-1, ' ', false, json::error_handler_t::replace);
 }

@@ -24,6 +24,7 @@ FUZZERS = {
     "agent/drbdmeta/dump_parser.hpp": "format/dump_text_fuzz.cpp",
     "agent/drbdmeta/last_disks.hpp": "format/last_known_fuzz.cpp",
     "agent/drbdmeta/last_known.hpp": "format/last_known_fuzz.cpp",
+    "daemon/apply/version.hpp": "apply/version_fuzz.cpp",
     "daemon/arbiter/codec.hpp": "arbiter/codec_fuzz.cpp",
     "daemon/cib/configuration.hpp": "cib/cib_fuzz.cpp",
     "daemon/cman/rings.hpp": "doctor/setup_fuzz.cpp",

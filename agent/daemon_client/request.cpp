@@ -21,7 +21,7 @@ struct verb_entry {
     bool needs_node;
 };
 
-constexpr std::array<verb_entry, 28> verbs = {{
+constexpr std::array<verb_entry, 38> verbs = {{
     {verb::status, "status", false, false},
     {verb::log, "log", false, false},
     {verb::reload, "reload", false, false},
@@ -50,6 +50,16 @@ constexpr std::array<verb_entry, 28> verbs = {{
     {verb::may_force, "may-force", true, false},
     {verb::node_standby, "node-standby", false, true},
     {verb::node_online, "node-online", false, true},
+    {verb::preview_standby, "preview-standby", false, false},
+    {verb::preview_evict, "preview-evict", true, false},
+    {verb::preview_rebalance, "preview-rebalance", false, false},
+    {verb::rebalance, "rebalance", false, false},
+    {verb::restart, "restart", true, false},
+    {verb::reboot, "reboot", false, true},
+    {verb::leave_for_reboot, "leave-for-reboot", false, false},
+    {verb::versions, "versions", false, false},
+    {verb::check_version, "check-version", false, false},
+    {verb::apply_version, "apply-version", false, false},
 }};
 
 const verb_entry& entry_of(verb what) {
@@ -162,6 +172,9 @@ std::string text_of(const request& what) {
     if (what.link != 0) {
         text["link"] = what.link;
     }
+    if (!what.argument.empty()) {
+        text["argument"] = what.argument;
+    }
     return text.dump(-1, ' ', false, json::error_handler_t::replace);
 }
 
@@ -190,6 +203,9 @@ result<request> parse_request(std::string_view text) {
     read.reason = static_cast<fence_reason>(reason);
     if (!take_number(*from, "link", read.link)) {
         return fail("not the number of a connection", "link");
+    }
+    if (!take_name(*from, "argument", read.argument)) {
+        return fail("a text of one line and at most 127 bytes is needed", "argument");
     }
     return read;
 }

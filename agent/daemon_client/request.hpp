@@ -47,6 +47,18 @@ enum class verb : std::uint8_t {
     may_force,      // whether a forced promotion would last; else code_not_current
     node_standby,   // as standby and online, for `node`: an older daemon would ignore that field
     node_online,
+    // The next three change nothing. They are commands of their own, because an older daemon would
+    // ignore a field that says so.
+    preview_standby,
+    preview_evict,
+    preview_rebalance,
+    rebalance,
+    restart,          // the services; `argument`: from this step on
+    reboot,           // another node, by its service manager
+    leave_for_reboot, // as leave, and it also ends a standby
+    versions,         // where the versions of `lockstep apply` are, and which is chosen
+    check_version,    // on all nodes; `argument`: the path of an encoded version
+    apply_version,    // likewise
 };
 
 // The answer to current if not. 0: it is, or there is no record.
@@ -67,6 +79,7 @@ struct request {
     std::uint32_t votes = 1;                       // 1 to votes_max
     fence_reason reason = fence_reason::peer_lost; // fence_peer
     std::uint32_t link = 0; // likewise: the engine's connection that it is about; 0: not told
+    std::string argument{};
 
     friend bool operator==(const request&, const request&) = default;
 };

@@ -94,6 +94,9 @@ cluster_status::resource resource_of(const json& from, const node_names& names) 
         resource.pacemaker = from.at("pacemaker").get<pacemaker_forecast>();
     }
     take_local_parts(from, resource);
+    resource.group = from.value("group", "");
+    resource.successor = from.value("successor", "");
+    resource.takeover_obstacle = from.value("takeover-obstacle", "");
     resource.maintenance = from.value("maintenance", false);
     if (from.contains("has-all-hosts")) {
         resource.has_all_hosts = from.at("has-all-hosts").get<bool>();
@@ -113,6 +116,10 @@ cluster_status::resource resource_of(const json& from, const node_names& names) 
             {each.at("name").get<std::string>(), is("primary"), on_record && is("up-to-date"),
              is("connected"), is("able"), each.value("trouble", ""), each.value("services", "none"),
              each.value("checked", false), is("running"), is("up-to-date")});
+        if (each.contains("resync-percent")) {
+            resource.replicas.back().resync_percent = static_cast<unsigned>(
+                std::clamp(each.at("resync-percent").get<double>(), 0.0, 100.0));
+        }
     }
     return resource;
 }

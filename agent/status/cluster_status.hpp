@@ -42,6 +42,7 @@ struct cluster_status {
         bool is_checked = false; // it has checked that it could take over
         bool is_running = true;  // its engine
         bool is_up_to_date = false;
+        std::optional<unsigned> resync_percent{};
     };
     struct record {
         std::string primary; // empty: none
@@ -66,6 +67,10 @@ struct cluster_status {
         bool was_recorded = false; // also without a majority
         std::optional<record> last_record{};
         std::optional<pacemaker_forecast> pacemaker{};
+        // These three are given only where relations or the spread take part in the placement.
+        std::string group{};             // the first resource of its group
+        std::string successor{};         // where it would run after the loss of the Primary
+        std::string takeover_obstacle{}; // or else why it would not
         // These are about this node.
         std::optional<health> engine{};
         std::vector<step> steps{};

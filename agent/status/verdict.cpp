@@ -252,6 +252,9 @@ std::optional<verdict> judge::against_manager() const {
             {},
             fmt::format("On hold: {}, {} would have the data, and wait for lockstep release {}.",
                         if_primary_died(), heirs(), resource_.name)};
+    } else if (!resource_.takeover_obstacle.empty()) {
+        return not_safe(fmt::format("{}, the service would stay down, because {}.",
+                                    if_primary_died(), resource_.takeover_obstacle));
     }
     for (const replica& each : resource_.replicas) {
         if (is_heir(each) && !each.is_checked) {
@@ -286,12 +289,14 @@ verdict judge::survival() const {
                 fmt::format("In sync: {}, {} would wait for lockstep promote {}.",
                             if_primary_died(), heirs(), resource_.name)};
     }
-    return {urgency::none, takeover::automatic,
-            fmt::format("Safe: {}, {}. It would also survive the loss of any other node.",
-                        if_primary_died(),
-                        is_pacemakers()
-                            ? "Pacemaker would move it to " + called(resource_.pacemaker->successor)
-                            : heirs() + " would take over by itself")};
+    return {
+        urgency::none, takeover::automatic,
+        fmt::format("Safe: {}, {}. It would also survive the loss of any other node.",
+                    if_primary_died(),
+                    is_pacemakers()
+                        ? "Pacemaker would move it to " + called(resource_.pacemaker->successor)
+                        : (resource_.successor.empty() ? heirs() : called(resource_.successor)) +
+                              " would take over by itself")};
 }
 
 // The engine's sentence is the more precise one if somebody must act, or if only it knows of a
@@ -354,6 +359,31 @@ std::string_view verdict::label() const {
 verdict verdict_of(const daemon_answer& daemon, const std::string& resource,
                    const std::optional<health>& local) {
     return judged(daemon, daemon.status ? daemon.status->find(resource) : nullptr, local);
+}
+
+// The daemon's own view of the steps counts, because the reports are gone while corosync is.
+std::string why_not_served_here(const daemon_answer& daemon, const control::snapshot& engine) {
+    if (engine.role != state::role::primary) {
+        return "this node is not Primary";
+    }
+    if (const health local = health_of(engine);
+        engine.suspended() || local.how == urgency::at_once) {
+        return local.sentence;
+    }
+    const auto* const resource = daemon.status ? daemon.status->find(engine.resource) : nullptr;
+    if (resource == nullptr || resource->maintenance) {
+        return {};
+    }
+    if (const auto& forecast = resource->pacemaker; forecast && forecast->unknown.empty()) {
+        return forecast->runs_on == daemon.status->self ? ""
+                                                        : "Pacemaker does not run the service here";
+    }
+    for (const cluster_status::step& each : resource->steps) {
+        if (each.state != "running") {
+            return fmt::format("{} is {}", each.name, each.state);
+        }
+    }
+    return {};
 }
 
 std::map<std::string, verdict> verdicts_of(const daemon_answer& daemon,

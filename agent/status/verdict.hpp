@@ -42,6 +42,10 @@ struct daemon_answer {
 verdict verdict_of(const daemon_answer& daemon, const std::string& resource,
                    const std::optional<health>& local);
 
+// For a load balancer. Empty: the service runs on this node. Without a daemon, or in maintenance,
+// a Primary that can serve I/O counts as that.
+std::string why_not_served_here(const daemon_answer& daemon, const control::snapshot& engine);
+
 // For the resources of this node's engines, and those that the cluster has a record of.
 std::map<std::string, verdict> verdicts_of(const daemon_answer& daemon,
                                            const std::vector<control::snapshot>& engines,

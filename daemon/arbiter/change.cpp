@@ -130,6 +130,16 @@ bool apply(resource_record& to, const move_to& by, const circumstances&) {
     return true;
 }
 
+bool apply(resource_record& to, const set_configuration& by, const circumstances&) {
+    if (by.version.number != to.epoch + 1 || by.version.id == 0) {
+        return false;
+    }
+    to.removed = true;
+    to.epoch = by.version.number;
+    to.incarnation = by.version.id;
+    return true;
+}
+
 bool apply(cluster_record& to, const set_nodes& by, const circumstances&) {
     const bool some_vote = std::any_of(by.nodes.begin(), by.nodes.end(),
                                        [](const auto& each) { return each.second > 0; });
@@ -174,7 +184,9 @@ std::optional<Record> advance(const Record& record, const change& by, const circ
 std::optional<resource_record> changed(const resource_record& record, const change& by,
                                        const circumstances& now) {
     const bool there = record.incarnation != 0 && !record.removed;
-    if (!there && !std::holds_alternative<create_resource>(by)) {
+    if (there ? std::holds_alternative<set_configuration>(by)
+              : !std::holds_alternative<create_resource>(by) &&
+                    !std::holds_alternative<set_configuration>(by)) {
         return {};
     }
     return advance(record, by, now);
@@ -211,6 +223,9 @@ std::string text(const change& what) {
             [](const resign& it) { return std::string(it.by_hand ? "resign by hand" : "resign"); },
             [](const set_held& it) { return std::string(it.held ? "hold" : "release"); },
             [](const move_to& it) { return fmt::format("move to {}", it.node); },
+            [](const set_configuration& it) {
+                return fmt::format("configuration {} {:x}", it.version.number, it.version.id);
+            },
             [&](const set_nodes& it) { return "nodes" + list(it.nodes); },
             [](const finish_nodes&) { return std::string("nodes finished"); },
         },

@@ -50,6 +50,11 @@ struct move_to {
     node_id node = 0;
 };
 
+// Only for configuration_record. A number can be taken once, which refuses a concurrent change.
+struct set_configuration {
+    configuration_version version;
+};
+
 // --- changes of the cluster's record ---
 
 // The list of nodes becomes this one, once majorities of both lists have it on disk.
@@ -59,8 +64,9 @@ struct set_nodes {
 // They have: the list before it does not count any more.
 struct finish_nodes {};
 
-using change = std::variant<create_resource, remove_resource, found_set, leave_set, join_set, claim,
-                            resign, set_held, move_to, set_nodes, finish_nodes, join_by_quorum>;
+using change =
+    std::variant<create_resource, remove_resource, found_set, leave_set, join_set, claim, resign,
+                 set_held, move_to, set_nodes, finish_nodes, join_by_quorum, set_configuration>;
 
 // What a proposal's judges look at besides the record.
 struct circumstances {

@@ -220,6 +220,27 @@ void entries(reader& from, std::vector<acknowledged::entry>& value) {
     });
 }
 
+void names(writer& to, const std::vector<std::string>& value) {
+    to.list(value, [&](const std::string& each) { to.text(each); });
+}
+void names(reader& from, std::vector<std::string>& value) {
+    from.list([&] { from.text(value.emplace_back()); });
+}
+
+template <class Codec, class Entry>
+void rule_fields(Codec& with, Entry& value, std::uint8_t format) {
+    if (format < codec_format_of_relations) {
+        return;
+    }
+    with.flag(value.is_pinned);
+    with.flag(value.rules.is_automatic);
+    with.flag(value.rules.moves_back);
+    with.flag(value.rules.is_spread);
+    names(with, value.rules.with);
+    names(with, value.rules.apart);
+    names(with, value.rules.after);
+}
+
 template <class Codec, class Entry>
 void report_fields(Codec& with, Entry& value) {
     with.text(value.resource);
@@ -230,14 +251,15 @@ void report_fields(Codec& with, Entry& value) {
     with.flag(value.able);
     with.number(value.rank);
 }
-void reports(writer& to, const std::vector<report::entry>& value) {
+void reports(writer& to, const std::vector<report::entry>& value, std::uint8_t format) {
     to.list(value, [&](const report::entry& each) {
         report_fields(to, each);
         to.number(static_cast<std::uint8_t>(each.services));
         to.text(each.trouble.substr(0, name_bytes_max));
+        rule_fields(to, each, format);
     });
 }
-void reports(reader& from, std::vector<report::entry>& value) {
+void reports(reader& from, std::vector<report::entry>& value, std::uint8_t format) {
     from.list([&] {
         report::entry& each = value.emplace_back();
         report_fields(from, each);
@@ -245,6 +267,7 @@ void reports(reader& from, std::vector<report::entry>& value) {
         from.number(services);
         each.services = static_cast<report::service_state>(services);
         from.text(each.trouble);
+        rule_fields(from, each, format);
         if (each.services > report::service_state::failed) {
             from.refuse();
         }
@@ -270,6 +293,9 @@ void change_fields(Codec& with, Value& value) {
         with.flag(value.by_hand);
     } else if constexpr (std::is_same_v<kind, set_held>) {
         with.flag(value.held);
+    } else if constexpr (std::is_same_v<kind, set_configuration>) {
+        with.number(value.version.number);
+        with.number(value.version.id);
     } else if constexpr (std::is_same_v<kind, set_nodes>) {
         fields(with, value.nodes);
     }
@@ -340,7 +366,7 @@ void message_fields(Codec& with, Value& value, [[maybe_unused]] std::uint8_t for
         with.flag(value.done);
     } else if constexpr (std::is_same_v<kind, report>) {
         with.flag(value.is_all);
-        reports(with, value.resources);
+        reports(with, value.resources, format);
     } else {
         static_assert(std::is_same_v<kind, proposal>);
         version_fields(with, value.base);

@@ -26,6 +26,9 @@ constexpr std::uint8_t codec_format_of_mesh = 2;
 constexpr std::uint8_t codec_format_of_supervision = 3;
 // It adds hello::offers_device.
 constexpr std::uint8_t codec_format_of_quorum_device = 4;
+// It also adds the rules in reports, the change set_configuration, and the messages for
+// notifications, restarts and the distribution of files.
+constexpr std::uint8_t codec_format_of_relations = 4;
 constexpr std::uint8_t state_format(std::uint8_t of_group = codec_format) {
     return of_group <= codec_format_of_quorum_device ? 1 : of_group;
 }

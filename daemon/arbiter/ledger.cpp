@@ -55,6 +55,7 @@ void ledger::start_over() {
 
 void ledger::leave_view(phase next) {
     const bool was_open = open();
+    ++revision_;
     phase_ = next;
     told_.clear();
     view_ = 0;
@@ -75,6 +76,7 @@ void ledger::delivered(node_id from, const message& what) {
     if (!members_.contains(from)) {
         return;
     }
+    ++revision_;
     std::visit([&](const auto& each) { receive(from, each); }, what);
 }
 
@@ -473,7 +475,8 @@ bool ledger::judge(const proposal& what) {
 }
 
 bool ledger::propose(const std::string& resource, const change& what) {
-    if (std::holds_alternative<join_by_quorum>(what) && format() < codec_format_of_mesh) {
+    if ((std::holds_alternative<join_by_quorum>(what) && format() < codec_format_of_mesh) ||
+        (std::holds_alternative<set_configuration>(what) && format() < codec_format_of_relations)) {
         return false;
     }
     const auto found = state_.resources.find(resource);
@@ -516,6 +519,7 @@ bool ledger::force_majority() {
     }
     can_form(state_.cluster.incarnation);
     state_ = best_;
+    ++revision_;
     state_.promised = next_view_ + views_skipped;
     state_.votes = true;
     state_.cluster.before.clear();
@@ -568,7 +572,7 @@ bool ledger::would_decide_without(node_id lost, bool is_fenced) const {
 }
 
 std::uint8_t ledger::format() const {
-    if (members_.empty() || formats_.size() < members_.size()) {
+    if (!knows_format()) {
         return codec_format_oldest; // somebody has not said yet what he knows
     }
     std::uint8_t lowest = codec_format;
@@ -576,6 +580,16 @@ std::uint8_t ledger::format() const {
         lowest = std::min(lowest, newest);
     }
     return lowest;
+}
+
+node_set ledger::members_older_than(std::uint8_t format) const {
+    node_set older;
+    for (const auto& [node, newest] : formats_) {
+        if (newest < format) {
+            older.insert(node);
+        }
+    }
+    return older;
 }
 
 const resource_record* ledger::committed_resource(const std::string& name) const {

@@ -93,6 +93,11 @@ public:
     const node_set& members() const { return members_; }
     // In which messages and the state are written: the newest that all members know.
     std::uint8_t format() const;
+    // Until each member has named its newest format, format() is the oldest one.
+    bool knows_format() const { return !members_.empty() && formats_.size() == members_.size(); }
+    node_set members_older_than(std::uint8_t format) const;
+    // It grows whenever the members or the records may have changed.
+    std::uint64_t revision() const { return revision_; }
     const ledger_state& state() const { return state_; }
     // None while the present version is not committed.
     const resource_record* committed_resource(const std::string& name) const;
@@ -150,6 +155,7 @@ private:
     const node_id self_;
     ledger_ports& ports_;
     ledger_state state_;
+    std::uint64_t revision_ = 0;
 
     phase phase_ = phase::alone;
     node_set members_;

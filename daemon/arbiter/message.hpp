@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <variant>
 #include <vector>
@@ -83,6 +84,19 @@ struct outdate_answer {
     bool done = true;
 };
 
+// What the sender's lockstep.conf says about the place of a resource. The rules travel with the
+// reports, so that all daemons compute the same placement even while their files differ.
+struct placement_rules {
+    bool is_automatic = false; // else it moves only on request
+    bool moves_back = false;
+    bool is_spread = false;
+    std::vector<std::string> with{};
+    std::vector<std::string> apart{};
+    std::vector<std::string> after{};
+
+    friend bool operator==(const placement_rules&, const placement_rules&) = default;
+};
+
 // How a resource is on the sender's node, and whether it could run there: for the placement, and
 // for whoever looks at the whole cluster.
 struct report {
@@ -96,7 +110,9 @@ struct report {
         bool able = false;      // to be primary and run the services, as far as this node knows
         std::uint32_t rank = 0; // the node with the lowest is the best place
         service_state services = service_state::none;
-        std::string trouble; // why it is not able, or else a warning; may be empty
+        std::string trouble;    // why it is not able, or else a warning; may be empty
+        bool is_pinned = false; // the sender has cancelled a move, and keeps the resource
+        placement_rules rules{};
 
         friend bool operator==(const entry&, const entry&) = default;
     };

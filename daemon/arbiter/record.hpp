@@ -69,4 +69,25 @@ struct ledger_state {
     friend bool operator==(const ledger_state&, const ledger_state&) = default;
 };
 
+// Which version of the configuration files `lockstep apply` has chosen. Both are 0 before the
+// first.
+struct configuration_version {
+    std::uint64_t number = 0;
+    std::uint64_t id = 0; // random; it names the stored files
+
+    friend bool operator==(const configuration_version&, const configuration_version&) = default;
+};
+
+// The version is kept as the record of a removed resource, with its number as the epoch and its id
+// as the incarnation. Earlier releases store such a record and pass it on without showing it, so
+// the state keeps its format. No resource has a slash in its name.
+constexpr const char* configuration_record = "/configuration";
+
+inline configuration_version configuration_in(const ledger_state& state) {
+    const auto found = state.resources.find(configuration_record);
+    return found == state.resources.end()
+               ? configuration_version{}
+               : configuration_version{found->second.epoch, found->second.incarnation};
+}
+
 } // namespace lockstep::arbiter

@@ -254,6 +254,8 @@ static result<cluster_settings> read_once(open_map& map) {
     out.detection =
         out.token + (consensus ? std::chrono::milliseconds(*consensus) : out.token * 12 / 10);
     out.port = map.port("totem.interface.0.mcastport").value_or(out.port);
+    out.is_encrypted = map.text("totem.crypto_cipher").value_or("none") != "none" &&
+                       map.text("totem.transport").value_or("knet") == "knet";
     out.quorum = read_quorum(map);
     if (!map.failure().empty()) {
         return fail("can't read corosync's settings", map.failure(),

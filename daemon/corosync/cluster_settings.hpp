@@ -45,6 +45,7 @@ struct cluster_settings {
     std::chrono::milliseconds detection{}; // after so long the others know that a node is lost
     quorum_options quorum;
     std::uint16_t port = 5405; // of the first link
+    bool is_encrypted = false;
 
     const cluster_node* find(arbiter::node_id id) const;
     // By name, or by number.

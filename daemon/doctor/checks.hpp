@@ -25,7 +25,7 @@ void check_users(const setup& all, findings& into);
 void check_files(const setup& all, findings& into);
 // Services that are named so that nobody can see whether they run.
 void check_units(const setup& all, findings& into);
-// Mount steps whose directories cover each other.
+// Mount steps that name another resource's device, or whose directories cover each other.
 void check_mounts(const setup& all, findings& into);
 // Options that the engine of a mesh refuses.
 void check_mesh_options(const setup& all, findings& into);

@@ -39,7 +39,9 @@ struct boot_unit {
 struct service_mount {
     std::string where;
     std::string resource;
+    std::string device;
     std::string directory;
+    std::set<std::string> follows{}; // the resources that it is `with`, also through others
 };
 
 struct setup {

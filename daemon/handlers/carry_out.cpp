@@ -97,12 +97,8 @@ private:
         const notice what = notice_of(at_, done_);
         node_.log(entry_of(at_.what).alarming, what.line);
         for (const addressee& each : plan_.notify) {
-            const bool is_mail = each.by == addressee::way::mail;
-            const auto end =
-                is_mail
-                    ? run({"sendmail", "-i", "-t"}, fmt::format("To: {}\nSubject: {}\n\n{}",
-                                                                each.to, what.subject, what.text))
-                    : run({"/bin/sh", "-c", each.to}, what.subject + "\n\n" + what.text);
+            const daemon::program delivery = delivery_of(what, each);
+            const auto end = run(delivery.words, delivery.input);
             if (end.exit_code != 0) {
                 node_.log(true, fmt::format("{} was not told: {}", each.to, end.text()));
             }

@@ -22,4 +22,13 @@ notice notice_of(const occasion& what, const std::vector<std::string>& done) {
     return made;
 }
 
+daemon::program delivery_of(const notice& what, const addressee& to) {
+    if (to.by == addressee::way::mail) {
+        return {{"sendmail", "-i", "-t"},
+                fmt::format("To: {}\nSubject: {}\n\n{}", to.to, what.subject, what.text),
+                {}};
+    }
+    return {{"/bin/sh", "-c", to.to}, what.subject + "\n\n" + what.text, {}};
+}
+
 } // namespace lockstep::handlers

@@ -5,6 +5,8 @@
 #include <vector>
 
 #include "daemon/handlers/occasion.hpp"
+#include "daemon/handlers/rules.hpp"
+#include "daemon/process/child_process.hpp"
 
 namespace lockstep::handlers {
 
@@ -16,5 +18,8 @@ struct notice {
 
 // `done`: a sentence for each thing; none: nothing was done.
 notice notice_of(const occasion& what, const std::vector<std::string>& done);
+
+// The program that delivers it, without a limit or an environment.
+daemon::program delivery_of(const notice& what, const addressee& to);
 
 } // namespace lockstep::handlers

@@ -28,15 +28,17 @@ void complete(std::optional<Value>& what, const std::optional<Value>& by) {
     }
 }
 
-response response_to(const occasion& what, const rules& by) {
+// `blocks_of` returns a scope's map of the blocks that `key` may name.
+response response_to(const auto& key, const std::string& resource, const rules& by,
+                     auto blocks_of) {
     std::vector<const response*> in_order;
     const auto add = [&](const auto& scope) {
-        if (const auto found = scope.by_handler.find(what.what); found != scope.by_handler.end()) {
+        if (const auto found = blocks_of(scope)->find(key); found != blocks_of(scope)->end()) {
             in_order.push_back(&found->second);
         }
         in_order.push_back(&scope.every);
     };
-    if (const auto own = by.by_resource.find(what.resource); own != by.by_resource.end()) {
+    if (const auto own = by.by_resource.find(resource); own != by.by_resource.end()) {
         add(own->second);
     }
     add(by);
@@ -65,7 +67,8 @@ std::string words_of(const std::vector<step>& steps) {
 } // namespace
 
 plan decide(const occasion& what, const rules& by) {
-    const response said = response_to(what, by);
+    const response said = response_to(what.what, what.resource, by,
+                                      [](const auto& scope) { return &scope.by_handler; });
     const handler_entry& entry = entry_of(what.what);
     plan made;
     made.require = said.require.value_or(std::vector<std::string>{});
@@ -79,6 +82,15 @@ plan decide(const occasion& what, const rules& by) {
         // The engine does it when the handler has ended, and not before.
         std::erase_if(made.then, [](const step& each) { return each.what == action::detach; });
     }
+    return made;
+}
+
+plan decide_event(const std::string& event, const std::string& resource, const rules& by) {
+    const response said =
+        response_to(event, resource, by, [](const auto& scope) { return &scope.by_event; });
+    plan made;
+    made.notify = said.notify.value_or(std::vector<addressee>{});
+    made.limit = said.limit.value_or(limit_default);
     return made;
 }
 

@@ -15,6 +15,7 @@ using settings::statement;
 
 tl::unexpected<error> unknown(const statement& of) {
     std::vector<std::string_view> known = {"notify", "limit"};
+    known.insert(known.end(), cluster_events.begin(), cluster_events.end());
     for (const handler_entry& each : all_handlers()) {
         known.push_back(each.name);
     }
@@ -109,6 +110,23 @@ result<> take_response(handler what, const statement& from, response& into) {
     return {};
 }
 
+result<> take_event(const statement& from, response& into) {
+    if (!from.has_block || from.words.size() != 1) {
+        return fail(fmt::format("'{}' has a block", from.name()), from.where,
+                    fmt::format("write: {} {{ notify mail root; }}", from.name()));
+    }
+    for (const statement& each : from.block) {
+        const auto taken = take_common(each, into);
+        if (!taken) {
+            return tl::unexpected(taken.error());
+        }
+        if (!*taken) {
+            return settings::unknown_word(each, std::array<std::string_view, 2>{"notify", "limit"});
+        }
+    }
+    return {};
+}
+
 // A section of handlers, for all resources or for one.
 template <class Scope>
 result<> take_section(const statement& from, Scope& into) {
@@ -117,6 +135,12 @@ result<> take_section(const statement& from, Scope& into) {
                     "write: handlers { split-brain { notify mail root; } }");
     }
     for (const statement& each : from.block) {
+        if (std::ranges::count(cluster_events, each.name()) != 0) {
+            if (auto taken = take_event(each, into.by_event[each.name()]); !taken) {
+                return taken;
+            }
+            continue;
+        }
         const auto what = handler_called(each.name());
         const auto taken =
             what ? take_response(*what, each, into.by_handler[*what]).map([] { return true; })

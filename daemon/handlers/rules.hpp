@@ -16,10 +16,12 @@
 // said for every handler; each statement by itself. `notify log;`: nothing but the log.
 #pragma once
 
+#include <array>
 #include <chrono>
 #include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "daemon/handlers/handler_table.hpp"
@@ -48,12 +50,18 @@ struct response {
     std::optional<std::chrono::seconds> limit;
 };
 
+// What lockstepd reports for the whole cluster. The block of such an event takes notify and limit.
+constexpr std::array<std::string_view, 4> cluster_events = {"failover", "service-failed", "fencing",
+                                                            "verdict"};
+
 struct rules {
     response every;
     std::map<handler, response> by_handler;
+    std::map<std::string, response> by_event;
     struct of_resource {
         response every;
         std::map<handler, response> by_handler;
+        std::map<std::string, response> by_event;
     };
     std::map<std::string, of_resource> by_resource;
 };

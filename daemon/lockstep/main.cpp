@@ -15,7 +15,9 @@
 
 #include "agent/daemon_client/client.hpp"
 #include "agent/status/cluster_status.hpp"
+#include "daemon/lockstep/drain_command.hpp"
 #include "daemon/lockstep/handler_commands.hpp"
+#include "daemon/lockstep/move_commands.hpp"
 #include "daemon/lockstep/status_view.hpp"
 
 namespace {
@@ -34,6 +36,8 @@ int complain(const std::string& text) {
 struct client_options {
     std::uint32_t wait_s = 30;
     bool as_json = false;
+    bool is_dry_run = false;
+    bool is_forced = false;
 };
 
 constexpr std::chrono::seconds explained_within{5};
@@ -57,6 +61,11 @@ void warn_of_force(const request& move) {
     }
 }
 
+bool is_move(verb what) {
+    return what == verb::evict || what == verb::standby || what == verb::node_standby ||
+           what == verb::leave || what == verb::rebalance;
+}
+
 int run(const request& what, const client_options& how) {
     std::string why;
     const auto said = daemon::ask(what, std::chrono::seconds(how.wait_s), [&] {
@@ -71,8 +80,7 @@ int run(const request& what, const client_options& how) {
         complain(said->text);
         return said->code;
     }
-    if (what.what == verb::evict || what.what == verb::standby || what.what == verb::node_standby ||
-        what.what == verb::leave) {
+    if (is_move(what.what)) {
         warn_of_force(what);
     }
     if (said->text.empty()) {
@@ -89,6 +97,44 @@ int run(const request& what, const client_options& how) {
     }
     fmt::print("{}", *text);
     return 0;
+}
+
+int exit_code_of(const result<>& done) {
+    return done ? 0 : complain(done.error().text());
+}
+
+// The wait for a resync and the move share one limit, of which a shutdown keeps half for the move.
+int run_move(const request& what, client_options how) {
+    const std::chrono::seconds limit(how.wait_s);
+    if (how.is_dry_run) {
+        return exit_code_of(daemon::print_preview(what, limit));
+    }
+    if (what.what == verb::rebalance) {
+        const auto shown = daemon::print_preview(what, limit, true);
+        return shown ? run(what, how) : exit_code_of(shown);
+    }
+    const auto began = std::chrono::steady_clock::now();
+    if (const auto ready = how.is_forced ? result<>{}
+                                         : daemon::await_second_copies(
+                                               what, what.what == verb::leave ? limit / 2 : limit);
+        !ready) {
+        return exit_code_of(ready);
+    }
+    const auto waited =
+        std::chrono::floor<std::chrono::seconds>(std::chrono::steady_clock::now() - began);
+    how.wait_s = static_cast<std::uint32_t>(
+        std::max(what.what == verb::leave ? limit - waited : limit, std::chrono::seconds(1))
+            .count());
+    return run(what, how);
+}
+
+CLI::App* add_drain(CLI::App& program, daemon::drain_options& into) {
+    CLI::App* const made = program.add_subcommand(
+        "drain", "moves the services off a node, upgrades or reboots it, and waits for its resync");
+    made->add_option("NODE", into.node, "by default this one");
+    made->add_option("--run", into.command, "shell command to run here once the node is free");
+    made->add_flag("--reboot", into.reboots, "then reboots that node");
+    return made;
 }
 
 } // namespace
@@ -140,6 +186,14 @@ int main(int argc, char** argv) try {
         to->add_flag("--json", how.as_json, "for programs");
         return to;
     };
+    const auto with_dry_run = [&](CLI::App* to) {
+        to->add_flag("--dry-run", how.is_dry_run, "shows what would move, and changes nothing");
+        return to;
+    };
+    const auto with_force = [&](CLI::App* to) {
+        to->add_flag("--force", how.is_forced, "also if the node has the only good copy");
+        return with_dry_run(to);
+    };
     with_json(command(verb::status, "shows the cluster as this node's daemon sees it"));
     with_resource(
         with_json(command(verb::explain, "explains why a resource is or is not Primary here")))
@@ -148,16 +202,24 @@ int main(int argc, char** argv) try {
     with_resource(command(verb::promote, "makes this node primary"))->required();
     with_resource(command(verb::demote, "demotes this node and puts the resource on hold"))
         ->required();
-    CLI::App* const evict = command(verb::evict, "moves the Primary to another node");
+    CLI::App* const evict = with_dry_run(command(verb::evict, "moves the Primary to another node"));
     with_resource(evict)->required();
     with_node(evict, "--to");
+    with_dry_run(command(verb::rebalance, "moves as few resources as needed for an even spread"));
+    CLI::App* const restart =
+        command(verb::restart, "restarts the services of a resource where it runs");
+    with_resource(restart)->required();
+    restart->add_option("STEP", what.argument, "only this step, and those after it");
+    daemon::drain_options drained;
+    const CLI::App* const drain = add_drain(program, drained);
     with_resource(command(verb::hold, "turns automatic promotion off"))->required();
     with_resource(
         command(verb::maintenance, "sets a hold, and stops monitoring and restarting the services"))
         ->required();
     with_resource(command(verb::release, "ends a hold, or maintenance"))->required();
     with_json(command(verb::history, "lists the last failovers with their causes and durations"));
-    with_node(command(verb::standby, "moves all resources away from a node; by default this one"));
+    with_node(with_force(
+        command(verb::standby, "moves all resources away from a node; by default this one")));
     with_node(command(verb::online, "ends standby"));
     command(verb::rejoin, "ends a leave, but keeps a standby");
     command(verb::force_majority, "removes all offline voters without a majority")
@@ -168,7 +230,8 @@ int main(int argc, char** argv) try {
     with_resource(
         command(verb::may_force, "checks whether lockstepd would accept a forced promotion"))
         ->required();
-    command(verb::leave, "enters standby and disconnects the replicas, before a shutdown");
+    with_force(
+        command(verb::leave, "enters standby and disconnects the replicas, before a shutdown"));
     with_node(command(verb::fence, "switches a node off"))->required();
     command(verb::reload, "reads drbd.conf and lockstep.conf again");
     with_votes(
@@ -184,6 +247,9 @@ int main(int argc, char** argv) try {
     const CLI::App* setup = nullptr;
     for (const auto& [name, about] :
          {std::pair("setup", "sets up a pair, with or without a voter, interactively"),
+          std::pair("apply",
+                    "checks this node's configuration files, and installs them on all nodes"),
+          std::pair("versions", "lists or compares the applied versions of these files"),
           std::pair("doctor", "checks the configuration"),
           std::pair("certificates", "creates a CA and the TLS certificates of nodes"),
           std::pair("scrub", "compares all replicas, and repairs by majority"),
@@ -203,7 +269,14 @@ int main(int argc, char** argv) try {
     if (!what.node.empty() && (what.what == verb::standby || what.what == verb::online)) {
         what.what = what.what == verb::standby ? verb::node_standby : verb::node_online;
     }
-    return handlers.is_given() ? handlers.run() : run(what, how);
+    if (drain->parsed()) {
+        // The stop of a service may take its whole stop-limit.
+        drained.limit = std::chrono::seconds(program.count("--wait") != 0 ? how.wait_s : 600);
+        return exit_code_of(daemon::drain(drained));
+    }
+    return handlers.is_given()  ? handlers.run()
+           : is_move(what.what) ? run_move(what, how)
+                                : run(what, how);
 } catch (const std::exception& problem) {
     std::fprintf(stderr, "lockstep: %s\n", problem.what());
     return 1;

@@ -1,5 +1,6 @@
-// lockstep-setup: what `lockstep setup`, `certificates`, `doctor` and `from-cman` do. A program of
-// its own, for what it reads needs libraries that the engines' handlers should not wait for.
+// lockstep-setup: `lockstep setup`, `apply`, `versions`, `certificates`, `doctor` and `from-cman`.
+// It is a program of its own, for what it reads needs libraries that the engines' handlers should
+// not wait for.
 #include <unistd.h>
 
 #include <algorithm>
@@ -22,6 +23,8 @@
 #include "daemon/doctor/checks.hpp"
 #include "daemon/doctor/report.hpp"
 #include "daemon/fencing/settings.hpp"
+#include "daemon/lockstep/apply_command.hpp"
+#include "daemon/lockstep/apply_here.hpp"
 #include "daemon/lockstep/setup_command.hpp"
 #include "daemon/lockstep/this_pacemaker.hpp"
 #include "daemon/lockstep/this_setup.hpp"
@@ -52,6 +55,49 @@ void add_setup(CLI::App& program, daemon::setup_options& into) {
     }
     made->add_flag("--yes", into.yes, "Asks no questions and uses the defaults");
     made->add_flag("--dry-run", into.dry_run, "Shows the plan, and ends");
+}
+
+// --- apply ---
+
+struct apply_arguments {
+    daemon::apply_options apply;
+    std::vector<std::uint64_t> versions;
+    daemon::apply_here_options here;
+};
+
+void add_apply(CLI::App& program, apply_arguments& into) {
+    CLI::App* const apply = program.add_subcommand(
+        "apply", "checks this node's configuration files, and installs them on all nodes");
+    apply->add_option("VERSION", into.apply.version, "applies this earlier version instead")
+        ->check(CLI::PositiveNumber);
+    apply->add_flag("--dry-run", into.apply.is_dry_run, "shows the plan, and changes nothing");
+    apply->add_flag("--yes", into.apply.is_confirmed, "does not ask");
+    apply->add_flag("--force", into.apply.is_forced, "also if doctor finds errors");
+    program.add_subcommand("versions", "lists or compares the applied versions of these files")
+        ->add_option("VERSION", into.versions, "shows the change of one, or compares two")
+        ->check(CLI::PositiveNumber)
+        ->expected(0, 2);
+    CLI::App* const here = program.add_subcommand("apply-here", "for lockstepd")->group("");
+    here->add_option("ACTION", into.here.action)
+        ->check(CLI::IsMember({"check", "install", "finish", "adjust"}))
+        ->required();
+    here->add_option("--drbd-conf", into.here.files.drbd);
+    here->add_option("--settings", into.here.files.lockstep);
+    here->add_option("--state-directory", into.here.files.state_directory);
+    here->add_option("--drbdadm", into.here.drbdadm);
+}
+
+// lockstepd passes the message of apply-here on, so it has no prefix.
+int run_apply(const CLI::App& program, const apply_arguments& given) {
+    if (program.got_subcommand("apply-here")) {
+        const result<> done = daemon::apply_here(given.here);
+        fmt::print(stderr, "{}", done ? "" : done.error().text() + "\n");
+        return done ? 0 : 1;
+    }
+    const result<> done = program.got_subcommand("apply") ? daemon::apply_files(given.apply)
+                                                          : daemon::show_versions(given.versions);
+    std::fflush(stdout);
+    return done ? 0 : complain(done.error());
 }
 
 // --- certificates ---
@@ -190,10 +236,12 @@ int main(int argc, char** argv) {
     doctor_options examined;
     conversion_options converted;
     setup::certificate_order ordered;
+    apply_arguments applied;
     CLI::App program("lockstep-setup: the set-up of a cluster", "lockstep");
     program.set_version_flag("--version", LOCKSTEP_VERSION);
     program.require_subcommand(1);
     add_setup(program, wanted);
+    add_apply(program, applied);
     add_certificates(program, ordered);
     add_doctor(program, examined);
     add_conversion(program, converted);
@@ -201,6 +249,10 @@ int main(int argc, char** argv) {
     if (program.got_subcommand("setup")) {
         const result<> done = daemon::set_up(wanted, name_of_this_host());
         return done ? 0 : complain(done.error());
+    }
+    if (program.got_subcommand("apply") || program.got_subcommand("apply-here") ||
+        program.got_subcommand("versions")) {
+        return run_apply(program, applied);
     }
     if (program.got_subcommand("certificates")) {
         return run_certificates(ordered);

@@ -59,7 +59,10 @@ std::string node_line(const cluster_status::replica& of, bool is_in_maintenance)
     const std::string services =
         is_in_maintenance && of.services == "running" ? "not monitored" : of.services;
     return fmt::format("  {}: {}, {}, {}{}{}\n", of.node, of.primary ? "Primary" : "Secondary",
-                       of.is_up_to_date ? "UpToDate" : "not UpToDate",
+                       of.is_up_to_date ? "UpToDate"
+                       : of.resync_percent
+                           ? fmt::format("not UpToDate (resync {} %)", *of.resync_percent)
+                           : "not UpToDate",
                        of.connected ? "connected" : "not connected",
                        services == "none" ? "" : ", services " + services,
                        of.trouble.empty() ? "" : "; " + of.trouble);

@@ -27,6 +27,7 @@
 #include "daemon/doctor/corosync_refusal.hpp"
 #include "daemon/fencing/agent_run.hpp"
 #include "daemon/fencing/settings.hpp"
+#include "daemon/handlers/rules.hpp"
 #include "daemon/lockstep/this_host.hpp"
 #include "daemon/mounts/mount_table.hpp"
 #include "daemon/process/run_to_end.hpp"
@@ -54,6 +55,7 @@ public:
         read_drbd();
         check_policy_names();
         read_corosync();
+        check_policy_nodes();
         read_pacemaker();
         read_record();
         note_units();
@@ -152,6 +154,21 @@ private:
                     fmt::format("drbd.conf has no resource {}, so this section has no effect",
                                 name),
                     "spell the name as drbdadm sh-resources does");
+            }
+        }
+    }
+
+    void check_policy_nodes() {
+        for (const auto& [name, policy] : policies_.named()) {
+            for (const std::string& node : policy.exclude) {
+                if (made_.corosync && std::ranges::count(made_.corosync->nodes, node,
+                                                         &doctor::corosync_node::name) == 0) {
+                    into_.error(
+                        policy_places_[name],
+                        fmt::format("resource {} excludes {}, which corosync.conf does not list",
+                                    name, node),
+                        "spell the name as the nodelist does");
+                }
             }
         }
     }
@@ -265,6 +282,9 @@ private:
         } else {
             refuse(read.error());
         }
+        if (const auto rules = handlers::read_rules(*document); !rules) {
+            refuse(rules.error());
+        }
         if (auto plan = fencing::read_plan(*document, from_.lockstep)) {
             made_.devices = *std::move(plan);
             note_devices();
@@ -299,6 +319,18 @@ private:
                    .find(" multi-user.target\n") != std::string::npos;
     }
 
+    std::set<std::string> followed_by(const std::string& resource) const {
+        std::set<std::string> all;
+        for (std::vector<std::string> open = {resource}; !open.empty();) {
+            const std::vector<std::string>& parents = policies_.of(open.back()).with;
+            open.pop_back();
+            std::ranges::copy_if(
+                parents, std::back_inserter(open),
+                [&all](const std::string& each) { return all.insert(each).second; });
+        }
+        return all;
+    }
+
     // What systemd says of the units that are named as services.
     void note_units() {
         made_.drbd_service_is_disabled =
@@ -312,8 +344,9 @@ private:
                     note_unit(step.where, unit->unit, false);
                 } else if (const auto* const mount =
                                std::get_if<promoter::mount_step>(&step.what)) {
-                    made_.mounts.push_back(
-                        {step.where, each->name, mounts::real_path(mount->directory)});
+                    made_.mounts.push_back({step.where, each->name, mount->device,
+                                            mounts::real_path(mount->directory),
+                                            followed_by(each->name)});
                 }
             }
         }

@@ -33,7 +33,8 @@ void arbiter_host::store(const arbiter::ledger_state& state) {
 }
 
 void arbiter_host::committed(const std::string& resource) {
-    if (const auto* const record = arbiter_.book().committed_resource(resource)) {
+    if (const auto* const record = arbiter_.book().committed_resource(resource);
+        record != nullptr && resource != arbiter::configuration_record) {
         std::string in_sync;
         for (const node_id each : record->in_sync) {
             in_sync += " " + env_.cluster.name_of(each);

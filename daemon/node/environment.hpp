@@ -5,6 +5,7 @@
 #include <functional>
 #include <string>
 
+#include "daemon/arbiter/ledger.hpp"
 #include "daemon/arbiter/resource_ports.hpp"
 #include "daemon/control/clients.hpp"
 #include "daemon/corosync/cluster_settings.hpp"
@@ -38,6 +39,8 @@ struct node_environment {
     void refuse(client_number who, const std::string& why) const { reply(who, {1, why}); }
     // As corosync's nodelist has it; empty if that gives none.
     std::string own_name() const;
+    // Why a command that all daemons take part in is refused; empty if all members know it.
+    std::string refusal_for_old_members(const arbiter::ledger& book) const;
 };
 
 // It goes on while the machine is suspended, so a lease that ran out meanwhile has run out.

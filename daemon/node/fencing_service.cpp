@@ -13,7 +13,7 @@ namespace lockstep::daemon {
 constexpr std::chrono::seconds second_in_a_race{2};
 
 fencing_service::fencing_service(const node_environment& env, local_resources& resources,
-                                 std::function<void()> ended)
+                                 on_end ended)
     : env_(env), arbiter_(resources.node().arbiter), resources_(resources),
       ended_(std::move(ended)) {}
 
@@ -105,7 +105,7 @@ void fencing_service::fenced(node_id node, const fencing::outcome& how) {
             env_.refuse(who, fmt::format("node {}: {}", env_.cluster.name_of(node), how.text));
         }
     }
-    ended_();
+    ended_(node, how);
 }
 
 } // namespace lockstep::daemon

@@ -15,9 +15,10 @@ namespace lockstep::daemon {
 
 class fencing_service {
 public:
+    using on_end = std::function<void(node_id, const fencing::outcome&)>;
+
     // `ended` is called after each attempt.
-    fencing_service(const node_environment& env, local_resources& resources,
-                    std::function<void()> ended);
+    fencing_service(const node_environment& env, local_resources& resources, on_end ended);
 
     // It must succeed once before anything else is called. Attempts that are under way fail.
     result<> configure(const std::vector<settings::statement>& document);
@@ -39,7 +40,7 @@ private:
     const node_environment& env_;
     arbiter::arbiter& arbiter_;
     local_resources& resources_;
-    const std::function<void()> ended_;
+    const on_end ended_;
     node_set in_corosync_;
     std::map<node_id, std::vector<client_number>> under_way_; // with the clients that asked
     std::unique_ptr<fencing::fencer> fencer_;

@@ -40,10 +40,16 @@ bool group_link::understands_supervision() const {
 }
 
 bool group_link::send(const supervision::message& what) {
-    if (understands_supervision()) {
+    const bool is_understood = calls_.format() >= supervision::format_for(what);
+    if (is_understood) {
         send_to_all_versions(what);
     }
-    return understands_supervision();
+    return is_understood;
+}
+
+void group_link::send(const apply::message& what) {
+    env_.deferred.add(
+        [this, bytes = apply::encode(what)] { group_.broadcast(std::as_bytes(std::span(bytes))); });
 }
 
 void group_link::alone() {
@@ -75,7 +81,10 @@ void group_link::delivered(node_id from, const_byte_span bytes) {
     responsive_.heard(from);
     const std::string_view text(reinterpret_cast<const char*>(bytes.data()), bytes.size());
     const result<> taken =
-        text.starts_with('{')
+        apply::is_message(text) ? apply::decode_message(text).map([&](const apply::message& what) {
+            calls_.files_message(from, what);
+        })
+        : text.starts_with('{')
             ? supervision::decode_message(text).map([&](const supervision::message& what) {
                   responsive_.received(from, what);
                   calls_.supervision_message(from, what);

@@ -4,6 +4,7 @@
 
 #include <functional>
 
+#include "daemon/apply/version.hpp"
 #include "daemon/arbiter/message.hpp"
 #include "daemon/corosync/process_group.hpp"
 #include "daemon/node/environment.hpp"
@@ -19,6 +20,7 @@ public:
         std::function<void(const arbiter::node_set&)> members_changed; // empty: we are no member
         std::function<void(arbiter::node_id, const arbiter::message&)> arbiter_message;
         std::function<void(arbiter::node_id, const supervision::message&)> supervision_message;
+        std::function<void(arbiter::node_id, const apply::message&)> files_message;
     };
 
     // The hooks are called by the loop only.
@@ -27,6 +29,7 @@ public:
     void broadcast(const arbiter::message& what);
     // False: a member is too old for such messages, and nothing was sent.
     bool send(const supervision::message& what);
+    void send(const apply::message& what);
     void follow_settings() { responsive_.set_corosync_limit(stall_limit()); }
 
     bool understands_supervision() const;

@@ -35,6 +35,12 @@ result<> node_configuration::read() {
     }
     score_delay_ = wanted->score_delay();
     watchdog_ = wanted->watchdog();
+    // Earlier releases did not read this section, so an error in it must not stop the daemon.
+    if (auto rules = handlers::read_rules(*document)) {
+        handler_rules_ = *std::move(rules);
+    } else {
+        log_error("the previous notify settings stay in effect: " + rules.error().text());
+    }
     if (!configured->errors.empty()) {
         log_error(fmt::format("{}: resources with errors stay as they were\n{}",
                               env_.settings.config_file, configured->errors));
@@ -92,13 +98,9 @@ void node_configuration::serve(const configured_resource& configured, const reso
     terms.arbitration.is_single_host = configured.is_mesh && configured.mesh.empty();
     terms.has_disk = configured.has_disk;
     terms.policy = policy;
-    for (promoter::service_step& each : terms.policy.services) {
-        if (each.address) {
-            each.address->is_leased = configured.protects && !configured.two_primaries;
-        }
-    }
     terms.protects = configured.protects;
     terms.two_primaries = configured.two_primaries;
+    lease_addresses(terms.policy.services, terms);
     resources_.serve(std::move(terms));
 }
 

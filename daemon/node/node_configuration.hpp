@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "daemon/disk_report.hpp"
+#include "daemon/handlers/rules.hpp"
 #include "daemon/node/fencing_service.hpp"
 #include "daemon/resource_table.hpp"
 #include "daemon/supervision/messages.hpp"
@@ -26,6 +27,7 @@ public:
 
     std::chrono::milliseconds score_delay() const { return score_delay_; }
     const std::string& watchdog() const { return watchdog_; }
+    const handlers::rules& handler_rules() const { return handler_rules_; }
     // The hosts of drbd.conf that corosync does not list.
     const std::vector<supervision::fault>& unknown_hosts() const { return unknown_hosts_; }
     // These two read drbd.conf as it is now.
@@ -43,6 +45,7 @@ private:
     bool was_read_ = false;
     std::chrono::milliseconds score_delay_{};
     std::string watchdog_;
+    handlers::rules handler_rules_;
     std::vector<supervision::fault> unknown_hosts_;
 };
 

@@ -37,7 +37,8 @@ void node_notes::note_failover(const supervision::failover& done) {
     save_notes_.set(std::chrono::milliseconds(500)); // many resources fail over together
 }
 
-void node_notes::time_failovers(const node_supervisor& supervisor) {
+std::vector<supervision::failover> node_notes::time_failovers(const node_supervisor& supervisor) {
+    std::vector<supervision::failover> ended;
     for (const auto& [name, resource] : resources_.all()) {
         const auto* const outlook =
             resource->is_pacemakers() ? supervisor.outlook_of(name) : nullptr;
@@ -52,8 +53,10 @@ void node_notes::time_failovers(const node_supervisor& supervisor) {
                 std::chrono::system_clock::now().time_since_epoch() / std::chrono::milliseconds(1);
             note_failover(*done);
             group_.send(*done);
+            ended.push_back(*std::move(done));
         }
     }
+    return ended;
 }
 
 bool node_notes::set_maintenance(const std::string& resource, bool is_on) {

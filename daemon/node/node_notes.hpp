@@ -6,6 +6,7 @@
 #include <map>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "daemon/node/group_link.hpp"
 #include "daemon/node_supervisor.hpp"
@@ -18,7 +19,8 @@ public:
     node_notes(const node_environment& env, const local_resources& resources, group_link& group);
 
     // After each change: records the failovers that have ended on this node, and tells the others.
-    void time_failovers(const node_supervisor& supervisor);
+    // Returns them.
+    std::vector<supervision::failover> time_failovers(const node_supervisor& supervisor);
     void note_failover(const supervision::failover& done);
     // These two return whether the mark has changed.
     bool set_maintenance(const std::string& resource, bool is_on);

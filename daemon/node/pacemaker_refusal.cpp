@@ -28,6 +28,9 @@ bool has_only_pacemaker_resources(const local_resources& resources,
 std::string crm_command_for(const request& what, const std::string& clone,
                             const std::string& node) {
     switch (what.what) {
+    case verb::restart:
+        return "crm resource restart, with the name of the service";
+    case verb::preview_evict:
     case verb::evict:
         return what.node.empty()
                    ? fmt::format("crm resource move {0} force, and later crm resource clear {0}",

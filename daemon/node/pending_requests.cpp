@@ -12,14 +12,22 @@ constexpr const char* not_open =
     "status; on the first node of a new cluster run lockstep init";
 
 void pending_requests::wait_for(client_number who, condition done, reason refusal) {
-    waiting_.push_back({who, std::move(done), {}, {}, {}, std::move(refusal)});
+    waiting_.push_back({who, std::move(done), {}, std::move(refusal)});
     ports_.changed();
 }
 
 void pending_requests::change_record(client_number who, const std::string& resource, condition done,
                                      std::function<void()> propose, reason refusal) {
-    waiting_.push_back(
-        {who, std::move(done), resource, std::move(propose), {}, std::move(refusal)});
+    change_records(who, {{resource, std::move(propose)}}, std::move(done), std::move(refusal));
+}
+
+void pending_requests::change_records(client_number who,
+                                      std::map<std::string, std::function<void()>> proposals,
+                                      condition done, reason refusal) {
+    waiting_.push_back({who, std::move(done), {}, std::move(refusal)});
+    for (auto& [resource, propose] : proposals) {
+        waiting_.back().proposals.push_back({resource, std::move(propose)});
+    }
     ports_.changed();
 }
 
@@ -37,7 +45,7 @@ const arbiter::resource_record* pending_requests::record_for(client_number who,
 
 // A proposal is void if another change came first, and may be lost with the view in which it was
 // made: a command that was given in such a moment is to take its effect all the same.
-void pending_requests::propose_again(waiting_change& change) {
+void pending_requests::propose_again(proposal& change) {
     const arbiter::ledger& book = arbiter_.book();
     if (!book.settled(change.resource)) {
         return; // soon
@@ -63,14 +71,13 @@ void pending_requests::look() {
             answered.push_back({each.who, {code_refused, why}});
             return true;
         }
-        if (!each.propose) {
-            return false;
+        for (proposal& change : each.proposals) {
+            if (arbiter_.book().settled(change.resource) && !arbiter_.book().open()) {
+                answered.push_back({each.who, {code_refused, not_open}});
+                return true;
+            }
+            propose_again(change);
         }
-        if (arbiter_.book().settled(each.resource) && !arbiter_.book().open()) {
-            answered.push_back({each.who, {code_refused, not_open}});
-            return true;
-        }
-        propose_again(each);
         return false;
     });
     // A reply may end its client, which leaves.

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -23,6 +24,9 @@ public:
     // `propose` is called upon each version of the record. `resource` is empty for the cluster's.
     void change_record(client_number who, const std::string& resource, condition done,
                        std::function<void()> propose, reason refusal = {});
+    // The same for several records.
+    void change_records(client_number who, std::map<std::string, std::function<void()>> proposals,
+                        condition done, reason refusal);
     // The committed record. Null: there is none, and the request was refused for that.
     const arbiter::resource_record* record_for(client_number who, const std::string& resource);
     // After any change.
@@ -31,16 +35,19 @@ public:
     bool empty() const { return waiting_.empty(); }
 
 private:
+    struct proposal {
+        std::string resource;
+        std::function<void()> propose;
+        std::optional<arbiter::version> upon{}; // the version of the last proposal
+    };
     struct waiting_change {
         client_number who = 0;
         condition done;
-        std::string resource;
-        std::function<void()> propose;
-        std::optional<arbiter::version> upon; // the version of the last proposal
+        std::vector<proposal> proposals;
         reason refusal{};
     };
 
-    void propose_again(waiting_change& change);
+    void propose_again(proposal& change);
 
     const node_environment& env_;
     arbiter::arbiter& arbiter_;

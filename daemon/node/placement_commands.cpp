@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "daemon/log.hpp"
+#include "daemon/node/move_preview.hpp"
 #include "daemon/node/pacemaker_refusal.hpp"
 
 namespace lockstep::daemon {
@@ -51,55 +52,109 @@ void placement_commands::judge_force(client_number who, const local_resource& re
     env_.reply(who, {refusal.empty() ? 0 : code_not_current, refusal});
 }
 
-void placement_commands::evict(client_number who, const std::string& resource,
-                               std::optional<node_id> to) {
-    const auto* const record = pending_.record_for(who, resource);
-    if (record == nullptr) {
-        return;
-    }
-    std::string others;
-    for (const auto& [node, said] : resources_.node().reports.of(resource)) {
-        const bool is_meant = to ? node == *to : node != record->primary;
-        if (is_meant && node != record->primary && said.able && record->in_sync.contains(node)) {
-            move(who, resource, node);
-            return;
-        }
-        others += fmt::format("; {}: {}", env_.cluster.name_of(node),
-                              node == record->primary           ? "is primary"
-                              : !record->in_sync.contains(node) ? "not in sync"
-                              : said.able            ? "eligible, but not the requested node"
-                              : said.trouble.empty() ? "not eligible, or about to leave"
-                                                     : said.trouble);
-    }
-    env_.refuse(who, fmt::format("no node can take resource {}{}", resource, others));
+node_namer placement_commands::namer() const {
+    return [this](node_id node) { return env_.cluster.name_of(node); };
 }
 
-void placement_commands::move(client_number who, const std::string& resource, node_id to) {
-    const auto done = [this, resource, to] {
-        const auto* const record = arbiter_.book().committed_resource(resource);
-        const auto& said_of = resources_.node().reports.of(resource);
-        const auto place = said_of.find(to);
-        return record != nullptr && record->primary == to && place != said_of.end() &&
-               place->second.primary;
-    };
-    // Once it is in the record somebody else may want it elsewhere: they don't fight for it.
-    auto propose = [this, resource, to, accepted = false]() mutable {
-        const auto* const record = arbiter_.book().committed_resource(resource);
-        accepted = accepted || (record != nullptr && record->preferred == to && record->moving);
-        if (!accepted) {
-            arbiter_.book().propose(resource, arbiter::move_to{to});
+result<planned_eviction> placement_commands::eviction_of(const std::string& resource,
+                                                         std::optional<node_id> to) const {
+    return plan_eviction(resources_.node().plan.input(), resource, to, namer(), [&](node_id node) {
+        const std::string& trouble = resources_.node().reports.of(resource).at(node).trouble;
+        return trouble.empty() ? "not eligible, or about to leave" : trouble;
+    });
+}
+
+void placement_commands::evict(client_number who, const std::string& resource,
+                               std::optional<node_id> to) {
+    if (pending_.record_for(who, resource) == nullptr) {
+        return;
+    }
+    auto planned = eviction_of(resource, to);
+    if (!planned) {
+        env_.refuse(who, planned.error().text());
+        return;
+    }
+    planned->changes.push_back({resource, 0, planned->to});
+    move(who, {{planned->recorded_for, planned->to}}, std::move(planned->changes));
+}
+
+void placement_commands::rebalance(client_number who) {
+    const placement::cluster_input& now = resources_.node().plan.input();
+    auto moves = placement::plan_rebalance(now);
+    std::vector<planned_change> changes = changes_by_moves(now, moves);
+    move(who, std::move(moves), std::move(changes));
+}
+
+bool placement_commands::has_arrived(const std::string& resource, node_id node) const {
+    const auto* const record = arbiter_.book().committed_resource(resource);
+    const auto& reports = resources_.node().reports.of(resource);
+    return record != nullptr && record->primary == node && reports.contains(node) &&
+           reports.at(node).primary;
+}
+
+// Once a move is in the record, somebody else may want the resource elsewhere. It is therefore
+// not proposed again.
+void placement_commands::move(client_number who, std::map<std::string, node_id> moves,
+                              std::vector<planned_change> changes) {
+    std::vector<pending_requests::reason> cancellations;
+    for (const auto& [resource, node] : moves) {
+        if (const auto from = arbiter_.book().state().resources.at(resource).primary) {
+            cancellations.push_back(cancelled_moves_on(*from, resource));
         }
+    }
+    const auto done = [this, changes = std::move(changes)] {
+        return std::ranges::all_of(changes, [this](const planned_change& each) {
+            return !each.to || has_arrived(each.resource, *each.to);
+        });
     };
-    const auto from = arbiter_.book().committed_resource(resource)->primary;
-    pending_.change_record(who, resource, done, std::move(propose),
-                           from ? cancelled_moves_on(*from, resource) : nullptr);
+    std::map<std::string, std::function<void()>> proposals;
+    for (const auto& [name, node] : moves) {
+        proposals[name] = [this, resource = name, to = node, accepted = false]() mutable {
+            const auto* const record = arbiter_.book().committed_resource(resource);
+            accepted = accepted || (record != nullptr && record->preferred == to && record->moving);
+            if (!accepted) {
+                arbiter_.book().propose(resource, arbiter::move_to{to});
+            }
+        };
+    }
+    pending_.change_records(who, std::move(proposals), done, [cancellations] {
+        std::string why;
+        for (auto each = cancellations.begin(); why.empty() && each != cancellations.end();
+             ++each) {
+            why = (*each)();
+        }
+        return why;
+    });
+}
+
+void placement_commands::preview(client_number who, const request& what,
+                                 std::optional<node_id> node) {
+    const placement::cluster_input& now = resources_.node().plan.input();
+    move_preview made;
+    if (what.what == verb::preview_standby) {
+        made.node = node.value_or(env_.cluster.self);
+        made.changes = changes_without(now, *made.node);
+    } else if (what.what == verb::preview_rebalance) {
+        if (!arbiter_.book().open()) {
+            env_.refuse(who, "no majority of the voting nodes is online: see lockstep status");
+            return;
+        }
+        made.changes = changes_by_moves(now, placement::plan_rebalance(now));
+    } else if (const auto* const record = pending_.record_for(who, what.resource)) {
+        const auto planned = eviction_of(what.resource, node);
+        made = {record->primary, what.resource, planned ? planned->changes : made.changes,
+                planned ? "" : planned.error().text()};
+    } else {
+        return;
+    }
+    env_.reply(who, {0, preview_text(made, resources_, supervisor_, namer())});
 }
 
 // Its resources go to others, or end; then the peers are left in good order: who outdates itself is
 // neither missed nor fenced. Standby is a person's wish, and outlives this daemon; a node that
 // leaves is about to be switched off, and is what it was before when it is back.
 result<> placement_commands::set_leaving(verb how) {
-    if (how == verb::standby || how == verb::online) {
+    if (how == verb::standby || how == verb::online || how == verb::leave_for_reboot) {
         if (auto kept = env_.store.keep_standby(how == verb::standby); !kept) {
             return kept;
         }
@@ -127,7 +182,7 @@ void placement_commands::set_leaving(client_number who, verb how) {
     }
     pending_.wait_for(
         who,
-        [this, how] { return how == verb::leave ? resources_.has_left() : resources_.is_free(); },
+        [this, how] { return how == verb::standby ? resources_.is_free() : resources_.has_left(); },
         [this] { return resources_.cancelled_moves(); });
 }
 

@@ -7,6 +7,7 @@
 #include "daemon/node/group_link.hpp"
 #include "daemon/node/pending_requests.hpp"
 #include "daemon/node_supervisor.hpp"
+#include "daemon/resources/what_if.hpp"
 
 namespace lockstep::daemon {
 
@@ -21,14 +22,23 @@ public:
     void demote(client_number who, local_resource& resource);
     void judge_force(client_number who, const local_resource& resource);
     void evict(client_number who, const std::string& resource, std::optional<node_id> to);
+    void rebalance(client_number who);
+    // `what`: one of the preview verbs.
+    void preview(client_number who, const request& what, std::optional<node_id> node);
     void begin_maintenance(client_number who, const std::string& resource);
-    // `how`: standby, online, leave or rejoin, for this node.
+    // `how`: standby, online, leave, leave_for_reboot or rejoin, for this node.
     void set_leaving(client_number who, verb how);
     result<> set_leaving(verb how);
     void order_standby(client_number who, node_id node, bool standby);
 
 private:
-    void move(client_number who, const std::string& resource, node_id to);
+    result<planned_eviction> eviction_of(const std::string& resource,
+                                         std::optional<node_id> to) const;
+    // `moves`: what the records get. The request ends when all of `changes` have arrived.
+    void move(client_number who, std::map<std::string, node_id> moves,
+              std::vector<planned_change> changes);
+    bool has_arrived(const std::string& resource, node_id node) const;
+    node_namer namer() const;
     bool can_order(client_number who, node_id node); // it refuses the request if not
     // Covers all resources if the name is empty. A cancellation that is older than this call is
     // ignored.

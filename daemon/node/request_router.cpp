@@ -22,6 +22,12 @@ static bool is_of_record(verb what) {
     case verb::maintenance:
     case verb::force_majority:
     case verb::may_force:
+    case verb::preview_evict:
+    case verb::preview_rebalance:
+    case verb::rebalance:
+    case verb::restart:
+    case verb::check_version:
+    case verb::apply_version:
         return true;
     default:
         return false;
@@ -35,6 +41,10 @@ request_router::request_router(const node_environment& env, parts use)
 void request_router::asked(client_number who, const request& what) {
     if (is_of_record(what.what) && !arbiter_.book().settled(what.resource)) {
         early_.emplace_back(who, what); // whether it can be done is known in a moment
+        return;
+    }
+    if (what.resource == arbiter::configuration_record) {
+        env_.refuse(who, "the name of a resource cannot begin with a slash");
         return;
     }
     const auto node = env_.cluster.named(what.node);
@@ -83,6 +93,20 @@ void request_router::route(client_number who, const request& what, std::optional
         return records_.set_held(who, what.resource, what.what == verb::hold);
     case verb::evict:
         return use_.placement.evict(who, what.resource, node);
+    case verb::rebalance:
+        return use_.placement.rebalance(who);
+    case verb::preview_standby:
+    case verb::preview_evict:
+    case verb::preview_rebalance:
+        return use_.placement.preview(who, what, node);
+    case verb::restart:
+        return use_.orders.restart(who, what.resource, what.argument);
+    case verb::reboot:
+        return use_.orders.reboot(who, *node);
+    case verb::versions:
+    case verb::check_version:
+    case verb::apply_version:
+        return use_.files.asked(who, what);
     case verb::maintenance:
         return use_.placement.begin_maintenance(who, what.resource);
     case verb::node_standby:
@@ -91,6 +115,7 @@ void request_router::route(client_number who, const request& what, std::optional
     case verb::standby:
     case verb::online:
     case verb::leave:
+    case verb::leave_for_reboot:
     case verb::rejoin:
         return use_.placement.set_leaving(who, what.what);
     case verb::fence:
@@ -159,6 +184,8 @@ void request_router::explain_to(client_number who, const std::string& resource) 
 
 void request_router::look() {
     use_.pending.look();
+    use_.orders.look();
+    use_.files.look();
     for (const auto& [who, what] : std::exchange(early_, {})) {
         asked(who, what);
     }
@@ -169,6 +196,7 @@ void request_router::left(client_number who) {
     std::erase_if(early_, [who](const auto& each) { return each.first == who; });
     use_.resources.forget(who);
     use_.fence_peer.left(who);
+    use_.files.left(who);
 }
 
 void request_router::problem(const std::string& what) {

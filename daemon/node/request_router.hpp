@@ -5,10 +5,12 @@
 #include <utility>
 #include <vector>
 
+#include "daemon/node/apply_commands.hpp"
 #include "daemon/node/fence_peer_calls.hpp"
 #include "daemon/node/fencing_service.hpp"
 #include "daemon/node/placement_commands.hpp"
 #include "daemon/node/record_commands.hpp"
+#include "daemon/node/remote_orders.hpp"
 
 namespace lockstep::daemon {
 
@@ -21,6 +23,8 @@ public:
         placement_commands& placement;
         fencing_service& fencing;
         fence_peer_calls& fence_peer;
+        remote_orders& orders;
+        apply_commands& files;
         std::function<std::string()> status;
         std::function<std::string()> history;
         std::function<result<>()> reload;
@@ -35,7 +39,9 @@ public:
 
     // After any change: answers what is done, and takes up what had to wait for a view.
     void look();
-    bool has_waiting() const { return !early_.empty() || !use_.pending.empty(); }
+    bool has_waiting() const {
+        return !early_.empty() || !use_.pending.empty() || use_.files.has_waiting();
+    }
 
 private:
     void route(client_number who, const request& what, std::optional<node_id> node);

@@ -34,6 +34,8 @@ public:
     }
     void stop() override { chain_.stop(); }
     void pause() override { chain_.pause(); }
+    void hold_starts(bool is_held) override { chain_.hold_starts(is_held); }
+    void restart(std::size_t step) override { chain_.restart(step); }
     void sync() override { sync_.run(synced_); }
     promoter::chain_facts facts() const override { return chain_.facts(); }
 

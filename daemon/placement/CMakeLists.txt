@@ -1,3 +1,3 @@
 lockstep_room(daemon/placement
-  SOURCES choice.cpp duty.cpp reports.cpp
+  SOURCES assignment.cpp cluster_input.cpp duty.cpp group_judge.cpp groups.cpp plan.cpp reports.cpp
   DEPENDS kernel/base daemon/arbiter)

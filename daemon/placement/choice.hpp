@@ -1,27 +1,17 @@
-// On which node a resource is to be primary: pure functions of what all daemons know alike, so that
-// they agree without a word. Who may be primary is the arbiter's matter; this only says who should.
+// What the placement says about one resource. The arbiter decides who may be Primary; this only
+// says who should be, and what has to happen first.
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <optional>
+#include <string>
 
-#include "daemon/arbiter/message.hpp"
-#include "daemon/arbiter/record.hpp"
+#include "daemon/arbiter/node_set.hpp"
 
 namespace lockstep::placement {
 
 using arbiter::node_id;
 using arbiter::node_set;
-
-struct situation {
-    const arbiter::resource_record& record;                   // the committed one
-    const node_set& members;                                  // of the view
-    const std::map<node_id, arbiter::report::entry>& reports; // of this resource, by members
-    bool all_reported = false; // every member has said what it has since it is one
-    bool automatic = false;    // the daemons place it; else only where somebody asks for a move
-    bool moves_back = false;   // to a better node that can run it again
-};
 
 enum class rule : std::uint8_t {
     by_hand,     // nothing is placed by itself
@@ -33,6 +23,8 @@ enum class rule : std::uint8_t {
     back,        // to a better node
     best,        // it has no primary, and this is the best node
     nobody,      // can run it
+    with,        // another resource of its group decides
+    apart,       // it must not share a node with another resource
 };
 
 struct choice {
@@ -42,6 +34,20 @@ struct choice {
     friend bool operator==(const choice&, const choice&) = default;
 };
 
-choice choose(const situation& now);
+// All strings are names of resources, and are empty where there is no such resource.
+struct decision {
+    choice chosen{std::nullopt, rule::unknown_yet};
+    std::string related{};  // its relation to this resource has decided, or narrowed the choice
+    bool is_barred = false; // a relation forbids it to be Primary anywhere
+    // The promotion waits until this earlier resource of the group has left its old node.
+    std::string follows{};
+    std::string awaits{};      // no step is started until this resource runs
+    std::string shares_node{}; // both run against `apart`, and neither has another node
+    bool will_run = false;     // it has a node, and so has every resource that it waits for
+    std::string group{};       // the first resource of its group; empty if it is alone
+    std::string moving{};      // the resource of the group whose record has a requested move
+
+    friend bool operator==(const decision&, const decision&) = default;
+};
 
 } // namespace lockstep::placement

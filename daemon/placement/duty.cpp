@@ -4,8 +4,8 @@ namespace lockstep::placement {
 
 duty duty_of(const local_situation& now) {
     const bool is_primary = now.engine_primary && (now.holds || !now.decided);
-    const bool is_place = now.chosen.node == now.self;
-    const bool is_elsewhere = now.chosen.node && !is_place;
+    const bool is_place = now.chosen.node == now.self && !now.must_wait;
+    const bool is_elsewhere = now.is_barred || now.chosen.node.value_or(now.self) != now.self;
     duty due;
     // What was claimed is brought to its end, also if a change of the view came in between.
     const bool claimed = now.was_wanted && (now.holds || !now.decided);

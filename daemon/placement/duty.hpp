@@ -8,10 +8,12 @@ namespace lockstep::placement {
 struct local_situation {
     node_id self = 0;
     choice chosen;
-    bool majority = false; // or it was lost only a moment ago
-    bool decided = false;  // a committed record is at hand
-    bool holds = false;    // and names this node as primary
-    bool recorded = false; // somebody has given the resource to the daemons (lockstep create)
+    bool is_barred = false; // see decision
+    bool must_wait = false; // it is chosen, but may not be promoted yet
+    bool majority = false;  // or it was lost only a moment ago
+    bool decided = false;   // a committed record is at hand
+    bool holds = false;     // and names this node as primary
+    bool recorded = false;  // somebody has given the resource to the daemons (lockstep create)
     bool engine_primary = false;
     bool engine_connected = false;
     bool asked_to_promote = false; // by a person who waits for it

@@ -10,6 +10,7 @@ void reports::configured(const node_set& members) {
     }
     members_ = members;
     awaited_ = members;
+    ++revision_;
 }
 
 void reports::forget(node_id node) {
@@ -23,6 +24,7 @@ void reports::received(node_id from, const arbiter::report& what) {
     if (!members_.contains(from)) {
         return;
     }
+    ++revision_;
     if (what.is_all) {
         forget(from);
         awaited_.erase(from);

@@ -24,10 +24,13 @@ public:
     bool complete() const { return awaited_.empty(); }
     // By the nodes that serve the resource.
     const of_nodes& of(const std::string& resource) const;
+    // It grows with each change.
+    std::uint64_t revision() const { return revision_; }
 
 private:
     void forget(node_id node);
 
+    std::uint64_t revision_ = 0;
     node_set members_;
     node_set awaited_;
     std::map<std::string, of_nodes> all_;

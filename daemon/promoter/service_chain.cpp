@@ -50,6 +50,17 @@ void service_chain::stop() {
     next_.set({});
 }
 
+void service_chain::hold_starts(bool is_held) {
+    sequence_.hold_starts(is_held);
+    next_.set({});
+}
+
+void service_chain::restart(std::size_t step) {
+    sequence_.restart(step);
+    is_asked_ = true;
+    next_.set({});
+}
+
 void service_chain::ended(std::size_t step, verb what, const step_end& how) {
     sequence_.ended(step, what, how, steady_clock::now());
     const step_facts& now = sequence_.at(step);

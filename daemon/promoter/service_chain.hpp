@@ -61,6 +61,9 @@ public:
     void stop();
     // Neither monitors nor changes the services until the next start() or stop().
     void pause() { sequence_.pause(); }
+    // See step_sequence.
+    void hold_starts(bool is_held);
+    void restart(std::size_t step);
 
     chain_facts facts() const;
 

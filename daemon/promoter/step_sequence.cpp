@@ -103,6 +103,12 @@ void step_sequence::pause() {
     }
 }
 
+void step_sequence::restart(std::size_t step) {
+    if (step_facts& known = steps_.at(step).known; known.state == step_state::running) {
+        known.state = step_state::failed;
+    }
+}
+
 void step_sequence::ended(std::size_t step, verb what, const step_end& how, instant now) {
     entry& step_entry = steps_.at(step);
     const step_state before = step_entry.known.state;
@@ -219,6 +225,9 @@ bool step_sequence::is_under_way(const step_order& order) const {
 }
 
 step_sequence::instant step_sequence::start_time(const entry& of) const {
+    if (are_starts_held_) {
+        return instant::max();
+    }
     return of.after_settling ? std::max(settled_at_, of.not_before) : of.not_before;
 }
 
@@ -233,8 +242,8 @@ std::optional<step_sequence::instant> step_sequence::next() const {
             consider(each.look_at);
         }
     }
-    if (const auto its_turn = turn();
-        its_turn && its_turn->what == verb::start && !is_under_way(*its_turn)) {
+    if (const auto its_turn = turn(); its_turn && its_turn->what == verb::start &&
+                                      !is_under_way(*its_turn) && !are_starts_held_) {
         consider(start_time(steps_[its_turn->step]));
     }
     return soonest;

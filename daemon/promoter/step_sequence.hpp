@@ -36,7 +36,7 @@ enum class step_state : std::uint8_t { unknown, stopped, starting, running, stop
 enum class chain_state : std::uint8_t {
     unknown,  // nothing was asked for yet
     looking,  // finds out what runs
-    waiting,  // for the settling time, or a second before a failed start is tried again
+    waiting,  // for the settling time, another resource, or the repetition of a failed start
     starting, // also while a step is restarted
     running,
     stopping,
@@ -103,6 +103,10 @@ public:
     void stop();
     // The administrator may start or stop anything meanwhile.
     void pause();
+    // While starts are held, what runs is monitored and goes on, but no step is started.
+    void hold_starts(bool is_held) { are_starts_held_ = is_held; }
+    // Stops and starts a running step and those after it. That does not count as a failure.
+    void restart(std::size_t step);
     void monitor_now(std::size_t step) { steps_.at(step).look_at = {}; }
     // What was ordered has ended, or was given up.
     void ended(std::size_t step, verb what, const step_end& how, instant now);
@@ -142,6 +146,7 @@ private:
     std::vector<entry> steps_;
     goal goal_ = goal::none;
     instant settled_at_;
+    bool are_starts_held_ = false;
     std::optional<chain_failure> failure_;
 };
 

@@ -72,6 +72,14 @@ constexpr std::array<line, causes> lines = {{
     {"unanswered", "reads and writes wait for the answer of the fence-peer handler",
      "fence-peer \"lockstep fence-peer\" in drbd.conf; connect the peer, or, if that is off, "
      "drbdadm resume-io"},
+    {"relation", "a relation in lockstep.conf keeps the resource from being promoted here now",
+     "lockstep explain for the other resource; or change the relation"},
+    {"awaits", "this node is primary, and the services wait for another resource",
+     "lockstep explain for the other resource"},
+    {"excluded", "lockstep.conf excludes this node for the resource",
+     "remove the node from its exclude statement"},
+    {"old-configuration", "this node has not loaded the applied configuration yet",
+     "lockstep log says why; lockstep promote overrides it"},
 }};
 
 std::string names(const known_of_resource& known, const arbiter::node_set& nodes) {
@@ -116,17 +124,36 @@ std::string record(const known_of_resource& known) {
                        names(known, known.record->in_sync));
 }
 
+std::string relation(const placement::decision& decided) {
+    if (!decided.follows.empty()) {
+        return fmt::format("its group moves as a whole, and {} has not left its node yet",
+                           decided.follows);
+    }
+    return fmt::format(fmt::runtime(decided.chosen.because == placement::rule::apart
+                                        ? "it must stay apart from {}, which leaves it no node"
+                                        : "it must run with {}, and no node can run both now"),
+                       decided.related);
+}
+
 std::string choice(const known_of_resource& known) {
-    const auto place = known.chosen.node ? known.name_of(*known.chosen.node) : "none";
-    switch (known.chosen.because) {
+    const std::string& related = known.decision.related;
+    const auto place =
+        known.decision.chosen.node ? known.name_of(*known.decision.chosen.node) : "none";
+    switch (known.decision.chosen.because) {
     case placement::rule::moved:
-        return fmt::format("it was moved to {} by hand", place);
+        return fmt::format("it was moved to {} by hand{}", place,
+                           related.empty() ? "" : ", with " + related);
+    case placement::rule::with:
+        return fmt::format("it runs with {}, and the node of that group is {}", related, place);
+    case placement::rule::apart:
+        return fmt::format("it must stay apart from {}, and can run on {}", related, place);
     case placement::rule::back:
         return fmt::format("{} is preferred, and can run it again", place);
     case placement::rule::failed:
         return fmt::format("the resource failed on its previous node, and can run on {}", place);
     case placement::rule::best:
-        return fmt::format("{} is the best eligible node", place);
+        return fmt::format("{} is the best eligible node{}", place,
+                           related.empty() ? "" : " apart from " + related);
     case placement::rule::stays:
     case placement::rule::by_hand:
     case placement::rule::held:
@@ -134,7 +161,9 @@ std::string choice(const known_of_resource& known) {
     case placement::rule::nobody:
         break;
     }
-    return fmt::format("it runs on {}, and stays there", place);
+    const std::string& group = known.decision.group;
+    return fmt::format("it runs on {}{}, and stays there", place,
+                       group.empty() ? "" : " with the group of " + group);
 }
 
 std::string_view trouble_of(const known_of_resource& known, node_id node,
@@ -180,6 +209,10 @@ std::string evidence(const known_of_resource& known, cause why) {
         return known.trouble;
     case cause::elsewhere:
         return choice(known);
+    case cause::relation:
+        return relation(known.decision);
+    case cause::awaits:
+        return fmt::format("it starts after {}, which does not run yet", known.awaited);
     case cause::nobody_able:
         return troubles(known);
     case cause::no_record:
@@ -216,6 +249,22 @@ bool has_data(const arbiter::engine_facts& engine) {
     return engine.up_to_date || (engine.connected && engine.peer_up_to_date);
 }
 
+cause cause_in(const placement::decision& decided, node_id self) {
+    switch (decided.chosen.because) {
+    case placement::rule::held:
+        return cause::held;
+    case placement::rule::nobody:
+        return cause::nobody_able;
+    case placement::rule::unknown_yet:
+        return cause::unknown_yet;
+    default:
+        if (decided.chosen.node.value_or(self) != self) {
+            return cause::elsewhere;
+        }
+        return decided.chosen.node && decided.follows.empty() ? cause::commit : cause::relation;
+    }
+}
+
 } // namespace
 
 cause cause_of(const known_of_resource& known) {
@@ -249,12 +298,15 @@ cause cause_of(const known_of_resource& known) {
         return cause_of_frozen(known);
     }
     if (known.is_primary && known.trouble.empty()) {
-        return cause::primary;
+        return known.awaited.empty() ? cause::primary : cause::awaits;
+    }
+    if (known.is_excluded) {
+        return cause::excluded;
     }
     if (!known.trouble.empty()) {
         return cause::trouble;
     }
-    if (known.by != promotion::self && known.chosen.node != std::nullopt) {
+    if (known.by != promotion::self && known.decision.chosen.node != std::nullopt) {
         return cause::elsewhere; // moved by hand
     }
     if (known.by != promotion::self) {
@@ -266,15 +318,48 @@ cause cause_of(const known_of_resource& known) {
     if (known.two_primaries || !known.protects) {
         return known.two_primaries ? cause::two_primaries : cause::not_protected;
     }
-    switch (known.chosen.because) {
-    case placement::rule::held:
-        return cause::held;
-    case placement::rule::nobody:
-        return cause::nobody_able;
-    case placement::rule::unknown_yet:
-        return cause::unknown_yet;
+    return known.is_behind ? cause::behind : cause_in(known.decision, known.self);
+}
+
+std::string why_promoting(const placement::decision& decided, bool was_asked) {
+    if (was_asked || decided.chosen.because == placement::rule::moved) {
+        return "promoting this node at the administrator's request";
+    }
+    switch (decided.chosen.because) {
+    case placement::rule::failed:
+        return "promoting this node, because the previous Primary cannot run the resource";
+    case placement::rule::back:
+        return "promoting this node, because it is preferred and eligible again";
+    case placement::rule::best:
+        return "promoting this node, because no online node is Primary and it is the best eligible "
+               "one";
+    case placement::rule::with:
+        return "promoting this node, because the resource runs with " + decided.related;
+    case placement::rule::apart:
+        return "promoting this node, because the resource stays apart from " + decided.related;
     default:
-        return known.chosen.node == known.self ? cause::commit : cause::elsewhere;
+        return "promoting this node, because the record names it as Primary";
+    }
+}
+
+std::string obstacle_in(const placement::decision& decided) {
+    if (decided.will_run) {
+        return {};
+    }
+    switch (decided.chosen.because) {
+    case placement::rule::held:
+        return "it is on hold";
+    case placement::rule::by_hand:
+        return "lockstepd does not promote it by itself";
+    case placement::rule::unknown_yet:
+        return "some daemons have not reported their state yet";
+    default:
+        if (decided.chosen.node && !decided.awaits.empty()) {
+            return fmt::format("it starts after {}, which could not run", decided.awaits);
+        }
+        return decided.related.empty() || decided.chosen.because == placement::rule::nobody
+                   ? "no other node can run it"
+                   : relation(decided);
     }
 }
 

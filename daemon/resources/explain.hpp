@@ -49,8 +49,12 @@ enum class cause : std::uint8_t {
     no_data,
     suspended,
     unanswered,
+    relation,
+    awaits,
+    excluded,
+    behind,
 };
-constexpr std::size_t causes = 31;
+constexpr std::size_t causes = 35;
 
 struct known_of_resource {
     known_of_resource(const arbiter::node_set& group, const placement::reports::of_nodes& said)
@@ -66,7 +70,10 @@ struct known_of_resource {
     promotion by = promotion::manual;
     bool protects = false;
     bool two_primaries = false;
-    placement::choice chosen;
+    placement::decision decision;
+    std::string awaited; // the resource that the start of the services here waits for
+    bool is_excluded = false;
+    bool is_behind = false; // see node_situation
     std::string trouble;
     std::string quorum_device;                        // the host of corosync's; empty: it has none
     const arbiter::resource_record* record = nullptr; // the committed one
@@ -85,5 +92,9 @@ struct explanation {
 
 cause cause_of(const known_of_resource& known);
 explanation explain(const known_of_resource& known);
+// For the log.
+std::string why_promoting(const placement::decision& decided, bool was_asked);
+// Why a resource has no node, or would not start on it; empty if it would run.
+std::string obstacle_in(const placement::decision& decided);
 
 } // namespace lockstep::daemon

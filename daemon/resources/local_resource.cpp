@@ -8,6 +8,7 @@
 
 #include "daemon/process/printable.hpp"
 #include "daemon/resources/address_wait.hpp"
+#include "daemon/resources/explain.hpp"
 
 namespace lockstep::daemon {
 
@@ -20,66 +21,29 @@ using promoter::chain_state;
 using std::chrono::nanoseconds;
 
 constexpr instant second = 1'000'000'000;
-// After a failure, twice as long after each further one.
-constexpr instant try_again_first = 10 * second;
-constexpr unsigned doublings_max = 6;
-// What has run for so long was well: its next failure is a first one.
-constexpr instant well_after = 600 * second;
 // The survivors of a Primary compare its last writes. For so long the best place stays the best.
 constexpr instant reconciled_within = 3 * second;
 constexpr instant preferred_starts_within = 10 * second;
 constexpr unsigned promotions_tried = 3;
 constexpr instant demotion_repeated_after = second / 2;
 
-const char* why_promoting(const placement::local_situation& now) {
-    if (now.asked_to_promote || now.chosen.because == placement::rule::moved) {
-        return "promoting this node at the administrator's request";
-    }
-    switch (now.chosen.because) {
-    case placement::rule::failed:
-        return "promoting this node, because the previous Primary cannot run the resource";
-    case placement::rule::back:
-        return "promoting this node, because it is preferred and eligible again";
-    case placement::rule::best:
-        return "promoting this node, because no online node is Primary and it is the best eligible "
-               "one";
-    default:
-        return "promoting this node, because the record names it as Primary";
-    }
-}
-
-report::service_state told_state(chain_state is) {
-    switch (is) {
-    case chain_state::unknown:
-    case chain_state::stopped:
-        return report::service_state::stopped;
-    case chain_state::looking:
-    case chain_state::waiting:
-    case chain_state::starting:
-        return report::service_state::starting;
-    case chain_state::running:
-        return report::service_state::running;
-    case chain_state::stopping:
-        return report::service_state::stopping;
-    case chain_state::failed:
-        break;
-    }
-    return report::service_state::failed;
-}
-
 } // namespace
 
 local_resource::local_resource(node_situation& node, resource_terms terms)
     : node_(node), terms_(std::move(terms)),
-      driver_(node.arbiter, node.ports, name(), [this](const auto& how) { promotion_ended(how); }) {
+      driver_(node.arbiter, node.ports, name(), [this](const auto& how) { promotion_ended(how); }),
+      services_(node.ports, name(), terms_.policy.services) {
     node_.arbiter.serve(terms_.arbitration);
-    make_services();
+    node_.plan.set_own_rules(name(), terms_.rules());
+    node_.relations.enter(*this);
 }
 
-local_resource::~local_resource() = default;
+local_resource::~local_resource() {
+    node_.relations.remove(name());
+    node_.plan.forget(name());
+}
 
 void local_resource::configure(resource_terms terms) {
-    const bool differ = !promoter::are_same(terms.policy.services, terms_.policy.services);
     const bool was_mesh = is_mesh();
     terms_ = std::move(terms);
     doubt_.clear();
@@ -92,16 +56,9 @@ void local_resource::configure(resource_terms terms) {
         duty_.want_primary = false; // its arbiter is a new one
         node_.arbiter.engine(name(), *engine_);
     }
-    services_changed_ |= differ;
-    // The first services of one that serves already. Others change when they are started again.
-    if (services_changed_ && services_->facts().steps.empty() && is_free_of_services()) {
-        make_services();
-        serving_.reset();
-    } else if (differ && !is_free_of_services()) {
-        node_.ports.note(fmt::format("resource {}: the running services are unchanged: the new "
-                                     "settings in lockstep.conf apply at their next start",
-                                     name()));
-    }
+    services_.configure(terms_.policy.services);
+    node_.plan.set_own_rules(name(), terms_.rules());
+    node_.relations.enter(*this);
     look();
 }
 
@@ -110,11 +67,6 @@ void local_resource::configure_devices(const node_set& fenceable) {
         terms_.arbitration.fencing_device = fenceable.contains(terms_.arbitration.peer);
         node_.arbiter.serve(terms_.arbitration);
     }
-}
-
-void local_resource::make_services() {
-    services_ = node_.ports.make_services(name(), terms_.policy.services);
-    services_changed_ = false;
 }
 
 // --- what is known ---
@@ -134,22 +86,6 @@ bool local_resource::is_primary() const {
     return is_promoted() && recorded != nullptr && recorded->primary == node_.self;
 }
 
-bool local_resource::has_peer_among(const node_set& nodes) const {
-    return nodes.contains(terms_.arbitration.peer) ||
-           std::ranges::any_of(terms_.arbitration.mesh, [&nodes](const arbiter::mesh_host& each) {
-               return nodes.contains(each.node);
-           });
-}
-
-node_set local_resource::hosts_with_disks() const {
-    node_set hosts{terms_.has_disk ? node_.self : 0, terms_.arbitration.peer};
-    for (const arbiter::mesh_host& each : terms_.arbitration.mesh) {
-        hosts.insert(each.has_disk ? each.node : 0);
-    }
-    hosts.erase(0);
-    return hosts;
-}
-
 bool local_resource::has_all_hosts() const {
     return engine_ && (engine_->up_to_date || !terms_.has_disk) &&
            std::ranges::all_of(terms_.arbitration.mesh, [this](const arbiter::mesh_host& each) {
@@ -159,7 +95,7 @@ bool local_resource::has_all_hosts() const {
 }
 
 bool local_resource::is_free() const {
-    const chain_state services = services_->facts().state;
+    const chain_state services = services_.facts().state;
     return !(engine_ && engine_->primary) &&
            (services == chain_state::stopped || services == chain_state::unknown);
 }
@@ -179,8 +115,11 @@ bool local_resource::is_taken_over() const {
     return reported == all.end() || reported->second.primary;
 }
 
-bool local_resource::is_automatic() const {
-    return terms_.policy.by == promotion::self && terms_.protects && !terms_.two_primaries;
+// Pacemaker alone moves its resources, also away from a node that leaves.
+departure local_resource::leaving() const {
+    return is_pacemakers()                                     ? departure::none
+           : node_.leaving == departure::none && is_excluded() ? departure::standby
+                                                               : node_.leaving;
 }
 
 // A Primary without a disk of its own is able: it works through the peer's.
@@ -190,7 +129,7 @@ bool local_resource::is_able() const {
         engine_ && (engine_->primary || engine_->up_to_date || reconciled_by_ != never ||
                     (resource != nullptr && resource->may_follow_peer()));
     return has_data && engine_->running && !engine_->lacks_quorum && trouble().empty() &&
-           (leaving() == departure::none || move_.is_cancelled());
+           (leaving() == departure::none || is_kept()) && (engine_->primary || !node_.is_behind());
 }
 
 // Without a majority the record as it was.
@@ -203,17 +142,6 @@ const arbiter::resource_record* local_resource::last_record() const {
     return last == all.end() || last->second.removed ? nullptr : &last->second;
 }
 
-// Also without a majority: where only a fenced peer is missing to decide, somebody has to want
-// that.
-placement::choice local_resource::chosen() const {
-    const auto* const recorded = last_record();
-    if (recorded == nullptr) {
-        return {std::nullopt, placement::rule::unknown_yet};
-    }
-    return placement::choose({*recorded, node_.arbiter.book().members(), node_.reports.of(name()),
-                              node_.reports.complete(), is_automatic(), terms_.policy.move_back});
-}
-
 report::entry local_resource::report() const {
     report::entry entry;
     entry.resource = name();
@@ -224,17 +152,22 @@ report::entry local_resource::report() const {
         entry.connected = engine_->connected;
     }
     entry.able = is_able();
-    const auto& preferred = terms_.policy.prefer;
-    const auto place = std::find(preferred.begin(), preferred.end(), node_.name);
-    entry.rank = static_cast<std::uint32_t>(place - preferred.begin());
-    entry.services = terms_.policy.services.empty() ? report::service_state::none
-                                                    : told_state(services_->facts().state);
+    entry.rank = terms_.policy.rank_of(node_.name);
+    entry.rules = terms_.rules();
+    entry.is_pinned = move_.is_cancelled() && !decision().group.empty();
+    entry.services = services_.reported_state();
     if (probed_.maintenance && duty_.serve && entry.services != report::service_state::none) {
         entry.services = report::service_state::running; // for all that other nodes may assume
     }
     entry.trouble = entry.able ? doubt_ : forced_ + trouble();
     if (entry.able && engine_->has_differences) {
         entry.trouble = "some blocks differ from a peer's; run lockstep scrub on the Primary";
+    }
+    if (!entry.able && entry.trouble.empty()) {
+        entry.trouble = is_excluded() ? excluded_words : node_.is_behind() ? behind_words : "";
+    } else if (const std::string other = duty_.serve && !runs() ? awaited() : "";
+               entry.able && !other.empty()) {
+        entry.trouble = "it waits for resource " + other;
     }
     return entry;
 }
@@ -250,6 +183,7 @@ void local_resource::engine(const arbiter::engine_facts& now) {
     if (now.primary && !is_serving()) {
         promoted_at_ = node_.ports.now();
     }
+    demotion_shows_by_ = now.primary ? demotion_shows_by_ : 0;
     has_seen_primary_ |= now.primary || now.peer_primary;
     engine_ = now;
     if (is_mesh()) {
@@ -262,7 +196,7 @@ void local_resource::engine(const arbiter::engine_facts& now) {
 
 void local_resource::probed(const probed_facts& now) {
     if (now.maintenance != probed_.maintenance) {
-        serving_.reset();
+        services_.repeat();
     }
     if (std::exchange(probed_, now) != now) {
         look();
@@ -288,7 +222,7 @@ void local_resource::promotion_ended(const engines::command_end& how) {
         failed_promotions_ = 0;
         look();
     } else if (++failed_promotions_ % promotions_tried == 0 && is_automatic()) {
-        troubles_ = 0; // a retry disturbs nobody, and this may be the only eligible node
+        backoff_.reset(); // a retry disturbs nobody, and this may be the only eligible node
         try_again_later(fmt::format("the engine was not promoted: {}", how.complaint));
     }
 }
@@ -310,12 +244,12 @@ void local_resource::timer() {
     driver_.timer();
     if (is_due(again_at_)) {
         if (is_giving_up()) {
-            wake_at(again_at_, node_.ports.now() + try_again_first);
+            wake_at(again_at_, node_.ports.now() + failure_backoff::first_pause);
         } else {
             could_not_step_down_ = false;
             trouble_.clear();
             forced_.clear();
-            serving_.reset();
+            services_.repeat();
         }
     }
     is_due(demote_again_at_);
@@ -331,8 +265,10 @@ placement::local_situation local_resource::situation() const {
     const auto lost = node_.majority_lost;
     placement::local_situation now;
     now.self = node_.self;
-    now.chosen =
-        move_.is_cancelled() ? placement::choice{node_.self, placement::rule::stays} : chosen();
+    const bool stays = is_kept() && is_serving();
+    now.chosen = stays ? placement::choice{node_.self, placement::rule::stays} : chosen();
+    now.is_barred = !stays && decision().is_barred;
+    now.must_wait = !decision().follows.empty() || node_.is_behind();
     now.majority = !lost || node_.ports.now() < *lost + majority_patience;
     now.decided = recorded != nullptr;
     now.holds = now.decided && recorded->primary == now.self;
@@ -340,8 +276,7 @@ placement::local_situation local_resource::situation() const {
     now.engine_primary = is_promoted();
     now.engine_connected = engine_ && (is_mesh() ? !engine_->lacks_quorum : engine_->connected);
     now.asked_to_promote = !promoting_.empty();
-    now.asked_to_demote =
-        !demoting_.empty() || (leaving() != departure::none && !move_.is_cancelled());
+    now.asked_to_demote = !demoting_.empty() || (leaving() != departure::none && !is_kept());
     const auto* const role = node_.arbiter.resource(name());
     now.resigns = role != nullptr && role->resigns_by_hand() && (now.holds || !now.decided);
     now.was_wanted = duty_.want_primary;
@@ -364,17 +299,15 @@ void local_resource::note_unreachable_primary() {
 // quorum at slightly different times, and after a total outage they do not all start together.
 placement::duty local_resource::with_patience(placement::duty due,
                                               const placement::local_situation& now) {
-    const auto& prefer = terms_.policy.prefer;
-    const auto* const recorded = last_record();
     // Once the quorum is back, the choice lags until this node's own report has been delivered.
     const bool has_regained_it = hesitant_until_ != never && is_able();
     const bool may_regain_quorum =
         now.engine_primary && (engine_->lacks_quorum || has_regained_it) && !now.asked_to_demote &&
         now.chosen.because == placement::rule::failed;
-    const bool awaits_preferred =
-        due.want_primary && !has_seen_primary_ && !now.asked_to_promote && !prefer.empty() &&
-        prefer.front() != node_.name && now.chosen.because != placement::rule::moved &&
-        recorded != nullptr && recorded->preferred != node_.self && recorded->in_sync.size() > 1;
+    const bool awaits_preferred = due.want_primary && !has_seen_primary_ && !now.asked_to_promote &&
+                                  now.chosen.because != placement::rule::moved &&
+                                  last_record() != nullptr &&
+                                  node_.may_await_better_node(terms_, *last_record());
     if (!may_regain_quorum && !awaits_preferred) {
         hesitant_until_ = never;
         return due;
@@ -391,19 +324,23 @@ void local_resource::look() {
     if (!engine_) {
         return; // nothing was heard of it yet
     }
+    if (gives_up_stop()) {
+        return;
+    }
     note_unreachable_primary();
     follow_planned_move();
     const placement::local_situation now = situation();
     const placement::duty next = with_patience(placement::duty_of(now), now);
     if (next.want_primary != duty_.want_primary) {
         node_.ports.note(fmt::format("resource {}: {}", name(),
-                                     next.want_primary ? why_promoting(now)
-                                     : is_primary()    ? "this node is primary"
+                                     next.want_primary
+                                         ? why_promoting(decision(), now.asked_to_promote)
+                                     : is_primary() ? "this node is primary"
                                                     : "the promotion of this node is cancelled"));
         node_.arbiter.want_primary(name(), next.want_primary, now.asked_to_promote);
     }
     duty_ = next;
-    serve(next.serve);
+    serve();
     if (next.serve || is_free()) {
         has_served_ = next.serve;
         escalated_ = escalation::none;
@@ -415,7 +352,7 @@ void local_resource::look() {
     if (next.demote && engine_->lacks_quorum) {
         node_.arbiter.abandon(name()); // services that wait for the device would never stop
     } else if (next.demote && !could_not_step_down_ && demote_again_at_ == never &&
-               is_free_of_services()) {
+               !waits_for_dependents_ && is_free_of_services()) {
         step_down();
     }
     if (node_.majority_lost && now.majority) {
@@ -429,33 +366,73 @@ void local_resource::look() {
         node_.arbiter.part(name(), true);
     }
     node_.ports.changed();
+    node_.relations.follow(*this);
 }
 
 // --- services ---
 
-bool local_resource::is_free_of_services() const {
-    const chain_state services = services_->facts().state;
-    return services == chain_state::stopped ||
-           (services_->facts().steps.empty() && services != chain_state::stopping);
+// Until a new daemon has heard of the engine, the services may still run.
+bool local_resource::holds_services() const {
+    return !engine_ || waits_for_dependents_ || services_.was_told_to_run() ||
+           (is_serving() && !services_.is_free());
 }
 
-void local_resource::serve(bool wanted) {
-    const instant from = wanted ? settled_at() : 0;
-    if (serving_ == wanted && serving_from_ == from) {
-        return;
+bool local_resource::is_to_stop() const {
+    return !wants_services_ || !placement::duty_of(situation()).serve;
+}
+
+bool local_resource::runs() const {
+    return wants_services_ && (probed_.maintenance || services().state == chain_state::running);
+}
+
+// A move may be called off while the demotion is under way, or before the engine has reported it.
+bool local_resource::awaits_demotion() {
+    const bool is_unreported = node_.ports.now() < demotion_shows_by_;
+    if (is_unreported) {
+        wake_at(demote_again_at_, demotion_shows_by_);
     }
-    if (wanted && services_changed_ && is_free_of_services()) {
-        make_services();
+    return is_stepping_down_ || is_unreported;
+}
+
+// A node that may no longer serve stops at once, because another node counts on the stop-limits.
+void local_resource::serve() {
+    const bool is_restarting = services_.is_down_for_restart();
+    wants_services_ = duty_.serve && !is_restarting && !awaits_demotion() &&
+                      node_.relations.missing_parent(*this).empty();
+    const local_resource* const dependent =
+        !wants_services_ && (duty_.serve || duty_.demote) && holds_services()
+            ? node_.relations.stops_first(*this)
+            : nullptr;
+    waits_for_dependents_ = dependent != nullptr && dependent->stop_failure().empty();
+    if (!stop_failure_.empty() && (wants_services_ || !duty_.serve)) {
+        stop_failure_.clear();
+        services_.repeat();
     }
-    serving_ = wanted;
-    serving_from_ = from;
-    if (wanted && probed_.maintenance) {
-        services_->pause();
-    } else if (wanted) {
-        services_->start(from);
-    } else {
-        services_->stop();
+    if (!duty_.serve) {
+        services_.end_restart("the resource is leaving this node");
     }
+    if (wants_services_) {
+        services_.run(settled_at(), !awaited().empty(), probed_.maintenance);
+    } else if (!waits_for_dependents_) {
+        services_.stop();
+    }
+}
+
+// A planned stop is given up if a resource that has to stop first cannot.
+bool local_resource::gives_up_stop() {
+    const local_resource* const dependent =
+        waits_for_dependents_ ? node_.relations.stops_first(*this) : nullptr;
+    if (dependent == nullptr || dependent->stop_failure().empty()) {
+        return false;
+    }
+    waits_for_dependents_ = false;
+    if (is_planned_move()) {
+        cancel_move(std::string(dependent->stop_failure()));
+        return true;
+    }
+    stop_failure_ = duty_.serve ? dependent->stop_failure() : "";
+    services_.end_restart(dependent->stop_failure());
+    return false;
 }
 
 // Corosync there notices that it is cut off; then the services that others reach it by are stopped.
@@ -472,7 +449,10 @@ arbiter::instant local_resource::settled_at() const {
 
 void local_resource::services_run() {
     doubt_.clear();
-    running_since_ = node_.ports.now();
+    backoff_.services_started(node_.ports.now());
+    if (runs()) {
+        services_.end_restart();
+    }
     look();
 }
 
@@ -486,8 +466,17 @@ void local_resource::services_failed(const promoter::chain_failure& how) {
                              : how.during == promoter::verb::stop ? "could not be stopped"
                                                                   : "has failed";
     const std::string because = fmt::format("{} {}: {}", how.step, what, how.reason);
+    const std::string for_group = fmt::format("in resource {}, {}", name(), because);
     if (how.during == promoter::verb::stop && is_planned_move()) {
-        cancel_move(because);
+        cancel_move(decision().group.empty() ? because : for_group);
+        return;
+    }
+    const bool was_planned = was_to_run && (services_.is_restarting() || !wants_services_);
+    services_.end_restart(because);
+    if (how.during == promoter::verb::stop && was_planned) {
+        node_.ports.problem(fmt::format("resource {}: {}", name(), because));
+        stop_failure_ = for_group;
+        look();
         return;
     }
     if (how.during != promoter::verb::stop) {
@@ -503,13 +492,10 @@ void local_resource::services_failed(const promoter::chain_failure& how) {
 
 void local_resource::try_again_later(const std::string& because) {
     const instant now = node_.ports.now();
-    if (running_since_ != 0 && now - running_since_ > well_after) {
-        troubles_ = 0;
-    }
-    running_since_ = 0;
+    backoff_.failed(now);
     // Further failures during one pause are consequences of the first, and do not lengthen it.
     if (again_at_ == never) {
-        wake_at(again_at_, now + try_again_first * (1U << std::min(troubles_++, doublings_max)));
+        wake_at(again_at_, now + backoff_.next_pause());
     }
     node_.ports.problem(fmt::format("resource {}: {}; tried again in {} s", name(), because,
                                     (again_at_ - std::min(again_at_, now) + second - 1) / second));
@@ -519,8 +505,20 @@ void local_resource::try_again_later(const std::string& because) {
 
 // --- to be primary no more ---
 
-bool local_resource::is_healthy_primary() const {
-    return is_serving() && engine_->running && !engine_->lacks_quorum && trouble().empty();
+bool local_resource::is_healthy() const {
+    return engine_->running && !engine_->lacks_quorum && trouble().empty();
+}
+
+// A group stays as a whole if one of its resources has cancelled a move.
+bool local_resource::is_kept() const {
+    return move_.is_cancelled() ||
+           (node_.relations.cancelled_partner(*this) != nullptr && engine_ && is_healthy());
+}
+
+std::string local_resource::cancelled_move() const {
+    return move_.is_cancelled() || !is_kept() || !is_serving()
+               ? move_.cancellation()
+               : node_.relations.cancelled_partner(*this)->move_.cancellation();
 }
 
 // Without services, whoever has the device open is its rightful user, and the move waits for them.
@@ -528,16 +526,19 @@ bool local_resource::is_planned_move() const {
     const placement::rule because = chosen().because;
     return duty_.demote && is_healthy_primary() && !terms_.policy.services.empty() &&
            (because == placement::rule::moved || because == placement::rule::back ||
+            because == placement::rule::with || because == placement::rule::apart ||
             leaving() != departure::none || !demoting_.empty());
 }
 
 void local_resource::follow_planned_move() {
-    if (!is_healthy_primary()) {
+    if (!is_healthy_primary() ||
+        (move_.is_cancelled() && node_.relations.has_failed_parent(*this))) {
         move_.reset();
     }
-    if (const auto* const recorded = record();
+    const std::string moving = decision().moving.empty() ? name() : decision().moving;
+    if (const auto* const recorded = node_.arbiter.book().committed_resource(moving);
         recorded != nullptr && move_.follow(*recorded) && recorded->primary == node_.self) {
-        node_.arbiter.book().propose(name(), arbiter::claim{false, false});
+        node_.arbiter.book().propose(moving, arbiter::claim{false, false});
     }
 }
 
@@ -549,15 +550,18 @@ void local_resource::cancel_move(const std::string& because) {
     for (const asker who : std::exchange(demoting_, {})) {
         node_.ports.refuse(who, because);
     }
-    serving_.reset();
+    services_.repeat();
     look();
 }
 
 // A node that became eligible now would start its services again, and never reach their stop-limit.
 bool local_resource::is_giving_up() const {
-    const chain_state services = services_->facts().state;
-    return duty_.demote && (services == chain_state::looking || services == chain_state::stopping ||
-                            is_stepping_down_ || escalated_ == escalation::forced_demotion);
+    const chain_state services = services_.facts().state;
+    const bool group_is_leaving = !decision().follows.empty() && chosen().node != node_.self;
+    return group_is_leaving ||
+           (duty_.demote && (waits_for_dependents_ || services == chain_state::looking ||
+                             services == chain_state::stopping || is_stepping_down_ ||
+                             escalated_ == escalation::forced_demotion));
 }
 
 void local_resource::step_down() {
@@ -576,7 +580,11 @@ void local_resource::step_down() {
 void local_resource::stepped_down(const engines::command_end& how) {
     is_stepping_down_ = false;
     if (how.good()) {
+        demotion_shows_by_ = is_serving() ? node_.ports.now() + demotion_repeated_after : 0;
         node_.arbiter.demoted(name()); // the engine says so itself, unless it is Primary again
+        if (duty_.serve) {
+            look();
+        }
         return;
     }
     node_.arbiter.steps_down(name(), false);
@@ -613,7 +621,7 @@ void local_resource::escalate() {
         escalated_ = escalation::watchdog;
     } else if (escalated_ != escalation::forced_demotion && escalated_ != escalation::kill_engine) {
         escalated_ = escalation::forced_demotion;
-        services_->sync();
+        services_.sync();
     }
 }
 
@@ -631,14 +639,14 @@ void local_resource::services_synced(const result<>& how) {
         "resource {}: the engine is demoted by force, so that another node can take over; {}",
         name(), how ? "its file systems were synced" : how.error().text()));
     // The others need some time to see this in the report.
-    wake_at(again_at_,
-            std::max(again_at_ == never ? 0 : again_at_, node_.ports.now() + try_again_first));
+    wake_at(again_at_, std::max(again_at_ == never ? 0 : again_at_,
+                                node_.ports.now() + failure_backoff::first_pause));
     node_.ports.changed();
     node_.arbiter.steps_down(name(), true);
     driver_.run(engines::command::demote_with_errors, [this](const engines::command_end& end) {
         node_.arbiter.demoted(name());
         escalated_ = end.good() ? escalated_ : escalation::kill_engine;
-        serving_.reset(); // a stop that waited for the device can succeed now
+        services_.repeat(); // a stop that waited for the device can succeed now
         look();
     });
 }
@@ -658,6 +666,18 @@ void local_resource::demote(asker who) {
 
 void local_resource::forget(asker who) {
     if (promoting_.erase(who) + demoting_.erase(who) != 0) {
+        look();
+    }
+}
+
+void local_resource::restart(std::optional<std::size_t> step) {
+    services_.begin_restart(step);
+    look();
+}
+
+void local_resource::renew_services() {
+    if (!probed_.maintenance) {
+        services_.renew();
         look();
     }
 }

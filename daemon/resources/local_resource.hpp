@@ -9,47 +9,15 @@
 #include <set>
 #include <string>
 
-#include "daemon/arbiter/arbiter.hpp"
 #include "daemon/placement/duty.hpp"
-#include "daemon/placement/reports.hpp"
 #include "daemon/resources/engine_driver.hpp"
-#include "daemon/resources/node_ports.hpp"
+#include "daemon/resources/failure_backoff.hpp"
+#include "daemon/resources/node_situation.hpp"
 #include "daemon/resources/peer_departure.hpp"
 #include "daemon/resources/planned_move.hpp"
-#include "daemon/resources/resource_policy.hpp"
+#include "daemon/resources/service_control.hpp"
 
 namespace lockstep::daemon {
-
-using arbiter::node_id;
-using arbiter::node_set;
-
-// How this node is about to go, if it is.
-enum class departure : std::uint8_t {
-    none,
-    standby, // it runs nothing any more, and stays in sync
-    leaves,  // and leaves its peers
-};
-
-// What all resources of a node have in common. Outlives them.
-struct node_situation {
-    arbiter::arbiter& arbiter;
-    node_ports& ports;
-    node_id self = 0;
-    std::string name;                     // of this node, as the configuration has it
-    std::chrono::nanoseconds detection{}; // within which corosync notices that a node is lost
-    departure leaving = departure::none;
-    std::optional<arbiter::instant> majority_lost{}; // since when there is none
-    placement::reports reports{};
-};
-
-// As drbd.conf and lockstep.conf have it.
-struct resource_terms {
-    arbiter::resource_settings arbitration;
-    resource_policy policy;
-    bool protects = false;      // no acknowledged write can be missed
-    bool two_primaries = false; // allowed: who is primary is a cluster file system's matter
-    bool has_disk = true;
-};
 
 // What the probes of this node, and the reports of the others, have found.
 struct probed_facts {
@@ -109,13 +77,16 @@ public:
     // The node is about to leave its peers; or it stays, and may have left this one.
     void depart();
     void stay();
+    // Only for a resource that runs(). Without a step, those that are `with` it are restarted too.
+    void restart(std::optional<std::size_t> step);
+    // Makes changed services take effect now, by a restart if that is necessary.
+    void renew_services();
 
     // --- what is known ---
 
     const std::string& name() const { return terms_.arbitration.name; }
     const resource_terms& terms() const { return terms_; }
     bool is_mesh() const { return terms_.arbitration.is_mesh(); }
-    bool has_peer_among(const node_set& nodes) const;
     bool has_all_hosts() const; // of a mesh: connected, and with disks that are UpToDate
     const std::optional<arbiter::engine_facts>& engine() const { return engine_; }
     bool is_promoted() const; // the engine, and its device can be used
@@ -124,12 +95,17 @@ public:
     bool is_free() const;  // neither primary nor serving: the node may go
     bool has_left() const; // nor is it connected
     const arbiter::resource_record* record() const;
-    bool is_automatic() const;
+    bool is_automatic() const { return terms_.is_automatic(); }
     bool is_pacemakers() const { return terms_.policy.by == promotion::pacemaker; }
-    node_set hosts_with_disks() const;
-    bool is_free_of_services() const;
-    placement::choice chosen() const;
-    promoter::chain_facts services() const { return services_->facts(); }
+    node_set hosts_with_disks() const { return terms_.hosts_with_disks(); }
+    bool is_free_of_services() const { return services_.is_free(); }
+    const placement::decision& decision() const { return node_.plan.of(name()); }
+    placement::choice chosen() const { return decision().chosen; }
+    promoter::chain_facts services() const { return services_.facts(); }
+    const service_control& control() const { return services_; }
+    bool is_excluded() const { return terms_.policy.excludes(node_.name); }
+    // The resource that the start of its services waits for; empty if there is none.
+    std::string awaited() const { return node_.relations.awaited(*this, backoff_.has_run()); }
     const std::string& trouble() const {
         return probed_.obstacle.empty() ? trouble_ : probed_.obstacle;
     }
@@ -137,7 +113,7 @@ public:
     // The services are not known to work here, although the node is eligible again.
     const std::string& doubt() const { return doubt_; }
     // Why the services stay here against a request; empty if they do not.
-    const std::string& cancelled_move() const { return move_.cancellation(); }
+    std::string cancelled_move() const;
     bool is_in_maintenance() const { return probed_.maintenance; }
     bool must_step_down() const { return duty_.demote; }
     escalation escalated() const { return escalated_; }
@@ -146,16 +122,29 @@ public:
     std::chrono::nanoseconds settling_time() const;
     arbiter::instant wakes() const;
 
+    // --- for related resources ---
+
+    bool is_healthy() const;
+    bool wants_services() const { return wants_services_; }
+    bool holds_services() const; // they run, or have not stopped yet
+    bool is_to_stop() const;     // also if it has not looked at that yet
+    bool runs() const;
+    bool has_cancelled_move() const { return move_.is_cancelled(); }
+    // Its services were to stop only for another resource, and could not.
+    const std::string& stop_failure() const { return stop_failure_; }
+
 private:
     const arbiter::resource_record* last_record() const;
     placement::local_situation situation() const;
     bool is_able() const;
-    void make_services();
-    void serve(bool wanted);
+    bool is_kept() const;
+    void serve();
+    bool gives_up_stop();
+    bool awaits_demotion();
     arbiter::instant settled_at() const;
     void note_unreachable_primary();
     placement::duty with_patience(placement::duty due, const placement::local_situation& now);
-    bool is_healthy_primary() const;
+    bool is_healthy_primary() const { return is_serving() && is_healthy(); }
     bool is_planned_move() const;
     void follow_planned_move();
     void cancel_move(const std::string& because);
@@ -166,8 +155,7 @@ private:
     void promotion_ended(const engines::command_end& how);
     void wake_at(arbiter::instant& alarm, arbiter::instant when);
     bool is_taken_over() const;
-    // Pacemaker alone moves its resources, also away from a node that leaves.
-    departure leaving() const { return is_pacemakers() ? departure::none : node_.leaving; }
+    departure leaving() const;
     void try_again_later(const std::string& because);
 
     node_situation& node_;
@@ -177,19 +165,19 @@ private:
     std::set<asker> promoting_;
     std::set<asker> demoting_;
     placement::duty duty_;
-    std::unique_ptr<daemon::services> services_;
-    bool services_changed_ = false; // since they were made
-    std::optional<bool> serving_;   // as the services were told last
-    arbiter::instant serving_from_ = 0;
+    service_control services_;
+    bool wants_services_ = false; // duty_.serve, unless a relation or a restart stops them
+    bool waits_for_dependents_ = false;
+    std::string stop_failure_;
     bool is_stepping_down_ = false;
+    arbiter::instant demotion_shows_by_ = 0;
     bool could_not_step_down_ = false; // and is not tried again before a while
     peer_departure departure_;
     std::string trouble_; // why it can't run here for now
     std::string doubt_;
     std::string forced_; // precedes the reported trouble after a forced demotion
     planned_move move_;
-    unsigned troubles_ = 0;
-    arbiter::instant running_since_ = 0; // the services; 0: they do not run
+    failure_backoff backoff_;
     probed_facts probed_;
     escalation escalated_ = escalation::none;
     bool has_served_ = false;       // since the services were last stopped

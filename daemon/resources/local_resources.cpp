@@ -62,9 +62,27 @@ void local_resources::obey(const std::string& resource, arbiter::engine_command 
 }
 
 void local_resources::committed(const std::string& resource) {
-    if (local_resource* const local = find(resource)) {
+    if (resource == arbiter::configuration_record) {
+        look();
+    } else if (local_resource* const local = find(resource)) {
         local->look();
     }
+    node_.relations.look_at_cancelled();
+    follow_plan();
+}
+
+// The record or the report of one resource may change the decision about another.
+void local_resources::follow_plan() {
+    for (const std::string& each : node_.plan.take_changes()) {
+        if (local_resource* const local = find(each)) {
+            local->look();
+        }
+    }
+}
+
+void local_resources::set_loaded_configuration(std::uint64_t id) {
+    node_.loaded_configuration = id;
+    look();
 }
 
 void local_resources::configured(const node_set& members) {
@@ -96,7 +114,7 @@ void local_resources::majority_may_differ() {
 void local_resources::lost(const node_set& nodes) {
     for (const auto& [name, resource] : all_) {
         if (resource->engine() && resource->engine()->connected &&
-            resource->has_peer_among(nodes)) {
+            resource->terms().has_peer_among(nodes)) {
             node_.ports.run(name, engines::command::check_peer, [](const engines::command_end&) {});
         }
     }
@@ -125,6 +143,7 @@ void local_resources::look() {
     for (const auto& [name, resource] : all_) {
         resource->look();
     }
+    follow_plan();
     node_.ports.changed();
 }
 
@@ -218,7 +237,10 @@ known_of_resource local_resources::known_of(const std::string& resource,
         known.by = local.terms().policy.by;
         known.protects = local.terms().protects;
         known.two_primaries = local.terms().two_primaries;
-        known.chosen = local.chosen();
+        known.decision = local.decision();
+        known.awaited = local.is_primary() && !local.runs() ? local.awaited() : "";
+        known.is_excluded = local.is_excluded();
+        known.is_behind = node_.is_behind();
         known.trouble = local.trouble();
         known.engine = local.engine().value_or(arbiter::engine_facts{});
     }

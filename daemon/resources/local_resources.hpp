@@ -52,6 +52,7 @@ public:
     void set_detection(std::chrono::nanoseconds detection) { node_.detection = detection; }
     void leave(departure how);
     void forget(asker who);
+    void set_loaded_configuration(std::uint64_t id);
 
     // --- what is known ---
 
@@ -68,6 +69,8 @@ public:
                                std::function<std::string(node_id)> name_of) const;
 
 private:
+    void follow_plan();
+
     node_situation node_;
     by_name all_;
     std::map<std::string, arbiter::report::entry> told_; // to the members of this group

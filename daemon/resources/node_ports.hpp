@@ -27,6 +27,10 @@ public:
     virtual void stop() = 0;
     // Neither monitors nor changes them until the next start() or stop().
     virtual void pause() = 0;
+    // While starts are held, what runs goes on, but no step is started.
+    virtual void hold_starts(bool is_held) = 0;
+    // Stops and starts that step and the later ones.
+    virtual void restart(std::size_t step) = 0;
     // Writes back the file systems within a time limit, then local_resource::services_synced().
     virtual void sync() = 0;
     virtual promoter::chain_facts facts() const = 0;

@@ -7,14 +7,17 @@
 
 #include <fmt/format.h>
 
+#include "daemon/resources/relation_check.hpp"
+
 namespace lockstep::daemon {
 
 namespace {
 
 using settings::statement;
 
-constexpr std::array<std::string_view, 7> words = {
-    "promotion", "prefer", "move-back", "on-no-quorum", "services", "score-delay", "watchdog"};
+constexpr std::array<std::string_view, 12> words = {
+    "promotion", "prefer",    "move-back", "on-no-quorum", "services", "score-delay",
+    "watchdog",  "placement", "exclude",   "with",         "apart",    "after"};
 constexpr std::uint64_t score_delay_s_max = 3600;
 constexpr std::array<std::string_view, 4> sections = {"common", "resource", "fencing", "handlers"};
 
@@ -40,7 +43,28 @@ bool is_for_node(const statement& of) {
     return of.name() == "score-delay" || of.name() == "watchdog";
 }
 
+result<> take_nodes(const statement& of, std::vector<std::string>& into) {
+    if (of.words.size() == 1 || of.has_block) {
+        return fail(fmt::format("'{}' has names of nodes", of.name()), of.where,
+                    fmt::format("write: {} NODE...;", of.name()));
+    }
+    into.assign(of.words.begin() + 1, of.words.end());
+    return {};
+}
+
+result<> take_relation(const statement& of, const std::string& resource, resource_policy& into) {
+    if (resource.empty() || of.words.size() == 1 || of.has_block) {
+        return fail(fmt::format("'{}' relates one resource to others", of.name()), of.where,
+                    fmt::format("write: resource NAME {{ {} RESOURCE...; }}", of.name()));
+    }
+    auto& names = of.name() == "with" ? into.with : of.name() == "apart" ? into.apart : into.after;
+    names.insert(names.end(), of.words.begin() + 1, of.words.end());
+    return {};
+}
+
 result<> take(const statement& of, const std::string& resource, resource_policy& into) {
+    constexpr std::array<std::pair<std::string_view, bool>, 2> placements = {
+        {{"ordered", false}, {"spread", true}}};
     constexpr std::array<std::pair<std::string_view, promotion>, 3> promotions = {
         {{"manual", promotion::manual},
          {"self", promotion::self},
@@ -63,12 +87,14 @@ result<> take(const statement& of, const std::string& resource, resource_policy&
     if (of.name() == "move-back") {
         return keep(settings::flag_of(of), into.move_back);
     }
-    if (of.name() == "prefer" && of.words.size() > 1 && !of.has_block) {
-        into.prefer.assign(of.words.begin() + 1, of.words.end());
-        return {};
+    if (of.name() == "placement") {
+        return keep(one_of(of, placements), into.is_spread);
     }
-    if (of.name() == "prefer") {
-        return fail("'prefer' has names of nodes", of.where, "write: prefer NODE...;");
+    if (of.name() == "prefer" || of.name() == "exclude") {
+        return take_nodes(of, of.name() == "prefer" ? into.prefer : into.exclude);
+    }
+    if (of.name() == "with" || of.name() == "apart" || of.name() == "after") {
+        return take_relation(of, resource, into);
     }
     if (of.name() == "services" && !resource.empty()) {
         return keep(promoter::parse_services(of, resource), into.services);
@@ -128,6 +154,7 @@ result<> take_node_settings(const statement& common, std::chrono::seconds& score
 
 result<policies> policies::read(const std::vector<settings::statement>& document) {
     policies all;
+    std::map<std::string, std::string> places;
     for (const statement& each : document) {
         if (each.name() == "common") {
             if (auto taken = take_all(each, {}, all.common_); !taken) {
@@ -147,6 +174,7 @@ result<policies> policies::read(const std::vector<settings::statement>& document
             if (!is_new) {
                 return fail(fmt::format("resource {} is there twice", each.words[1]), each.where);
             }
+            places[each.words[1]] = each.where;
             if (auto taken = take_all(each, each.words[1], policy->second); !taken) {
                 return tl::unexpected(taken.error());
             }
@@ -154,7 +182,15 @@ result<policies> policies::read(const std::vector<settings::statement>& document
             return settings::unknown_word(each, sections);
         }
     }
-    return all;
+    return check_relations(all.resources_, places).map([&all] { return std::move(all); });
+}
+
+std::uint32_t resource_policy::rank_of(const std::string& node) const {
+    return static_cast<std::uint32_t>(std::ranges::find(prefer, node) - prefer.begin());
+}
+
+bool resource_policy::excludes(const std::string& node) const {
+    return std::ranges::count(exclude, node) != 0;
 }
 
 const resource_policy& policies::of(const std::string& resource) const {

@@ -34,11 +34,22 @@ struct resource_policy {
     bool move_back = false;           // to a better place, as soon as it is one again
     bool fail_without_quorum = false; // whoever waits for a frozen Primary gets errors
     std::vector<promoter::service_step> services;
+    bool is_spread = false;
+    std::vector<std::string> exclude{}; // names of nodes
+    // Names of resources. `with` also orders the start, as `after` does.
+    std::vector<std::string> with{};
+    std::vector<std::string> apart{};
+    std::vector<std::string> after{};
+
+    std::uint32_t rank_of(const std::string& node) const;
+    bool excludes(const std::string& node) const;
 };
 
 class policies {
 public:
     const resource_policy& of(const std::string& resource) const;
+    // The resources that have a section.
+    const std::map<std::string, resource_policy>& named() const { return resources_; }
     // How long a promotion score may take to settle, before Pacemaker hears of it.
     std::chrono::seconds score_delay() const { return score_delay_; }
     const std::string& watchdog() const { return watchdog_; } // the device; empty: none

@@ -175,9 +175,14 @@ result<std::vector<planned_file>> files_for(const answers& wanted, const survey&
     }
     if (wanted.failover == "lockstepd" &&
         !has_section(here.file(settings_file).value_or(""), wanted.resource)) {
-        all.push_back({settings_file,
-                       fmt::format("\nresource {} {{\n    promotion self;\n}}\n", wanted.resource),
-                       way::append});
+        // An existing cluster keeps its placement.
+        const bool is_first = here.ports.empty() || (here.ports.size() == 1 &&
+                                                     here.ports.begin()->second == wanted.resource);
+        all.push_back(
+            {settings_file,
+             fmt::format("{}\nresource {} {{\n    promotion self;\n}}\n",
+                         is_first ? "\ncommon {\n    placement spread;\n}\n" : "", wanted.resource),
+             way::append});
     }
     return all;
 }

@@ -77,7 +77,8 @@ std::vector<node_fault> cluster_faults(const cluster_evidence& seen) {
                      {"configuration", resource,
                       fmt::format("the hosts, services or placement differ from those on {}",
                                   seen.node.name),
-                      "Make drbd.conf and lockstep.conf equal, and run lockstep reload"}});
+                      "Run lockstep apply on the node whose files are right, or make them equal "
+                      "and run lockstep reload"}});
             }
         }
     }
@@ -109,6 +110,15 @@ std::uint32_t digest_of(const daemon::resource_terms& terms) {
     for (const promoter::service_step& each : terms.policy.services) {
         text += "\n" + each.name;
     }
+    // Without these settings the digest stays that of earlier releases.
+    const daemon::resource_policy& policy = terms.policy;
+    for (const auto& [word, names] : {std::pair{"with", &policy.with},
+                                      {"apart", &policy.apart},
+                                      {"after", &policy.after},
+                                      {"exclude", &policy.exclude}}) {
+        text += names->empty() ? "" : fmt::format("\n{} {}", word, fmt::join(*names, " "));
+    }
+    text += policy.is_spread ? "\nspread" : "";
     return crc32c(std::as_bytes(std::span(text)));
 }
 

@@ -30,6 +30,10 @@ void failover_timer::note_cause(const daemon::local_resource& resource,
         cause_ = "the administrator moved it";
     } else if (resource.chosen().because == placement::rule::back) {
         cause_ = "the preferred node is eligible again";
+    } else if (const auto because = resource.chosen().because;
+               because == placement::rule::with || because == placement::rule::apart) {
+        cause_ = (because == placement::rule::with ? "it runs with " : "it stays apart from ") +
+                 resource.decision().related;
     } else if (resource.is_pacemakers() && found->second.running && !found->second.primary) {
         cause_ = "Pacemaker demoted the node";
     } else if (const auto& said = found->second; !said.able) {

@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 
 #include "agent/status/forecast_json.hpp"
+#include "daemon/arbiter/codec.hpp"
 
 namespace lockstep::supervision {
 
@@ -16,6 +17,12 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(standby_order, node, standby)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(maintenance_order, resource)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(failover, time_ms, resource, from, to, cause, takeover_ms,
                                    promotion_ms, services_ms)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(restart_order, id, node, resource, step)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(reboot_order, id, node)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(order_result, id, problem)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(notice, id, event, resource, summary, text, topic, state)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(notices, all)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(notices_handled, ids, are_done)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(kept_notes, maintenance, history)
 static void to_json(json& /*to*/, const heartbeat& /*from*/) {}
 static void from_json(const json& /*from*/, heartbeat& /*to*/) {}
@@ -48,6 +55,9 @@ static void to_json(json& to, const node_health& from) {
     if (!from.takeovers.empty()) {
         to["takeovers"] = from.takeovers;
     }
+    if (!from.resyncs.empty()) {
+        to["resyncs"] = from.resyncs;
+    }
 }
 
 static void from_json(const json& from, node_health& to) {
@@ -61,12 +71,16 @@ static void from_json(const json& from, node_health& to) {
     if (from.contains("takeovers")) {
         from.at("takeovers").get_to(to.takeovers);
     }
+    if (from.contains("resyncs")) {
+        from.at("resyncs").get_to(to.resyncs);
+    }
 }
 
 namespace {
 
 constexpr std::array<const char*, std::variant_size_v<message>> kinds = {
-    "heartbeat", "exclusion", "health", "standby", "maintenance", "failover"};
+    "heartbeat", "exclusion", "health", "standby", "maintenance", "failover",
+    "restart",   "reboot",    "result", "notices", "handled"};
 
 template <std::size_t Index = 0>
 result<message> message_in(const json& from) {
@@ -101,6 +115,11 @@ std::string dump(const json& what) {
 }
 
 } // namespace
+
+std::uint8_t format_for(const message& what) {
+    return what.index() > message(failover{}).index() ? arbiter::codec_format_of_relations
+                                                      : arbiter::codec_format_of_supervision;
+}
 
 std::string encode(const message& what) {
     json text;

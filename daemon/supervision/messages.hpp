@@ -65,6 +65,7 @@ struct node_health {
     std::map<std::string, std::set<node_id>> unconnected; // the peers that each mesh lacks here
     std::map<std::string, std::uint32_t> settings;     // digests of what must be equal on all nodes
     std::map<std::string, takeover_outlook> takeovers; // by resource; none before release 0.3.0
+    std::map<std::string, unsigned> resyncs; // percent, of those that run to or from this node
 
     bool operator==(const node_health&) const = default;
 };
@@ -90,8 +91,49 @@ struct failover {
     std::uint64_t services_ms = 0;
 };
 
+// --- only for groups that know arbiter::codec_format_of_relations ---
+
+// The node answers with an order_result.
+struct restart_order {
+    std::uint64_t id = 0;
+    node_id node = 0;
+    std::string resource;
+    std::string step; // empty: all
+};
+struct reboot_order {
+    std::uint64_t id = 0;
+    node_id node = 0;
+};
+struct order_result {
+    std::uint64_t id = 0;
+    std::string problem; // empty: it is done
+};
+
+// Something that people are to be told; see notice_queue.hpp.
+struct notice {
+    std::uint64_t id = 0;
+    std::string event;    // one of handlers::cluster_events
+    std::string resource; // empty: it concerns a node
+    std::string summary;
+    std::string text;
+    // Several nodes may report that a topic has reached a state. Empty: only one node reports this.
+    std::string topic{};
+    std::string state{};
+};
+struct notices {
+    std::vector<notice> all;
+};
+struct notices_handled {
+    std::set<std::uint64_t> ids;
+    bool are_done = false; // else the next node is to try
+};
+
 using message =
-    std::variant<heartbeat, exclusion, node_health, standby_order, maintenance_order, failover>;
+    std::variant<heartbeat, exclusion, node_health, standby_order, maintenance_order, failover,
+                 restart_order, reboot_order, order_result, notices, notices_handled>;
+
+// The oldest format of a group in which it may be sent.
+std::uint8_t format_for(const message& what);
 
 // What a daemon keeps across restarts, besides the record.
 struct kept_notes {

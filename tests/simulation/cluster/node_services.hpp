@@ -36,6 +36,9 @@ public:
     void start(arbiter::instant not_before) override;
     void stop() override;
     void pause() override { ++*asked_; }
+    // These worlds have one resource, and nobody restarts it. relations_test.cpp covers both.
+    void hold_starts(bool is_held) override { LOCKSTEP_CHECK(!is_held); }
+    void restart(std::size_t /*step*/) override { start(0); }
     void sync() override;
     promoter::chain_facts facts() const override;
 

@@ -28,7 +28,7 @@ void member::committed(const std::string& resource) {
     const resource_record& record = *book->committed_resource(resource);
     in_.committed(*this, resource, record);
     if (around != nullptr) {
-        around->committed(id_, record);
+        around->committed_for(id_, resource, record);
     }
 }
 
@@ -36,8 +36,8 @@ void member::cluster_committed() {
     in_.committed(*this, "", *book->committed_cluster());
 }
 
-void member::command(const std::string& /*resource*/, engine_command what) {
-    around->command(id_, what);
+void member::command(const std::string& resource, engine_command what) {
+    around->command_for(id_, resource, what);
 }
 
 void member::answer(const std::string& /*resource*/, std::uint64_t request, fence_answer with) {

@@ -27,6 +27,14 @@ public:
     virtual void set_timer(node_id at, instant when) = 0;
     virtual instant now() const = 0;
     virtual void committed(node_id /*at*/, const resource_record& /*record*/) {}
+    // For surroundings with several resources.
+    virtual void command_for(node_id at, const std::string& /*resource*/, engine_command what) {
+        command(at, what);
+    }
+    virtual void committed_for(node_id at, const std::string& /*resource*/,
+                               const resource_record& record) {
+        committed(at, record);
+    }
     // The arbiter is about to be told so; or has been.
     virtual void configured(node_id /*at*/, const node_set& /*members*/) {}
     virtual void delivered(node_id /*at*/, node_id /*from*/, const message& /*what*/) {}

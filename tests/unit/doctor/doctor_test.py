@@ -241,7 +241,7 @@ echo ConsistsOf=postgresql@15-main.service""")
 
 def mounts_that_cover_each_other_are_named(case):
     def services(resource, *directories):
-        mounts = "".join(f"mount /dev/drbd0 {each} ext4; " for each in directories)
+        mounts = "".join(f"mount /dev/drbd{resource[1:]} {each} ext4; " for each in directories)
         return f"resource {resource} {{ services {{ {mounts}}} }}\n"
     case.fresh().change("lockstep", "^", services("r0", "/srv/data/logs", "/srv/data", "/srv/database"))
     case.finds("error", "lockstep:1: ", "covers /srv/data/logs", "mount /srv/data first")
@@ -250,6 +250,12 @@ def mounts_that_cover_each_other_are_named(case):
         on alpha { address 192.0.2.1:7790; } on beta { address 192.0.2.2:7790; } }"""
     said = case.examine().stdout
     assert "/srv/data/logs of resource r1 lies within /srv/data of resource r0" in said, said
+    case.texts["lockstep"] = ("common { promotion self; }\n" + services("r0", "/srv/data")
+                              + services("r1", "/srv/data/logs").replace("{", "{ with r0;", 1))
+    said = case.examine().stdout
+    assert "lies within" not in said and "lockstep:" not in said, said
+    case.fresh().change("lockstep", "^", services("r0", "/srv/data").replace("drbd0", "drbd1"))
+    case.finds("error", "lockstep:1: ", "mounts /dev/drbd1, which is none of its devices", "drbdadm sh-dev r0")
 
 
 def a_file_that_corosync_refuses_is_an_error(case):

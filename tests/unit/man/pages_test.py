@@ -131,7 +131,7 @@ class Programs:
 
 
 # Commands of lockstep that are a program of their own.
-SETUP_VERBS = ("certificates", "doctor", "from-cman")
+SETUP_VERBS = ("certificates", "doctor", "apply", "versions", "from-cman")
 # Of connect alone, and no part of net {}.
 NOT_IN_CONF = {"tentative", "discard-my-data", "alternate-address", "alternate-peer-address"}
 # The verbs of drbdmeta that its usage does not show.

@@ -1,5 +1,6 @@
 // On which node a resource is to be primary, and what a node does for that.
 #include "daemon/placement/duty.hpp"
+#include "daemon/placement/plan.hpp"
 #include "daemon/placement/reports.hpp"
 #include "unit/cmocka.hpp"
 
@@ -22,7 +23,13 @@ struct scene {
             reports[each].rank = each;
         }
     }
-    choice chosen() const { return choose({record, members, reports, all, automatic, back}); }
+    choice chosen() const {
+        resource_input input{"data", record, {}, {automatic, back}};
+        for (const auto& [node, said] : reports) {
+            input.replicas.push_back({node, said.able, said.rank});
+        }
+        return plan_cluster({{input}, members, all}).at("data").chosen;
+    }
     void is(std::optional<node_id> node, rule because) const {
         assert_true(chosen() == (choice{node, because}));
     }

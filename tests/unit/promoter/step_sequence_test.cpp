@@ -117,7 +117,7 @@ public:
         goes({"start a", "start b", "start c"});
         is(chain_state::running);
     }
-    const step_sequence& sequence() const { return sequence_; }
+    step_sequence& sequence() { return sequence_; }
 
     instant now{100h};
 
@@ -126,6 +126,19 @@ private:
     step_sequence sequence_;
     std::vector<step_order> under_way_;
 };
+
+void held_starts_wait_and_a_restart_is_no_failure(void**) {
+    chain its({"a", "b", "c"});
+    its.runs();
+    its.sequence().hold_starts(true);
+    its.is(chain_state::running);
+    its.sequence().restart(1);
+    its.goes({"stop c", "stop b"});
+    its.is(chain_state::waiting);
+    its.sequence().hold_starts(false);
+    its.goes({"start b", "start c"});
+    assert_int_equal(its.sequence().at(1).restarts, 0);
+}
 
 void started_in_order_and_stopped_in_reverse(void**) {
     chain its({"a", "b", "c"});
@@ -474,6 +487,7 @@ int main() {
     const CMUnitTest tests[] = {
         cmocka_unit_test(each_end_does_what_the_table_says),
         cmocka_unit_test(started_in_order_and_stopped_in_reverse),
+        cmocka_unit_test(held_starts_wait_and_a_restart_is_no_failure),
         cmocka_unit_test(without_steps_it_runs_and_is_stopped_at_once),
         cmocka_unit_test(addresses_wait_until_the_old_primary_is_silent),
         cmocka_unit_test(a_failed_start_is_tried_again_and_then_told),

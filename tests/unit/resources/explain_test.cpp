@@ -87,9 +87,9 @@ void who_places_it_comes_next(void**) {
     now.known.trouble.clear();
     now.known.by = promotion::manual;
     says(now.known, cause::manual, "record");
-    now.known.chosen = {beta, rule::moved};
+    now.known.decision.chosen = {beta, rule::moved};
     says(now.known, cause::elsewhere, "moved to beta by hand");
-    now.known.chosen = {};
+    now.known.decision.chosen = {};
     now.known.by = promotion::pacemaker;
     says(now.known, cause::pacemaker, "record");
     now.record.in_sync = {beta}; // Pacemaker could not promote it
@@ -108,25 +108,25 @@ void who_places_it_comes_next(void**) {
 
 void then_where_it_was_placed(void**) {
     scene now;
-    now.known.chosen = {std::nullopt, rule::held};
+    now.known.decision.chosen = {std::nullopt, rule::held};
     says(now.known, cause::held, "record");
-    now.known.chosen = {std::nullopt, rule::unknown_yet};
+    now.known.decision.chosen = {std::nullopt, rule::unknown_yet};
     says(now.known, cause::unknown_yet, "record");
-    now.known.chosen = {std::nullopt, rule::nobody};
+    now.known.decision.chosen = {std::nullopt, rule::nobody};
     says(now.known, cause::nobody_able, "beta: unit x: failed; beta: in sync, but offline");
     now.reports[alpha].running = true;
     now.record.in_sync = {beta};
     says(now.known, cause::nobody_able, "alpha: its data lacks acknowledged writes; beta:");
     now.record.in_sync = {alpha, beta};
-    now.known.chosen = {beta, rule::stays};
+    now.known.decision.chosen = {beta, rule::stays};
     says(now.known, cause::elsewhere, "runs on beta");
-    now.known.chosen = {beta, rule::failed};
+    now.known.decision.chosen = {beta, rule::failed};
     says(now.known, cause::elsewhere, "can run on beta");
-    now.known.chosen = {beta, rule::back};
+    now.known.decision.chosen = {beta, rule::back};
     says(now.known, cause::elsewhere, "beta is preferred");
-    now.known.chosen = {beta, rule::best};
+    now.known.decision.chosen = {beta, rule::best};
     says(now.known, cause::elsewhere, "beta is the best");
-    now.known.chosen = {alpha, rule::best};
+    now.known.decision.chosen = {alpha, rule::best};
     says(now.known, cause::commit, "record");
 }
 
@@ -171,6 +171,23 @@ void a_primary_that_is_frozen_says_by_what(void**) {
     says(now.known, cause::no_quorum, "record");
 }
 
+void the_relation_that_decides_is_named(void**) {
+    scene now;
+    now.known.decision = {{beta, rule::with}, "db"};
+    says(now.known, cause::elsewhere, "it runs with db, and the node of that group is beta");
+    now.known.decision = {{std::nullopt, rule::apart}, "db"};
+    says(now.known, cause::relation, "apart from db");
+    now.known.decision = {{alpha, rule::moved}, "db", false, "db"};
+    says(now.known, cause::relation, "db has not left its node");
+    now.known.is_behind = true;
+    says(now.known, cause::behind, "record");
+    now.known.is_excluded = true;
+    says(now.known, cause::excluded, "record");
+    now.known.is_primary = true;
+    now.known.awaited = "db";
+    says(now.known, cause::awaits, "it starts after db");
+}
+
 void every_cause_was_seen(void**) {
     assert_int_equal(seen.size(), causes);
 }
@@ -184,6 +201,7 @@ int main() {
         cmocka_unit_test(then_where_it_was_placed),
         cmocka_unit_test(a_record_that_is_missing_is_not_a_missing_majority),
         cmocka_unit_test(a_primary_that_is_frozen_says_by_what),
+        cmocka_unit_test(the_relation_that_decides_is_named),
         cmocka_unit_test(every_cause_was_seen),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);

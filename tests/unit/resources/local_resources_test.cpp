@@ -28,6 +28,8 @@ struct resource_services final : daemon::services {
     }
     void stop() override { state = chain_state::stopping; }
     void pause() override { state = chain_state::unknown; }
+    void hold_starts(bool /*is_held*/) override {}
+    void restart(std::size_t /*step*/) override { state = chain_state::starting; }
     void sync() override { ++syncs; }
     promoter::chain_facts facts() const override {
         promoter::chain_facts all;

@@ -59,12 +59,31 @@ void what_is_wrong_is_named(void**) {
             "promotion by Pacemaker");
 }
 
+void impossible_relations_are_refused(void**) {
+    const std::string self = "common { promotion self; }\n";
+    assert_true(read(self +
+                     "resource a { } resource b { with a; } resource c { with a b; apart d; }"
+                     "resource d { after c; exclude gamma; placement spread; }")
+                    .has_value());
+    refused(self + "resource a { with b; } resource b { after c; } resource c { with a; }",
+            "f:2: the start order has a cycle: a waits for b waits for c waits for a");
+    refused(self + "resource a { apart c; } resource b { with a; } resource c { with b; }",
+            "a is apart from c, but 'with' puts both on one node");
+    refused(self + "resource a { with a; }", "related to itself");
+    refused(self + "resource a { with bb; } resource b { }", "bb, which has no section");
+    refused(self + "resource a { after b; } resource b { promotion manual; }", "does not place b");
+    refused(self + "resource a { prefer x; exclude x; }", "prefers and excludes x");
+    refused("common { with a; }", "write: resource NAME { with RESOURCE...; }");
+    refused("common { placement even; }", "one of ordered, spread");
+}
+
 } // namespace
 
 int main() {
     const CMUnitTest tests[] = {
         cmocka_unit_test(a_resource_has_what_is_common_and_its_own),
         cmocka_unit_test(what_is_wrong_is_named),
+        cmocka_unit_test(impossible_relations_are_refused),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -1,0 +1,24 @@
+// `lockstep apply` and `lockstep versions`, on the node where they are typed.
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "kernel/base/error.hpp"
+
+namespace lockstep::daemon {
+
+struct apply_options {
+    std::uint64_t version = 0; // an earlier one; 0: the files of this node
+    bool is_dry_run = false;
+    bool is_confirmed = false;
+    bool is_forced = false; // in spite of doctor's errors
+};
+
+result<> apply_files(const apply_options& how);
+
+// Lists the versions. With one number it shows that version's change, and with two it compares
+// them.
+result<> show_versions(const std::vector<std::uint64_t>& numbers);
+
+} // namespace lockstep::daemon

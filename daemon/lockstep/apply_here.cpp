@@ -1,0 +1,283 @@
+#include "daemon/lockstep/apply_here.hpp"
+
+#include <algorithm>
+#include <iostream>
+#include <iterator>
+#include <set>
+#include <sstream>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <nlohmann/json.hpp>
+
+#include "agent/drbdadm/last_valid.hpp"
+#include "agent/drbdadm/load.hpp"
+#include "daemon/apply/installation.hpp"
+#include "daemon/apply/private_view.hpp"
+#include "daemon/doctor/checks.hpp"
+#include "daemon/fencing/settings.hpp"
+#include "daemon/handlers/rules.hpp"
+#include "daemon/lockstep/version_text.hpp"
+#include "daemon/process/run_to_end.hpp"
+#include "daemon/resources/resource_policy.hpp"
+
+namespace lockstep::daemon {
+
+namespace {
+
+constexpr std::size_t difference_bytes_max = std::size_t{32} << 10U;
+constexpr std::size_t findings_of_a_kind_max = 100;
+
+apply::root_files roots_of(const apply_here_options& how) {
+    return {how.files.drbd, how.files.lockstep};
+}
+
+// Without that variable drbdadm would use the last valid version in place of a wrong one.
+finished_program run_drbdadm(const apply_here_options& how, std::vector<std::string> words) {
+    words.insert(words.begin(), {"env", "-u", drbdadm::use_last_valid_variable, how.drbdadm, "-c",
+                                 how.files.drbd});
+    return run_to_end({std::move(words), {}, {}, std::chrono::seconds(150)});
+}
+
+// What `drbdadm adjust` would do to a running resource. A link that was disconnected and a disk
+// that was detached stay so, because an administrator or lockstepd has had a reason.
+struct adjustment {
+    std::string resource;
+    std::set<std::string> commands; // of drbdsetup
+    std::vector<std::string> options;
+    std::string problem;
+
+    bool has_any(std::initializer_list<const char*> names) const {
+        return std::ranges::any_of(names,
+                                   [this](const char* each) { return commands.contains(each); });
+    }
+};
+
+adjustment adjustment_of(const apply_here_options& how, const std::string& resource) {
+    const finished_program planned = run_drbdadm(how, {"--dry-run", "adjust", resource});
+    adjustment made{resource, {}, {}, planned.good() ? "" : planned.end.complaint};
+    std::istringstream lines(planned.output);
+    for (std::string line; std::getline(lines, line);) {
+        std::string program;
+        std::string command;
+        std::istringstream words(line);
+        words >> program >> command;
+        if (program.find("drbdsetup") != std::string::npos) {
+            made.commands.insert(command);
+        }
+    }
+    if (!made.has_any({"detach", "new-minor"}) && made.commands.erase("attach") != 0) {
+        made.commands.erase("resize");
+        made.options.emplace_back("--skip-disk");
+    }
+    if (!made.has_any({"disconnect", "new-peer", "new-path"}) &&
+        made.commands.erase("connect") != 0) {
+        made.options.emplace_back("--skip-net");
+    }
+    return made;
+}
+
+std::vector<adjustment> adjustments(const apply_here_options& how) {
+    std::vector<adjustment> all;
+    std::istringstream names(run_drbdadm(how, {"sh-list-adjustable", "all"}).output);
+    for (std::string name; std::getline(names, name);) {
+        if (!drbdadm::may_be_up(name)) {
+            continue;
+        }
+        if (adjustment made = adjustment_of(how, name);
+            !made.problem.empty() || (!made.commands.empty() && !made.has_any({"new-resource"}))) {
+            all.push_back(std::move(made));
+        }
+    }
+    return all;
+}
+
+class version_check {
+public:
+    version_check(const apply_here_options& how, apply::version wanted)
+        : how_(how), store_(how.files.state_directory), wanted_(std::move(wanted)) {}
+
+    std::string run() {
+        if (const auto tried = try_files(); !tried) {
+            add("refusals", tried.error().text());
+        } else if (check_syntax()) {
+            check_engines();
+            check_as_doctor();
+        }
+        return findings_.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+    }
+
+private:
+    void add(const char* kind, const std::string& text) {
+        if (nlohmann::json& list = findings_[kind]; list.size() < findings_of_a_kind_max) {
+            list.push_back(without_secrets(text, wanted_.files));
+        }
+    }
+
+    // From here on, this process and its children see the new files.
+    result<> try_files() {
+        const apply::file_set previous = apply::installed_files(store_);
+        const auto edited = apply::local_edits(previous, wanted_.files);
+        if (!edited) {
+            return tl::unexpected(edited.error());
+        }
+        for (const std::string& path : *edited) {
+            add("actions", fmt::format("{} would be replaced{}; a copy stays in {}", path,
+                                       previous.empty() ? "" : ", although it has a local edit",
+                                       store_.copies_directory(wanted_.number)));
+        }
+        std::set<std::string> paths;
+        for (const apply::file_set* const files : {&previous, &std::as_const(wanted_.files)}) {
+            std::ranges::transform(*files, std::inserter(paths, paths.end()),
+                                   [](const auto& each) { return each.first; });
+        }
+        const apply::file_set before = files_at(paths);
+        return apply::enter_private_view(paths)
+            .and_then([&] { return apply::write_files(previous, wanted_.files, roots_of(how_)); })
+            .and_then([&] { return apply::collect(roots_of(how_)); })
+            .map([&](const apply::file_set& in_use) { describe(before, files_at(paths), in_use); });
+    }
+
+    static apply::file_set files_at(const std::set<std::string>& paths) {
+        apply::file_set all;
+        for (const std::string& path : paths) {
+            if (auto file = apply::read_stored_file(path).value_or(std::nullopt)) {
+                all[path] = *std::move(file);
+            }
+        }
+        return all;
+    }
+
+    void describe(const apply::file_set& before, const apply::file_set& after,
+                  const apply::file_set& in_use) {
+        std::string text = difference_text(before, after);
+        if (text.size() > difference_bytes_max) {
+            text.resize(text.rfind('\n', difference_bytes_max) + 1);
+            text += "[the rest of the difference is not shown]\n";
+        }
+        findings_["difference"] = text;
+        for (const auto& [path, file] : in_use) {
+            if (!wanted_.files.contains(path)) {
+                add("warnings", path + " is not part of this version, and stays on this node");
+            }
+        }
+    }
+
+    // No option overrides these: the daemon or the handlers could not use the files.
+    bool check_syntax() {
+        const auto read = drbdadm::read_as_handler(how_.files.drbd, drbdadm::node_name());
+        for (const config::diagnostic& each : read.found.all()) {
+            if (each.severity == config::severity::error) {
+                add("refusals", each.text);
+            }
+        }
+        if (const auto good =
+                settings::read_document(how_.files.lockstep).and_then([&](const auto& text) {
+                    return policies::read(text)
+                        .and_then([&](const auto&) { return handlers::read_rules(text); })
+                        .and_then([&](const auto&) {
+                            return fencing::read_plan(text, how_.files.lockstep);
+                        });
+                });
+            !good) {
+            add("refusals", good.error().text());
+        }
+        for (const std::string& file : apply::links_files(how_.files.lockstep)) {
+            if (const auto listed = run_to_end(
+                    {{"drbdlinks", "-c", file, "list"}, {}, {}, std::chrono::seconds(30)});
+                !listed.good()) {
+                add("refusals",
+                    listed.end.complaint.empty() ? listed.end.text() : listed.end.complaint);
+            }
+        }
+        if (findings_.contains("refusals")) {
+            return false;
+        }
+        check_resource_list(read);
+        return !findings_.contains("refusals");
+    }
+
+    void check_resource_list(const drbdadm::node_configuration& read) {
+        for (const std::string& name : drbdadm::last_valid_copies::resources()) {
+            if (drbdadm::may_be_up(name) && read.find(name) == nullptr) {
+                add("refusals", fmt::format("resource {0} is up, but the new files lack it or this "
+                                            "host: first run drbdsetup down {0} here",
+                                            name));
+            }
+        }
+        for (const auto& each : read.doc.resources) {
+            if (!each->ignored && !drbdadm::may_be_up(each->name)) {
+                add("warnings",
+                    fmt::format("resource {0} is not up, and stays down; drbdadm up {0} "
+                                "starts it",
+                                each->name));
+            }
+        }
+    }
+
+    void check_engines() {
+        for (const adjustment& each : adjustments(how_)) {
+            if (!each.problem.empty()) {
+                add("refusals", each.problem);
+            } else if (each.has_any({"detach", "del-minor", "down"}) &&
+                       run_drbdadm(how_, {"role", each.resource}).output.starts_with("Primary")) {
+                add("refusals", fmt::format("resource {0} is Primary, and would lose a disk or a "
+                                            "device: first move it away by lockstep evict {0}",
+                                            each.resource));
+            } else {
+                add("actions", fmt::format("{}: would be adjusted ({})", each.resource,
+                                           fmt::join(each.commands, ", ")));
+            }
+        }
+    }
+
+    void check_as_doctor() {
+        doctor::findings found;
+        const doctor::setup all = read_setup(drbdadm::node_name(), how_.files, found);
+        doctor::examine(all, found);
+        for (const doctor::finding& each : found.all()) {
+            add(each.severity == doctor::severity::error ? "errors" : "warnings", each.what.text());
+        }
+    }
+
+    const apply_here_options& how_;
+    const apply::version_store store_;
+    apply::version wanted_;
+    nlohmann::json findings_ = nlohmann::json::object();
+};
+
+result<> adjust_engines(const apply_here_options& how) {
+    std::string problems;
+    for (const adjustment& each : adjustments(how)) {
+        std::vector<std::string> words = {"adjust"};
+        words.insert(words.end(), each.options.begin(), each.options.end());
+        words.push_back(each.resource);
+        // The output of drbdadm may have the command that failed, with its secrets.
+        if (!run_drbdadm(how, words).good()) {
+            problems += (problems.empty() ? "" : ", ") + each.resource;
+        }
+    }
+    return problems.empty() ? result<>{} : fail("drbdadm adjust has failed for " + problems);
+}
+
+} // namespace
+
+result<> apply_here(const apply_here_options& how) {
+    const apply::version_store store(how.files.state_directory);
+    if (how.action == "finish") {
+        return apply::finish_installation(store, roots_of(how));
+    }
+    if (how.action == "adjust") {
+        return adjust_engines(how);
+    }
+    if (std::uint64_t id = 0; how.action == "install") {
+        return (std::cin >> std::hex >> id) ? apply::install(store, id, roots_of(how))
+                                            : fail("the id of a version is missing");
+    }
+    const std::string bytes(std::istreambuf_iterator<char>(std::cin), {});
+    return apply::decode_version(bytes).map([&how](apply::version wanted) {
+        fmt::print("{}", version_check(how, std::move(wanted)).run());
+    });
+}
+
+} // namespace lockstep::daemon

@@ -1,0 +1,22 @@
+// `lockstep drain`: takes a node out of service for an upgrade or a reboot, and returns when it is
+// a replica again.
+#pragma once
+
+#include <chrono>
+#include <string>
+
+#include "kernel/base/error.hpp"
+
+namespace lockstep::daemon {
+
+struct drain_options {
+    std::string node;    // empty: this one
+    std::string command; // for the shell of this node
+    bool reboots = false;
+    std::chrono::seconds limit{}; // of each request; the waits for resyncs and the node have none
+};
+
+// After an error the node stays on standby, so that nothing starts on a half upgraded one.
+result<> drain(const drain_options& how);
+
+} // namespace lockstep::daemon

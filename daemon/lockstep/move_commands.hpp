@@ -1,0 +1,24 @@
+// What `lockstep standby`, `leave`, `evict` and `rebalance` do before they ask for the move: show
+// its effect, and wait while the node has the only good copy of a resource.
+#pragma once
+
+#include <chrono>
+#include <optional>
+#include <string>
+
+#include "agent/daemon_client/request.hpp"
+
+namespace lockstep::daemon {
+
+// Prints what the request would do. An error says why it would be refused. `is_real`: the request
+// follows, so the lines say what is done.
+result<> print_preview(const request& move, std::chrono::seconds limit, bool is_real = false);
+
+// The first resource that the request would stop, and why; empty if all would run afterwards.
+result<std::string> stopped_by(const request& move);
+
+// Waits while a resync creates a second copy, with progress on standard error, at most for `limit`.
+// An error: the move must not begin. A leave is never refused, because a shutdown has to end.
+result<> await_second_copies(const request& move, std::optional<std::chrono::seconds> limit);
+
+} // namespace lockstep::daemon

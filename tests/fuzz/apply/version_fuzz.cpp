@@ -1,0 +1,31 @@
+// Any bytes as a version of the configuration files, as a message about one, and as a file with
+// secrets.
+#include <algorithm>
+#include <cstdint>
+#include <cstdlib>
+#include <span>
+
+#include "daemon/apply/secrets.hpp"
+#include "daemon/apply/version.hpp"
+#include "kernel/base/bytes.hpp"
+#include "kernel/base/crc32c.hpp"
+
+extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+    using namespace lockstep;
+    const std::string text(reinterpret_cast<const char*>(data), size);
+    std::string framed = "LSCV\1" + text;
+    const std::uint32_t checksum = crc32c(std::as_bytes(std::span(framed)));
+    framed.resize(framed.size() + sizeof checksum);
+    store_big(reinterpret_cast<std::byte*>(framed.data() + framed.size() - sizeof checksum),
+              checksum);
+    const auto version = apply::decode_version(framed);
+    const auto message = apply::decode_message("LSCF" + text);
+    const apply::masked_text masked = apply::mask_secrets(text);
+    apply::hide_secrets(text, masked.secrets);
+    if ((version && apply::decode_version(apply::encode(*version)) != *version) ||
+        (message && apply::encode(*message) != "LSCF" + text) ||
+        std::ranges::count(masked.text, '\n') != std::ranges::count(text, '\n')) {
+        std::abort();
+    }
+    return 0;
+}

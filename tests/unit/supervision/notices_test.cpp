@@ -1,0 +1,98 @@
+// Which daemon delivers a notification, and which changes of a verdict get one.
+#include "daemon/supervision/notice_queue.hpp"
+#include "daemon/supervision/verdict_changes.hpp"
+#include "unit/cmocka.hpp"
+
+namespace {
+
+using namespace lockstep;
+using namespace lockstep::supervision;
+
+struct three_queues {
+    three_queues() { configured({1, 2, 3}); }
+    void configured(const node_set& members) {
+        for (node_id each = 1; each <= 3; ++each) {
+            queues[each - 1].configured(members.contains(each) ? members : node_set{});
+        }
+    }
+    void deliver(const auto&... message) {
+        for (notice_queue& each : queues) {
+            each.received(message...);
+        }
+    }
+    // How many notices each node would send now, as digits.
+    std::string senders() {
+        std::string digits;
+        for (notice_queue& each : queues) {
+            digits += std::to_string(each.take_due().fresh.size());
+        }
+        return digits;
+    }
+
+    notice_queue queues[3] = {notice_queue(1), notice_queue(2), notice_queue(3)};
+};
+
+void one_node_delivers_and_the_next_if_that_one_dies_or_declines(void**) {
+    three_queues all;
+    all.deliver(notice{7, "failover", "r0", "", ""}, second);
+    assert_string_equal(all.senders().c_str(), "100");
+    assert_string_equal(all.senders().c_str(), "000");
+    all.configured({2, 3});
+    assert_string_equal(all.senders().c_str(), "010");
+    all.configured({1, 2, 3});
+    all.deliver(node_id{2}, notices_handled{{7}, false});
+    assert_string_equal(all.senders().c_str(), "001");
+}
+
+void what_was_delivered_is_not_repeated_after_a_loss(void**) {
+    three_queues all;
+    all.deliver(notice{7, "failover", "r0", "", ""}, second);
+    all.deliver(node_id{1}, notices_handled{{7}, true});
+    all.configured({2, 3});
+    assert_string_equal(all.senders().c_str(), "000");
+}
+
+void a_state_that_several_nodes_report_is_delivered_once(void**) {
+    three_queues all;
+    std::uint64_t id = 0;
+    for (const char* const state : {"Not safe", "Not safe", "Safe", "Safe", "Not safe"}) {
+        all.deliver(notice{++id, "verdict", "r0", "", "", "verdict r0", state}, second);
+    }
+    assert_string_equal(all.senders().c_str(), "300");
+}
+
+void only_a_change_that_lasts_is_reported(void**) {
+    const status::verdict safe{urgency::none, status::takeover::automatic, "Safe."};
+    const status::verdict unsafe{urgency::soon, status::takeover::not_promised, "Not safe: why."};
+    verdict_changes changes;
+    instant now = 0;
+    const auto reports_within = [&](const status::verdict& verdict, unsigned seconds) {
+        std::string all;
+        for (; seconds > 0; --seconds) {
+            for (const notice& each : changes.observe({{"r0", verdict}}, now += second)) {
+                all += each.text;
+            }
+        }
+        return all;
+    };
+    assert_string_equal(reports_within(unsafe, 70).c_str(), "Not safe: why.");
+    changes = {};
+    assert_string_equal(reports_within(unsafe, 30).c_str(), "");
+    assert_string_equal(reports_within(safe, 1).c_str(), "");
+    assert_string_equal(reports_within(unsafe, 3).c_str(), "");
+    assert_string_equal(reports_within(safe, 20).c_str(), "");
+    assert_string_equal(reports_within(unsafe, 20).c_str(), "Not safe: why.");
+    assert_string_equal(reports_within(safe, 20).c_str(), "Safe.");
+}
+
+} // namespace
+
+int main() {
+    const CMUnitTest tests[] = {
+        cmocka_unit_test(one_node_delivers_and_the_next_if_that_one_dies_or_declines),
+        cmocka_unit_test(what_was_delivered_is_not_repeated_after_a_loss),
+        cmocka_unit_test(a_state_that_several_nodes_report_is_delivered_once),
+        cmocka_unit_test(only_a_change_that_lasts_is_reported),
+    };
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
+}
