@@ -10,6 +10,7 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <chrono>
 #include <csignal>
 #include <cstdint>
 #include <cstring>
@@ -104,8 +105,31 @@ public:
         return monitoring::page_state(now_);
     }
 
+    // A load balancer asks for each resource by itself, so one look answers many requests.
+    std::pair<unsigned, std::string> health_check(std::string_view resource) {
+        if (std::chrono::steady_clock::now() >= checked_until_) {
+            observer_.cluster().ask();
+            observer_.engines().look(checked_.resources, checked_.silent);
+            checked_.daemon = observer_.cluster().answer();
+            checked_until_ = std::chrono::steady_clock::now() + std::chrono::milliseconds(250);
+        }
+        const auto engine =
+            std::ranges::find(checked_.resources, resource, &control::snapshot::resource);
+        if (engine == checked_.resources.end()) {
+            return {MHD_HTTP_SERVICE_UNAVAILABLE,
+                    "no engine of that resource answers on this node\n"};
+        }
+        const std::string why = status::why_not_served_here(checked_.daemon, *engine);
+        return why.empty()
+                   ? std::pair<unsigned, std::string>(MHD_HTTP_OK,
+                                                      "the service runs on this node\n")
+                   : std::pair<unsigned, std::string>(MHD_HTTP_SERVICE_UNAVAILABLE, why + "\n");
+    }
+
 private:
     drbdmon::observer observer_;
+    drbdmon::scene checked_;
+    std::chrono::steady_clock::time_point checked_until_;
     drbdmon::scene now_;
     certificate_watch certificate_;
     monitoring::node_view measured_{{}, {}, LOCKSTEP_VERSION};
@@ -132,10 +156,17 @@ MHD_Result asked(void* node, MHD_Connection* by, const char* path, const char* m
                  const char* /*version*/, const char* /*upload*/, std::size_t* /*bytes*/,
                  void** /*state*/) {
     const std::string_view how = method;
+    const std::string_view what = path;
+    // HAProxy asks with OPTIONS by default.
+    if (constexpr std::string_view prefix = "/health/";
+        what.starts_with(prefix) && (how == MHD_HTTP_METHOD_GET || how == MHD_HTTP_METHOD_HEAD ||
+                                     how == MHD_HTTP_METHOD_OPTIONS)) {
+        auto [code, text] = static_cast<this_node*>(node)->health_check(what.substr(prefix.size()));
+        return reply(by, code, std::move(text), "text/plain; charset=utf-8");
+    }
     if (how != MHD_HTTP_METHOD_GET && how != MHD_HTTP_METHOD_HEAD) {
         return reply(by, MHD_HTTP_METHOD_NOT_ALLOWED, "only GET\n");
     }
-    const std::string_view what = path;
     if (what == "/metrics") {
         return reply(by, MHD_HTTP_OK, static_cast<this_node*>(node)->metrics());
     }

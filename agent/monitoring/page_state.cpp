@@ -74,12 +74,21 @@ json cluster_for_page(const status::cluster_status& cluster,
                                 {"primary", replica.primary},
                                 {"inSync", replica.current},
                                 {"connected", replica.connected},
-                                {"services", replica.services}});
+                                {"services", replica.services},
+                                {"running", replica.is_running},
+                                {"upToDate", replica.is_up_to_date},
+                                {"trouble", replica.trouble}});
+            if (replica.resync_percent) {
+                replicas.back()["resyncPercent"] = *replica.resync_percent;
+            }
         }
         const auto found = verdicts.find(each.name);
         const status::verdict judged = found != verdicts.end() ? found->second : status::verdict{};
         all["resources"].push_back({{"name", each.name},
                                     {"safe", judged.after_loss != status::takeover::not_promised},
+                                    {"urgency", static_cast<int>(judged.how)},
+                                    {"label", judged.label()},
+                                    {"group", each.group},
                                     {"sentence", judged.sentence},
                                     {"replicas", replicas}});
     }

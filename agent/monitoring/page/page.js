@@ -5,12 +5,16 @@
  *             peer?: string, waitsFor?: string, sync?: Sync}} Volume */
 /** @typedef {{name: string, role: string, urgency: number, label: string, sentence: string, volumes: Volume[]}} Resource */
 /** @typedef {{name: string, votes: number, online: boolean, standby: boolean, faults: string[]}} Voter */
-/** @typedef {{node: string, primary: boolean, inSync: boolean, connected: boolean, services: string}} Replica */
-/** @typedef {{majority: boolean, nodes: Voter[], history: string[],
- *             resources: {name: string, safe: boolean, sentence: string, replicas: Replica[]}[]}} Cluster */
+/** @typedef {{node: string, primary: boolean, inSync: boolean, connected: boolean, services: string,
+ *             running: boolean, upToDate: boolean, trouble: string, resyncPercent?: number}} Replica */
+/** @typedef {{name: string, urgency: number, label: string, group: string, sentence: string, replicas: Replica[]}} Row */
+/** @typedef {{majority: boolean, nodes: Voter[], history: string[], resources: Row[]}} Cluster */
 
 const LABELS = ["needs somebody", "not protected", "in sync", "safe"];
 const GRAPH_SECONDS = 120;
+const FILTER_FROM = 10; // resources
+const SENTENCES = 5; // the picture explains this many problems; each card has its own sentence
+const byName = new Intl.Collator(undefined, {numeric: true}).compare;
 
 /** @type {{at: number, written: number, synced: number}[]} */
 let samples = [];
@@ -59,10 +63,61 @@ function table(heads, rows) {
   return element("table", row("th", heads), ...rows.map(each => row("td", each)));
 }
 
+/** @type {(node: Voter, replica?: Replica) => HTMLElement} */
+function replicaCell(node, replica) {
+  if (!replica) return element("td", node.online ? "" : "?");
+  const {running, primary, services, connected, upToDate, resyncPercent} = replica;
+  const isSyncing = resyncPercent !== undefined;
+  const state = !running ? "" : isSyncing ? `sync ${resyncPercent} %` : !connected ? "not connected"
+    : !upToDate ? "not UpToDate" : "";
+  const words = [state, primary && services !== "none" && services].filter(Boolean);
+  const cell = element("td", !running ? "down" : primary ? "Primary" : "Secondary", element("small", words.join(", ")));
+  if (isSyncing) cell.append(Object.assign(element("progress"), {max: 100, value: resyncPercent}));
+  cell.className = primary ? "primary" : state || !running ? "behind" : "";
+  cell.title = replica.trouble;
+  return cell;
+}
+
+/** @type {(nodes: Voter[], row: Row, isExplained: boolean) => HTMLElement[]} */
+function pictureRows(nodes, {name, urgency, label, group, sentence, replicas}, isExplained) {
+  const head = element("th", name, element("small", group && group !== name ? `${label}, with ${group}` : label));
+  const rows = [element("tr", Object.assign(head, {scope: "row", title: sentence}),
+                        ...nodes.map(node => replicaCell(node, replicas.find(each => each.node === node.name))))];
+  if (isExplained) {
+    const why = Object.assign(element("th", sentence), {colSpan: nodes.length + 1});
+    rows.push(Object.assign(element("tr", why), {className: "why"}));
+  }
+  rows.forEach(each => each.dataset.urgency = urgency);
+  return rows;
+}
+
+/** @type {(cluster: Cluster|undefined, isWanted: (name: string) => boolean) => void} */
+function showPicture(cluster, isWanted) {
+  const place = document.getElementById("picture");
+  const rows = (cluster?.resources ?? []).filter(each => isWanted(each.name)).sort((one, other) =>
+    other.urgency - one.urgency || byName(one.group || one.name, other.group || other.name)
+    || (other.name === other.group) - (one.name === one.group) || byName(one.name, other.name));
+  const shown = JSON.stringify([cluster?.nodes, rows]);
+  if (place.dataset.shown === shown) return;
+  place.dataset.shown = shown;
+  place.replaceChildren();
+  if (!cluster) return;
+  const heads = cluster.nodes.map(({name, online, standby}) => {
+    const primaries = cluster.resources.filter(each => each.replicas.some(its => its.node === name && its.primary));
+    const state = !online ? "offline" : standby ? "standby" : "";
+    return Object.assign(element("th", name, element("small", state || `${primaries.length} Primary`)),
+                         {scope: "col", className: state});
+  });
+  const made = element("table", element("thead", element("tr", element("td"), ...heads)),
+    element("tbody", ...rows.flatMap((each, at) => pictureRows(cluster.nodes, each, each.urgency > 0 && at < SENTENCES))));
+  made.style.minWidth = `${4.5 * (heads.length + 1)}rem`;
+  place.append(made);
+}
+
 /** @type {(cluster?: Cluster) => void} */
 function showCluster(cluster) {
   const place = document.getElementById("cluster");
-  const shown = JSON.stringify(cluster ?? null);
+  const shown = JSON.stringify([cluster?.majority, cluster?.nodes, cluster?.history]);
   if (place.dataset.shown === shown) return;
   place.dataset.shown = shown;
   place.replaceChildren();
@@ -70,12 +125,6 @@ function showCluster(cluster) {
   place.append(element("h2", cluster.majority ? "Cluster" : "Cluster: no majority"),
     table(["node", "votes", "state", "faults"], cluster.nodes.map(each => [
       each.name, `${each.votes}`, !each.online ? "offline" : each.standby ? "standby" : "online", each.faults.join("; ")])));
-  for (const {name, replicas} of cluster.resources) {
-    place.append(element("h2", `Replicas of ${name}`),
-      table(["node", "role", "link", "in sync", "services"], replicas.map(each => [
-        each.node, each.primary ? "Primary" : "Secondary", each.connected ? "connected" : "not connected",
-        each.inSync ? "yes" : "no", each.services])));
-  }
   if (cluster.history.length) {
     place.append(element("h2", "Last failovers"), ...cluster.history.slice(-10).reverse().map(each => element("p", each)));
   }
@@ -102,6 +151,15 @@ function showGraph(volumes) {
 
 /** @type {(state: {node: string, time: string, changes: string[], resources: Resource[], cluster?: Cluster}) => void} */
 function show({node, time, changes, resources, cluster}) {
+  const filter = document.getElementById("filter");
+  const isWanted = name => name.includes(filter.value.trim());
+  filter.hidden = resources.length < FILTER_FROM && !filter.value;
+  filter.oninput = () => {
+    showPicture(cluster, isWanted);
+    showResources(resources.filter(each => isWanted(each.name)));
+  };
+  resources.sort((one, other) => other.urgency - one.urgency);
+  filter.oninput();
   showCluster(cluster);
   const counts = LABELS.map(word => [word, resources.filter(each => each.label === word).length])
     .filter(([, count]) => count).map(each => each.join(": ")).join(", ") || "no resource is up";
@@ -111,7 +169,6 @@ function show({node, time, changes, resources, cluster}) {
   say("time", time);
   say("lost", "");
   say("changes", changes.reverse().join("\n"));
-  showResources(resources.sort((one, other) => other.urgency - one.urgency));
   showGraph(resources.flatMap(each => each.volumes));
 }
 
