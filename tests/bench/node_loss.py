@@ -328,3 +328,44 @@ def many(bench):
         for which, when, goal in (("first", written[0], None), ("last", written[-1], 1.0)):
             bench.row(f"one node death with {MANY} resources, until a write to the {which}",
                       when - members, "ms", "5 s beyond detection", 5000, goal, below=True)
+
+
+def related_policy():
+    """Groups of four, in which each resource is with the one before it."""
+    return POLICY + "".join(f"resource r{index} {{ {f'with r{index - 1};' if index % 4 else ''} }}\n"
+                            for index in range(MANY))
+
+
+def death_of_many(pair, primary, policy):
+    """ms from the membership's change to a write to the last device. Ends with both nodes in sync."""
+    for node in pair.cluster.nodes:
+        node.write("/etc/lockstep.conf", policy)
+        node.run("lockstep", "reload")
+    survivor = pair.other(primary)
+    writer = pair.writer(survivor, *(f"/dev/drbd{index}" for index in range(MANY)))
+    began = now_ms()
+    primary.pull_plug()
+    last = max(written_ms(writer) for _ in range(MANY))
+    primary.clear_away()
+    took = last - membership_changed(pair.log(pair.gamma, began))
+    pair.trace(survivor, began)
+    primary.start()
+    primary.start_corosync()
+    pair.start_daemon(primary)
+    primary.run("drbdadm", "up", "all", seconds=LIMIT)
+    until(lambda: pair.placed(pair.gamma, survivor.id, [1, 2]), "all are in sync again", LIMIT)
+    return took
+
+
+def related(bench):
+    with many_resources(bench) as pair:
+        primary = pair.alpha
+        took = {POLICY: [], related_policy(): []}
+        for turn in range(bench.runs):
+            # Each policy meets both nodes.
+            for policy in sorted(took, reverse=turn % 2 == 1):
+                took[policy].append(death_of_many(pair, primary, policy))
+                primary = pair.other(primary)
+        without, within = map(statistics.median, took.values())
+        bench.row(f"one node death with {MANY} related resources, until a write to the last", within, "ms",
+                  "the same without relations", without, 1.2, below=True)

@@ -7,12 +7,12 @@ endforeach()
 
 # The nodes run what is installed in the build's stage: `prepare_stage` of tests/support/prepare.sh.
 # Each test has its own nodes and networks, and waits most of the time: they run beside each other.
-foreach(story IN ITEMS cluster pair three pacemaker)
+foreach(story IN ITEMS failover cluster pair three pacemaker)
   add_test(NAME demo_${story}
            COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/demo.py ${CMAKE_BINARY_DIR}/stage ${story} --tap)
   set_tests_properties(demo_${story} PROPERTIES LABELS cluster TIMEOUT 300 RESOURCE_LOCK demo)
 endforeach()
-lockstep_label(failover demo_cluster demo_three demo_pacemaker)
+lockstep_label(failover demo_failover demo_cluster demo_three demo_pacemaker)
 # `./check long` runs the whole matrix.
 add_test(NAME fault_matrix
          COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/matrix_scenarios.py ${CMAKE_BINARY_DIR}/stage
@@ -81,7 +81,7 @@ set_tests_properties(block_size PROPERTIES LABELS cluster TIMEOUT 200)
 add_test(NAME drbdmon
          COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/drbdmon_scenarios.py ${CMAKE_BINARY_DIR}/stage)
 set_tests_properties(drbdmon PROPERTIES LABELS cluster TIMEOUT 200)
-foreach(subject page setup)
+foreach(subject page setup apply relation spread)
   add_test(NAME ${subject}
            COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${subject}_scenarios.py ${CMAKE_BINARY_DIR}/stage)
   set_tests_properties(${subject} PROPERTIES LABELS cluster TIMEOUT 600)

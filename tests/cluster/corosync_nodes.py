@@ -144,12 +144,12 @@ class CorosyncCluster(Cluster):
     """`names`: of the nodes; their ids count from 1. `quorum`: more lines of that section. `token`:
     corosync's, in ms. `transport`: knet, as it is without a word; udpu starts with a tenth of the work,
     for clusters whose nodes die all the time. `real_time`: corosync is scheduled as it is without a word;
-    else with the highest ordinary priority, see start_corosync()."""
+    else with the highest ordinary priority, see start_corosync(). `encrypted`: with a new key."""
 
     node_type = CorosyncNode
 
     def __init__(self, name, stage, names, quorum="", programs=(), token=TOKEN, transport="knet",
-                 real_time=False, ring="address", **options):
+                 real_time=False, ring="address", encrypted=False, **options):
         super().__init__(name, stage, **options)
         self.names = names
         self.quorum = quorum
@@ -157,6 +157,7 @@ class CorosyncCluster(Cluster):
         self.token = token
         self.transport = transport
         self.real_time = real_time
+        self.key = os.urandom(128).hex() if encrypted else None
         self.ring = ring  # the attribute of a node that has corosync's address
 
     def __enter__(self):
@@ -166,6 +167,8 @@ class CorosyncCluster(Cluster):
         text = self.configuration(self.quorum)
         for node in self.nodes:
             node.put("etc/corosync/corosync.conf", text)
+            if self.key:
+                node.put("etc/corosync/authkey", self.key)
             for directory in ("var/lib/corosync", "var/log/corosync"):
                 os.makedirs(f"{node.directory}/up/{directory}", exist_ok=True)
             for program in self.programs:
@@ -190,8 +193,8 @@ class CorosyncCluster(Cluster):
     version: 2
     cluster_name: {self.hub}
     transport: {self.transport}
-    crypto_cipher: none
-    crypto_hash: none
+    crypto_cipher: {"aes256" if self.key else "none"}
+    crypto_hash: {"sha256" if self.key else "none"}
     token: {self.token}
     token_coefficient: 0
     interface {{

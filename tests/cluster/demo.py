@@ -1,5 +1,5 @@
 """Shows the main job on an embedded cluster, step by step; with `pacemaker`, as that does it; with `pair`,
-the device alone; with `three`, on three nodes."""
+the device alone; with `three`, on three nodes; with `cluster`, several related services."""
 
 import argparse
 import os
@@ -7,13 +7,15 @@ import signal
 import subprocess
 
 from demo_cluster import ClusterStory
+from demo_failover import FailoverStory
 from demo_pacemaker import PacemakerStory
 from demo_pair import PairStory
 from demo_steps import Steps
 from demo_three import ThreeStory
 from nodes import Failed, main, until
 
-STORIES = {"cluster": ClusterStory, "pacemaker": PacemakerStory, "pair": PairStory, "three": ThreeStory}
+STORIES = {"failover": FailoverStory, "cluster": ClusterStory, "pacemaker": PacemakerStory, "pair": PairStory,
+           "three": ThreeStory}
 
 
 def keep(story):
@@ -67,7 +69,7 @@ def report(steps, tap):
 def demo():
     parser = argparse.ArgumentParser(prog="demo", description=__doc__)
     parser.add_argument("stage", help="a tree as `cmake --install` with DESTDIR makes it")
-    parser.add_argument("what", nargs="?", choices=list(STORIES), default="cluster")
+    parser.add_argument("what", nargs="?", choices=list(STORIES), default="failover")
     parser.add_argument("--keep", action="store_true", help="leave the nodes running")
     parser.add_argument("--end", action="store_true", help="take away what --keep left running")
     parser.add_argument("--tap", action="store_true", help="name what was proven as TAP does")

@@ -1,11 +1,11 @@
-"""The same service as in demo_cluster.py, kept by Pacemaker: configured by the example for crm in
+"""The same service as in demo_failover.py, kept by Pacemaker: configured by the example for crm in
 conf/pacemaker."""
 
 import contextlib
 import os
 import time
 
-from demo_cluster import ADDRESS, DISK, HERE, HOST, LINKS, RESOURCE, Orders, make_filesystem
+from demo_failover import ADDRESS, DISK, HERE, HOST, LINKS, RESOURCE, Orders, make_filesystem
 from demo_steps import say, show, show_each
 from nodes import Failed, until
 from pacemaker_nodes import PacemakerCluster

@@ -63,7 +63,7 @@ class Demo:
 
 
 def interrupted_while_its_nodes_start_it_leaves_nothing(demo):
-    demo.end_at("cluster", "three nodes with corosync", signal.SIGINT)
+    demo.end_at("failover", "three nodes with corosync", signal.SIGINT)
 
 
 def terminated_during_the_first_sync_it_leaves_nothing(demo):
@@ -71,7 +71,7 @@ def terminated_during_the_first_sync_it_leaves_nothing(demo):
 
 
 def killed_with_a_mounted_filesystem_and_one_node_down_it_leaves_nothing(demo):
-    demo.end_at("cluster", "it is off", signal.SIGKILL)
+    demo.end_at("failover", "it is off", signal.SIGKILL)
 
 
 def what_keep_leaves_can_be_typed_into_and_taken_away(demo):

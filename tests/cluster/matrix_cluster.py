@@ -128,18 +128,6 @@ class MatrixNode(CorosyncNode):
         """Only there does it end with the sentence "Safe" or "Not safe"."""
         return self.on_terminal("lockstep", "status")
 
-    def on_terminal(self, *words):
-        ours, its = os.openpty()
-        with open(ours, "rb", buffering=0) as screen:
-            with open(its, "wb") as terminal, contextlib.suppress(Failed):
-                subprocess.run(self.command("NO_COLOR=1", "timeout", "3", *words), check=False,
-                               stdin=subprocess.DEVNULL, stdout=terminal, stderr=terminal)
-            text = b""
-            with contextlib.suppress(OSError):  # the end of a terminal is an error
-                while piece := screen.read(4096):
-                    text += piece
-            return text.decode()
-
     def says_safe(self):
         return "Safe: " in self.status_on_terminal()
 

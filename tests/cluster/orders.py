@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """A small database behind a service: it keeps orders, and confirms one when it is on the disk.
 
-    orders start|stop|status
+    orders start [PORT] | stop | status
 
 A client says "order NUMBER TEXT" and hears "kept NUMBER NODE"; an order that comes again is
 confirmed again. "show" is answered with all that is kept, a line each, and "end".
@@ -49,7 +49,7 @@ class Client(socketserver.StreamRequestHandler):
 def start():
     """Returns when clients are served."""
     open_data().close()
-    service = Service(("", PORT), Client)
+    service = Service(("", int(sys.argv[2]) if sys.argv[2:] else PORT), Client)
     child = os.fork()
     if child > 0:
         with open(PID, "w", encoding="ascii") as file:

@@ -12,6 +12,7 @@ from daemon_nodes import Daemons
 from daemon_scenarios import DISK
 from nodes import SLOWNESS, main, run_scenarios, until
 from pair import expect
+from service_cluster import refused
 
 # A file system, and a program whose number and place tell where it runs and that it is still the same.
 POLICY = """
@@ -100,6 +101,10 @@ def a_resource_starts_once_on_the_preferred_node(it):
     expect(it.starts(it.alpha) == ["alpha"], "it was started once")
     expect(it.explained(it.alpha) == "primary", "alpha says why")
     expect(it.explained(it.beta) == "elsewhere", "beta says why")
+
+
+def apply_is_refused_without_encryption(it):
+    refused(it.alpha, "lockstep", "apply", "--yes", saying="corosync-keygen")
 
 
 def services_go_on_when_a_daemon_is_restarted(it):
@@ -266,6 +271,7 @@ def run(stage):
         bad = run_scenarios([
             nothing_starts_before_the_resource_is_recorded,
             a_resource_starts_once_on_the_preferred_node,
+            apply_is_refused_without_encryption,
             services_go_on_when_a_daemon_is_restarted,
             a_survivor_starts_them,
             it_is_moved_by_hand,

@@ -15,6 +15,7 @@ from kept import kept
 from nodes import SLOWNESS, TREE, main, run, run_scenarios, until
 from pair import expect, same
 from released_scenarios import uses_padding
+from service_cluster import refused
 
 SERVICE = """services {{ command writer {{
     start "setsid flock /run/writer python3 -B {writer} {device} {blocks} $$ $(($(wc -l <{log}) + 1)) \
@@ -54,6 +55,9 @@ def install(it, node, stage, in_place):
     it.running.pop(node).process.wait(30 * SLOWNESS)
     it.start_daemon(node)
     it.whole()
+    old = [each.name for each in it.cluster.nodes if "versions" not in each.run("lockstep", "--help")]
+    if old and node.name not in old:
+        refused(node, "lockstep", "apply", "--yes", saying="upgrade " + ", ".join(old))
     if node in it.replicas:
         node.shell("drbdsetup restart-engine r0 && drbdadm wait-sync r0" if in_place else
                    "lockstep standby && drbdadm down r0 && drbdadm up r0 && lockstep online && drbdadm wait-sync r0")
