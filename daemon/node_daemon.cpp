@@ -272,7 +272,11 @@ void node_daemon::pass_on_order(node_id from, const supervision::message& what) 
     }
 }
 
+// Without encryption anybody on the network could send files and commands for root.
 void node_daemon::received(node_id from, const apply::message& what) {
+    if (!cluster_.is_encrypted) {
+        return;
+    }
     versions_.received(what);
     files_.received(from, what);
 }

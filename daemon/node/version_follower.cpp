@@ -163,7 +163,7 @@ void version_follower::store_version(const apply::message& what) {
 void version_follower::received(const apply::message& what) {
     if (what.what == message_kind::store) {
         store_version(what);
-    } else if (what.what == message_kind::want && env_.cluster.is_encrypted) {
+    } else if (what.what == message_kind::want) {
         if (const auto found = store_.load(what.id)) {
             group_.send(apply::message{message_kind::store, what.id, apply::encode(*found)});
         }
