@@ -49,7 +49,7 @@ pacemaker_packages="pacemaker pacemaker-cli-utils crmsh fence-agents"
 if ! grep -q '^VERSION_ID="12"' /etc/os-release; then
     # Each agent has a package of its own since Debian 13, and that of all brings 300 others.
     pacemaker_packages="${pacemaker_packages% *} fence-agents-apc fence-agents-apc-snmp fence-agents-dummy
-      fence-agents-ilo2 fence-agents-ipmilan fence-agents-redfish fence-agents-virsh"
+      fence-agents-ilo2 fence-agents-ipmilan fence-agents-pve fence-agents-redfish fence-agents-virsh"
 fi
 # All that unit tests call, or that the manual's examples name: another Debian has no more than these.
 unit_packages="drbd-utils libxml2-utils nbdkit libnbd-bin qemu-utils man-db groff-base git file systemd

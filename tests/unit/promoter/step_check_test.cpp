@@ -46,7 +46,7 @@ void finds(const std::string& text, const std::string& wanted) {
 void a_missing_program_agent_or_file_system_is_named(void**) {
     finds("command c { start \"true now\"; stop true; monitor true; }", "");
     finds("command c { start \"no_such now\"; stop true; monitor true; }", "no program no_such");
-    finds("ocf heartbeat:Dummy;", "");
+    finds("ocf heartbeat:Dummy { state /tmp/dummy.state; }", "");
     finds("ocf heartbeat:NoSuch;", "there is no agent");
     finds("ocf heartbeat:symlink;", "link");
     finds("mount /dev/drbd0 /srv tmpfs;", "");
