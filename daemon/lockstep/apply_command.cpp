@@ -145,7 +145,7 @@ result<> report_results(std::uint64_t number, const json& results) {
     std::vector<std::string> done;
     std::string problems;
     for (const auto& [node, problem] : results.items()) {
-        if (problem == "") {
+        if (problem.get<std::string>().empty()) {
             done.push_back(node);
         } else {
             problems += fmt::format("\non {}: {}", node, problem.get<std::string>());

@@ -7,7 +7,7 @@ namespace lockstep::daemon {
 
 constexpr std::chrono::seconds apply_helper_limit{300};
 
-void apply_helper::run(const std::string& action, std::string input, on_end ended) {
+void apply_helper::run(const std::string& action, std::string input, const on_end& ended) {
     std::error_code ignored; // the start then fails, and names the path
     const auto here = std::filesystem::read_symlink("/proc/self/exe", ignored);
     const program what{{here.parent_path().parent_path() / "lib/lockstep/lockstep-setup",

@@ -18,9 +18,9 @@ public:
 
     explicit apply_helper(const node_environment& env) : env_(env) {}
 
-    // `action`: check, install or adjust. A program that still runs is killed. `ended` is called by
-    // the loop.
-    void run(const std::string& action, std::string input, on_end ended);
+    // `action`: check, install, adjust or task. A program that still runs is killed. `ended` is
+    // called by the loop.
+    void run(const std::string& action, std::string input, const on_end& ended);
 
 private:
     const node_environment& env_;

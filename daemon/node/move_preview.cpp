@@ -25,7 +25,7 @@ std::string preview_text(const move_preview& what, const local_resources& resour
     for (const planned_change& each : what.changes) {
         if (!is_managed_by_pacemaker(resources, supervisor, each.resource)) {
             text["changes"].push_back(each.text(name_of));
-            if (!each.obstacle.empty() && text["first-stop"] == "") {
+            if (!each.obstacle.empty() && text["first-stop"].get<std::string>().empty()) {
                 text["first-stop"] = each.text(name_of);
             }
         }

@@ -22,11 +22,11 @@ void pending_requests::change_record(client_number who, const std::string& resou
 }
 
 void pending_requests::change_records(client_number who,
-                                      std::map<std::string, std::function<void()>> proposals,
+                                      const std::map<std::string, std::function<void()>>& proposals,
                                       condition done, reason refusal) {
     waiting_.push_back({who, std::move(done), {}, std::move(refusal)});
-    for (auto& [resource, propose] : proposals) {
-        waiting_.back().proposals.push_back({resource, std::move(propose)});
+    for (const auto& [resource, propose] : proposals) {
+        waiting_.back().proposals.push_back({resource, propose});
     }
     ports_.changed();
 }

@@ -25,7 +25,8 @@ public:
     void change_record(client_number who, const std::string& resource, condition done,
                        std::function<void()> propose, reason refusal = {});
     // The same for several records.
-    void change_records(client_number who, std::map<std::string, std::function<void()>> proposals,
+    void change_records(client_number who,
+                        const std::map<std::string, std::function<void()>>& proposals,
                         condition done, reason refusal);
     // The committed record. Null: there is none, and the request was refused for that.
     const arbiter::resource_record* record_for(client_number who, const std::string& resource);

@@ -94,7 +94,7 @@ bool placement_commands::has_arrived(const std::string& resource, node_id node) 
 
 // Once a move is in the record, somebody else may want the resource elsewhere. It is therefore
 // not proposed again.
-void placement_commands::move(client_number who, std::map<std::string, node_id> moves,
+void placement_commands::move(client_number who, const std::map<std::string, node_id>& moves,
                               std::vector<planned_change> changes) {
     std::vector<pending_requests::reason> cancellations;
     for (const auto& [resource, node] : moves) {
@@ -117,7 +117,7 @@ void placement_commands::move(client_number who, std::map<std::string, node_id> 
             }
         };
     }
-    pending_.change_records(who, std::move(proposals), done, [cancellations] {
+    pending_.change_records(who, proposals, done, [cancellations] {
         std::string why;
         for (auto each = cancellations.begin(); why.empty() && each != cancellations.end();
              ++each) {

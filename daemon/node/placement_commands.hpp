@@ -35,7 +35,7 @@ private:
     result<planned_eviction> eviction_of(const std::string& resource,
                                          std::optional<node_id> to) const;
     // `moves`: what the records get. The request ends when all of `changes` have arrived.
-    void move(client_number who, std::map<std::string, node_id> moves,
+    void move(client_number who, const std::map<std::string, node_id>& moves,
               std::vector<planned_change> changes);
     bool has_arrived(const std::string& resource, node_id node) const;
     node_namer namer() const;

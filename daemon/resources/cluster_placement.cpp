@@ -55,7 +55,7 @@ cluster_placement::input_of(const std::string& name, const arbiter::resource_rec
 
 bool cluster_placement::is_partly_started(const placement::resource_input& resource) const {
     const auto& said = reports_.of(resource.name);
-    const auto is_starting = [&](node_id node) {
+    const auto is_starting = [&](arbiter::node_id node) {
         const auto its = said.find(node);
         return input_.members.contains(node) &&
                (its == said.end() || (!its->second.able && its->second.trouble.empty()));
