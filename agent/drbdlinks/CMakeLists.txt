@@ -1,6 +1,6 @@
 lockstep_room(agent/drbdlinks
   SOURCES calls.cpp carry_out.cpp change.cpp command_line.cpp commands.cpp configuration.cpp
-          console.cpp files.cpp initialize.cpp look.cpp meta_data.cpp plan.cpp run_program.cpp
+          console.cpp files.cpp holders.cpp initialize.cpp look.cpp meta_data.cpp plan.cpp run_program.cpp
           selinux_context.cpp services.cpp status.cpp step.cpp
   DEPENDS kernel/base agent/config
   PRIVATE fmt::fmt)

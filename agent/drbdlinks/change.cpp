@@ -10,6 +10,7 @@
 
 #include "agent/drbdlinks/carry_out.hpp"
 #include "agent/drbdlinks/files.hpp"
+#include "agent/drbdlinks/holders.hpp"
 #include "agent/drbdlinks/look.hpp"
 #include "agent/drbdlinks/plan.hpp"
 #include "agent/drbdlinks/services.hpp"
@@ -134,7 +135,11 @@ int start(const invocation& how, const configuration& of, const console& to) {
             to.warn(done.error().text());
         }
     }
-    return changes.empty() || restart_services(of, to) ? 0 : 1;
+    const bool has_restarted = changes.empty() || restart_services(of, to);
+    if (!changes.empty()) {
+        warn_of_holders(of, how.suffix, to);
+    }
+    return has_restarted ? 0 : 1;
 }
 
 int stop(const invocation& how, const configuration& of, const console& to) {

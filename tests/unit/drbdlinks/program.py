@@ -167,6 +167,17 @@ def check_start_and_stop(b):
             and f"{HTTPD} is down" in again.stdout, again)
 
 
+def check_holders(b):
+    b.prepare()
+    with open(f"{HTTPD}/conf", encoding="ascii"):
+        start = b.run("start")
+    b.check("start names a process that keeps a local file open", start.returncode == 0
+            and f"process {os.getpid()} (python3) still uses the local files in {HTTPD}.drbdlinks" in start.stderr, start)
+    b.run("stop")
+    again = b.run("start")
+    b.check("and is silent once the file is closed", again.stderr == "", again)
+
+
 def check_absence(b):
     b.prepare(f"link('{PLACE}/etc/new')", f"link('{HTTPD}')")
     write(f"{SHARED}{PLACE}/etc/new", "shared")
@@ -480,7 +491,7 @@ def main():
     surroundings.enter()
     bench = Bench(program)
     for check in (check_command_line, check_ocf, check_by_ocf_tester, check_configuration,
-                  check_start_and_stop, check_absence, check_bind_mounts, check_what_it_did_not_make, check_selinux,
+                  check_start_and_stop, check_holders, check_absence, check_bind_mounts, check_what_it_did_not_make, check_selinux,
                   check_shared_mount, check_restarts, check_clean, check_mountpoint, check_status,
                   check_destinations, check_initialize, check_names, check_failures,
                   check_places, check_error_after_start):
