@@ -257,7 +257,8 @@ message describe_outcome(std::string_view object, const control::reply& end) {
     if (end.code > 100) {
         return refused_configuration(object, end);
     }
-    return {fmt::format("{}: {}\n{}{}", object, end.text, info_lines(end), hint(end.remedy)),
+    return {fmt::format("{}{}{}\n{}{}", object, object.empty() ? "" : ": ", end.text,
+                        info_lines(end), hint(end.remedy)),
             exit_usage};
 }
 

@@ -253,8 +253,10 @@ private:
                 one.answered = true;
                 one.deadline.reset();
                 kill_job(one);
-                answer(answer_of(one.id, ETIMEDOUT,
-                                 "the keeper's job " + one.name + " took too long and was killed"));
+                const std::string why =
+                    "the keeper's job " + one.name + " took too long and was killed";
+                log(log_severity::error, why);
+                answer(answer_of(one.id, ETIMEDOUT, why));
             }
         }
     }
