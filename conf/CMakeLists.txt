@@ -4,6 +4,7 @@ install(FILES drbd.conf.example drbd.conf drbd.d/global_common.conf drbdlinks.co
 install(DIRECTORY corosync monitoring pacemaker DESTINATION ${CMAKE_INSTALL_DOCDIR}/examples
         USE_SOURCE_PERMISSIONS)
 
+install(DIRECTORY recipes DESTINATION ${CMAKE_INSTALL_DATADIR}/lockstep)
 install(DIRECTORY systemd/ DESTINATION lib/systemd/system)
 install(DIRECTORY scripts/ DESTINATION lib/drbd/scripts USE_SOURCE_PERMISSIONS)
 install(PROGRAMS linstor/cat DESTINATION lib/drbd/linstor)

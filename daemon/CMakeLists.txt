@@ -13,7 +13,8 @@ file(CREATE_LINK ${CMAKE_CURRENT_SOURCE_DIR}/node ${own}/node SYMBOLIC)
 add_executable(lockstepd blocked_daemon.cpp configuration_watch.cpp daemon_runner.cpp disk_report.cpp lockstepd.cpp log.cpp
                missing_handlers.cpp node_daemon.cpp node_supervisor.cpp pacemaker_follower.cpp random.cpp
                resource_table.cpp service_manager.cpp status.cpp
-               node/apply_commands.cpp node/apply_helper.cpp node/move_preview.cpp node/notifier.cpp node/remote_orders.cpp
+               node/apply_commands.cpp node/apply_helper.cpp node/move_preview.cpp node/notifier.cpp node/remote_orders.cpp node/task_relay.cpp
+               node/shutdown_order.cpp
                node/version_follower.cpp node/arbiter_host.cpp node/corosync_listener.cpp node/engine_listener.cpp node/environment.cpp
                node/fence_peer_calls.cpp node/fencing_service.cpp node/group_link.cpp node/node_configuration.cpp
                node/node_notes.cpp node/pacemaker_refusal.cpp node/pacemaker_wishes.cpp node/pending_requests.cpp
@@ -32,7 +33,7 @@ install(TARGETS lockstepd RUNTIME DESTINATION ${CMAKE_INSTALL_SBINDIR})
 
 set(own ${CMAKE_BINARY_DIR}/rooms/lockstep/daemon/lockstep)
 file(MAKE_DIRECTORY ${own})
-foreach(header apply_command apply_here drain_command handler_commands move_commands setup_command status_view
+foreach(header add_command add_plan lvm_filter node_tasks apply_command apply_here drain_command handler_commands move_commands setup_command status_view
         this_host this_pacemaker this_setup version_text)
   file(CREATE_LINK ${CMAKE_CURRENT_SOURCE_DIR}/lockstep/${header}.hpp ${own}/${header}.hpp SYMBOLIC)
 endforeach()
@@ -50,12 +51,13 @@ if(LOCKSTEP_CORE)
 endif()
 add_executable(lockstep-setup lockstep/setup_command.cpp lockstep/setup_main.cpp lockstep/this_pacemaker.cpp
                lockstep/this_setup.cpp lockstep/this_host.cpp lockstep/apply_command.cpp lockstep/apply_here.cpp
-               lockstep/version_text.cpp)
+               lockstep/version_text.cpp lockstep/add_command.cpp lockstep/add_plan.cpp lockstep/node_tasks.cpp
+               lockstep/lvm_filter.cpp)
 target_include_directories(lockstep-setup PRIVATE ${CMAKE_BINARY_DIR}/rooms/lockstep
                            ${CMAKE_BINARY_DIR}/rooms/lockstepd)
 target_compile_definitions(lockstep-setup PRIVATE LOCKSTEP_VERSION="${PROJECT_VERSION}")
 target_link_libraries(lockstep-setup PRIVATE kernel_base kernel_tls agent_config agent_drbdadm daemon_cib
                       agent_drbdmon daemon_cman daemon_doctor daemon_fencing daemon_process daemon_promoter
-                      daemon_resources daemon_settings daemon_setup daemon_store daemon_apply daemon_handlers
+                      daemon_resources daemon_settings daemon_setup daemon_store daemon_apply daemon_handlers daemon_recipe
                       fmt::fmt nlohmann_json::nlohmann_json CLI11::CLI11)
 install(TARGETS lockstep-setup RUNTIME DESTINATION lib/lockstep)

@@ -63,10 +63,16 @@ result<> read_for(const std::string& node_name, const std::string& file, config:
 }
 
 configured_resource summary_of(const config::resource& of) {
+    std::map<unsigned, std::string> disks;
+    for (const config::volume& each : of.me->volumes) {
+        if (each.disk && !each.diskless()) {
+            disks[each.number] = *each.disk;
+        }
+    }
     return {of.name,         of.peer != nullptr ? of.peer->names : std::vector<std::string>{},
             protects(of),    says(of.net_options, "allow-two-primaries", "yes"),
             other_hosts(of), has_disk(*of.me),
-            of.is_mesh()};
+            of.is_mesh(),    std::move(disks)};
 }
 
 // Each resource of this node, from the file or else from its last valid copy. An error: the file is

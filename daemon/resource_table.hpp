@@ -25,6 +25,7 @@ struct configured_resource {
     std::vector<configured_host> mesh{}; // the other hosts, in a mesh
     bool has_disk = true;
     bool is_mesh = false;
+    std::map<unsigned, std::string> disks{}; // of this node, by volume
 };
 
 struct configured_resources {

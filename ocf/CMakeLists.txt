@@ -12,6 +12,7 @@ add_executable(lockstep-ocf-drbd main.cpp)
 target_link_libraries(lockstep-ocf-drbd PRIVATE ocf fmt::fmt)
 set_target_properties(lockstep-ocf-drbd PROPERTIES OUTPUT_NAME drbd)
 install(TARGETS lockstep-ocf-drbd RUNTIME DESTINATION ${agents}/lockstep)
+install(PROGRAMS service tickle DESTINATION ${agents}/lockstep)
 
 # Clusters that were configured for the original find this one under its name; and the original, put in
 # place of the link, runs on Lockstep with the file beside it. Where it is already, it stays.

@@ -40,6 +40,7 @@ FUZZERS = {
     "daemon/forecast/scheduler_report.hpp": "cib/scheduler_report_fuzz.cpp",
     "daemon/promoter/collective_unit.hpp": "promoter/collective_unit_fuzz.cpp",
     "daemon/promoter/service_settings.hpp": "promoter/service_settings_fuzz.cpp",
+    "daemon/recipe/recipe.hpp": "recipe/recipe_fuzz.cpp",
     "daemon/scores/attributes.hpp": "cib/cib_fuzz.cpp",
     "daemon/settings/document.hpp": "settings/settings_document_fuzz.cpp",
     "daemon/store/kept_file.hpp": "store/kept_file_fuzz.cpp",

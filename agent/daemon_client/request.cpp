@@ -21,7 +21,7 @@ struct verb_entry {
     bool needs_node;
 };
 
-constexpr std::array<verb_entry, 38> verbs = {{
+constexpr std::array<verb_entry, 39> verbs = {{
     {verb::status, "status", false, false},
     {verb::log, "log", false, false},
     {verb::reload, "reload", false, false},
@@ -60,6 +60,7 @@ constexpr std::array<verb_entry, 38> verbs = {{
     {verb::versions, "versions", false, false},
     {verb::check_version, "check-version", false, false},
     {verb::apply_version, "apply-version", false, false},
+    {verb::run_task, "run-task", false, false},
 }};
 
 const verb_entry& entry_of(verb what) {

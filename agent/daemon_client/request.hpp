@@ -59,6 +59,7 @@ enum class verb : std::uint8_t {
     versions,         // where the versions of `lockstep apply` are, and which is chosen
     check_version,    // on all nodes; `argument`: the path of an encoded version
     apply_version,    // likewise
+    run_task,         // on all nodes; `argument`: the path of a task, see node_tasks.hpp
 };
 
 // The answer to current if not. 0: it is, or there is no record.

@@ -111,7 +111,7 @@ result<message> decode_message(std::string_view bytes) {
     message made;
     made.what = static_cast<message::kind>(from.take<std::uint8_t>());
     made.id = from.take<std::uint64_t>();
-    if (!is_message(bytes) || !from.ok() || made.what > message::kind::installed ||
+    if (!is_message(bytes) || !from.ok() || made.what > message::kind::outcome ||
         from.remaining() > version_bytes_max) {
         return fail("this version does not know that message about the configuration files");
     }

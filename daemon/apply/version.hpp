@@ -49,6 +49,8 @@ struct message {
         stored,    // empty, or why the sender could not
         want,      // the sender lacks that version
         installed, // empty, or what has failed on the sender
+        task,      // for `lockstep add` and doctor, as JSON; the id is that of the request
+        outcome,   // of a task on the sender, as JSON
     };
 
     kind what = kind::check;

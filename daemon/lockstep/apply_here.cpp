@@ -17,6 +17,7 @@
 #include "daemon/doctor/checks.hpp"
 #include "daemon/fencing/settings.hpp"
 #include "daemon/handlers/rules.hpp"
+#include "daemon/lockstep/node_tasks.hpp"
 #include "daemon/lockstep/version_text.hpp"
 #include "daemon/process/run_to_end.hpp"
 #include "daemon/resources/resource_policy.hpp"
@@ -275,6 +276,11 @@ result<> apply_here(const apply_here_options& how) {
                                             : fail("the id of a version is missing");
     }
     const std::string bytes(std::istreambuf_iterator<char>(std::cin), {});
+    if (how.action == "task") {
+        return run_task_here(bytes, how.files).map([](const std::string& outcome) {
+            fmt::print("{}", outcome);
+        });
+    }
     return apply::decode_version(bytes).map([&how](apply::version wanted) {
         fmt::print("{}", version_check(how, std::move(wanted)).run());
     });

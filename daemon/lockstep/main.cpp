@@ -247,6 +247,7 @@ int main(int argc, char** argv) try {
     const CLI::App* setup = nullptr;
     for (const auto& [name, about] :
          {std::pair("setup", "sets up a pair, with or without a voter, interactively"),
+          std::pair("add", "makes the service of a recipe highly available"),
           std::pair("apply",
                     "checks this node's configuration files, and installs them on all nodes"),
           std::pair("versions", "lists or compares the applied versions of these files"),

@@ -1,6 +1,6 @@
-// lockstep-setup: `lockstep setup`, `apply`, `versions`, `certificates`, `doctor` and `from-cman`.
-// It is a program of its own, for what it reads needs libraries that the engines' handlers should
-// not wait for.
+// lockstep-setup: `lockstep setup`, `add`, `apply`, `versions`, `certificates`, `doctor` and
+// `from-cman`. It is a program of its own, for what it reads needs libraries that the engines'
+// handlers should not wait for.
 #include <unistd.h>
 
 #include <algorithm>
@@ -23,6 +23,7 @@
 #include "daemon/doctor/checks.hpp"
 #include "daemon/doctor/report.hpp"
 #include "daemon/fencing/settings.hpp"
+#include "daemon/lockstep/add_command.hpp"
 #include "daemon/lockstep/apply_command.hpp"
 #include "daemon/lockstep/apply_here.hpp"
 #include "daemon/lockstep/setup_command.hpp"
@@ -57,6 +58,20 @@ void add_setup(CLI::App& program, daemon::setup_options& into) {
     made->add_flag("--dry-run", into.dry_run, "Shows the plan, and ends");
 }
 
+void add_addition(CLI::App& program, daemon::add_options& into) {
+    CLI::App* const made =
+        program.add_subcommand("add", "makes the service of a recipe highly available");
+    made->add_option("RESOURCE", into.resource, "a new one, or one without services")->required();
+    made->add_option("--recipe", into.recipe, "its name, or the path of its file")->required();
+    made->add_option("--address", into.address, "of the service, as 192.0.2.10/24")->required();
+    made->add_option("--disk", into.disk,
+                     "for a new resource: each node that has it gets a replica");
+    made->add_option("--interface", into.interface, "by default the one in the address's network");
+    made->add_option("--directory", into.directory, "for the mount; by default /srv/RESOURCE");
+    made->add_flag("--yes", into.is_confirmed, "does not ask");
+    made->add_flag("--dry-run", into.is_dry_run, "shows the plan, and changes nothing");
+}
+
 // --- apply ---
 
 struct apply_arguments {
@@ -79,7 +94,7 @@ void add_apply(CLI::App& program, apply_arguments& into) {
         ->expected(0, 2);
     CLI::App* const here = program.add_subcommand("apply-here", "for lockstepd")->group("");
     here->add_option("ACTION", into.here.action)
-        ->check(CLI::IsMember({"check", "install", "finish", "adjust"}))
+        ->check(CLI::IsMember({"check", "install", "finish", "adjust", "task"}))
         ->required();
     here->add_option("--drbd-conf", into.here.files.drbd);
     here->add_option("--settings", into.here.files.lockstep);
@@ -164,6 +179,13 @@ int run_doctor(const doctor_options& how) {
     doctor::findings found;
     const doctor::setup all = daemon::read_setup(how.host, how.files, found);
     doctor::examine(all, found);
+    // Only a running cluster can compare its nodes, and only about its own files.
+    if (how.files.lockstep == daemon::setup_files().lockstep && !all.mounts.empty()) {
+        for (const error& each : daemon::differing_owners(
+                 daemon::run_on_all_nodes({"owners"}).value_or(daemon::task_outcomes{}))) {
+            found.error(each.where, each.what, each.remedy);
+        }
+    }
     if (!how.as_json) {
         print_cluster_health();
     }
@@ -237,17 +259,22 @@ int main(int argc, char** argv) {
     conversion_options converted;
     setup::certificate_order ordered;
     apply_arguments applied;
+    daemon::add_options added;
     CLI::App program("lockstep-setup: the set-up of a cluster", "lockstep");
     program.set_version_flag("--version", LOCKSTEP_VERSION);
     program.require_subcommand(1);
     add_setup(program, wanted);
+    add_addition(program, added);
     add_apply(program, applied);
     add_certificates(program, ordered);
     add_doctor(program, examined);
     add_conversion(program, converted);
     CLI11_PARSE(program, argc, argv);
-    if (program.got_subcommand("setup")) {
-        const result<> done = daemon::set_up(wanted, name_of_this_host());
+    if (program.got_subcommand("setup") || program.got_subcommand("add")) {
+        const result<> done = program.got_subcommand("add")
+                                  ? daemon::add_service(added, name_of_this_host())
+                                  : daemon::set_up(wanted, name_of_this_host());
+        std::fflush(stdout);
         return done ? 0 : complain(done.error());
     }
     if (program.got_subcommand("apply") || program.got_subcommand("apply-here") ||

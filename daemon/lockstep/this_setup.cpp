@@ -28,6 +28,7 @@
 #include "daemon/fencing/agent_run.hpp"
 #include "daemon/fencing/settings.hpp"
 #include "daemon/handlers/rules.hpp"
+#include "daemon/lockstep/lvm_filter.hpp"
 #include "daemon/lockstep/this_host.hpp"
 #include "daemon/mounts/mount_table.hpp"
 #include "daemon/process/run_to_end.hpp"
@@ -59,6 +60,7 @@ public:
         read_pacemaker();
         read_record();
         note_units();
+        check_lvm_filter(made_, into_);
         if (is_root_on_that_host()) {
             check_this_host(made_.drbd, into_);
         }
@@ -347,6 +349,8 @@ private:
                     made_.mounts.push_back({step.where, each->name, mount->device,
                                             mounts::real_path(mount->directory),
                                             followed_by(each->name)});
+                } else {
+                    note_boot_units(step);
                 }
             }
         }
@@ -357,6 +361,14 @@ private:
                     note_unit("Pacemaker, " + each.id, each.agent.substr(by_systemd.size()), true);
                 }
             }
+        }
+    }
+
+    // The earlier units of the agent are helpers, which it restarts.
+    void note_boot_units(const promoter::service_step& step) {
+        if (const auto units = promoter::units_of({&step, 1});
+            !units.empty() && starts_at_boot(units.back())) {
+            made_.boot_units.push_back({step.where, units.back()});
         }
     }
 

@@ -59,8 +59,12 @@ std::string apply_commands::versions_text() const {
 void apply_commands::asked(client_number who, const request& what) {
     if (what.what == verb::versions) {
         env_.reply(who, {0, versions_text()});
-    } else {
+    } else if (what.what != verb::run_task) {
         begin(who, what);
+    } else if (const std::string why = refusal(); !why.empty()) {
+        env_.refuse(who, why);
+    } else {
+        tasks_.begin(who, what.argument, book_.members());
     }
 }
 
@@ -89,6 +93,7 @@ void apply_commands::left(client_number who) {
 
 // A member that joins has missed the version. One that joins after the commit fetches it.
 void apply_commands::members_changed(const node_set& members) {
+    tasks_.members_changed(members);
     for (auto& [who, it] : attempts_) {
         it.awaited.erase_if([&members](node_id each) { return !members.contains(each); });
         if (it.is == attempt::stage::storing || it.is == attempt::stage::proposing) {
@@ -102,6 +107,7 @@ void apply_commands::members_changed(const node_set& members) {
 }
 
 void apply_commands::received(node_id from, const apply::message& what) {
+    tasks_.received(from, what);
     if (what.what == apply_kind::check) {
         checks_.push_back(what);
         if (checks_.size() == 1) {

@@ -11,6 +11,7 @@
 #include <optional>
 #include <string>
 
+#include "daemon/node/task_relay.hpp"
 #include "daemon/node/version_follower.hpp"
 
 namespace lockstep::daemon {
@@ -19,7 +20,7 @@ class apply_commands {
 public:
     apply_commands(const node_environment& env, local_resources& resources, group_link& group)
         : env_(env), resources_(resources), book_(resources.node().arbiter.book()), group_(group),
-          helper_(env) {}
+          helper_(env), tasks_(env, group) {}
 
     void asked(client_number who, const request& what);
     void left(client_number who);
@@ -60,6 +61,7 @@ private:
     std::map<client_number, attempt> attempts_;
     std::deque<apply::message> checks_; // the first is under way on this node
     apply_helper helper_;
+    task_relay tasks_;
 };
 
 } // namespace lockstep::daemon

@@ -52,6 +52,7 @@ result<> node_configuration::read() {
         serve(each, wanted->of(each.name), dropped->contains(each.name));
     }
     resources_.serve_only(names);
+    shutdown_order_.follow(*wanted);
     was_read_ = true;
     return {};
 }
@@ -97,6 +98,7 @@ void node_configuration::serve(const configured_resource& configured, const reso
     }
     terms.arbitration.is_single_host = configured.is_mesh && configured.mesh.empty();
     terms.has_disk = configured.has_disk;
+    terms.disks = configured.disks;
     terms.policy = policy;
     terms.protects = configured.protects;
     terms.two_primaries = configured.two_primaries;

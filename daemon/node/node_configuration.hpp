@@ -11,6 +11,7 @@
 #include "daemon/disk_report.hpp"
 #include "daemon/handlers/rules.hpp"
 #include "daemon/node/fencing_service.hpp"
+#include "daemon/node/shutdown_order.hpp"
 #include "daemon/resource_table.hpp"
 #include "daemon/supervision/messages.hpp"
 
@@ -20,7 +21,7 @@ class node_configuration {
 public:
     node_configuration(const node_environment& env, local_resources& resources,
                        fencing_service& fencing)
-        : env_(env), resources_(resources), fencing_(fencing) {}
+        : env_(env), resources_(resources), fencing_(fencing), shutdown_order_(env.loop) {}
 
     // After an error everything is as it was. The first call may use the last valid drbd.conf.
     result<> read();
@@ -42,6 +43,7 @@ private:
     const node_environment& env_;
     local_resources& resources_;
     fencing_service& fencing_;
+    shutdown_order shutdown_order_;
     bool was_read_ = false;
     std::chrono::milliseconds score_delay_{};
     std::string watchdog_;

@@ -28,6 +28,7 @@ static bool is_of_record(verb what) {
     case verb::restart:
     case verb::check_version:
     case verb::apply_version:
+    case verb::run_task:
         return true;
     default:
         return false;
@@ -106,6 +107,7 @@ void request_router::route(client_number who, const request& what, std::optional
     case verb::versions:
     case verb::check_version:
     case verb::apply_version:
+    case verb::run_task:
         return use_.files.asked(who, what);
     case verb::maintenance:
         return use_.placement.begin_maintenance(who, what.resource);

@@ -1,5 +1,7 @@
 #include "daemon/probes/resource_watch.hpp"
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -32,6 +34,12 @@ void resource_watch::examine(const daemon::local_resource& resource,
     context.must_step_down = resource.must_step_down();
     context.forced_demotion_failed = resource.escalated() == daemon::escalation::kill_engine;
     context.disk_is_being_probed = is_attaching_;
+    for (const auto& [volume, path] : resource.terms().disks) {
+        if (resource.engine() && !resource.engine()->up_to_date &&
+            ::access(path.c_str(), F_OK) != 0) {
+            context.missing_disks[volume] = path;
+        }
+    }
     found_ = supervisor_.examine(engine_.sample(), context, ports_.now());
     examine_interfaces(resource);
     examine_settings(resource);

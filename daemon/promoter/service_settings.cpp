@@ -7,6 +7,7 @@
 #include <charconv>
 #include <numeric>
 #include <optional>
+#include <sstream>
 #include <string_view>
 
 #include <fmt/format.h>
@@ -307,6 +308,27 @@ result<std::vector<service_step>> parse_services(const settings::statement& serv
         steps.push_back(*std::move(step));
     }
     return steps;
+}
+
+std::vector<std::string> units_of(std::span<const service_step> steps) {
+    std::vector<std::string> all;
+    for (const service_step& step : steps) {
+        if (const auto* const unit = std::get_if<unit_step>(&step.what)) {
+            all.push_back(unit->unit);
+        }
+        const auto* const agent = std::get_if<agent_step>(&step.what);
+        if (agent == nullptr || agent->provider != "lockstep" || agent->type != "service") {
+            continue;
+        }
+        for (const auto& [name, value] : agent->parameters) {
+            std::istringstream words(name == "units" ? value : "");
+            for (std::string word; words >> word;) {
+                all.push_back(word.substr(word.starts_with('-') ? 1 : 0) +
+                              (word.find('.') == std::string::npos ? ".service" : ""));
+            }
+        }
+    }
+    return all;
 }
 
 bool are_same(std::span<const service_step> steps, std::span<const service_step> others) {

@@ -100,6 +100,9 @@ struct service_step {
 result<std::vector<service_step>> parse_services(const settings::statement& services,
                                                  const std::string& resource);
 
+// The units of systemd that these steps run, by `unit` or by the agent lockstep:service.
+std::vector<std::string> units_of(std::span<const service_step> steps);
+
 // Whether they do the same, wherever that is written.
 bool are_same(std::span<const service_step> steps, std::span<const service_step> others);
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <chrono>
+#include <map>
 #include <optional>
 #include <string>
 
@@ -29,6 +30,7 @@ struct resource_terms {
     bool protects = false;      // no acknowledged write can be missed
     bool two_primaries = false; // allowed: who is primary is a cluster file system's matter
     bool has_disk = true;
+    std::map<unsigned, std::string> disks{}; // their paths, by volume
 
     bool is_automatic() const { return policy.by == promotion::self && protects && !two_primaries; }
     arbiter::placement_rules rules() const;

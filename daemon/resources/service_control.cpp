@@ -109,6 +109,7 @@ arbiter::report::service_state service_control::reported_state() const {
     case chain_state::stopped:
         return reported::stopped;
     case chain_state::looking:
+        return was_told_to_run() ? reported::starting : reported::stopping;
     case chain_state::waiting:
     case chain_state::starting:
         return reported::starting;

@@ -26,6 +26,7 @@ struct answers {
     std::array<member, 3> nodes;
     std::string failover; // manual, lockstepd, pacemaker
     std::string secure;   // yes, no
+    std::string token{};  // corosync's, in ms; empty: the usual one
 
     bool is_secure() const { return secure == "yes"; }
     std::span<const member> members() const {

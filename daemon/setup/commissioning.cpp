@@ -7,6 +7,9 @@
 #include <cerrno>
 #include <chrono>
 #include <cstdio>
+#include <filesystem>
+#include <map>
+#include <sstream>
 #include <thread>
 #include <utility>
 
@@ -16,6 +19,8 @@
 
 #include "agent/status/cluster_status.hpp"
 #include "daemon/process/run_to_end.hpp"
+#include "kernel/base/file_replacement.hpp"
+#include "kernel/base/text_file.hpp"
 
 namespace lockstep::setup {
 
@@ -35,32 +40,13 @@ result<> write_out(const planned_file& file) {
         ::renameat2(AT_FDCWD, file.path.c_str(), AT_FDCWD, aside.c_str(), RENAME_NOREPLACE) != 0) {
         return fail_errno(errno, "can't be made", aside);
     }
+    if (file.how != planned_file::way::append) {
+        return replace_file(file.path, file.text, {.mode = 0644});
+    }
     // lockstep.conf is the place for passwords.
-    const bool appends = file.how == planned_file::way::append;
-    const int to = ::open(file.path.c_str(),
-                          O_WRONLY | O_CREAT | O_SYNC | O_CLOEXEC | (appends ? O_APPEND : O_EXCL),
-                          appends ? 0600 : 0644);
-    if (to < 0) {
-        return fail_errno(errno, "can't be written", file.path);
-    }
-    const ssize_t written = ::write(to, file.text.data(), file.text.size());
-    const int problem = written < 0 ? errno : ENOSPC;
-    ::close(to);
-    return written == static_cast<ssize_t>(file.text.size())
-               ? result<>()
-               : fail_errno(problem, "can't be written", file.path);
-}
-
-result<> run_all(const std::vector<command>& commands) {
-    for (const command& words : commands) {
-        const std::string typed = fmt::format("{}", fmt::join(words, " "));
-        tell("+ " + typed);
-        if (const auto done = daemon::run_to_end({words, {}, {}}); !done.good()) {
-            return fail(done.output + done.end.text(), typed,
-                        "correct that, and repeat the same lockstep setup to continue");
-        }
-    }
-    return {};
+    const std::string path = std::filesystem::weakly_canonical(file.path);
+    return (std::filesystem::exists(path) ? read_file_unchanged(path) : std::string())
+        .and_then([&](const std::string& old) { return replace_file(path, old + file.text); });
 }
 
 std::string output_of(const command& words) {
@@ -77,6 +63,39 @@ void wait_for(const std::string& what, const auto& is_there) {
 status::cluster_status cluster_now() {
     return status::parse_cluster_status(output_of({"lockstep", "status", "--json"}))
         .value_or(status::cluster_status());
+}
+
+// Empty: all are there.
+std::string missing_daemons(const answers& wanted, const std::string& host) {
+    const auto status =
+        nlohmann::json::parse(output_of({"lockstep", "status", "--json"}), nullptr, false);
+    if (!status.contains("members") || status["members"].empty()) {
+        return "corosync or lockstepd does not run on this node, " + host;
+    }
+    if (status["members"].size() >= wanted.members().size()) {
+        return {};
+    }
+    std::map<std::string, unsigned> joined;
+    std::istringstream lines(output_of({"corosync-quorumtool", "-l"}));
+    for (std::string line; std::getline(lines, line);) {
+        std::istringstream words(line);
+        unsigned id = 0;
+        for (std::string word; (id != 0 || words >> id) && words >> word;) {
+            joined[word] = id;
+        }
+    }
+    std::vector<std::string> reasons;
+    for (const member& each : wanted.members()) {
+        if (!joined.contains(each.name)) {
+            reasons.push_back(fmt::format("corosync does not reach {}: run setup there, or compare "
+                                          "corosync.conf, authkey and the firewall",
+                                          each.name));
+        } else if (std::count(status["members"].begin(), status["members"].end(),
+                              joined[each.name]) == 0) {
+            reasons.push_back("lockstepd does not run on " + each.name);
+        }
+    }
+    return reasons.empty() ? "a daemon is joining" : fmt::format("{}", fmt::join(reasons, "\n  "));
 }
 
 bool has_record(const status::cluster_status& cluster, const std::string& resource) {
@@ -132,6 +151,20 @@ result<> connection_lost(const std::string& resource) {
     return fail("it does not connect to its peer", resource, "the log says why: journalctl -e");
 }
 
+} // namespace
+
+result<> run_all(const std::vector<command>& commands) {
+    for (const command& words : commands) {
+        const std::string typed = fmt::format("{}", fmt::join(words, " "));
+        tell("+ " + typed);
+        if (const auto done = daemon::run_to_end({words, {}, {}}); !done.good()) {
+            return fail(done.output + done.end.text(), typed,
+                        "correct that, and repeat the same command to continue");
+        }
+    }
+    return {};
+}
+
 // A first node that was installed anew meets a peer that has the data, and must not outrank it.
 result<> begin_first_sync(const answers& wanted, bool brings_data) {
     replica_states now;
@@ -156,8 +189,6 @@ result<> begin_first_sync(const answers& wanted, bool brings_data) {
     return run_all(commands);
 }
 
-} // namespace
-
 result<> carry_out(const plan& what) {
     if (result<> made = run_all(what.key_commands); !made) {
         return made;
@@ -173,8 +204,14 @@ result<> carry_out(const plan& what) {
 result<> join_the_others(const plan& what, const answers& wanted, const std::string& host) {
     const bool by_daemons = wanted.failover == "lockstepd";
     if (by_daemons) {
-        wait_for("corosync and lockstepd on all nodes",
-                 [&] { return cluster_now().members >= wanted.members().size(); });
+        std::string told;
+        wait_for("corosync and lockstepd on all nodes", [&] {
+            const std::string missing = missing_daemons(wanted, host);
+            if (std::exchange(told, missing) != missing && !missing.empty()) {
+                tell("  " + missing);
+            }
+            return missing.empty();
+        });
         if (result<> read = run_all({{"lockstep", "reload"}}); !read) {
             return read;
         }

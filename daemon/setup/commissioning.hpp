@@ -8,7 +8,11 @@
 
 namespace lockstep::setup {
 
+result<> run_all(const std::vector<command>& commands);
 result<> carry_out(const plan& what);
+
+// On the first node: waits for the peers, creates the records, and promotes a new disk by force.
+result<> begin_first_sync(const answers& wanted, bool brings_data);
 
 // Waits for the others as long as they take. Only the first node changes anything.
 result<> join_the_others(const plan& what, const answers& wanted, const std::string& host);

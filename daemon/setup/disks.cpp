@@ -1,6 +1,7 @@
 #include "daemon/setup/disks.hpp"
 
 #include <fcntl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -17,6 +18,7 @@
 #include "agent/drbdmeta/version_probe.hpp"
 #include "daemon/process/run_to_end.hpp"
 #include "daemon/setup/answers.hpp"
+#include "kernel/base/text_file.hpp"
 
 namespace lockstep::setup {
 
@@ -49,6 +51,15 @@ std::string lasting_name(const std::string& path) {
     return names.empty() ? path : *names.begin();
 }
 
+// LVM appends a suffix to the UUID of pools, and of other devices that are no volumes.
+bool is_internal_to_lvm(const std::string& kernel_name) {
+    const std::string uuid =
+        read_file_unchanged("/sys/class/block/" + kernel_name + "/dm/uuid").value_or("");
+    return uuid.starts_with("LVM-") && std::ranges::count(uuid, '-') > 1;
+}
+
+} // namespace
+
 result<std::set<std::string>> signatures_on(const std::string& path) {
     const auto said =
         daemon::run_to_end({{"wipefs", "--no-act", "--noheadings", "--output=TYPE", path}, {}, {}});
@@ -63,11 +74,17 @@ result<std::set<std::string>> signatures_on(const std::string& path) {
     return found;
 }
 
-} // namespace
+bool is_mounted_at(const std::string& device, const std::string& directory) {
+    struct stat of_device = {};
+    struct stat of_directory = {};
+    return ::stat(device.c_str(), &of_device) == 0 &&
+           ::stat(directory.c_str(), &of_directory) == 0 && S_ISBLK(of_device.st_mode) &&
+           of_device.st_rdev == of_directory.st_dev;
+}
 
 std::vector<unused_disk> unused_disks() {
     const auto said = daemon::run_to_end(
-        {{"lsblk", "--json", "--list", "--output=PATH,SIZE,FSTYPE,KNAME,PKNAME"}, {}, {}});
+        {{"lsblk", "--json", "--list", "--output=PATH,SIZE,FSTYPE,KNAME,PKNAME,RO"}, {}, {}});
     const auto listed = nlohmann::json::parse(said.output, nullptr, false);
     if (!listed.contains("blockdevices")) {
         return {};
@@ -84,7 +101,9 @@ std::vector<unused_disk> unused_disks() {
         const std::string path = text(each, "path");
         const bool may_be_ours =
             path.starts_with("/dev/loop") || path.find("ublk") != std::string::npos;
-        if (!may_be_ours && passed_over.insert(text(each, "kname")).second && is_free(path)) {
+        if (!may_be_ours && each.value("ro", nlohmann::json()) != true &&
+            !is_internal_to_lvm(text(each, "kname")) &&
+            passed_over.insert(text(each, "kname")).second && is_free(path)) {
             all.push_back({lasting_name(path), text(each, "size"), text(each, "fstype")});
         }
     }

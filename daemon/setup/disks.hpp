@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -16,6 +17,11 @@ struct unused_disk {
 };
 
 std::vector<unused_disk> unused_disks();
+
+// What wipefs finds there, such as "ext4" or "drbd".
+result<std::set<std::string>> signatures_on(const std::string& path);
+
+bool is_mounted_at(const std::string& device, const std::string& directory);
 
 enum class disk_content : std::uint8_t {
     nothing,

@@ -202,6 +202,10 @@ std::vector<question> questions_for(answers& into) {
     add_node(all, into, 2, "--third", "Node that only votes, or none");
     all.push_back({"--failover", "Failover: manual, lockstepd or pacemaker", &into.failover,
                    [&into](const survey& here) {
+                       if (const auto earlier = here.file(resource_file_of(into));
+                           earlier && earlier->find("lockstep fence-peer") != std::string::npos) {
+                           return "lockstepd";
+                       }
                        return here.has_pacemaker && !here.cluster.empty() ? "pacemaker"
                               : into.members().size() == 3                ? "lockstepd"
                                                                           : "manual";
@@ -216,6 +220,19 @@ std::vector<question> questions_for(answers& into) {
          [&into](const survey&) {
              return into.is_secure() || into.secure == "no" ? "" : "it has to be yes or no";
          }});
+    all.push_back({"--token",
+                   "Milliseconds after which corosync counts a silent node as lost",
+                   &into.token,
+                   {},
+                   [&into](const survey&) {
+                       unsigned time = 0;
+                       std::from_chars(into.token.data(), into.token.data() + into.token.size(),
+                                       time);
+                       return std::to_string(time) == into.token && time >= 200 && time <= 300'000
+                                  ? ""
+                                  : "it has to be a number from 200 to 300000";
+                   },
+                   true});
     all.push_back(number_question("--minor", "The N of /dev/drbdN", into.minor, into,
                                   {&survey::minors, 0, 0, (1U << 20) - 1}));
     all.push_back(

@@ -17,7 +17,7 @@ void add_units(plan& to, const answers& wanted, const survey& here) {
         to.commands.push_back({"systemctl", "enable", "drbd"});
     }
     if (wanted.failover == "lockstepd") {
-        if (here.cluster.empty()) {
+        if (here.cluster.empty() || !here.corosync_difference.empty()) {
             to.commands.push_back({"systemctl", "restart", "corosync"});
         }
         to.commands.push_back(
@@ -27,32 +27,41 @@ void add_units(plan& to, const answers& wanted, const survey& here) {
 
 } // namespace
 
+std::vector<command> commands_for_disk(const std::string& resource, const disk_use& use,
+                                       disk_content disk, std::uint64_t generation) {
+    std::vector<command> all;
+    command create{"drbdadm", "create-md", resource};
+    if (use.is_in_mesh) {
+        create.push_back(std::string("--max-peers=") + bitmap_slots);
+    }
+    if (disk == disk_content::nothing) {
+        all.push_back(create);
+    } else if (disk == disk_content::data) {
+        create.insert(create.begin() + 1, "--force");
+        all.push_back(create);
+        // Current before it meets its peer: then it is not overwritten even by one that was told to
+        // be the first as well.
+        all.push_back({"drbdmeta", "--force", use.minor, use.is_in_mesh ? "v09" : "v08", use.path,
+                       "internal", "set-gi", fmt::format("{:016X}:0:0:0:1:1", generation)});
+        if (use.is_in_mesh) {
+            all.back().emplace_back("--node-id=0");
+        }
+    }
+    all.push_back({"drbdadm", "adjust", resource});
+    return all;
+}
+
 plan plan_for(const answers& wanted, const survey& here, std::vector<planned_file> files,
               disk_content disk) {
     plan made{
         commands_for_keys(wanted, here), how_to_copy_keys(wanted, here), std::move(files), {}};
     if (!wanted.disk_of(here.host).empty()) {
-        command create{"drbdadm", "create-md", wanted.resource};
-        if (wanted.is_mesh()) {
-            create.push_back(std::string("--max-peers=") + bitmap_slots);
-        }
-        if (disk == disk_content::nothing) {
-            made.commands.push_back(create);
-        } else if (disk == disk_content::data) {
-            create.insert(create.begin() + 1, "--force");
-            made.commands.push_back(create);
-            // Current before it meets its peer: then it is not overwritten even by one that was
-            // told to be the first as well.
-            made.commands.push_back({"drbdmeta", "--force", wanted.minor,
-                                     wanted.is_mesh() ? "v09" : "v08", wanted.disk_of(here.host),
-                                     "internal", "set-gi",
-                                     fmt::format("{:016X}:0:0:0:1:1", here.generation)});
-            if (wanted.is_mesh()) {
-                made.commands.back().emplace_back("--node-id=0");
-            }
-            made.brings_data = true;
-        }
-        made.commands.push_back({"drbdadm", "adjust", wanted.resource});
+        made.commands = commands_for_disk(wanted.resource,
+                                          {.path = wanted.disk_of(here.host),
+                                           .minor = wanted.minor,
+                                           .is_in_mesh = wanted.is_mesh()},
+                                          disk, here.generation);
+        made.brings_data = disk == disk_content::data;
     }
     made.loads_clone = wanted.failover == "pacemaker" && here.has_crmsh;
     if (here.has_systemd) {
@@ -107,9 +116,9 @@ std::string what_comes_next(const plan& what, const answers& wanted) {
                                  "configure load update {}\nand then: lockstep doctor\n",
                                  pacemaker_file_of(wanted));
     }
-    return use + (wanted.failover == "lockstepd"
-                      ? "Configure its services in /etc/lockstep.conf: see lockstep.conf(5).\n"
-                      : "");
+    return use + (wanted.failover == "lockstepd" ? "Give it a service by lockstep add, or in "
+                                                   "/etc/lockstep.conf: see lockstep.conf(5).\n"
+                                                 : "");
 }
 
 } // namespace lockstep::setup

@@ -34,6 +34,14 @@ struct plan {
 std::string resource_file_of(const answers& wanted);
 std::string pacemaker_file_of(const answers& wanted);
 
+std::string resource_text(const answers& wanted);
+// The promotable clone ms_NAME, for `crm configure load`.
+std::string pacemaker_text(const answers& wanted);
+
+// They end with the resource up on this node. `generation` is for data that the disk has already.
+std::vector<command> commands_for_disk(const std::string& resource, const disk_use& use,
+                                       disk_content disk, std::uint64_t generation);
+
 // An error: something is in the way.
 result<std::vector<planned_file>> files_for(const answers& wanted, const survey& here);
 

@@ -14,49 +14,12 @@ namespace {
 constexpr const char* corosync_file = "/etc/corosync/corosync.conf";
 constexpr const char* settings_file = "/etc/lockstep.conf";
 
-std::string resource_text(const answers& wanted) {
-    std::string text =
-        fmt::format("resource \"{}\" {{\n    device minor {};\n    meta-disk internal;\n",
-                    wanted.resource, wanted.minor);
-    const std::string net =
-        std::string(wanted.failover != "manual" ? "protocol C; ping-int 1; " : "") +
-        (wanted.is_secure() ? "tls yes; " : "");
-    text += net.empty() ? "" : "    net { " + net + "}\n";
-    if (wanted.is_mesh()) {
-        // Pacemaker cannot stop a frozen service.
-        text += fmt::format("    options {{ quorum majority; {}}}\n",
-                            wanted.failover == "pacemaker" ? "on-no-quorum io-error; " : "");
-    } else if (wanted.failover != "manual") {
-        text += "    disk { fencing resource-and-stonith; }\n";
-        text += wanted.failover == "lockstepd"
-                    ? "    handlers { fence-peer \"lockstep fence-peer\"; }\n"
-                    : "    handlers {\n"
-                      "        fence-peer \"/usr/lib/drbd/crm-fence-peer.9.sh\";\n"
-                      "        after-resync-target \"/usr/lib/drbd/crm-unfence-peer.9.sh\";\n"
-                      "    }\n";
-    }
-    for (const member& each : wanted.replicas()) {
-        const std::string& address =
-            each.replication_address.empty() ? each.address : each.replication_address;
-        const bool is_six = address.find(':') != std::string::npos;
-        text += fmt::format(
-            "    on \"{}\" {{ {}disk \"{}\"; address {}:{}; }}\n", each.name,
-            wanted.is_mesh() ? fmt::format("node-id {}; ", &each - wanted.nodes.data()) : "",
-            each.disk, is_six ? "ipv6 [" + address + "]" : address, wanted.port);
-    }
-    if (wanted.is_mesh()) {
-        text += fmt::format("    connection-mesh {{ hosts \"{}\" \"{}\" \"{}\"; }}\n",
-                            wanted.nodes[0].name, wanted.nodes[1].name, wanted.nodes[2].name);
-    }
-    return text + "}\n";
-}
-
 std::string corosync_text(const answers& wanted) {
     std::string text = fmt::format(
         R"(totem {{
     version: 2
     cluster_name: lockstep
-    token: 1000
+    token: {}
     token_coefficient: 0
 {}}}
 quorum {{
@@ -67,6 +30,7 @@ logging {{
 }}
 nodelist {{
 )",
+        wanted.token.empty() ? "1000" : wanted.token,
         wanted.is_secure() ? "    crypto_cipher: aes256\n    crypto_hash: sha256\n" : "",
         wanted.members().size() == 2 ? "    two_node: 1\n" : "");
     unsigned id = 0;
@@ -80,22 +44,6 @@ nodelist {{
                             each.name, ++id, each.address);
     }
     return text + "}\n";
-}
-
-std::string pacemaker_text(const answers& wanted) {
-    return fmt::format(R"(primitive drbd_{0} ocf:lockstep:drbd params drbd_resource={0} \
-    op start timeout=240s interval=0 op stop timeout=100s interval=0 \
-    op promote timeout=120s interval=0 op demote timeout=90s interval=0 \
-    op notify timeout=90s interval=0 \
-    op monitor role=Promoted interval=10s timeout=20s \
-    op monitor role=Unpromoted interval=20s timeout=20s
-clone ms_{0} drbd_{0} meta promotable=true notify=true interleave=true clone-max={3}
-location ms_{0}-with-disks ms_{0} resource-discovery=never \
-    rule -inf: #uname ne {1} and #uname ne {2}{4}
-)",
-                       wanted.resource, wanted.nodes[0].name, wanted.nodes[1].name,
-                       wanted.replicas().size(),
-                       wanted.is_mesh() ? " and #uname ne " + wanted.nodes[2].name : "");
 }
 
 bool has_section(const std::string& settings, const std::string& resource) {
@@ -141,6 +89,59 @@ result<> check_names(const answers& wanted, const survey& here) {
 
 } // namespace
 
+std::string resource_text(const answers& wanted) {
+    std::string text =
+        fmt::format("resource \"{}\" {{\n    device minor {};\n    meta-disk internal;\n",
+                    wanted.resource, wanted.minor);
+    const std::string net =
+        std::string(wanted.failover != "manual" ? "protocol C; ping-int 1; " : "") +
+        (wanted.is_secure() ? "tls yes; " : "");
+    text += net.empty() ? "" : "    net { " + net + "}\n";
+    if (wanted.is_mesh()) {
+        // Pacemaker cannot stop a frozen service.
+        text += fmt::format("    options {{ quorum majority; {}}}\n",
+                            wanted.failover == "pacemaker" ? "on-no-quorum io-error; " : "");
+    } else if (wanted.failover != "manual") {
+        text += "    disk { fencing resource-and-stonith; }\n";
+        text += wanted.failover == "lockstepd"
+                    ? "    handlers { fence-peer \"lockstep fence-peer\"; }\n"
+                    : "    handlers {\n"
+                      "        fence-peer \"/usr/lib/drbd/crm-fence-peer.9.sh\";\n"
+                      "        after-resync-target \"/usr/lib/drbd/crm-unfence-peer.9.sh\";\n"
+                      "    }\n";
+    }
+    for (const member& each : wanted.replicas()) {
+        const std::string& address =
+            each.replication_address.empty() ? each.address : each.replication_address;
+        const bool is_six = address.find(':') != std::string::npos;
+        text += fmt::format(
+            "    on \"{}\" {{ {}disk \"{}\"; address {}:{}; }}\n", each.name,
+            wanted.is_mesh() ? fmt::format("node-id {}; ", &each - wanted.nodes.data()) : "",
+            each.disk, is_six ? "ipv6 [" + address + "]" : address, wanted.port);
+    }
+    if (wanted.is_mesh()) {
+        text += fmt::format("    connection-mesh {{ hosts \"{}\" \"{}\" \"{}\"; }}\n",
+                            wanted.nodes[0].name, wanted.nodes[1].name, wanted.nodes[2].name);
+    }
+    return text + "}\n";
+}
+
+std::string pacemaker_text(const answers& wanted) {
+    return fmt::format(R"(primitive drbd_{0} ocf:lockstep:drbd params drbd_resource={0} \
+    op start timeout=240s interval=0 op stop timeout=100s interval=0 \
+    op promote timeout=120s interval=0 op demote timeout=90s interval=0 \
+    op notify timeout=90s interval=0 \
+    op monitor role=Promoted interval=10s timeout=20s \
+    op monitor role=Unpromoted interval=20s timeout=20s
+clone ms_{0} drbd_{0} meta promotable=true notify=true interleave=true clone-max={3}
+location ms_{0}-with-disks ms_{0} resource-discovery=never \
+    rule -inf: #uname ne {1} and #uname ne {2}{4}
+)",
+                       wanted.resource, wanted.nodes[0].name, wanted.nodes[1].name,
+                       wanted.replicas().size(),
+                       wanted.is_mesh() ? " and #uname ne " + wanted.nodes[2].name : "");
+}
+
 std::string resource_file_of(const answers& wanted) {
     return "/etc/drbd.d/" + wanted.resource + ".res";
 }
@@ -155,6 +156,16 @@ result<std::vector<planned_file>> files_for(const answers& wanted, const survey&
             check_names(wanted, here).and_then([&] { return check_keys(wanted, here); });
         !good) {
         return tl::unexpected(good.error());
+    }
+    if (!wanted.token.empty() &&
+        (wanted.failover != "lockstepd" || (!here.cluster.empty() && wanted.token != here.token))) {
+        return fail("the token time is only for a new corosync.conf", "--token",
+                    "leave the option out; change the token in that file on all nodes");
+    }
+    if (wanted.failover == "lockstepd" && !here.corosync_difference.empty() &&
+        !here.runs_lone_corosync) {
+        return fail("corosync runs with another configuration: " + here.corosync_difference,
+                    corosync_file, "if the file is right: systemctl restart corosync");
     }
     std::vector<planned_file> all = {{resource_file_of(wanted), resource_text(wanted)}};
     if (wanted.failover == "pacemaker") {

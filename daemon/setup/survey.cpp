@@ -9,6 +9,8 @@
 #include <memory>
 #include <random>
 
+#include <fmt/format.h>
+
 #include "daemon/process/run_to_end.hpp"
 #include "kernel/base/text_file.hpp"
 #include "kernel/tls/files.hpp"
@@ -75,6 +77,33 @@ void note_numbers(const config::resource& resource, survey& into) {
     }
 }
 
+void compare_running_corosync(const doctor::corosync_conf& file, survey& into) {
+    const auto said = daemon::run_to_end(
+        {{"corosync-cmapctl", "totem.", "nodelist."}, {}, {}, std::chrono::seconds(30)});
+    if (!said.good()) {
+        return;
+    }
+    const auto compare = [&](const std::string& key, const std::string& wanted) {
+        const std::size_t line = ("\n" + said.output).find("\n" + key + " (");
+        const std::size_t value = line == std::string::npos ? line : said.output.find("= ", line);
+        const std::string running =
+            value == std::string::npos
+                ? ""
+                : said.output.substr(value + 2, said.output.find('\n', value) - value - 2);
+        if (running != wanted && into.corosync_difference.empty()) {
+            into.corosync_difference =
+                fmt::format("{} is '{}', and the file has '{}'", key, running, wanted);
+        }
+    };
+    compare("totem.cluster_name", file.cluster_name);
+    for (std::size_t at = 0; at < file.nodes.size(); ++at) {
+        compare(fmt::format("nodelist.node.{}.ring0_addr", at), file.nodes[at].address);
+    }
+    compare(fmt::format("nodelist.node.{}.ring0_addr", file.nodes.size()), "");
+    compare("totem.token", file.token ? std::to_string(file.token->count()) : "");
+    into.runs_lone_corosync = said.output.find("nodelist.node.1.") == std::string::npos;
+}
+
 } // namespace
 
 survey survey_of(const doctor::setup& configured) {
@@ -91,10 +120,15 @@ survey survey_of(const doctor::setup& configured) {
             nodes.size() == 1 && nodes[0].name == "node1" && nodes[0].address == "127.0.0.1";
         if (!here.has_example_cluster) {
             here.cluster = nodes;
+            const auto& token = configured.corosync->token;
+            here.token = token ? std::to_string(token->count()) : "";
+            compare_running_corosync(*configured.corosync, here);
         }
     }
     here.has_corosync = daemon::run_to_end({{"corosync", "-v"}, {}, {}}).good();
-    here.has_pacemaker = configured.pacemaker.has_value();
+    here.has_pacemaker =
+        configured.pacemaker &&
+        daemon::run_to_end({{"cibadmin", "--query", "--scope=nodes"}, {}, {}}).good();
     here.has_crmsh =
         here.has_pacemaker && daemon::run_to_end({{"crm", "--version"}, {}, {}}).good();
     here.has_systemd = std::filesystem::exists("/run/systemd/system");

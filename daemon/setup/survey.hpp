@@ -22,8 +22,11 @@ struct survey {
     // None also with Debian's example, whose only node is the loopback address.
     std::vector<doctor::corosync_node> cluster;
     bool has_example_cluster = false;
+    std::string token;               // of that file, in ms
+    std::string corosync_difference; // between the running corosync and the file
+    bool runs_lone_corosync = false; // it knows only this node, so a restart disturbs nobody
     bool has_corosync = false;
-    bool has_pacemaker = false;
+    bool has_pacemaker = false; // it runs
     bool has_crmsh = false;
     bool has_systemd = false;
     bool has_certificate = false; // for TLS

@@ -292,6 +292,12 @@ void engine_supervisor::examine_disk(const snapshot& state, const volume_snapsho
                              volume.backing_device, volume.disk_silent_ms / 1000),
                  volume});
         }
+    } else if (is_detached && !disk.has_hung && context.missing_disks.contains(volume.volume)) {
+        found.faults.push_back(
+            {"disk", resource_,
+             fmt::format("the disk {} does not exist", context.missing_disks.at(volume.volume)),
+             "Activate or connect it. After a boot drbd-late-disk waits for it; otherwise run "
+             "drbdadm attach there"});
     } else if (is_detached && (was_detached || disk.has_hung)) {
         examine_detached(disk, volume, now);
         found.faults.push_back(

@@ -38,7 +38,8 @@ struct engine_context {
     bool forced_demotion_failed = false;
     bool fence_handler_waits = false; // for an answer of this daemon
     bool peer_disk_hangs = false;
-    bool disk_is_being_probed = false; // by an earlier attach_disk
+    bool disk_is_being_probed = false;               // by an earlier attach_disk
+    std::map<unsigned, std::string> missing_disks{}; // paths that do not exist, by volume
 };
 
 struct remedy {

@@ -5,7 +5,7 @@ target_link_libraries(write_options PRIVATE kernel_options kernel_state agent_dr
 
 set(pages)
 foreach(name drbdadm.8 drbdlinks.8 drbdsetup.8 drbdmeta.8 drbd.conf.5 lockstep-engine.8 lockstepd.8
-        lockstep.8 lockstep.conf.5 ocf_lockstep_drbd.7 lockstep-fence-handler.8 drbd.service.8
+        lockstep.8 lockstep.conf.5 ocf_lockstep_drbd.7 ocf_lockstep_service.7 lockstep-fence-handler.8 drbd.service.8
         drbddisk.8 drbdmon.8 lockstep-exporter.8)
   set(page ${CMAKE_CURRENT_BINARY_DIR}/${name})
   add_custom_command(OUTPUT ${page}
@@ -42,6 +42,7 @@ also_named(drbd.service.8 drbd@.service.8 drbd@.target.8 drbd-configured.target.
 also_named(drbddisk.8 drbd.sh.8)
 also_named(lockstep-exporter.8 check_drbd.8 lockstep-exporter.service.8)
 also_named(drbdlinks.8 drbdlinks.conf.5 ocf_lockstep_drbdlinks.7 ocf_tummy_drbdlinks.7)
+also_named(ocf_lockstep_service.7 ocf_lockstep_tickle.7)
 also_named(ocf_lockstep_drbd.7 ocf_linbit_drbd.7)
 also_named(lockstep.8 lockstep-divergence.8 lockstep-scrub.8 lockstep-scrub.service.8 lockstep-scrub.timer.8)
 also_named(lockstep.8 lockstep-setup.8 lockstep-notify.8 notify.sh.8 notify-split-brain.sh.8

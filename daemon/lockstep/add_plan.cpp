@@ -1,0 +1,363 @@
+#include "daemon/lockstep/add_plan.hpp"
+
+#include <algorithm>
+#include <filesystem>
+#include <set>
+#include <sstream>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include "agent/status/cluster_status.hpp"
+#include "daemon/process/printable.hpp"
+#include "daemon/process/run_to_end.hpp"
+#include "daemon/recipe/service_texts.hpp"
+#include "daemon/resources/resource_policy.hpp"
+#include "daemon/setup/interview.hpp"
+#include "daemon/setup/network.hpp"
+#include "daemon/setup/plan.hpp"
+#include "kernel/base/text_file.hpp"
+
+namespace lockstep::daemon {
+
+namespace {
+
+// The administrator's own recipes take precedence.
+result<std::string> recipe_file(const std::string& name) {
+    if (name.find('/') != std::string::npos) {
+        return name;
+    }
+    std::set<std::string> known;
+    for (const char* const directory : {"/etc/lockstep/recipes", "/usr/share/lockstep/recipes"}) {
+        std::error_code ignored; // a missing directory has no recipes
+        for (const auto& each : std::filesystem::directory_iterator(directory, ignored)) {
+            if (each.path().filename() == name + ".conf") {
+                return each.path().string();
+            }
+            known.insert(each.path().stem());
+        }
+    }
+    return fail("there is no such recipe", printable_line(name),
+                fmt::format("give a path, or one of: {}", fmt::join(known, ", ")));
+}
+
+std::string first_free(const std::map<std::string, std::string>& taken, unsigned number) {
+    while (taken.contains(std::to_string(number))) {
+        ++number;
+    }
+    return std::to_string(number);
+}
+
+std::string quoted_block(const std::string& text) {
+    std::string made;
+    std::istringstream lines(printable(text));
+    for (std::string line; std::getline(lines, line);) {
+        made += "    " + line + "\n";
+    }
+    return made;
+}
+
+class add_planner {
+public:
+    add_planner(const add_options& how, const std::string& host)
+        : how_(how), host_(host), configured_(read_setup(host, files_, ignored_)),
+          here_(setup::survey_of(configured_)) {
+        const auto found = std::ranges::find(configured_.drbd.resources, how.resource,
+                                             [](const auto& each) { return each->name; });
+        existing_ = found != configured_.drbd.resources.end() ? found->get() : nullptr;
+    }
+
+    result<add_plan> plan() {
+        for (const auto step : {&add_planner::read_cluster, &add_planner::choose_device,
+                                &add_planner::read_recipe, &add_planner::compare_with_manager,
+                                &add_planner::survey_nodes, &add_planner::write_configuration}) {
+            if (const auto done = (this->*step)(); !done) {
+                return tl::unexpected(done.error());
+            }
+        }
+        return std::move(made_);
+    }
+
+private:
+    node_task& task() { return made_.preparation; }
+
+    result<> read_cluster() {
+        auto said = status::parse_cluster_status(
+            run_to_end({{"lockstep", "status", "--json"}, {}, {}}).output);
+        if (!said || !said->majority) {
+            return fail("lockstepd does not run with a majority, and it carries the work to the "
+                        "other nodes",
+                        {},
+                        "see lockstep status. In a new cluster: start lockstepd on all nodes, then "
+                        "run lockstep init, and lockstep add-node for each other node");
+        }
+        cluster_ = *std::move(said);
+        return settings::read_document(files_.lockstep)
+            .and_then(policies::read)
+            .map([this](const policies& all) {
+                policy_ = all.of(how_.resource);
+                is_for_pacemaker_ = policy_.by == promotion::pacemaker ||
+                                    (policy_.by == promotion::manual && here_.has_pacemaker);
+            });
+    }
+
+    result<> choose_device() {
+        task() = {"survey", how_.resource, {host_}, how_.disk, first_free(here_.minors, 0)};
+        if (!setup::consists_of(how_.resource, "._-", 48) || how_.resource == "all" ||
+            !setup::consists_of(how_.resource.substr(0, 1), "", 1)) {
+            return fail("a name has up to 48 letters and digits, with . _ - between them",
+                        printable_line(how_.resource));
+        }
+        if (existing_ == nullptr) {
+            return how_.disk.starts_with("/dev/") && setup::consists_of(how_.disk, "/._-:+=@", 255)
+                       ? result<>{}
+                       : fail("a new resource needs a path below /dev", "--disk",
+                              "name a disk that has this path on two or three nodes");
+        }
+        const config::host_section* const me = existing_->me;
+        if (me == nullptr || me->volumes.size() != 1 || me->volumes[0].diskless() ||
+            !me->volumes[0].minor || (!how_.disk.empty() && me->volumes[0].disk != how_.disk)) {
+            return fail("drbd.conf has this resource, but not with one such disk on this node",
+                        how_.resource, "take another name, or run this on a node with its disk");
+        }
+        task().minor = std::to_string(*me->volumes[0].minor);
+        for (const auto& each : existing_->hosts) {
+            if (each.get() != me && !each->volumes.empty() && !each->volumes[0].diskless()) {
+                task().nodes.push_back(each->names.front());
+            }
+        }
+        return {};
+    }
+
+    result<> read_recipe() {
+        const auto network = setup::network_of(how_.address, how_.interface);
+        const auto file = recipe_file(how_.recipe);
+        const auto text = file.and_then([](const auto& path) { return read_file_unchanged(path); });
+        if (!network || !text) {
+            return tl::unexpected(network ? text.error() : network.error());
+        }
+        address_ = network->address;
+        task().interface = network->interface;
+        recipe::values known = {
+            {"resource", how_.resource},
+            {"device", "/dev/drbd" + task().minor},
+            {"directory", how_.directory.empty() ? "/srv/" + how_.resource : how_.directory},
+            {"links", recipe::links_file_of(how_.resource)},
+            {"address", network->address},
+            {"length", std::to_string(network->length)},
+            {"network", network->network},
+            {"interface", network->interface}};
+        return recipe::parse_requirements(*text, *file)
+            .and_then([&](const recipe::requirements& needed) {
+                task().packages = needed.packages;
+                return check_packages(needed.packages).and_then([&] {
+                    for (const auto& [name, command] : needed.variables) {
+                        const auto said = run_to_end({{"/bin/sh", "-c", command}, {}, {}}).output;
+                        known.try_emplace(name, said.substr(0, said.find('\n')));
+                    }
+                    return recipe::fill_in(*text, *file, known);
+                });
+            })
+            .and_then([&](const std::string& filled) {
+                return recipe::parse_recipe(filled, *file, how_.resource);
+            })
+            .map([this](recipe::recipe read) {
+                made_.service = std::move(read);
+                task().links = made_.service.links;
+                task().disabled = made_.service.disabled;
+                task().files = recipe::node_files(made_.service, how_.resource, is_for_pacemaker_);
+            });
+    }
+
+    const cib::collection* clone() const {
+        return configured_.pacemaker ? configured_.pacemaker->clone_of(how_.resource) : nullptr;
+    }
+
+    result<> compare_with_manager() {
+        made_.is_configured =
+            is_for_pacemaker_
+                ? configured_.pacemaker && configured_.pacemaker->find_collection(
+                                               recipe::group_of(how_.resource)) != nullptr
+                : !policy_.services.empty();
+        if (made_.is_configured) {
+            return is_for_pacemaker_ || promoter::are_same(policy_.services, made_.service.steps)
+                       ? result<>{}
+                       : fail("lockstep.conf has other services for this resource", how_.resource,
+                              "take another name, or edit that file and run lockstep apply");
+        }
+        if (is_for_pacemaker_ && !here_.has_crmsh) {
+            return fail("Pacemaker does not run, or crmsh is missing", {}, "apt-get install crmsh");
+        }
+        if (std::ranges::count(here_.addresses, address_) != 0) {
+            return fail("this node has that address already", address_,
+                        "the service needs an address of its own");
+        }
+        return check_directory().and_then([this] { return check_existing(); });
+    }
+
+    result<> check_directory() const {
+        const std::string& directory = made_.service.mount().directory;
+        std::error_code missing;
+        return std::filesystem::is_empty(directory, missing) || missing ||
+                       setup::is_mounted_at(made_.service.mount().device, directory)
+                   ? result<>{}
+                   : fail("the mount would hide the files in this directory", directory,
+                          "choose an empty one by --directory");
+    }
+
+    result<> check_existing() const {
+        const auto* const state = cluster_.find(how_.resource);
+        if (existing_ == nullptr || (!how_.disk.empty() && clone() == nullptr)) {
+            return {};
+        }
+        if (is_for_pacemaker_) {
+            return run_to_end({{"drbdadm", "role", how_.resource}, {}, {}})
+                           .output.starts_with("Primary")
+                       ? result<>{}
+                       : fail("this node is not its Primary", how_.resource,
+                              "run the command on the promoted node, or move the resource here");
+        }
+        return state != nullptr && state->recorded && state->protects
+                   ? result<>{}
+                   : fail("lockstepd cannot fail this resource over", how_.resource,
+                          "lockstep explain " + how_.resource + " says what is missing");
+    }
+
+    result<> survey_nodes() {
+        if (made_.is_configured) {
+            return {};
+        }
+        return run_on_all_nodes(task()).and_then([this](task_outcomes all) -> result<> {
+            for (const doctor::corosync_node& each : here_.cluster) {
+                if (!all.contains(each.name)) {
+                    return fail("this node's daemon is offline", each.name,
+                                "start corosync and lockstepd there");
+                }
+                if (existing_ == nullptr && each.name != host_ && all[each.name].has_disk) {
+                    task().nodes.push_back(each.name);
+                }
+            }
+            if (!how_.disk.empty() &&
+                (!all[host_].has_disk || task().nodes.size() < 2 || task().nodes.size() > 3)) {
+                return fail("this node and one or two others must have such a disk", how_.disk,
+                            "create it there; for other layouts, see drbd.conf(5)");
+            }
+            std::erase_if(all, [this](const auto& each) {
+                return std::ranges::count(task().nodes, each.first) == 0;
+            });
+            return problems_in(all);
+        });
+    }
+
+    // A new resource uses the networks and the encryption of an existing one.
+    void choose_replicas() {
+        setup::answers& it = made_.replicas;
+        it = {how_.resource,
+              task().minor,
+              first_free(here_.ports, 7789),
+              {},
+              is_for_pacemaker_ ? "pacemaker" : "lockstepd",
+              here_.has_certificate ? "yes" : "no"};
+        it.nodes[2].name = "none";
+        for (std::size_t at = 0; at < task().nodes.size(); ++at) {
+            const std::string& name = task().nodes[at];
+            const auto listed =
+                std::ranges::find(here_.cluster, name, &doctor::corosync_node::name);
+            it.nodes.at(at) = {
+                name, here_.address_of(listed != here_.cluster.end() ? listed->address : name),
+                how_.disk};
+            for (const auto& resource : configured_.drbd.resources) {
+                for (const auto& host : resource->hosts) {
+                    if (host->has_name(name) && host->address) {
+                        it.nodes.at(at).replication_address = host->address->host;
+                    }
+                }
+            }
+        }
+    }
+
+    result<> write_configuration() {
+        task().action = "prepare";
+        task().enabled = {"drbdlinksclean.service"};
+        if (!is_for_pacemaker_ && !how_.disk.empty()) {
+            task().enabled.emplace_back("drbd.service");
+        }
+        if (!how_.disk.empty() && !made_.is_configured) {
+            choose_replicas();
+            const auto* const state = cluster_.find(how_.resource);
+            made_.needs_record = existing_ == nullptr && !is_for_pacemaker_ &&
+                                 (state == nullptr || !state->recorded);
+            made_.resource_text = existing_ == nullptr ? setup::resource_text(made_.replicas) : "";
+        }
+        if (is_for_pacemaker_) {
+            if (clone() == nullptr && how_.disk.empty()) {
+                return fail("Pacemaker has no clone of this resource", how_.resource,
+                            "load one as doc/pacemaker.md shows, or give --disk");
+            }
+            return recipe::crm_text(made_.service, how_.resource,
+                                    clone() != nullptr ? clone()->id : "ms_" + how_.resource)
+                .map([this](const std::string& text) {
+                    made_.crm_text =
+                        (clone() != nullptr ? "" : setup::pacemaker_text(made_.replicas)) + text;
+                });
+        }
+        const std::string settings = here_.file(files_.lockstep).value_or("");
+        return (made_.is_configured ? settings
+                                    : recipe::with_services(settings, files_.lockstep,
+                                                            made_.service, how_.resource))
+            .map([this](const std::string& text) { made_.settings_text = text; });
+    }
+
+    const add_options& how_;
+    const std::string& host_;
+    const setup_files files_{};
+    doctor::findings ignored_; // the dry run of apply reports them
+    const doctor::setup configured_;
+    const setup::survey here_;
+    const config::resource* existing_ = nullptr;
+    status::cluster_status cluster_;
+    resource_policy policy_;
+    bool is_for_pacemaker_ = false;
+    std::string address_;
+    add_plan made_;
+};
+
+} // namespace
+
+std::string add_plan::text() const {
+    const node_task& it = preparation;
+    if (is_configured) {
+        return fmt::format("Resource {} has its service already.\n", it.resource);
+    }
+    std::string made = resource_text.empty() ? ""
+                                             : fmt::format("Apply {} on all nodes:\n{}\n",
+                                                           setup::resource_file_of(replicas),
+                                                           quoted_block(resource_text));
+    made += fmt::format("On {}:\n", fmt::join(it.nodes, ", "));
+    made += it.disk.empty() ? "" : fmt::format("  Bring the resource up on {}.\n", it.disk);
+    for (const auto& [path, text] : it.files) {
+        made += fmt::format("  Write {}:\n{}", path, quoted_block(text));
+    }
+    made += fmt::format("  Enable {}.\n", fmt::join(it.enabled, ", "));
+    made += it.disabled.empty()
+                ? ""
+                : fmt::format("  Stop and disable {}.\n", fmt::join(it.disabled, ", "));
+    made += fmt::format("\nOn {}:\n  Create {} on {}, unless it has a file system.\n", it.nodes[0],
+                        service.mount().type, service.mount().device);
+    made += it.links.empty() ? ""
+                             : fmt::format("  Copy {} there. The originals stay on each node.\n",
+                                           fmt::join(it.links, ", "));
+    for (const std::string& each : service.initializers) {
+        made += fmt::format("  Run: {}\n", printable_line(each));
+    }
+    return made + (is_for_pacemaker()
+                       ? "\nLoad into Pacemaker:\n" + quoted_block(crm_text)
+                       : "\nAdd to the resource in lockstep.conf, and apply that:\n" +
+                             quoted_block(service.services_text));
+}
+
+result<add_plan> plan_addition(const add_options& how, const std::string& host) {
+    return add_planner(how, host).plan();
+}
+
+} // namespace lockstep::daemon

@@ -1,0 +1,47 @@
+// What `lockstep add` and `lockstep doctor` need done on every node. The daemons relay a task as
+// JSON, and each runs it by `lockstep-setup apply-here task`.
+#pragma once
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "daemon/lockstep/this_setup.hpp"
+
+namespace lockstep::daemon {
+
+struct node_task {
+    // survey: changes nothing. prepare: brings the resource up, stops the units, writes the files.
+    // owners: only those of the links that lockstep.conf names.
+    std::string action;
+    std::string resource{};
+    std::vector<std::string> nodes{}; // that prepare; the first one has the data
+    std::string disk{};               // empty: the resource is up already
+    std::string minor{};
+    std::string interface {};
+    std::vector<std::string> packages{};
+    std::vector<std::string> links{};
+    std::vector<std::string> enabled{}; // units
+    std::vector<std::string> disabled{};
+    std::map<std::string, std::string> files{};
+};
+
+struct task_outcome {
+    bool has_disk = false;
+    std::vector<std::string> problems{};
+    std::map<std::string, unsigned> owners{}; // of the linked files: "user mysql" and its id
+};
+
+using task_outcomes = std::map<std::string, task_outcome>; // by node; offline ones are missing
+
+result<task_outcomes> run_on_all_nodes(const node_task& task);
+result<std::string> run_task_here(const std::string& text, const setup_files& files);
+
+// A replicated file keeps the number of its owner, whatever that means on the next node.
+std::vector<error> differing_owners(const task_outcomes& all);
+// Fails with the problems of all nodes, and with their differing owners.
+result<> problems_in(const task_outcomes& all);
+// Fails with the command that installs what is missing.
+result<> check_packages(const std::vector<std::string>& packages);
+
+} // namespace lockstep::daemon

@@ -1,0 +1,47 @@
+#include "daemon/node/shutdown_order.hpp"
+
+#include <filesystem>
+
+#include "daemon/log.hpp"
+#include "kernel/base/file_replacement.hpp"
+#include "kernel/base/text_file.hpp"
+
+namespace lockstep::daemon {
+
+void shutdown_order::follow(const policies& settings) {
+    const std::string directory = "/run/systemd/system/lockstep-leave.service.d";
+    const std::string path = directory + "/services.conf";
+    std::string text;
+    for (const auto& [name, policy] : settings.named()) {
+        for (const std::string& unit : promoter::units_of(policy.services)) {
+            if (unit.find_first_of(" \t\r\n%") == std::string::npos) {
+                text += (text.empty() ? "[Unit]\nAfter=" : "After=") + unit + "\n";
+            }
+        }
+    }
+    std::error_code ignored; // without the directory the write fails, and names the path
+    if (read_file_unchanged(path).value_or("") == text ||
+        !std::filesystem::exists("/run/systemd/system", ignored)) {
+        return;
+    }
+    std::filesystem::create_directory(directory, ignored);
+    const auto complain = [](const std::string& why) {
+        log_error("a shutdown may stop the services out of order: " + why);
+    };
+    const auto ended = [complain](const child_end& end) {
+        if (end.exit_code != 0) {
+            complain("systemctl daemon-reload: " + end.text());
+        }
+    };
+    auto started = replace_file(path, text, {.mode = 0644, .is_durable = false}).and_then([&] {
+        return child_process::start(loop_, {{"systemctl", "daemon-reload"}, {}, {}},
+                                    {[](std::string_view) {}, ended});
+    });
+    if (started) {
+        reload_ = *std::move(started);
+    } else {
+        complain(started.error().text());
+    }
+}
+
+} // namespace lockstep::daemon

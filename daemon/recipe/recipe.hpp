@@ -1,0 +1,45 @@
+// A recipe says how a service becomes a resource of the cluster. It has the syntax of
+// lockstep.conf, and doc/recipes.md describes its statements. No I/O.
+#pragma once
+
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "daemon/promoter/service_settings.hpp"
+
+namespace lockstep::recipe {
+
+constexpr std::size_t recipe_bytes_max = std::size_t{64} << 10U;
+
+using values = std::map<std::string, std::string, std::less<>>;
+
+struct recipe {
+    std::vector<std::string> disabled; // units
+    std::vector<std::string> links;
+    std::map<std::string, std::string> files; // for each node with a disk, by path
+    std::vector<std::string> initializers;    // shell commands, run with the links in place
+    std::vector<promoter::service_step> steps;
+    std::string services_text; // the block `services` as it was written
+
+    // Invariant: the first step is a mount.
+    const promoter::mount_step& mount() const;
+};
+
+// What must be known before the placeholders can be filled in.
+struct requirements {
+    std::vector<std::string> packages;
+    values variables; // the shell command that prints each
+};
+
+result<requirements> parse_requirements(std::string_view text, const std::string& file);
+
+// Replaces each @name@. A value must be a plain word, because it becomes part of shell commands.
+result<std::string> fill_in(std::string_view text, const std::string& file, const values& known);
+
+// `text` has no placeholders any more.
+result<recipe> parse_recipe(std::string_view text, const std::string& file,
+                            const std::string& resource);
+
+} // namespace lockstep::recipe

@@ -1,0 +1,82 @@
+#include "daemon/setup/network.hpp"
+
+#include <arpa/inet.h>
+#include <ifaddrs.h>
+
+#include <array>
+#include <charconv>
+#include <memory>
+
+#include <fmt/format.h>
+
+#include "daemon/process/printable.hpp"
+
+namespace lockstep::setup {
+
+namespace {
+
+using address_bytes = std::array<unsigned char, sizeof(in6_addr)>;
+
+std::string text_of_address(int family, const void* bytes) {
+    std::array<char, INET6_ADDRSTRLEN> text{};
+    return ::inet_ntop(family, bytes, text.data(), text.size());
+}
+
+std::string network_text(int family, const void* address, unsigned length) {
+    address_bytes bytes{};
+    for (unsigned bit = 0; bit < length; ++bit) {
+        bytes.at(bit / 8) |=
+            static_cast<const unsigned char*>(address)[bit / 8] & (0x80U >> bit % 8);
+    }
+    return fmt::format("{}/{}", text_of_address(family, bytes.data()), length);
+}
+
+std::string interface_in(int family, const service_network& wanted) {
+    ifaddrs* first = nullptr;
+    if (::getifaddrs(&first) != 0) {
+        return {};
+    }
+    const std::unique_ptr<ifaddrs, void (*)(ifaddrs*)> owned(first, ::freeifaddrs);
+    for (const ifaddrs* each = first; each != nullptr; each = each->ifa_next) {
+        if (each->ifa_addr == nullptr || each->ifa_addr->sa_family != family) {
+            continue;
+        }
+        const void* const address =
+            family == AF_INET ? static_cast<const void*>(
+                                    &reinterpret_cast<sockaddr_in*>(each->ifa_addr)->sin_addr)
+                              : &reinterpret_cast<sockaddr_in6*>(each->ifa_addr)->sin6_addr;
+        if (network_text(family, address, wanted.length) == wanted.network) {
+            const std::string label = each->ifa_name;
+            return label.substr(0, label.find(':'));
+        }
+    }
+    return {};
+}
+
+} // namespace
+
+result<service_network> network_of(const std::string& address, const std::string& interface) {
+    const std::size_t slash = address.find('/');
+    const int family = address.find(':') != std::string::npos ? AF_INET6 : AF_INET;
+    const std::string_view digits =
+        slash != std::string::npos ? std::string_view(address).substr(slash + 1) : "";
+    service_network made;
+    address_bytes bytes{};
+    const auto [end, code] = std::from_chars(digits.begin(), digits.end(), made.length);
+    if (code != std::errc() || end != digits.end() ||
+        made.length > (family == AF_INET ? 32 : 128) ||
+        ::inet_pton(family, address.substr(0, slash).c_str(), bytes.data()) != 1) {
+        return fail("this is no address with the length of its network",
+                    daemon::printable_line(address), "write it as 192.0.2.10/24");
+    }
+    made.address = text_of_address(family, bytes.data());
+    made.network = network_text(family, bytes.data(), made.length);
+    made.interface = interface.empty() ? interface_in(family, made) : interface;
+    if (made.interface.empty()) {
+        return fail("no interface of this node is in " + made.network, address,
+                    "correct the address, or give --interface");
+    }
+    return made;
+}
+
+} // namespace lockstep::setup
