@@ -81,11 +81,14 @@ set_tests_properties(block_size PROPERTIES LABELS cluster TIMEOUT 200)
 add_test(NAME drbdmon
          COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/drbdmon_scenarios.py ${CMAKE_BINARY_DIR}/stage)
 set_tests_properties(drbdmon PROPERTIES LABELS cluster TIMEOUT 200)
-foreach(subject page setup apply relation spread)
+foreach(subject page setup add apply relation spread)
   add_test(NAME ${subject}
            COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${subject}_scenarios.py ${CMAKE_BINARY_DIR}/stage)
   set_tests_properties(${subject} PROPERTIES LABELS cluster TIMEOUT 600)
 endforeach()
+add_test(NAME add_pacemaker
+         COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/add_scenarios.py ${CMAKE_BINARY_DIR}/stage pacemaker)
+set_tests_properties(add_pacemaker PROPERTIES LABELS cluster TIMEOUT 600)
 add_test(NAME monitoring
          COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/monitoring_scenarios.py
                  ${CMAKE_BINARY_DIR}/stage)

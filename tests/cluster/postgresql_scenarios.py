@@ -24,7 +24,7 @@ done"""
 
 @contextlib.contextmanager
 def booted(layers):
-    with BootedCluster("postgresql", layers, ("alpha", "beta", "gamma"), networks=2) as cluster:
+    with BootedCluster("postgresql", layers, ("alpha", "beta", "gamma"), networks=2, encrypted=True) as cluster:
         for node in cluster.nodes[:2]:
             node.add_disk("sdb1", 256 << 20)
         yield Booted(cluster)
@@ -46,30 +46,18 @@ def start_empty_pair(it):
     it.gamma.run("ip", "address", "add", "192.0.2.3/24", "dev", "eth0")
 
 
-def follow(it, heading, path):
-    release = it.alpha.run("ls", "/usr/lib/postgresql").strip()
-    text, commands = (blocks("doc/postgresql.md", heading, kind)[0].replace("@15", f"@{release}")
-                      .replace("/15/", f"/{release}/") for kind in ("", "sh"))
-    named = {"all": it.cluster.nodes, "both": [it.alpha, it.beta], "alpha": [it.alpha]}
-    for node in it.cluster.nodes:
-        node.write(path, text)
-    for line in commands.splitlines():
-        for node in named[line.partition("# ")[2].partition(":")[0]]:
-            node.shell(line)
-
-
 def query(it, sql):
     return it.gamma.try_run("psql", DATABASE, "-Atc", sql).stdout
 
 
 def serves_orders(it, count):
-    until(lambda: query(it, "select count(*) from orders") == f"{count}\n", "the client reads its orders", 90)
+    until(lambda: query(it, "select count(*) from orders") == f"{count}\n", "the client reads its orders", 120)
 
 
 def the_walk_through_gives_a_database_at_the_service_address(it):
     start_empty_pair(it)
-    follow(it, "Move the database to the replicated device", "/etc/drbdlinks.conf")
-    follow(it, "Let lockstepd run it", "/etc/lockstep.conf")
+    it.alpha.shell(blocks("doc/postgresql.md", "Add it", "sh")[0].splitlines()[-1] + " --interface eth0", stdin="y\n", seconds=180)
+    it.alpha.run("lockstep", "evict", "r0")
     until(lambda: "192.0.2.10" in it.beta.run("ip", "address"), "the service address", 60)
     it.beta.run("runuser", "-u", "postgres", "--", "psql", "-c",
                 "create user client password 'test'; create table orders (id int); grant all on orders to client")

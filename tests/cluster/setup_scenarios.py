@@ -9,6 +9,7 @@ import re
 import sys
 from concurrent.futures import ThreadPoolExecutor
 
+from corosync_nodes import Lines
 from file_copies import run_scp_lines
 from nodes import Cluster, main, run_scenarios, until
 from pacemaker_nodes import PacemakerCluster
@@ -205,6 +206,45 @@ def a_trio_by_a_script_does_what_its_status_promises():
                   f"a running exporter has followed: {what}", 30)
 
 
+def it_can_be_killed_at_each_step_and_names_the_nodes_that_it_waits_for():
+    with ThreadPoolExecutor(2) as beside, new_nodes("alpha", "beta", "gamma") as nodes:
+        alpha, beta, gamma = nodes
+        alpha.shell("mkfs.ext4 -q -L kept /dev/sdb1 16M")
+        words = [*SCRIPTED, "--third", "gamma", "--token", "2000", "--yes"]
+        seen = set()
+
+        def is_new_step(line):
+            """a step that no earlier run has reached"""
+            return line.startswith(("+ ", "Waiting", "  corosync", "  lockstepd", "lockstep:", "Both")) and line not in seen
+
+        def is_interrupted_until(wanted):
+            while True:
+                line = Lines(alpha.command(*words)).wait(is_new_step, 60)[-1]
+                alpha.try_run("pkill", "-KILL", "-x", "lockstep-setup")
+                expect(not line.startswith("lockstep:"), f"after {sorted(seen)}: {line}")
+                seen.add(line)
+                if wanted in line:
+                    return
+        is_interrupted_until("does not run on this node")
+        alpha.shell("corosync && { lockstepd >/dev/null 2>&1 & }")
+        is_interrupted_until("corosync does not reach gamma")
+        runs = [beside.submit(node.run, *words, seconds=180) for node in (beta, gamma)]
+        for node in beta, gamma:
+            until(lambda here=node: "\nresource r0" in here.run("cat", "/etc/lockstep.conf"), "the files")
+            node.run("corosync")
+        is_interrupted_until("lockstepd does not run on gamma")
+        for node in beta, gamma:
+            node.shell("lockstepd >/dev/null 2>&1 &")
+        is_interrupted_until("Both nodes are UpToDate")
+        for each in runs:
+            each.result()
+        status_says(alpha, "Safe: ")
+        ended(alpha.try_run("e2label", "/dev/drbd0"), 0, "kept")
+        ended(gamma.try_run("corosync-cmapctl", "-g", "totem.token"), 0, "2000")
+        alpha.shell("sed -i 's/cluster_name: lockstep/cluster_name: other/' /etc/corosync/corosync.conf")
+        ended(alpha.try_run(*words), 1, "totem.cluster_name is 'lockstep', and the file has 'other'")
+
+
 def a_cluster_of_pacemaker_is_found_and_takes_the_resource():
     with ThreadPoolExecutor(2) as beside, PacemakerCluster("setup", sys.argv[1], ["alpha", "beta"]) as cluster:
         for node in cluster.nodes:
@@ -224,5 +264,6 @@ if __name__ == "__main__":
         what_is_in_the_way_is_named_and_nothing_is_changed,
         a_secured_trio_fails_over, a_trio_by_a_script_does_what_its_status_promises,
         three_replicas_on_their_own_network_keep_existing_data,
+        it_can_be_killed_at_each_step_and_names_the_nodes_that_it_waits_for,
         a_cluster_of_pacemaker_is_found_and_takes_the_resource,
     ]) else 0)

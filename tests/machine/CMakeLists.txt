@@ -15,6 +15,13 @@ add_test(NAME machine_host
          COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/host_scenarios.py ${CMAKE_BINARY_DIR}
                  ${LOCKSTEP_KEPT}/machine-images)
 set_tests_properties(machine_host PROPERTIES LABELS machine TIMEOUT 2400 COST 300 RESOURCE_LOCK machines)
+foreach(story IN ITEMS nfs iscsi samba mariadb postgresql nfs_pacemaker postgresql_pacemaker)
+  string(REPLACE "_" ";" words ${story})
+  add_test(NAME services_${story}
+           COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/service_scenarios.py ${CMAKE_BINARY_DIR}
+                   ${LOCKSTEP_KEPT}/machine-images ${words})
+  set_tests_properties(services_${story} PROPERTIES LABELS services TIMEOUT 3600 RESOURCE_LOCK machines)
+endforeach()
 # By `./check machines` only.
 add_test(NAME machine_three
          COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/three_machines_scenarios.py ${CMAKE_BINARY_DIR}

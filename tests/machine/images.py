@@ -10,7 +10,7 @@ import hashlib
 import shutil
 import subprocess
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "cluster"))
@@ -48,26 +48,28 @@ def mirror() -> str:
     return next(uri for uri in found.split() if "security" not in uri)
 
 
-def name_of(suite: str, needs: list[str]) -> str:
+def name_of(suite: str, needs: list[str], idle: Sequence[str], memory_mib: int) -> str:
     """Says what is in it. Another emulator could not read the memory."""
-    recipe = repr([PACKAGES, needs, MEMORY_MIB, PROCESSOR, KERNEL_OPTIONS,
+    recipe = repr([PACKAGES, [*needs, *idle], memory_mib, PROCESSOR, KERNEL_OPTIONS,
                    call("qemu-system-x86_64", "--version")]).encode()
     for part in sorted(GUEST.iterdir()):
         recipe += part.read_bytes()
     return f"{suite}-{hashlib.sha256(recipe).hexdigest()[:12]}"
 
 
-def image(suite: str, needs: list[str], directory: Path, boot_once: Callable[[Path], None]) -> Path:
+def image(suite: str, needs: list[str], idle: Sequence[str], memory_mib: int, directory: Path,
+          boot_once: Callable[[Path], None]) -> Path:
     """The image of a suite with the packages that Lockstep's needs, which is then installed without a
-    mirror: found or made. `boot_once` boots it, and leaves BOOTED there."""
+    mirror: found or made. The units `idle` are disabled, because the first boot has no network. `boot_once`
+    boots it, and leaves BOOTED there."""
     def make(new: Path) -> None:
         print(f"# preparing an image of Debian {suite}, once: {new} (some minutes)", flush=True)
-        build(suite, needs, new)
+        build(suite, needs, idle, new)
         boot_once(new)
-    return kept(directory / name_of(suite, needs), make)
+    return kept(directory / name_of(suite, needs, idle, memory_mib), make)
 
 
-def build(suite: str, needs: list[str], folder: Path) -> None:
+def build(suite: str, needs: list[str], idle: Sequence[str], folder: Path) -> None:
     """The root file system, the kernel and its initramfs. Of SUITE-backports only the kernel is taken."""
     release = suite.removesuffix("-backports")
     root = folder / "root"
@@ -81,6 +83,8 @@ def build(suite: str, needs: list[str], folder: Path) -> None:
          f"--customize-hook=sync-in {GUEST} /usr/lib/machine",
          f'--customize-hook=chroot "$1" bash /usr/lib/machine/finish {suite}', release, root, "-",
          input="".join(f"deb {mirror()} {each} main\n" for each in sorted({release, suite})))
+    for unit in idle:
+        call("env", "SYSTEMCTL_SKIP_SYSV=1", "systemctl", f"--root={root}", "disable", unit)
     unpack_kernel(root / "boot/vmlinuz", folder / "vmlinux")
     shutil.move(root / "boot/initramfs", folder / "initramfs")
     call("mke2fs", "-q", "-t", "ext4", "-m", "0", "-d", root, folder / "root.img", "4G")

@@ -18,6 +18,7 @@ import sys
 import tempfile
 import time
 import uuid
+from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -131,7 +132,7 @@ class Machine:
             *TIED, *self.room.inside(), "qemu-system-x86_64", "-nodefaults", "-display", "none",
             "-no-reboot", "-qmp", "unix:monitor.sock,server=on,wait=off", "-serial",
             "file:console.log", "-accel", "tcg,thread=single,tb-size=256",
-            "-cpu", PROCESSOR, "-m", str(MEMORY_MIB),
+            "-cpu", PROCESSOR, "-m", str(self.room.memory_mib),
             "-kernel", str(image_folder / "vmlinux"), "-initrd", str(image_folder / "initramfs"),
             "-append", f"{KERNEL_OPTIONS} module_blacklist=ata_piix,ata_generic",
             "-drive", "file=root.qcow2,if=none,id=root,discard=unmap",
@@ -214,7 +215,9 @@ INTRODUCE = """
 class Room:
     """The machines of a test, and the network between them."""
 
-    def __init__(self, directory: Path, suite: str, needs: list[str]) -> None:
+    def __init__(self, directory: Path, suite: str, needs: list[str], idle: Sequence[str] = (),
+                 memory_mib: int = MEMORY_MIB) -> None:
+        self.memory_mib = memory_mib
         self.folder = Path(tempfile.mkdtemp(prefix="lockstep-machines-", dir="/var/tmp"))
         self.machines: list[Machine] = []
         # It holds the network, which is gone with its last process.
@@ -226,7 +229,7 @@ class Room:
         self.ip("link", "set", "br0", "up")
         self.image = Path()
         try:
-            self.image = image(suite, needs, directory, self._boot_once)
+            self.image = image(suite, needs, idle, memory_mib, directory, self._boot_once)
         except BaseException:
             self.end()
             raise
