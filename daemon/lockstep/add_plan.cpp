@@ -108,6 +108,11 @@ private:
             return fail("a name has up to 48 letters and digits, with . _ - between them",
                         printable_line(how_.resource));
         }
+        if (existing_ == nullptr &&
+            here_.file(files_.drbd).value_or("").find("drbd.d/*") == std::string::npos) {
+            return fail("it would not read the file of a new resource", files_.drbd,
+                        "add the line: include \"drbd.d/*.res\";");
+        }
         if (existing_ == nullptr) {
             return how_.disk.starts_with("/dev/") && setup::consists_of(how_.disk, "/._-:+=@", 255)
                        ? result<>{}

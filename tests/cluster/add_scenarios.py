@@ -64,6 +64,9 @@ def what_is_in_the_way_is_named_and_nothing_is_changed(it):
         words[words.index(old) + 1] = new
         refused(it.beta, *words, "--yes", saying=saying)
     refused(it.beta, *ADD, "--yes", "--directory", "/etc", saying="would hide the files")
+    it.beta.shell("sed -i.good 's/[*].res/r0.res/' /etc/drbd.conf")
+    refused(it.beta, *ADD, "--yes", saying="would not read the file")
+    it.beta.run("mv", "/etc/drbd.conf.good", "/etc/drbd.conf")
     for cause, remedy, saying in (("mkfs.ext4 -q /dev/new", "blkdiscard -fz /dev/new", "on alpha: /dev/new: it holds ext4"),
                                   ("touch /etc/notes.conf", "rm /etc/notes.conf", "exists with different content"),
                                   (renumbered(901), renumbered(900), "user notes has the id 901 on alpha, and 900 on beta")):
