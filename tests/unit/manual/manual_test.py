@@ -93,7 +93,7 @@ def links_lead_somewhere(programs: Programs, _: str) -> list[str]:
 
 def every_page_is_in_the_table_of_readme(programs: Programs, _: str) -> list[str]:
     readme = pages.content(f"{programs.tree}/README.md")
-    rows = set(re.findall(r"^\| \[[\w-]+\]\(doc/([\w-]+)\.md\) \|", readme, re.M))
+    rows = set(re.findall(r"\]\(doc/([\w-]+)\.md\)", readme.partition("## The manual")[2]))
     there = {os.path.basename(each)[:-3] for each in glob.glob(f"{programs.tree}/doc/*.md")}
     return [f"only in one place: {each}" for each in sorted(rows ^ there)]
 
