@@ -108,8 +108,8 @@ def a_long_answer_arrives_whole(node):
         "".join(f"on {host.name} {{ address {host.address}:{7000 + each}; }} " for host in node.cluster.nodes) + "}\n"
         for each in range(900)))
     with daemon(node, options=("--config", "/tmp/many.conf")):
-        status = node.run("lockstep", "status", "--json")
-    expect(len(status) > 300_000, f"the answer has only {len(status)} bytes")
+        status = until(lambda: len(said := node.run("lockstep", "status", "--json")) > 300_000 and said,
+                       "an answer with the reports of all resources")
     same(len(json.loads(status)["resources"]), 900)
 
 

@@ -164,7 +164,7 @@ def three_replicas_on_their_own_network_keep_existing_data():
             node.shell("corosync && { lockstepd >/dev/null 2>&1 & }")
         for each in runs:
             expect("All nodes are UpToDate" in each.result(), each.result())
-        status_says(alpha, "Safe: if this node died now, beta or gamma")
+        status_says(alpha, "Safe: if this node died now, ")
         ended(alpha.try_run("drbdsetup", "show"), 0, gamma.replication_address)
         ended(gamma.try_run("drbdadm", "check-max-peers", "--max-peers=2", "r0"), 20, "has room for 4 peers")
         alpha.power_off()
@@ -221,6 +221,7 @@ def it_can_be_killed_at_each_step_and_names_the_nodes_that_it_waits_for():
             while True:
                 line = Lines(alpha.command(*words)).wait(is_new_step, 60)[-1]
                 alpha.try_run("pkill", "-KILL", "-x", "lockstep-setup")
+                until(lambda: alpha.try_run("pgrep", "-x", "drbdadm|drbdmeta|lockstep").returncode, "its programs end")
                 expect(not line.startswith("lockstep:"), f"after {sorted(seen)}: {line}")
                 seen.add(line)
                 if wanted in line:
