@@ -56,7 +56,8 @@ def serves_orders(it, count):
 
 def the_walk_through_gives_a_database_at_the_service_address(it):
     start_empty_pair(it)
-    it.alpha.shell(blocks("doc/postgresql.md", "Add it", "sh")[0].splitlines()[-1] + " --interface eth0", stdin="y\n", seconds=180)
+    it.alpha.shell(blocks("doc/postgresql.md", "Add it", "sh")[0].splitlines()[-1] + " --interface eth0 --directory /srv/data",
+                   stdin="y\n", seconds=180)
     it.alpha.run("lockstep", "evict", "r0")
     until(lambda: "192.0.2.10" in it.beta.run("ip", "address"), "the service address", 60)
     it.beta.run("runuser", "-u", "postgres", "--", "psql", "-c",
