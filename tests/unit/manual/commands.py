@@ -19,7 +19,7 @@ REDIRECTIONS = {">", ">>", "<", ">&"}
 UNITS_OF_OTHERS = ("postgresql", "wg-quick@")
 # Programs of Debian and of the other packages that a cluster is made of: their long options are looked for.
 SYSTEM = {"apt-get", "blockdev", "chmod", "corosync-quorumtool", "cp", "crm_mon", "dd", "find", "journalctl", "lockstepd",
-          "dpkg-buildpackage", "ln", "mkfs.ext4", "mount", "rm", "rmmod", "stonith_admin", "umount"}
+          "dpkg-buildpackage", "ln", "mkfs.ext4", "mount", "rm", "rmmod", "stonith_admin", "umount", "useradd"}
 
 
 def simple_commands(line: str) -> list[list[str]]:
@@ -73,6 +73,8 @@ def lockstep(programs: Programs, *words: str) -> str:
         return "" if "--to" in programs.run("lockstep", "from-cman", "--help").stdout else "no --to"
     if words[0] == "certificates":  # it would create a CA
         return "" if "NODE" in programs.run("lockstep", "certificates", "--help").stdout else "no NODE"
+    if words == ("add",):  # a text may mention it without a resource
+        return "" if "--recipe" in programs.run("lockstep", "add", "--help").stdout else "no --recipe"
     if words[0] in ("fence-peer",):  # waits for the daemon
         return ""
     done = programs.run("lockstep", *(["--wait", "1"] if words[0] != "--wait" else []), *words)
@@ -178,7 +180,7 @@ OURS = {"drbdadm": drbdadm, "drbdsetup": drbdsetup, "drbdmeta": drbdmeta, "drbdl
         "lockstep": lockstep, "crm": crm, "systemctl": systemctl, "cmake": cmake,
         "ctest": ctest, "prepare_build": prepare_build}
 # Of a shell, or of others, and not installed here.
-PLAIN = {"cd", ".", "echo", "scp", "ssh", "sudo", "reboot", "check_drbd", "node_exporter"}
+PLAIN = {"cd", ".", "echo", "scp", "ssh", "sudo", "reboot", "check_drbd", "node_exporter", "iscsiadm", "smbpasswd"}
 
 
 def wrong_command(programs: Programs, words: list[str]) -> str:

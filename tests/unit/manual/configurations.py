@@ -29,11 +29,20 @@ def drbd_conf(programs: Programs, text: str) -> str:
     return "" if done.returncode == 0 and not done.stderr.strip() else done.stderr or done.stdout
 
 
+def drbd_conf_for(text: str) -> str:
+    """The resources that an example of lockstep.conf names get the minors in their order."""
+    names = dict.fromkeys([*re.findall(r"^resource (\w+)", text, re.M), "r0"])
+    return "global { usage-count no; }\n" + "".join(
+        f"resource {name} {{\n{HOSTS.replace('drbd0 minor 0', f'drbd{minor} minor {minor}')}}}\n"
+        .replace("sdb1", f"sdb{minor + 1}").replace("7789", str(7789 + minor))
+        for minor, name in enumerate(names))
+
+
 def lockstep_conf(programs: Programs, text: str) -> str:
     """Its resources and devices are read as by lockstepd, its handlers as by `lockstep HANDLER`."""
     path = write("lockstep.conf", text)
     said = programs.run("lockstep", "doctor", "--node", "alpha", "--settings", path, "--drbd-conf",
-                        write("sample.conf", SAMPLE), "--corosync-conf", "/none",
+                        write("sample.conf", drbd_conf_for(text)), "--corosync-conf", "/none",
                         "--state-directory", "/none").stdout
     wrong = [line for line in said.splitlines() if f"{path}:" in line]
     done = programs.run("lockstep", "split-brain", "r0", "--dry-run", "--settings", path)
