@@ -85,7 +85,7 @@ private:
     }
 
     result<> promote() const {
-        if (const auto begun =
+        if (auto begun =
                 task_.disk.empty() ? result<>{} : setup::begin_first_sync(plan_.replicas, false);
             !begun || output_of({"drbdadm", "role"}).starts_with("Primary")) {
             return begun;

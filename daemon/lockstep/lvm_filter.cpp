@@ -45,14 +45,13 @@ void check_lvm_filter(const doctor::setup& all, doctor::findings& into) {
             std::error_code ignored; // other checks report a missing disk
             if (each.disk && std::filesystem::is_block_file(*each.disk, ignored) &&
                 has_lvm_label(*each.disk) && is_scanned_by_lvm(*each.disk)) {
-                into.warning(
-                    *each.disk,
-                    fmt::format("LVM sees the volume group of resource {} on this backing "
-                                "disk too",
-                                resource->name),
-                    fmt::format(
-                        R"(in the section devices of /etc/lvm/lvm.conf: global_filter = [ "r|^{}$|" ])",
-                        *each.disk));
+                into.warning(*each.disk,
+                             fmt::format("LVM sees the volume group of resource {} on this backing "
+                                         "disk too",
+                                         resource->name),
+                             fmt::format("in the section devices of /etc/lvm/lvm.conf: "
+                                         R"(global_filter = [ "r|^{}$|" ])",
+                                         *each.disk));
             }
         }
     }

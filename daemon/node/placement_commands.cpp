@@ -80,9 +80,8 @@ void placement_commands::evict(client_number who, const std::string& resource,
 
 void placement_commands::rebalance(client_number who) {
     const placement::cluster_input& now = resources_.node().plan.input();
-    auto moves = placement::plan_rebalance(now);
-    std::vector<planned_change> changes = changes_by_moves(now, moves);
-    move(who, std::move(moves), std::move(changes));
+    const auto moves = placement::plan_rebalance(now);
+    move(who, moves, changes_by_moves(now, moves));
 }
 
 bool placement_commands::has_arrived(const std::string& resource, node_id node) const {

@@ -7,6 +7,9 @@
 
 namespace lockstep::daemon {
 
+using arbiter::node_id;
+using arbiter::node_set;
+
 void task_relay::begin(client_number who, const std::string& path, const node_set& members) {
     const auto task = read_file_unchanged(path);
     if (!task || task->size() > apply::version_bytes_max) {

@@ -17,14 +17,14 @@ public:
     task_relay(const node_environment& env, group_link& group)
         : env_(env), group_(group), helper_(env) {}
 
-    void begin(client_number who, const std::string& path, const node_set& members);
-    void received(node_id from, const apply::message& what);
-    void members_changed(const node_set& members);
+    void begin(client_number who, const std::string& path, const arbiter::node_set& members);
+    void received(arbiter::node_id from, const apply::message& what);
+    void members_changed(const arbiter::node_set& members);
 
 private:
     struct open_task {
         client_number who = 0;
-        node_set awaited;
+        arbiter::node_set awaited;
         std::map<std::string, std::string> outcomes{}; // by the name of the node
     };
 
