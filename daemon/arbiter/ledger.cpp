@@ -371,6 +371,10 @@ void ledger::check(std::string_view name, const record_head& record, progress& k
         return;
     }
     ports_.cluster_committed();
+    finish_change_of_voters();
+}
+
+void ledger::finish_change_of_voters() {
     if (!state_.cluster.before.empty() && self_ == *members_.begin()) {
         propose_cluster(finish_nodes{});
     }
@@ -428,6 +432,8 @@ void ledger::receive(node_id from, const proposal& what) {
         }
         if (accepted) {
             save();
+        } else if (what.cluster && what.is == proposal::stage::ordered) {
+            finish_change_of_voters(); // this void proposal may have taken the place of that one
         }
     }
 }

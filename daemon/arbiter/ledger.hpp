@@ -145,6 +145,7 @@ private:
     void tell_what_is_stored();
     void tell_records();
     void check_all();
+    void finish_change_of_voters();
     void check(std::string_view name, const record_head& record, progress& known);
     void regain_vote();
     bool all_offer_device() const;

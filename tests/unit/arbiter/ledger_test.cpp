@@ -49,6 +49,25 @@ const resource_record& data_of(group& in, node_id node) {
     return *record;
 }
 
+// `lockstep add-node` proposes its change again for each new version, until the change is complete.
+void a_repeated_proposal_does_not_keep_a_change_of_voters_from_ending(void**) {
+    for (std::uint64_t seed = 1; seed <= 50; ++seed) {
+        group nodes(seed, 2);
+        nodes.settle();
+        ledger& founder = *nodes.at(2).book;
+        assert_true(founder.found_cluster(cluster_id, 2));
+        nodes.settle();
+        const set_nodes both{{{1, 1}, {2, 2}}};
+        assert_true(founder.propose_cluster(both));
+        while (founder.committed_cluster() == nullptr || founder.state().cluster.before.empty()) {
+            assert_true(nodes.step());
+        }
+        assert_true(founder.propose_cluster(both));
+        nodes.settle();
+        assert_true(founder.state().cluster.before.empty());
+    }
+}
+
 void a_cluster_grows_from_the_node_that_founded_it(void**) {
     group nodes(1, 3);
     nodes.settle();
@@ -389,6 +408,7 @@ void a_minority_can_be_declared_the_new_cluster(void**) {
 
 int main() {
     const CMUnitTest tests[] = {
+        cmocka_unit_test(a_repeated_proposal_does_not_keep_a_change_of_voters_from_ending),
         cmocka_unit_test(a_cluster_grows_from_the_node_that_founded_it),
         cmocka_unit_test(a_cluster_is_founded_once),
         cmocka_unit_test(a_minority_changes_nothing_and_the_majority_goes_on),
