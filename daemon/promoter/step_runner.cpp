@@ -42,6 +42,7 @@ step_runner::step_runner(qb_loop_t* loop, const service_step& step,
 void step_runner::run(verb what, bool is_probe) {
     what_ = what;
     is_probe_ = is_probe;
+    is_repeated_ = false;
     began_ = steady_clock::now();
     try_again_.cancel();
     if (mount_stop_) {
@@ -143,6 +144,12 @@ void step_runner::time_monitor() {
 void step_runner::tell(const step_end& how) {
     if (how.how == kind::not_attempted) {
         postpone(how.reason);
+        return;
+    }
+    // The agent fails if the address expires between its look and its removal.
+    if (guard_ && what_ == verb::stop && how.how == kind::failed &&
+        steady_clock::now() < began_ + step_.stop_limit && !std::exchange(is_repeated_, true)) {
+        try_again_.set(std::chrono::seconds(0));
         return;
     }
     if (what_ == verb::look && how.how != kind::failed && obstacle_.empty()) {

@@ -58,6 +58,7 @@ private:
     const hooks calls_;
     verb what_ = verb::look;
     bool is_probe_ = false;
+    bool is_repeated_ = false;
     program_slot slot_;
     collective_unit unit_; // if the step is one
     unit_watch main_processes_;

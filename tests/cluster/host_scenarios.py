@@ -159,6 +159,17 @@ def a_service_address_that_returned_first_does_not_take_the_own_address_along(it
     expect(own in it.alpha.run("ip", "address"), "alpha has lost its own address")
 
 
+@scenario("pair")
+def an_address_that_expires_during_its_stop_does_not_cancel_a_move(it, client):
+    slow_ip = f"""#!/bin/sh
+        case "$*" in *'addr delete'*) while /tmp/real/ip address | grep -q {ADDRESS}; do sleep 0.1; done; esac
+        exec /tmp/real/ip "$@"\n"""
+    it.alpha.write("/tmp/ip", slow_ip)
+    it.alpha.shell("set -e; mkdir /tmp/real; cp /bin/ip /tmp/real; chmod +x /tmp/ip; mount --bind /tmp/ip /bin/ip")
+    it.gamma.run("lockstep", "evict", "r0")
+    served_by(client, it.beta)
+
+
 @scenario("pair", "three")
 def a_full_run_is_reported_and_does_not_prevent_a_takeover(it, client):
     """The service keeps its own file elsewhere. The option of the mount makes mount(8) write to /run."""
