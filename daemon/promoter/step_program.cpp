@@ -43,8 +43,14 @@ std::vector<std::string> words_for(const mount_step& mount) {
 std::vector<std::string> words_for(const std::string& name, verb what,
                                    const collective_unit& unit) {
     constexpr const char* all_active = "for unit; do systemctl is-active \"$unit\" || exit; done";
+    // At a shutdown the unit's stop is ordered behind lockstep-leave.service, which waits for us.
+    constexpr const char* stop = "if [ \"$(systemctl is-system-running)\" = stopping ]; then "
+                                 "set -- --job-mode=ignore-dependencies \"$@\"; fi; "
+                                 "exec systemctl stop \"$@\"";
     std::vector<std::string> words = {"systemctl", name_of(what, "is-active"), name};
-    if (what == verb::look && unit.members.size() > 1) {
+    if (what == verb::stop) {
+        words = {"/bin/sh", "-c", stop, "stop", name};
+    } else if (what == verb::look && unit.members.size() > 1) {
         words = {"/bin/sh", "-c", all_active, "is-active"};
     } else if (what == verb::look && !unit.members.empty()) {
         words.pop_back();

@@ -38,6 +38,7 @@ if [ "$verb" = show ]; then
     fi
     exit
 fi
+[ "$verb" != is-system-running ] || { echo running; exit; }
 echo "$verb $*" >>"$BENCH/asked"
 for unit; do
     case $verb in
