@@ -49,6 +49,15 @@ void a_silent_engine_is_killed_only_if_lockstepd_manages_it(void**) {
     assert_int_equal(it.count(action::kill_engine, 1), 0);
 }
 
+void a_disk_that_does_not_exist_is_named_and_not_attached(void**) {
+    watched it;
+    it.volume().state.disk = state::disk::diskless;
+    it.context.missing_disks[0] = "/dev/vg/r0";
+    assert_int_equal(it.count(action::attach_disk, 600), 0);
+    const auto faults = it.supervisor.examine(it.sample, it.context, it.now).faults;
+    assert_string_equal(faults.at(0).text.c_str(), "the disk /dev/vg/r0 does not exist");
+}
+
 void a_dead_engine_is_restarted_after_its_services_have_stopped(void**) {
     watched it;
     it.sample = {std::nullopt, 0, true};
@@ -166,6 +175,7 @@ void a_brief_fault_of_keeper_or_handler_is_listed_for_a_minute(void**) {
 int main() {
     const CMUnitTest tests[] = {
         cmocka_unit_test(a_silent_engine_is_killed_only_if_lockstepd_manages_it),
+        cmocka_unit_test(a_disk_that_does_not_exist_is_named_and_not_attached),
         cmocka_unit_test(a_dead_engine_is_restarted_after_its_services_have_stopped),
         cmocka_unit_test(under_pacemaker_a_dead_primary_is_reported_once_and_not_restarted),
         cmocka_unit_test(the_last_good_disk_is_never_detached),
