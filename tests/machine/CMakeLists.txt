@@ -22,6 +22,19 @@ foreach(story IN ITEMS nfs iscsi samba mariadb postgresql nfs_pacemaker postgres
                    ${LOCKSTEP_KEPT}/machine-images ${words})
   set_tests_properties(services_${story} PROPERTIES LABELS services TIMEOUT 3600 RESOURCE_LOCK machines)
 endforeach()
+add_test(NAME services_nfs_debian13
+         COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/service_scenarios.py ${CMAKE_BINARY_DIR}
+                 ${LOCKSTEP_KEPT}/machine-images nfs)
+set_tests_properties(services_nfs_debian13 PROPERTIES LABELS services TIMEOUT 3600 RESOURCE_LOCK machines
+                     ENVIRONMENT LOCKSTEP_GUESTS=trixie)
+# With the newest kernel that Debian offers for a release.
+foreach(story IN ITEMS stress ublk)
+  add_test(NAME services_${story}_newest_kernel
+           COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${story}_scenarios.py ${CMAKE_BINARY_DIR}
+                   ${LOCKSTEP_KEPT}/machine-images)
+  set_tests_properties(services_${story}_newest_kernel PROPERTIES LABELS services TIMEOUT 3600
+                       RESOURCE_LOCK machines ENVIRONMENT LOCKSTEP_GUESTS=trixie-backports)
+endforeach()
 # By `./check machines` only.
 add_test(NAME machine_three
          COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/three_machines_scenarios.py ${CMAKE_BINARY_DIR}

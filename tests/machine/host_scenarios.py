@@ -4,18 +4,13 @@
 """
 
 import sys
-import tempfile
 from pathlib import Path
 
-from machine_pair import MIB, Machine, Pair, Room  # first: it knows where the next ones are
+from machine_pair import MIB, Machine, Pair, room_for  # first: it knows where the next ones are
 
-from images import call
 from nodes import TREE, main, run_scenarios
-from package_scenarios import debian, make_package, needs_of
+from package_scenarios import make_package
 from pair import expect, same
-
-# A package of Debian 12 needs them, and Debian 13 has only later versions.
-OLD_LIBRARIES = {"libfmt9", "libfuse3-3"}
 
 
 def signatures(machine: Machine, disk: str) -> list[str]:
@@ -88,6 +83,23 @@ def zeroes_stay_zeroes_in_a_pool_that_does_not_zero(pair: Pair) -> None:
         expect(sectors * 512 <= MIB, f"{sectors} sectors stay allocated on {machine.name}")
 
 
+def doctor_and_setup_know_lvm(pair: Pair) -> None:
+    alpha = pair.alpha
+    for machine in pair.both:
+        machine.run("lvcreate -qy -L 16M -n below vg")
+    pair.create("r3", 3, "/dev/vg/below")
+    alpha.run("echo 'devices { scan_lvs = 1 }' >/etc/lvm/lvmlocal.conf; pvcreate -q --devices /dev/drbd3 /dev/drbd3")
+    line = 'global_filter = [ "r|^/dev/vg/below$|" ]'
+    said = alpha.try_run("lockstep doctor")[1]
+    expect(line in said, said)
+    said = alpha.try_run(f"echo 'devices {{ scan_lvs = 1 {line} }}' >/etc/lvm/lvmlocal.conf; lockstep doctor")[1]
+    expect("global_filter" not in said, said)
+
+    alpha.run("lvcreate -q --type thin-pool --size 8M --name offers vg && lvcreate -q -V 8M --thin --name free vg/offers", 300)
+    offered = alpha.try_run("script -qec 'lockstep setup' /dev/null </dev/null")[1]
+    expect("vg-free" in offered and "vg-offers" not in offered, offered)
+
+
 def an_update_of_a_library_leaves_the_primary_alone(pair: Pair) -> None:
     alpha = pair.alpha
     for machine in pair.both:
@@ -103,14 +115,11 @@ def an_update_of_a_library_leaves_the_primary_alone(pair: Pair) -> None:
 def run_all() -> int:
     build, images, *part = sys.argv[1:]
     package = Path(make_package(Path(build).resolve()))
-    old = sorted(needs_of(package) & OLD_LIBRARIES) if debian() == "bookworm" else []
-    needs = sorted(needs_of(package) - set(old) | {"needrestart"})
-    with tempfile.TemporaryDirectory() as fetched, Room(Path(images).resolve(), "trixie", needs) as room:
-        if old:
-            call("apt-get", "download", *old, cwd=fetched)
-        pair = Pair(room, package, ["64M", "256M"], libraries=sorted(Path(fetched).iterdir()))
+    with room_for(Path(images).resolve(), package, "trixie", "needrestart") as room:
+        pair = Pair(room, package, ["64M", "256M"])
         scenarios = [udev_and_lvm_leave_a_used_backing_disk_alone, a_released_disk_is_recognized_after_its_first_attach,
-                     zeroes_stay_zeroes_in_a_pool_that_does_not_zero, an_update_of_a_library_leaves_the_primary_alone]
+                     zeroes_stay_zeroes_in_a_pool_that_does_not_zero, doctor_and_setup_know_lvm,
+                     an_update_of_a_library_leaves_the_primary_alone]
         return 1 if run_scenarios([each for each in scenarios if "".join(part) in each.__name__], pair) else 0
 
 

@@ -10,6 +10,7 @@ import hashlib
 import shutil
 import subprocess
 import sys
+import tempfile
 from collections.abc import Callable, Sequence
 from pathlib import Path
 
@@ -46,6 +47,19 @@ def mirror() -> str:
     """Where this machine's packages come from."""
     found = call("apt-get", "indextargets", "--format", "$(REPO_URI)", "Created-By: Packages")
     return next(uri for uri in found.split() if "security" not in uri)
+
+
+def download(suite: str, packages: Sequence[str], to: Path) -> list[Path]:
+    """The present version of each, also from another release than this machine's."""
+    with tempfile.TemporaryDirectory() as state:
+        Path(state, "lists/partial").mkdir(parents=True)
+        Path(state, "sources.list").write_text(f"deb {mirror()} {suite.removesuffix('-backports')} main\n", encoding="utf-8")
+        apt = ["apt-get", f"-oDir::Etc::SourceList={state}/sources.list", "-oDir::Etc::SourceParts=/dev/null", f"-oDir::Cache={state}",
+               f"-oDir::State::Lists={state}/lists", "-oDir::State::status=/dev/null", "-oAPT::Sandbox::User=root"]
+        call(*apt, "update")
+        to.mkdir()
+        call(*apt, "download", *packages, cwd=to)
+    return sorted(to.iterdir())
 
 
 def name_of(suite: str, needs: list[str], idle: Sequence[str], memory_mib: int) -> str:

@@ -1,16 +1,20 @@
 """Two machines with Lockstep from its package, and resources between them."""
 
+import os
 import sys
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from machines import Machine, Room  # first: it knows where the next one is
 
+from images import download
 from nodes import first_of, run_scenarios, until
 from package_scenarios import debian, make_package, needs_of
 
 MIB = 1 << 20
+# A package of Debian 12 needs them, and Debian 13 has only later versions.
+OLD_LIBRARIES = {"libfmt9", "libfuse3-3"}
 # An emulated machine on a busy one may be silent for seconds.
 HOSTS = """
     net {{ ping-timeout 50; socket-check-timeout 5; }}
@@ -22,14 +26,28 @@ UNIT_FILES = "SYSTEMCTL_SKIP_SYSV=1 systemctl --no-reload"
 DISKS = ["64M", "512M", "64M:4096", "64M:512:ssd", "64M:512:nvme", "64M:512:plain"]
 
 
+def guest_suite(default: str) -> str:
+    """$LOCKSTEP_GUESTS chooses another Debian for the machines, such as trixie-backports."""
+    return os.environ.get("LOCKSTEP_GUESTS") or default
+
+
+def room_for(images: Path, package: Path, suite: str, *more_packages: str, **options) -> Room:
+    """Its machines can install the package, also if their Debian is a later one than that which built it."""
+    old = sorted(needs_of(package) & OLD_LIBRARIES) if debian() == "bookworm" and not suite.startswith(debian()) else []
+    room = Room(images, suite, sorted(needs_of(package) - set(old) | set(more_packages)), **options)
+    if old:
+        room.libraries = download(debian(), old, room.folder / "libraries")
+    return room
+
+
 def room_with_ublk(images: Path, package: Path, *more_packages: str) -> Room:
     """Debian 12's own kernel has none."""
-    suite = "bookworm-backports" if debian() == "bookworm" else debian()
-    return Room(images, suite, sorted({*needs_of(package), "fio", *more_packages}))
+    return room_for(images, package, guest_suite("bookworm-backports" if debian() == "bookworm" else debian()),
+                    "fio", *more_packages)
 
 
-def install(machine: Machine, package: Path, for_volumes: str, libraries: Sequence[Path] = ()) -> None:
-    for each in libraries:
+def install(machine: Machine, package: Path, for_volumes: str) -> None:
+    for each in machine.room.libraries:
         machine.put(each, "/root/library.deb")
         machine.run("dpkg --install /root/library.deb", 300)
     machine.put(package, "/root/lockstep.deb")
@@ -42,12 +60,11 @@ def install(machine: Machine, package: Path, for_volumes: str, libraries: Sequen
 class Pair:
     """Disk 0 is for r0, volumes lie on disk 1."""
 
-    def __init__(self, room: Room, package: Path, disks: list[str] | None = None,
-                 libraries: Sequence[Path] = ()) -> None:
+    def __init__(self, room: Room, package: Path, disks: list[str] | None = None) -> None:
         self.alpha, self.beta = [room.boot(name, disks or DISKS) for name in ("alpha", "beta")]
         self.disks = [disk.path for disk in self.alpha.disks]
         with ThreadPoolExecutor(2) as beside:
-            list(beside.map(lambda each: install(each, package, self.disks[1], libraries), self.both))
+            list(beside.map(lambda each: install(each, package, self.disks[1]), self.both))
 
     @property
     def both(self) -> tuple[Machine, Machine]:

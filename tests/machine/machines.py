@@ -217,7 +217,8 @@ class Room:
 
     def __init__(self, directory: Path, suite: str, needs: list[str], idle: Sequence[str] = (),
                  memory_mib: int = MEMORY_MIB) -> None:
-        self.memory_mib = memory_mib
+        self.suite, self.memory_mib = suite, memory_mib
+        self.libraries: list[Path] = []  # packages to install before Lockstep's
         self.folder = Path(tempfile.mkdtemp(prefix="lockstep-machines-", dir="/var/tmp"))
         self.machines: list[Machine] = []
         # It holds the network, which is gone with its last process.

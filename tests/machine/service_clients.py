@@ -15,6 +15,7 @@ for ((n = 1; ; n++)); do
 done
 """
 PSQL = "/usr/lib/postgresql/*/bin/psql 'host=10.76.0.100 user=client password=x dbname=postgres connect_timeout=10' -XqAtc"
+NO_WRITE_SAME = 'ACTION=="add", SUBSYSTEM=="scsi_disk", ATTRS{vendor}=="IET*", ATTR{max_write_same_blocks}="0"'
 MARIADB = "mariadb --connect-timeout=10 -h 10.76.0.100 -u client -px -N shop -e"
 
 
@@ -71,6 +72,7 @@ def nfs(version: int) -> Client:
 
 CLIENTS = {"nfs": [nfs(4), nfs(3)]} | {each.name: [each] for each in (
     Client("iscsi",
+           f"echo '{NO_WRITE_SAME}' >/etc/udev/rules.d/90-tgt.rules; udevadm control --reload\n"
            "systemctl start iscsid; iscsiadm -m discovery -t st -p 10.76.0.100 -l; udevadm wait --timeout=120 /dev/sda\n"
            "mkfs.ext4 -q -E nodiscard /dev/sda; mount /dev/sda /mnt/iscsi",
            write="echo $n | dd of=/mnt/iscsi/log oflag=append conv=notrunc,fsync status=none",

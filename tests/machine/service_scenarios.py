@@ -5,18 +5,17 @@ the disks; gamma votes, and runs the client. One story. An emulated processor ca
 """
 
 import sys
-import tempfile
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from images import call  # first: these know where the next ones are
-from machine_pair import UNIT_FILES, install
+from images import download  # first: these know where the next ones are
+from machine_pair import UNIT_FILES, guest_suite, install, room_for
 from machines import Machine, Room
 from service_clients import CLIENTS
 
 from nodes import main, run_scenarios, until
-from package_scenarios import debian, make_package, needs_of
+from package_scenarios import debian, make_package
 from pair import expect, same
 
 PACKAGES = """corosync resource-agents pacemaker crmsh nfs-kernel-server samba smbclient mariadb-server postgresql tgt
@@ -28,9 +27,13 @@ UNITS = "nfs-server tgt smbd nmbd mariadb postgresql"
 ADDRESS = "10.76.0.100"
 IDLE = [*UNITS.split(), "samba-ad-dc", "corosync", "pacemaker", "open-iscsi", "iscsid"]
 # An emulated machine on a busy one may be silent for seconds.
-SETUP = ("lockstep setup --yes --secure yes --token 15000 --first alpha --first-disk /dev/vg/r0 "
+TOKEN_S = 15
+SETUP = (f"lockstep setup --yes --secure yes --token {TOKEN_S}000 --first alpha --first-disk /dev/vg/r0 "
          "--second beta --second-disk /dev/vg/r0 --third gamma")
 PATIENCE = "common { net { ping-timeout 100; socket-check-timeout 10; } disk { c-min-rate 0; } }"
+# After each message the token makes 30 idle rounds, which takes a quarter of an emulated processor.
+FEWER_TOKENS = ("sed -i 's/^totem {/&\\n    seqno_unchanged_const: 2/' /etc/corosync/corosync.conf; "
+                "corosync-cmapctl -s totem.seqno_unchanged_const u32 2")
 # The test switches a machine off before Pacemaker asks for that.
 FENCE_AGENT = """#!/bin/sh
 grep -q metadata && echo '<resource-agent name="fence_done"><parameters/><actions/></resource-agent>'
@@ -47,6 +50,7 @@ class Site:
         self.recipe, self.is_pacemakers = recipe, is_pacemakers
         self.resource = "r1" if is_pacemakers else "r0"
         self.clients = CLIENTS[recipe]
+        self.outages: dict[tuple[str, str], float] = {}  # seconds, by client and event
         self.on(self.all, lambda each: self.prepare(each, package))
 
     def on(self, machines: list[Machine], work: Callable[[Machine], object]) -> list:
@@ -90,7 +94,8 @@ class Site:
         cause()
         server = self.server(*then_on)
         for each in self.clients:
-            print(f"# outage of {each.name}, {event}: {each.check(server, self.gamma, since):.0f} s", flush=True)
+            self.outages[each.name, event] = each.check(server, self.gamma, since)
+            print(f"# outage of {each.name}, {event}: {self.outages[each.name, event]:.0f} s", flush=True)
         same(self.gamma.run("dmesg | grep -E 'lost [0-9]+ locks|I/O error|failed to reclaim' || true"), "")
 
 
@@ -105,7 +110,8 @@ def setup_makes_a_cluster_although_a_step_fails(site: Site) -> None:
                     f"cp -a /etc/lockstep-ca/{machine.name} /etc/tlshd.d")
     site.on([site.beta, site.gamma], lambda each: each.run(SETUP, 900))
     until(lambda: "Both nodes are UpToDate" in alpha.run("cat /run/setup.log"), "setup ends on alpha", 300)
-    same(alpha.run("corosync-cmapctl -g totem.token"), "totem.token (u32) = 15000\n")
+    same(alpha.run("corosync-cmapctl -g totem.token"), f"totem.token (u32) = {TOKEN_S}000\n")
+    site.on(site.all, lambda each: each.run(FEWER_TOKENS))
 
 
 def pacemaker_starts(site: Site) -> None:
@@ -129,7 +135,10 @@ def a_planned_move(site: Site) -> None:
 
 
 def a_reboot_of_the_primary(site: Site) -> None:
+    before = site.gamma.run("lockstep log").count("primary none")
     site.clients_survive("reboot", site.beta.power_off, site.alpha)
+    said = site.gamma.run("lockstep log")
+    expect(site.is_pacemakers or said.count("primary none") > before, f"beta did not give up its role in good order:\n{said}")
     site.beta.turn_on()
 
 
@@ -153,11 +162,10 @@ def an_outage_of_all_nodes(site: Site) -> None:
 def an_upgrade_of_the_packages_breaks_neither_the_links_nor_the_next_move(site: Site) -> None:
     primary = site.server(*site.servers)
     secondary, = set(site.servers) - {primary}
-    with tempfile.TemporaryDirectory() as fetched:
-        call("apt-get", "download", *RECIPES[site.recipe][1].split(), cwd=fetched)
+    room = primary.room
+    for number, each in enumerate(download(room.suite, RECIPES[site.recipe][1].split(), room.folder / "upgrade")):
         for machine in site.servers:
-            for number, each in enumerate(Path(fetched).iterdir()):
-                machine.put(each, f"/root/upgrade-{number}.deb")
+            machine.put(each, f"/root/upgrade-{number}.deb")
     primary.run("lockstep maintenance r0")
     site.on(site.servers, lambda each: each.run("DEBIAN_FRONTEND=noninteractive dpkg --force-depends-version -i /root/upgrade-*", 1800))
     primary.run("drbdlinks -c /etc/drbdlinks-r0.conf status; lockstep release r0")
@@ -165,25 +173,28 @@ def an_upgrade_of_the_packages_breaks_neither_the_links_nor_the_next_move(site: 
     site.clients_survive("move after an upgrade", lambda: site.move_to(secondary), secondary)
 
 
-def room_for(build: str, images: str) -> tuple[Room, Path]:
-    package = Path(make_package(Path(build).resolve()))
-    return Room(Path(images).resolve(), debian(), sorted({*needs_of(package), *PACKAGES}), IDLE, 1024), package
+def room_and_package(build: Path, images: Path) -> tuple[Room, Path]:
+    package = Path(make_package(build.resolve()))
+    return room_for(images.resolve(), package, guest_suite(debian()), *PACKAGES, idle=IDLE, memory_mib=1024), package
 
 
-def run_all() -> int:
-    is_pacemakers = sys.argv[4:] == ["pacemaker"]
-    room, package = room_for(*sys.argv[1:3])
-    with room:
-        return 1 if run_scenarios([
-            setup_makes_a_cluster_although_a_step_fails,
+def story(is_pacemakers: bool) -> list[Callable[[Site], None]]:
+    return [setup_makes_a_cluster_although_a_step_fails,
             *([pacemaker_starts] if is_pacemakers else []),
             one_command_adds_the_service,
             a_planned_move,
             a_reboot_of_the_primary,
             a_power_loss_of_the_primary,
             *([] if is_pacemakers else [an_outage_of_all_nodes,
-                                        an_upgrade_of_the_packages_breaks_neither_the_links_nor_the_next_move]),
-        ], Site(room, package, sys.argv[3], is_pacemakers), is_story=True) else 0
+                                        an_upgrade_of_the_packages_breaks_neither_the_links_nor_the_next_move])]
+
+
+def run_all() -> int:
+    is_pacemakers = sys.argv[4:] == ["pacemaker"]
+    room, package = room_and_package(*map(Path, sys.argv[1:3]))
+    with room:
+        site = Site(room, package, sys.argv[3], is_pacemakers)
+        return 1 if run_scenarios(story(is_pacemakers), site, is_story=True) else 0
 
 
 if __name__ == "__main__":

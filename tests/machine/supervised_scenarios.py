@@ -19,6 +19,7 @@ version: 2
 cluster_name: machines
 transport: udpu
 token: 20000
+seqno_unchanged_const: 2
 }
 quorum {
 provider: corosync_votequorum
@@ -39,16 +40,22 @@ def until_served(machine):
     until(lambda: "command idle: running" in machine.try_run("lockstep status")[1], f"{machine.name} serves", 240)
 
 
-def the_daemons_start_with_a_watchdog(pair):
-    pair.create("r0", 0, pair.disks[0])
+def start_daemons(pair):
+    """r0 is Primary on alpha, and has a file system."""
     for machine in pair.both:
         machine.run(f"cat >/etc/corosync/corosync.conf <<'E'\n{COROSYNC}\nE\ncat >/etc/lockstep.conf <<'E'\n{POLICY}\nE\n"
                     "sed -i 's/^disk {/handlers { fence-peer \"lockstep fence-peer\"; } & fencing resource-and-stonith;/' "
                     "/etc/drbd.d/r0.res && drbdadm adjust r0 && modprobe softdog && systemctl restart corosync lockstepd", 300)
     # beta has the majority alone, in place of a third machine.
     pair.beta.run("lockstep --wait 120 init --votes 2 && lockstep --wait 120 add-node alpha", 300)
-    pair.alpha.run("mkfs.ext4 -q /dev/drbd0 && lockstep --wait 120 create r0 --in-sync alpha", 300)
+    pair.alpha.run("lockstep --wait 120 create r0 --in-sync alpha", 300)
     until_served(pair.alpha)
+
+
+def the_daemons_start_with_a_watchdog(pair):
+    pair.create("r0", 0, pair.disks[0])
+    pair.alpha.run("mkfs.ext4 -q /dev/drbd0")
+    start_daemons(pair)
     same(pair.alpha.run("cat /sys/class/watchdog/watchdog0/state"), "active\n")
     status = pair.alpha.run("lockstep status")
     expect("watchdog /dev/watchdog: time-out 45 s; a stop of lockstepd disarms it" in status, status)

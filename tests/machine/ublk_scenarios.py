@@ -214,7 +214,7 @@ def scenarios() -> int:
     build, images, *part = sys.argv[1:]
     package = Path(make_package(Path(build).resolve()))
     wanted = [SCENARIOS[0], *(each for each in SCENARIOS[1:] if "".join(part) in each.__name__)]
-    with room_with_ublk(Path(images).resolve(), package, "multipath-tools") as room:
+    with room_with_ublk(Path(images).resolve(), package, "corosync", "multipath-tools") as room:
         return 1 if run_scenarios(wanted, Pair(room, package)) else 0
 
 
