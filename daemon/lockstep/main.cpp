@@ -222,7 +222,7 @@ int main(int argc, char** argv) try {
         command(verb::standby, "moves all resources away from a node; by default this one")));
     with_node(command(verb::online, "ends standby"));
     command(verb::rejoin, "ends a leave, but keeps a standby");
-    command(verb::force_majority, "removes all offline voters without a majority")
+    command(verb::force_majority, "removes all offline voting nodes without a majority")
         ->add_flag("--others-are-off")
         ->disable_flag_override()
         ->description("confirms that they are off, and will not return with their state")
@@ -235,7 +235,7 @@ int main(int argc, char** argv) try {
     with_node(command(verb::fence, "switches a node off"))->required();
     command(verb::reload, "reads drbd.conf and lockstep.conf again");
     with_votes(
-        command(verb::init, "creates the cluster record, with this node as the first voter"));
+        command(verb::init, "creates the cluster record, with this node as the first that votes"));
     CLI::App* const add = command(verb::add_node, "adds a voting node");
     with_node(add)->required();
     with_votes(add);

@@ -18,7 +18,7 @@ void record_commands::change_cluster(client_number who, const request& what,
             return;
         }
         log_error(
-            "the administrator has removed the absent voters by force; all resources are on hold");
+            "the administrator has removed the absent nodes by force; all resources are on hold");
         pending_.wait_for(who, [this] { return arbiter_.book().committed_cluster() != nullptr; });
         return;
     }
