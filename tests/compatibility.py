@@ -17,12 +17,12 @@ TABLE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "compatibility.
 BEGIN = "<!-- totals of tests/compatibility.tsv -->"
 END = "<!-- end of totals -->"
 SECTIONS = {
-    "S": "A first session, as its author typed it", "C": "Configuration language",
-    "O": "Options", "A": "drbdadm", "D": "drbdsetup", "P": "/proc/drbd", "G": "Identifiers and scenarios",
+    "S": "Setting up a first pair with the commands of 8.3", "C": "Configuration language",
+    "O": "Options", "A": "drbdadm", "D": "drbdsetup", "P": "/proc/drbd", "G": "Generation identifiers and failure cases",
     "T": "status", "V": "events2", "X": "Other formats", "N": "Vocabulary and error codes",
     "B": "drbdmeta and the disk", "H": "Handlers", "Q": "Policies", "R": "Replication engine",
     "K": "OCF agents", "E": "Fence handlers", "U": "Helper scripts", "I": "Init, systemd, udev",
-    "M": "Monitors", "Y": "Reactor", "L": "drbdlinks", "Z": "cman and rgmanager",
+    "M": "Monitors", "Y": "drbd-reactor", "L": "drbdlinks", "Z": "cman and rgmanager",
     "W": "Cluster daemon",
 }
 
@@ -79,11 +79,11 @@ def totals():
         section["proven"] += tests != "-"
         section["must"] += priority == "M"
         section["must proven"] += priority == "M" and tests != "-"
-    lines = ["| section | rows | proven | of these musts | proven |", "|---|---:|---:|---:|---:|"]
+    lines = ["| area | features | tested | essential features | tested |", "|---|---:|---:|---:|---:|"]
     total = collections.Counter()
     for letter, section in count.items():
         total.update(section)
-        lines.append(f"| {letter} {SECTIONS[letter]} | {section['all']} | {section['proven']} | "
+        lines.append(f"| {SECTIONS[letter]} | {section['all']} | {section['proven']} | "
                      f"{section['must']} | {section['must proven']} |")
     lines.append(f"| all | {total['all']} | {total['proven']} | {total['must']} | "
                  f"{total['must proven']} |")
