@@ -15,6 +15,7 @@ for ((n = 1; ; n++)); do
 done
 """
 PSQL = "/usr/lib/postgresql/*/bin/psql 'host=10.76.0.100 user=client password=x dbname=postgres connect_timeout=10' -XqAtc"
+KEEPALIVE = "sysctl -q net.ipv4.tcp_keepalive_time=10 net.ipv4.tcp_keepalive_intvl=5"
 NO_WRITE_SAME = 'ACTION=="add", SUBSYSTEM=="scsi_disk", ATTRS{vendor}=="IET*", ATTR{max_write_same_blocks}="0"'
 MARIADB = "mariadb --connect-timeout=10 -h 10.76.0.100 -u client -px -N shop -e"
 
@@ -81,11 +82,11 @@ CLIENTS = {"nfs": [nfs(4), nfs(3)]} | {each.name: [each] for each in (
            write="echo $n | dd of=/mnt/samba/log bs=8 seek=$n conv=sync,notrunc,fsync status=none",
            read="dd if=/mnt/samba/log iflag=direct bs=1M status=none",
            on_server="printf 'x\\nx\\n' | smbpasswd -sa client", may_see_errors=True),
-    Client("mariadb", f"{MARIADB} 'create table log (n int)'",
+    Client("mariadb", f"{KEEPALIVE}; {MARIADB} 'create table log (n int)'",
            write=f'{MARIADB} "insert into log values ($n)"', read=f"{MARIADB} 'select n from log'",
            on_server="mariadb -e \"create database shop; grant all on shop.* to client identified by 'x'\"",
            may_see_errors=True),
-    Client("postgresql", f"{PSQL} 'create table log (n int)'",
+    Client("postgresql", f"{KEEPALIVE}; {PSQL} 'create table log (n int)'",
            write=f'{PSQL} "insert into log values ($n)"', read=f"{PSQL} 'select n from log'",
            on_server="cd /; runuser -u postgres -- psql -c \"create user client superuser password 'x'\"",
            may_see_errors=True))}
