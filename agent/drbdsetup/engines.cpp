@@ -1,6 +1,7 @@
 #include "agent/drbdsetup/engines.hpp"
 
 #include <algorithm>
+#include <cstdlib>
 
 #include <fmt/format.h>
 
@@ -70,13 +71,24 @@ result<client_pointer> engines::of_minor(std::uint32_t minor) const {
 
 result<client_pointer> engines::of_connection(const std::string& local,
                                               const std::string& peer) const {
+    const auto has_it = [&](const control::snapshot& state) {
+        const auto& first = state.first_connection();
+        return first.has_net && first.local_address == local && first.peer_address == peer;
+    };
+    // drbdadm names the resource. That is only a hint, but it spares a look at every engine.
+    if (const char* const meant = std::getenv("DRBD_RESOURCE")) {
+        const std::int64_t deadline = now_ms() + greetings_ms;
+        result<client_pointer> begun = engine_client::begin(where_, meant, deadline);
+        if (const auto state = look_at(begun, deadline); state && has_it(*state)) {
+            return engine_client::open(where_, meant);
+        }
+    }
     const sighting* silent = nullptr;
     const std::vector<sighting> all = look_at_all();
     for (const sighting& each : all) {
         if (!each.state) {
             silent = &each;
-        } else if (const auto& first = each.state->first_connection();
-                   first.has_net && first.local_address == local && first.peer_address == peer) {
+        } else if (has_it(*each.state)) {
             return engine_client::open(where_, each.resource);
         }
     }
