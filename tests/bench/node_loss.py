@@ -336,36 +336,23 @@ def related_policy():
                             for index in range(MANY))
 
 
-def death_of_many(pair, primary, policy):
-    """ms from the membership's change to a write to the last device. Ends with both nodes in sync."""
-    for node in pair.cluster.nodes:
-        node.write("/etc/lockstep.conf", policy)
-        node.run("lockstep", "reload")
-    survivor = pair.other(primary)
-    writer = pair.writer(survivor, *(f"/dev/drbd{index}" for index in range(MANY)))
-    began = now_ms()
-    primary.pull_plug()
-    last = max(written_ms(writer) for _ in range(MANY))
-    primary.clear_away()
-    took = last - membership_changed(pair.log(pair.gamma, began))
-    pair.trace(survivor, began)
-    primary.start()
-    primary.start_corosync()
-    pair.start_daemon(primary)
-    primary.run("drbdadm", "up", "all", seconds=LIMIT)
-    until(lambda: pair.placed(pair.gamma, survivor.id, [1, 2]), "all are in sync again", LIMIT)
-    return took
+def death_of_many(bench, policy):
+    """ms from the membership's change to a write to the last device, on a new cluster."""
+    with many_resources(bench) as pair:
+        for node in pair.cluster.nodes:
+            node.write("/etc/lockstep.conf", policy)
+            node.run("lockstep", "reload")
+        writer = pair.writer(pair.beta, *(f"/dev/drbd{index}" for index in range(MANY)))
+        began = now_ms()
+        pair.alpha.pull_plug()
+        last = max(written_ms(writer) for _ in range(MANY))
+        pair.alpha.clear_away()
+        pair.trace(pair.beta, began)
+        return last - membership_changed(pair.log(pair.gamma, began))
 
 
 def related(bench):
-    with many_resources(bench) as pair:
-        primary = pair.alpha
-        took = {POLICY: [], related_policy(): []}
-        for turn in range(bench.runs):
-            # Each policy meets both nodes.
-            for policy in sorted(took, reverse=turn % 2 == 1):
-                took[policy].append(death_of_many(pair, primary, policy))
-                primary = pair.other(primary)
-        without, within = map(statistics.median, took.values())
-        bench.row(f"one node death with {MANY} related resources, until a write to the last", within, "ms",
-                  "the same without relations", without, 1.2, below=True)
+    turns = [[death_of_many(bench, policy) for policy in (POLICY, related_policy())] for _ in range(bench.runs)]
+    without, within = map(statistics.median, zip(*turns))
+    bench.row(f"one node death with {MANY} related resources, until a write to the last", within, "ms",
+              "the same without relations", without, 1.2, below=True)
