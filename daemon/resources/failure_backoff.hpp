@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "daemon/arbiter/message.hpp"
+#include "daemon/arbiter/resource_ports.hpp"
 
 namespace lockstep::daemon {
 
