@@ -31,7 +31,7 @@ def stop_takes_all_down_whatever_the_file_says(pair):
     pair.alpha.write("/etc/drbd.conf", "global { usage-count no; }\n")
     pair.alpha.run(INIT, "stop")
     ended(pair.alpha.try_run(INIT, "status"), 3)
-    pair.alpha.shell("! grep drbd /proc/mounts")
+    pair.alpha.shell("! grep ^/dev/drbd /proc/mounts")
 
 
 def stop_removes_other_mounts_and_a_forced_demotion_syncs_first(pair):
