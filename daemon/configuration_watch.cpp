@@ -63,15 +63,21 @@ std::optional<std::string> fence_peer_problem(const config::resource& resource) 
 
 const std::vector<supervision::fault>& configuration_watch::poll(std::set<std::string> resources,
                                                                  arbiter::instant now) {
-    std::erase_if(resources, [](const std::string& each) { return !drbdadm::may_be_up(each); });
-    if (std::string present = stamps_of(paths_);
-        present != stamps_ || resources != running_ || now >= due_at_) {
-        stamps_ = std::move(present);
-        running_ = std::move(resources);
-        examine();
-        due_at_ = now + (faults_.empty() ? reread_interval : reread_interval_with_faults);
+    const auto look = [file = file_, known = known_, resources = std::move(resources), now] {
+        std::set<std::string> running = resources;
+        std::erase_if(running, [](const std::string& each) { return !drbdadm::may_be_up(each); });
+        findings found{known.paths, stamps_of(known.paths), std::move(running)};
+        if (found.stamps == known.stamps && found.running == known.running && now < known.due_at) {
+            return known;
+        }
+        examine(file, found);
+        found.due_at = now + (found.faults.empty() ? reread_interval : reread_interval_with_faults);
+        return found;
+    };
+    if (!reading_.is_running()) { // if it cannot start, the next poll tries again
+        reading_.run(look, [this](findings found) { known_ = std::move(found); });
     }
-    return faults_;
+    return known_.faults;
 }
 
 std::string stamps_of(const std::set<std::string>& paths) {
@@ -85,40 +91,39 @@ std::string stamps_of(const std::set<std::string>& paths) {
     return all;
 }
 
-void configuration_watch::examine() {
+void configuration_watch::examine(const std::string& file, findings& into) {
     const std::string node = drbdadm::node_name();
-    const drbdadm::node_configuration read = drbdadm::read_as_handler(file_, node);
-    paths_ = {file_, drbd_mode_file};
+    const drbdadm::node_configuration read = drbdadm::read_as_handler(file, node);
+    into.paths = {file, drbd_mode_file};
     for (const auto& each : read.doc.files) {
-        paths_.insert({each->path, each->path.substr(0, each->path.rfind('/') + 1)});
+        into.paths.insert({each->path, each->path.substr(0, each->path.rfind('/') + 1)});
     }
-    faults_.clear();
     if (const auto saved =
             read.found.usable() ? drbdadm::save_last_valid(read.doc, true) : result<>{};
         !saved) {
-        faults_.push_back({"configuration", "", saved.error().what,
-                           "Check that " + saved.error().where + " is writable there",
-                           supervision::severity::degraded});
+        into.faults.push_back({"configuration", "", saved.error().what,
+                               "Check that " + saved.error().where + " is writable there",
+                               supervision::severity::degraded});
     }
     drbdadm::last_valid_copies copies(node);
-    for (const std::string& name : running_) {
+    for (const std::string& name : into.running) {
         const config::resource* in_effect = read.find(name);
         if (in_effect == nullptr) {
-            in_effect = copies.find(name, file_);
-            faults_.push_back(
+            in_effect = copies.find(name, file);
+            into.faults.push_back(
                 {"configuration", name,
-                 why_unusable(read, file_) + (in_effect != nullptr
-                                                  ? ", so its last valid version is in use"
-                                                  : ", so no handler can run"),
+                 why_unusable(read, file) + (in_effect != nullptr
+                                                 ? ", so its last valid version is in use"
+                                                 : ", so no handler can run"),
                  fmt::format("Correct the file; drbdadm dump {} there shows the error", name),
                  in_effect != nullptr ? supervision::severity::degraded
                                       : supervision::severity::failed});
         }
         if (const auto problem =
                 in_effect != nullptr ? fence_peer_problem(*in_effect) : std::nullopt) {
-            faults_.push_back({"fence-handler", name,
-                               *problem + ", so writes would freeze when a peer is lost",
-                               "Correct the handlers section of drbd.conf there"});
+            into.faults.push_back({"fence-handler", name,
+                                   *problem + ", so writes would freeze when a peer is lost",
+                                   "Correct the handlers section of drbd.conf there"});
         }
     }
 }

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "daemon/loop/background_call.hpp"
 #include "daemon/supervision/messages.hpp"
 
 namespace lockstep::daemon {
@@ -15,21 +16,28 @@ std::string stamps_of(const std::set<std::string>& paths);
 
 class configuration_watch {
 public:
-    explicit configuration_watch(std::string file) : file_(std::move(file)), paths_{file_} {}
+    configuration_watch(qb_loop_t* loop, std::string file)
+        : file_(std::move(file)), known_{.paths = {file_}}, reading_(loop) {}
 
-    // Parses the files only after a change, and otherwise at long intervals.
+    // Returns what earlier calls have found, and looks again in the background. It parses the files
+    // only after a change, and otherwise at long intervals.
     const std::vector<supervision::fault>& poll(std::set<std::string> resources,
                                                 arbiter::instant now);
 
 private:
-    void examine();
+    struct findings {
+        std::set<std::string> paths; // the files that were read last, and their directories
+        std::string stamps{};        // of the paths, taken before they were read
+        std::set<std::string> running{};
+        arbiter::instant due_at = 0;
+        std::vector<supervision::fault> faults{};
+    };
+
+    static void examine(const std::string& file, findings& into);
 
     const std::string file_;
-    std::set<std::string> paths_; // the files that were read last, and their directories
-    std::string stamps_;          // of paths_, taken before they were read
-    std::set<std::string> running_;
-    arbiter::instant due_at_ = 0;
-    std::vector<supervision::fault> faults_;
+    findings known_;
+    background_call reading_;
 };
 
 } // namespace lockstep::daemon

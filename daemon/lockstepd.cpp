@@ -1,5 +1,10 @@
 // The quorum-aware daemon of a node. Stays in the foreground: whoever starts it looks after it.
+#include <sched.h>
+
+#include <cerrno>
 #include <csignal>
+#include <cstdlib>
+#include <cstring>
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
@@ -22,6 +27,17 @@ std::int32_t stop(std::int32_t, void* loop) {
 std::int32_t reload(std::int32_t, void* runner) {
     static_cast<daemon::daemon_runner*>(runner)->reload();
     return 0;
+}
+
+// As corosync does it, so that no load of the node keeps the loop from answering. Other threads and
+// children have the usual priority.
+void raise_priority() {
+    const sched_param lowest{.sched_priority = 1};
+    if (::sched_setscheduler(0, SCHED_RR | SCHED_RESET_ON_FORK, &lowest) != 0) {
+        daemon::log_notice(
+            fmt::format("no real-time priority, so a high load can delay this daemon: {}",
+                        std::strerror(errno)));
+    }
 }
 
 int run(const daemon::daemon_settings& settings) {
@@ -99,7 +115,8 @@ int main(int argc, char** argv) {
         daemon::log_error(raised.error().text());
     }
     lock_code();
+    raise_priority();
     const int code = run(settings);
     daemon::close_log();
-    return code;
+    std::quick_exit(code); // a background_call may still use static objects
 }

@@ -93,13 +93,8 @@ void missing_handlers::call(const std::string& handler, const std::string& resou
     if (!peer.empty()) {
         environment.push_back("DRBD_PEER_NODE_ID=" + peer);
     }
-    auto child = child_process::start(
-        loop_, {{drbdadm_, handler, resource}, {}, environment, limit}, std::move(hooks));
-    if (child) {
-        calls_[name] = *std::move(child);
-    } else {
-        log_error(child.error().text());
-    }
+    calls_[name] = std::make_unique<child_process>(
+        loop_, program{{drbdadm_, handler, resource}, {}, environment, limit}, std::move(hooks));
 }
 
 } // namespace lockstep::daemon

@@ -107,7 +107,7 @@ private:
     probes::directory_probe directory_;
     probes::crash_loop crash_loop_;
     probes::watchdog watchdog_;
-    configuration_watch configuration_{use_.config_file};
+    configuration_watch configuration_{loop_, use_.config_file};
     std::vector<supervision::fault> node_faults_;
     std::map<std::pair<node_id, std::string>, arbiter::instant> disconnected_since_;
     std::map<node_id, arbiter::instant> fence_again_at_;

@@ -62,14 +62,9 @@ void pacemaker_follower::run() {
     told_ = *wishes;
     child_process::hooks calls;
     calls.ended = [this](const child_end& end) { ended(end); };
-    auto started = child_process::start(
-        loop_, {installed_program(task_.program), *std::move(wishes), {}, limit}, std::move(calls));
-    if (started) {
-        program_ = *std::move(started);
-    } else {
-        log_error(started.error().text());
-        try_later();
-    }
+    program_ = std::make_unique<child_process>(
+        loop_, program{installed_program(task_.program), *std::move(wishes), {}, limit},
+        std::move(calls));
 }
 
 void pacemaker_follower::ended(const child_end& end) {

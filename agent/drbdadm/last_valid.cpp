@@ -78,7 +78,7 @@ result<> write_new_copy(const std::string& path, std::string_view bytes) {
 
 // A reader sees the whole old copy or the whole new one.
 result<> replace_copies(const std::vector<std::string>& paths, std::string_view bytes) {
-    const std::string fresh = fmt::format("{}/new.{}", copies_directory(), ::getpid());
+    const std::string fresh = fmt::format("{}/new.{}", copies_directory(), ::gettid());
     const std::string second_name = fresh + ".link";
     result<> done = write_new_copy(fresh, bytes);
     for (const std::string& path : paths) {

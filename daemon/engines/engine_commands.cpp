@@ -162,13 +162,9 @@ std::vector<std::string> engine_commands::queue::words() {
 void engine_commands::queue::start() {
     daemon::child_process::hooks calls;
     calls.ended = [this](const daemon::child_end& end) { ended(end); };
-    auto child = daemon::child_process::start(loop_, {words(), {}, {}, {}}, std::move(calls));
+    child_ = std::make_unique<daemon::child_process>(loop_, daemon::program{words(), {}, {}, {}},
+                                                     std::move(calls));
     ++tries_;
-    if (!child) {
-        finish({-1, false, child.error().text()});
-        return;
-    }
-    child_ = std::move(*child);
     limit_.set(std::chrono::nanoseconds(settings_.limit));
 }
 
@@ -257,14 +253,11 @@ void engine_commands::run_together(command what, std::vector<member> members) {
     };
     daemon::child_process::hooks calls;
     calls.ended = ended;
-    auto child = daemon::child_process::start(
-        loop_, {words_of_drbdsetup(settings_.drbdsetup, what, objects), {}, {}, together_limit},
+    run->child = std::make_unique<daemon::child_process>(
+        loop_,
+        daemon::program{
+            words_of_drbdsetup(settings_.drbdsetup, what, objects), {}, {}, together_limit},
         std::move(calls));
-    if (child) {
-        run->child = std::move(*child);
-    } else {
-        ended({});
-    }
 }
 
 engine_commands::engine_commands(qb_loop_t* loop, command_settings settings)

@@ -34,14 +34,8 @@ void event_stream::start() {
     daemon::child_process::hooks calls;
     calls.printed = [this](std::string_view text) { printed(text); };
     calls.ended = [this](const daemon::child_end& end) { ended(end); };
-    auto child = daemon::child_process::start(loop_, {{drbdsetup_, "events2", "all"}, {}, {}, {}},
-                                              std::move(calls));
-    if (child) {
-        child_ = std::move(*child);
-        return;
-    }
-    start_again_.set(start_again_after);
-    user_.problem(child.error().text());
+    child_ = std::make_unique<daemon::child_process>(
+        loop_, daemon::program{{drbdsetup_, "events2", "all"}, {}, {}, {}}, std::move(calls));
 }
 
 void event_stream::printed(std::string_view text) {
@@ -80,8 +74,12 @@ void event_stream::give_up(const std::string& because) {
 
 void event_stream::ended(const daemon::child_end& end) {
     child_.reset();
-    tell();
     start_again_.set(start_again_after);
+    if (end.not_started) {
+        user_.problem(end.text());
+        return;
+    }
+    tell();
     if (!given_up_) {
         user_.problem(fmt::format("{} events2 has ended, {}", drbdsetup_, end.text()));
     }

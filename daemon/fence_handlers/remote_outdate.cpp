@@ -49,7 +49,7 @@ answer outdate_over_ssh(const std::vector<std::string>& addresses, const std::st
     qb_loop_t* const loop = qb_loop_create();
     std::vector<std::optional<int>> codes(addresses.size());
     {
-        std::size_t open = 0;
+        std::size_t open = addresses.size();
         std::vector<std::unique_ptr<daemon::child_process>> all;
         for (std::size_t each = 0; each < addresses.size(); ++each) {
             daemon::child_process::hooks calls;
@@ -59,13 +59,11 @@ answer outdate_over_ssh(const std::vector<std::string>& addresses, const std::st
                     qb_loop_stop(loop);
                 }
             };
-            auto begun = daemon::child_process::start(
-                loop, {{"ssh", addresses[each], "drbdadm", "outdate", resource}, {}, {}, limit},
-                calls);
-            if (begun) {
-                ++open;
-                all.push_back(*std::move(begun));
-            }
+            all.push_back(std::make_unique<daemon::child_process>(
+                loop,
+                daemon::program{
+                    {"ssh", addresses[each], "drbdadm", "outdate", resource}, {}, {}, limit},
+                calls));
         }
         if (open != 0) {
             qb_loop_run(loop);

@@ -27,32 +27,24 @@ std::string one_line(std::string text) {
 
 agent_run::agent_run(qb_loop_t* loop, const std::string& agent, std::string input,
                      std::chrono::seconds limit, std::function<void(const agent_end&)> ended)
-    : ended_(std::move(ended)), later_(loop, [this] { finish(); }) {
+    : ended_(std::move(ended)) {
     daemon::child_process::hooks calls;
     calls.printed = [this](std::string_view text) {
         end_.printed += text.substr(0, printed_max - end_.printed.size());
     };
-    calls.ended = [this](const daemon::child_end& end) {
+    calls.ended = [this, agent](const daemon::child_end& end) {
         end_.exit_code = end.exit_code;
-        end_.has_complained = !one_line(end.complaint).empty();
-        end_.complaint = one_line(end.text());
-        finish();
+        end_.has_complained = !end.not_started && !one_line(end.complaint).empty();
+        end_.complaint = end.not_started
+                             ? fmt::format("{}: {}; it comes with the package fence-agents", agent,
+                                           end.not_started->what)
+                             : one_line(end.text());
+        const auto call = std::move(ended_);
+        const agent_end told = std::move(end_);
+        call(told);
     };
-    auto child = daemon::child_process::start(loop, {{agent}, std::move(input), {}, limit},
-                                              std::move(calls));
-    if (child) {
-        child_ = *std::move(child);
-        return;
-    }
-    end_.complaint =
-        fmt::format("{}: {}; it comes with the package fence-agents", agent, child.error().what);
-    later_.set({});
-}
-
-void agent_run::finish() {
-    const auto call = std::move(ended_);
-    const agent_end told = std::move(end_);
-    call(told);
+    child_ = std::make_unique<daemon::child_process>(
+        loop, daemon::program{{agent}, std::move(input), {}, limit}, std::move(calls));
 }
 
 } // namespace lockstep::fencing

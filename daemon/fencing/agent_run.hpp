@@ -28,11 +28,8 @@ public:
               std::chrono::seconds limit, std::function<void(const agent_end&)> ended);
 
 private:
-    void finish();
-
     std::function<void(const agent_end&)> ended_;
     agent_end end_;
-    daemon::loop_timer later_;
     std::unique_ptr<daemon::child_process> child_;
 };
 

@@ -24,6 +24,10 @@ std::string installed_client() {
     return here.parent_path().parent_path() / "lib/lockstep/lockstep-stonith";
 }
 
+bool was_not_asked(const daemon::child_end& end) {
+    return end.not_started || end.exit_code == nobody_asked || end.exit_code == library_unusable;
+}
+
 } // namespace
 
 pacemaker::pacemaker(qb_loop_t* loop, std::string client, std::vector<std::string> nodes,
@@ -61,16 +65,11 @@ void pacemaker::watch() {
         part_.clear();
         watcher_.reset();
         tell(end.exit_code == library_unusable ? one_line(end.complaint) : "");
-        later_.set(end.exit_code == nobody_asked || end.exit_code == library_unusable
-                       ? std::chrono::seconds(look_for_pacemaker_again)
-                       : watch_again);
+        later_.set(was_not_asked(end) ? std::chrono::seconds(look_for_pacemaker_again)
+                                      : watch_again);
     };
-    auto started = daemon::child_process::start(loop_, {std::move(words), {}, {}, {}}, calls);
-    if (started) {
-        watcher_ = *std::move(started);
-    } else {
-        later_.set(look_for_pacemaker_again);
-    }
+    watcher_ = std::make_unique<daemon::child_process>(
+        loop_, daemon::program{std::move(words), {}, {}, {}}, calls);
 }
 
 void pacemaker::tell(const std::string& complaint) {
@@ -114,25 +113,19 @@ void pacemaker::fence(const std::string& node, power action, std::chrono::second
     calls.ended = [this, node, done](const daemon::child_end& end) {
         const auto gone = std::move(asked_[node]);
         asked_.erase(node);
-        const answer is = end.exit_code == 0 ? answer::fenced
-                          : end.exit_code == nobody_asked || end.exit_code == library_unusable
-                              ? answer::not_asked
-                              : answer::failed;
+        const answer is = end.exit_code == 0   ? answer::fenced
+                          : was_not_asked(end) ? answer::not_asked
+                                               : answer::failed;
         done(is, one_line(end.text()));
     };
-    auto started = daemon::child_process::start(
+    asked_[node] = std::make_unique<daemon::child_process>(
         loop_,
-        {{client_, "fence", node, std::string(name_of(own_action_.value_or(action))),
-          std::to_string(limit.count()), std::to_string(fresh.count())},
-         {},
-         {},
-         limit + answer_takes},
+        daemon::program{{client_, "fence", node, std::string(name_of(own_action_.value_or(action))),
+                         std::to_string(limit.count()), std::to_string(fresh.count())},
+                        {},
+                        {},
+                        limit + answer_takes},
         std::move(calls));
-    if (started) {
-        asked_[node] = *std::move(started);
-    } else {
-        done(answer::not_asked, started.error().text());
-    }
 }
 
 } // namespace lockstep::fencing

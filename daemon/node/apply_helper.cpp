@@ -18,22 +18,15 @@ void apply_helper::run(const std::string& action, std::string input, const on_en
                        {},
                        apply_helper_limit};
     output_.clear();
-    auto started =
-        child_process::start(env_.loop, what,
-                             {[this](std::string_view part) { output_ += part; },
-                              [this, ended](const child_end& end) {
-                                  const result<std::string> how =
-                                      end.exit_code == 0
-                                          ? result<std::string>(std::move(output_))
-                                          : fail(end.exit_code == 1 ? end.complaint : end.text());
-                                  env_.deferred.add([ended, how] { ended(how); });
-                              }});
-    if (started) {
-        child_ = *std::move(started);
-    } else {
-        child_.reset();
-        env_.deferred.add([ended, why = started.error()] { ended(tl::unexpected(why)); });
-    }
+    child_process::hooks calls;
+    calls.printed = [this](std::string_view part) { output_ += part; };
+    calls.ended = [this, ended](const child_end& end) {
+        const result<std::string> how = end.exit_code == 0
+                                            ? result<std::string>(std::move(output_))
+                                            : fail(end.exit_code == 1 ? end.complaint : end.text());
+        env_.deferred.add([ended, how] { ended(how); });
+    };
+    child_ = std::make_unique<child_process>(env_.loop, what, std::move(calls));
 }
 
 } // namespace lockstep::daemon

@@ -194,27 +194,20 @@ void notifier::deliver(const std::vector<notice>& batch, const handlers::plan& h
         program what = handlers::delivery_of(message, each);
         what.environment = {"LOCKSTEP_HANDLER=" + batch.front().event};
         what.limit = how.limit;
-        const auto not_told = [subject = message.subject,
-                               where = batch.front().event](const std::string& why) {
-            log_error(
-                fmt::format("a notification of {} was not delivered: {}: {}", where, subject, why));
-        };
-        const auto ended = [this, &made, not_told](const child_end& end) {
+        const auto ended = [this, &made, subject = message.subject,
+                            where = batch.front().event](const child_end& end) {
             made.outcome.are_done |= end.exit_code == 0;
             if (end.exit_code != 0) {
-                not_told(end.text());
+                log_error(fmt::format("a notification of {} was not delivered: {}: {}", where,
+                                      subject, end.text()));
             }
             if (--made.running == 0) {
                 tick_.set({});
             }
         };
-        if (auto started =
-                child_process::start(env_.loop, what, {[](std::string_view) {}, ended})) {
-            made.programs.push_back(*std::move(started));
-            ++made.running;
-        } else {
-            not_told(started.error().text());
-        }
+        made.programs.push_back(
+            std::make_unique<child_process>(env_.loop, what, child_process::hooks{{}, ended}));
+        ++made.running;
     }
 }
 

@@ -123,15 +123,11 @@ void remote_orders::received(const supervision::reboot_order& what) {
         return;
     }
     log_notice("rebooting this node at the administrator's request");
-    auto started = child_process::start(
-        env_.loop, {{"systemctl", "reboot"}, {}, {}, std::chrono::seconds(60)},
-        {[](std::string_view) {},
-         [answer](const child_end& end) { answer(end.exit_code == 0 ? "" : end.text()); }});
-    if (started) {
-        reboot_ = *std::move(started);
-    } else {
-        answer(started.error().text());
-    }
+    child_process::hooks calls;
+    calls.ended = [answer](const child_end& end) { answer(end.exit_code == 0 ? "" : end.text()); };
+    reboot_ = std::make_unique<child_process>(
+        env_.loop, program{{"systemctl", "reboot"}, {}, {}, std::chrono::seconds(60)},
+        std::move(calls));
 }
 
 void remote_orders::received(const supervision::order_result& what) {

@@ -33,15 +33,13 @@ void shutdown_order::follow(const policies& settings) {
             complain("systemctl daemon-reload: " + end.text());
         }
     };
-    auto started = replace_file(path, text, {.mode = 0644, .is_durable = false}).and_then([&] {
-        return child_process::start(loop_, {{"systemctl", "daemon-reload"}, {}, {}},
-                                    {[](std::string_view) {}, ended});
-    });
-    if (started) {
-        reload_ = *std::move(started);
-    } else {
-        complain(started.error().text());
+    if (const auto written = replace_file(path, text, {.mode = 0644, .is_durable = false});
+        !written) {
+        complain(written.error().text());
+        return;
     }
+    reload_ = std::make_unique<child_process>(
+        loop_, program{{"systemctl", "daemon-reload"}, {}, {}}, child_process::hooks{{}, ended});
 }
 
 } // namespace lockstep::daemon

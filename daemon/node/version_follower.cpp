@@ -53,7 +53,7 @@ void version_follower::tick() {
     is_pausing_ = false;
     look();
     if (!is_busy_ && installed_.id != 0) {
-        compare_files();
+        look_for_edits();
     }
 }
 
@@ -170,12 +170,19 @@ void version_follower::received(const apply::message& what) {
     }
 }
 
-void version_follower::compare_files() {
-    const std::string stamps = stamps_of(watched_);
-    if (!stamps.empty() && stamps == stamps_) {
-        return;
+void version_follower::look_for_edits() {
+    if (!stamping_.is_running()) {
+        stamping_.run([paths = watched_] { return stamps_of(paths); },
+                      [this](const std::string& stamps) {
+                          if (!is_busy_ && (stamps.empty() || stamps != stamps_)) {
+                              stamps_ = stamps;
+                              compare_files();
+                          }
+                      });
     }
-    stamps_ = stamps;
+}
+
+void version_follower::compare_files() {
     const auto present = apply::collect(roots());
     differing_ = apply::differing_paths(present.value_or(apply::file_set{}), installed_.files);
     std::set<std::string> paths = {env_.settings.policy_file};

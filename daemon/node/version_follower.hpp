@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "daemon/apply/installation.hpp"
+#include "daemon/loop/background_call.hpp"
 #include "daemon/node/apply_helper.hpp"
 #include "daemon/node/group_link.hpp"
 #include "daemon/resources/local_resources.hpp"
@@ -40,6 +41,7 @@ private:
     void installed(arbiter::configuration_version chosen, const result<std::string>& how);
     void adjusted(arbiter::configuration_version chosen, const result<std::string>& how);
     void complete_history();
+    void look_for_edits();
     void compare_files();
     apply::root_files roots() const;
 
@@ -63,6 +65,7 @@ private:
     std::set<std::string> watched_; // the paths that were compared last, and their directories
     std::string stamps_;
     std::vector<std::string> differing_;
+    background_call stamping_{env_.loop};
     loop_timer tick_;
 };
 

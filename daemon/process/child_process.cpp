@@ -14,6 +14,7 @@
 
 #include <algorithm>
 #include <array>
+#include <atomic>
 #include <cerrno>
 #include <cstdlib>
 
@@ -40,17 +41,6 @@ struct pipe_ends {
         return ::fcntl(ends[0], F_SETFL, O_NONBLOCK) == 0 ? 0 : errno;
     }
 };
-
-// It may take its time to die, which nobody waits for. What is left of it is taken away when
-// another program starts.
-std::vector<pid_t>& killed() {
-    static std::vector<pid_t> all;
-    return all;
-}
-
-void reap_killed() {
-    std::erase_if(killed(), [](pid_t each) { return ::waitpid(each, nullptr, WNOHANG) != 0; });
-}
 
 // A file in memory takes all of it at once: nobody has to wait until the program reads.
 int open_input(const std::string& text, owned_fd& input) {
@@ -90,23 +80,6 @@ std::vector<std::string> environment_for(const program& what) {
     return all;
 }
 
-// Signals are as a program expects them, whatever the daemon does with its own.
-result<pid_t> spawn(const program& what, int input, int output, int complaints) {
-    std::optional<unprotected_children> for_service;
-    if (what.is_service) {
-        for_service.emplace();
-    }
-    const original_descriptor_limit for_child;
-    return start_program({.words = what.words,
-                          .environment = environment_for(what),
-                          .input = input,
-                          .output = output,
-                          .errors = complaints,
-                          .closes_others = true,
-                          .resets_signals = true,
-                          .group = program_start::grouping::own_group});
-}
-
 // Up to what is there now. False at the end.
 template <class Take>
 bool read_all(int descriptor, Take take) {
@@ -140,24 +113,112 @@ std::string child_end::text() const {
     while (!said.empty() && said.back() == '\n') {
         said.pop_back();
     }
+    if (not_started) {
+        return said;
+    }
     const std::string how = exit_code  ? fmt::format("exit code {}", *exit_code)
                             : too_late ? "killed because it took too long"
                                        : "killed";
     return said.empty() ? how : fmt::format("{}: {}", how, said);
 }
 
-child_process::child_process(qb_loop_t* loop, pid_t pid, hooks calls)
-    : loop_(loop), pid_(pid), calls_(std::move(calls)), limit_(loop, [this] {
-          too_late_ = true;
-          kill();
-      }) {}
+// The loop shares it with the thread that starts the program. Either the loop sees `pid_`, or the
+// new process sees `is_killed_` before it executes anything.
+class child_process::process {
+public:
+    // On the other thread. Signals are as a program expects them, whatever the daemon does with its
+    // own.
+    result<pid_t> start(program_start what, bool is_service) {
+        what.closes_others = true;
+        what.resets_signals = true;
+        what.group = program_start::grouping::own_group;
+        what.before_exec = [this, is_service] {
+            pid_ = ::getpid();
+            if (is_killed_) {
+                ::kill(pid_, SIGKILL);
+            }
+            restore_descriptor_limit();
+            if (is_service) {
+                give_up_protection();
+            }
+        };
+        auto started = start_program(std::move(what));
+        pid_ = started.value_or(0);
+        is_starting = false;
+        return started;
+    }
 
-result<std::unique_ptr<child_process>> child_process::start(qb_loop_t* loop, const program& what,
-                                                            hooks calls) {
-    reap_killed();
+    void kill() {
+        is_killed_ = true;
+        if (const pid_t pid = pid_; pid != 0) {
+            ::kill(-pid, SIGKILL);
+        }
+    }
+
+    void send_signal(int number) const {
+        if (const pid_t pid = is_starting ? 0 : pid_.load(); pid != 0) {
+            ::kill(pid, number);
+        }
+    }
+
+    // Whether nothing is left of it.
+    bool reap(std::optional<int>& exit_code) {
+        if (is_starting) {
+            return false;
+        }
+        int status = 0;
+        const pid_t ended = pid_ == 0 ? -1 : ::waitpid(pid_, &status, WNOHANG);
+        if (ended > 0 && WIFEXITED(status)) {
+            exit_code = WEXITSTATUS(status);
+        }
+        if (ended != 0) {
+            pid_ = 0;
+        }
+        return ended != 0;
+    }
+
+    // A killed one may take its time to die, which nobody waits for: a later call reaps it.
+    static void abandon(std::shared_ptr<process> one) {
+        static std::vector<std::shared_ptr<process>> killed;
+        one->kill();
+        killed.push_back(std::move(one));
+        std::optional<int> ignored;
+        std::erase_if(killed, [&ignored](const auto& each) { return each->reap(ignored); });
+    }
+
+    std::atomic<bool> is_starting = false; // meanwhile only the other thread may wait for it
+
+private:
+    std::atomic<pid_t> pid_ = 0; // 0: there is no such process yet, or any more
+    std::atomic<bool> is_killed_ = false;
+};
+
+child_process::child_process(qb_loop_t* loop, const program& what, hooks calls)
+    : loop_(loop), process_(std::make_shared<process>()), calls_(std::move(calls)),
+      limit_(loop,
+             [this] {
+                 if (refusal_) {
+                     fail(*refusal_);
+                     return;
+                 }
+                 too_late_ = true;
+                 kill();
+             }),
+      start_(loop) {
+    if (const auto begun = start(what); !begun) {
+        refusal_ = begun.error();
+        output_.reset();
+        complaints_.reset();
+        limit_.set({});
+    } else if (what.limit.count() > 0) {
+        limit_.set(what.limit);
+    }
+}
+
+result<> child_process::start(const program& what) {
     const std::string& name = what.words.at(0);
-    owned_fd input;
-    if (const int code = open_input(what.input, input); code != 0) {
+    const auto its = std::make_shared<std::array<owned_fd, 3>>();
+    if (const int code = open_input(what.input, (*its)[0]); code != 0) {
         return not_started(code, "no standard input for a program", name);
     }
     pipe_ends output;
@@ -167,63 +228,75 @@ result<std::unique_ptr<child_process>> child_process::start(qb_loop_t* loop, con
             return not_started(code, "no pipe to a program", name);
         }
     }
-    const auto started = spawn(what, input.get(), output.write.get(), complaints.write.get());
-    if (!started) {
-        return tl::unexpected(started.error());
+    (*its)[1] = std::move(output.write);
+    (*its)[2] = std::move(complaints.write);
+    auto watched = watch(output_, output.read.release(), [this] {
+                       if (!read_output()) {
+                           output_->ignore();
+                       }
+                   }).and_then([&] {
+        return watch(complaints_, complaints.read.release(), [this] { read_complaints(); });
+    });
+    if (!watched) {
+        return watched;
     }
-    const pid_t pid = *started;
-    std::unique_ptr<child_process> made(new child_process(loop, pid, std::move(calls)));
-    // This frees a descriptor, so that a program that has started is not killed for lack of one.
-    input.reset();
-    const int exits = static_cast<int>(::syscall(SYS_pidfd_open, pid, 0));
-    if (exits < 0) {
-        return not_started(errno, "the end of a program can't be waited for", name);
+    const program_start how{.words = what.words,
+                            .environment = environment_for(what),
+                            .input = (*its)[0].get(),
+                            .output = (*its)[1].get(),
+                            .errors = (*its)[2].get()};
+    process_->is_starting = true;
+    const int code = start_.run(
+        [process = process_, its, how, is_service = what.is_service] {
+            // They close before the loop needs another one, to wait for the program's end.
+            const auto kept = std::move(*its);
+            return process->start(how, is_service);
+        },
+        [this](const result<pid_t>& pid) { started(pid); });
+    if (code != 0) {
+        process_->is_starting = false;
+        return not_started(code, "no thread to start a program", name);
     }
-    if (const auto refused = made->watch(exits, output.read.release(), complaints.read.release())) {
-        return tl::unexpected(*refused);
-    }
-    if (what.limit.count() > 0) {
-        made->limit_.set(what.limit);
-    }
-    return made;
+    return {};
 }
 
-std::optional<error> child_process::watch(int exits, int output, int complaints) {
-    exits_ = std::make_unique<watched_descriptor>(loop_, exits, [this] { exited(); });
-    output_ = std::make_unique<watched_descriptor>(loop_, output, [this] {
-        if (!read_output()) {
-            output_->ignore();
-        }
-    });
-    complaints_ =
-        std::make_unique<watched_descriptor>(loop_, complaints, [this] { read_complaints(); });
-    for (const auto* each : {&exits_, &output_, &complaints_}) {
-        if ((*each)->refusal() != 0) {
-            return not_started((*each)->refusal(), "the main loop does not take a descriptor")
-                .value();
-        }
+result<> child_process::watch(std::unique_ptr<watched_descriptor>& place, int descriptor,
+                              std::function<void()> readable) {
+    place = std::make_unique<watched_descriptor>(loop_, descriptor, std::move(readable));
+    if (place->refusal() != 0) {
+        return not_started(place->refusal(), "the main loop does not take a descriptor");
     }
-    return std::nullopt;
+    return {};
+}
+
+void child_process::started(const result<pid_t>& pid) {
+    const auto watched = pid.and_then([this](pid_t running) -> result<> {
+        const int exits = static_cast<int>(::syscall(SYS_pidfd_open, running, 0));
+        if (exits < 0) {
+            return not_started(errno, "the end of a program can't be waited for");
+        }
+        return watch(exits_, exits, [this] { exited(); });
+    });
+    if (!watched) {
+        fail(watched.error());
+    }
+}
+
+void child_process::fail(const error& why) {
+    kill();
+    end({.complaint = printable(why.text()), .not_started = why});
 }
 
 child_process::~child_process() {
-    if (!is_reaped_) {
-        kill();
-        killed().push_back(pid_);
-        reap_killed();
-    }
+    process::abandon(process_);
 }
 
 void child_process::kill() {
-    if (!is_reaped_) {
-        ::kill(-pid_, SIGKILL);
-    }
+    process_->kill();
 }
 
 void child_process::send_signal(int number) const {
-    if (!is_reaped_) {
-        ::kill(pid_, number);
-    }
+    process_->send_signal(number);
 }
 
 bool child_process::read_output() {
@@ -246,27 +319,25 @@ void child_process::read_complaints() {
 }
 
 void child_process::exited() {
-    int status = 0;
-    const pid_t ended = ::waitpid(pid_, &status, WNOHANG);
-    if (ended == 0) {
+    child_end how;
+    if (!process_->reap(how.exit_code)) {
         return;
     }
-    is_reaped_ = true;
     // What it started may hold the pipes open still, so their ends are not waited for.
     read_output();
     read_complaints();
+    how.too_late = too_late_ && !how.exit_code;
+    how.complaint = printable(complaint_);
+    end(how);
+}
+
+void child_process::end(const child_end& how) {
     limit_.cancel();
     exits_.reset();
     output_.reset();
     complaints_.reset();
-    child_end end;
-    if (ended == pid_ && WIFEXITED(status)) {
-        end.exit_code = WEXITSTATUS(status);
-    }
-    end.too_late = too_late_ && !end.exit_code;
-    end.complaint = printable(complaint_);
     const auto call = std::move(calls_.ended);
-    call(end);
+    call(how);
 }
 
 } // namespace lockstep::daemon

@@ -10,6 +10,7 @@
 #include <sys/types.h>
 #include <vector>
 
+#include "daemon/loop/background_call.hpp"
 #include "daemon/loop/descriptor.hpp"
 #include "daemon/loop/timer.hpp"
 #include "kernel/base/error.hpp"
@@ -28,10 +29,11 @@ struct program {
 bool is_shortage(int errno_value);
 
 struct child_end {
-    std::optional<int> exit_code; // none: it was killed, or nobody knows
-    bool too_late = false;        // killed for that
-    std::string complaint;        // the beginning of its standard error, made printable
-    std::string text() const;     // "exit code 10: no such resource"
+    std::optional<int> exit_code{};     // none: it was killed, or nobody knows
+    bool too_late = false;              // killed for that
+    std::string complaint{};            // the beginning of its standard error, made printable
+    std::optional<error> not_started{}; // its code is an errno value, and `complaint` has its text
+    std::string text() const;           // "exit code 10: no such resource"
 };
 
 class child_process {
@@ -43,9 +45,8 @@ public:
         std::function<void(const child_end&)> ended;
     };
 
-    // None of the hooks is called before this returns. The code of an error is an errno value.
-    static result<std::unique_ptr<child_process>> start(qb_loop_t* loop, const program& what,
-                                                        hooks calls);
+    // Does not wait until the program is loaded. None of the hooks is called before this returns.
+    child_process(qb_loop_t* loop, const program& what, hooks calls);
     // Kills it if it has not ended; nobody is told.
     ~child_process();
     child_process(const child_process&) = delete;
@@ -57,20 +58,26 @@ public:
     void send_signal(int number) const; // only to the program itself
 
 private:
-    child_process(qb_loop_t* loop, pid_t pid, hooks calls);
+    class process;
 
-    std::optional<error> watch(int exits, int output, int complaints);
+    result<> start(const program& what);
+    result<> watch(std::unique_ptr<watched_descriptor>& place, int descriptor,
+                   std::function<void()> readable);
+    void started(const result<pid_t>& pid);
+    void fail(const error& why);
+    void end(const child_end& how);
     bool read_output();
     void read_complaints();
     void exited();
 
     qb_loop_t* const loop_;
-    const pid_t pid_;
+    const std::shared_ptr<process> process_;
     hooks calls_;
-    bool is_reaped_ = false;
     bool too_late_ = false;
     std::string complaint_;
+    std::optional<error> refusal_; // why start() has failed
     loop_timer limit_;
+    background_call start_;
     std::unique_ptr<watched_descriptor> exits_;
     std::unique_ptr<watched_descriptor> output_;
     std::unique_ptr<watched_descriptor> complaints_;

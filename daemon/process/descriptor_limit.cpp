@@ -1,7 +1,10 @@
 #include "daemon/process/descriptor_limit.hpp"
 
+#include <sys/resource.h>
+
 #include <algorithm>
 #include <cerrno>
+#include <optional>
 
 namespace lockstep::daemon {
 
@@ -25,18 +28,11 @@ result<> raise_descriptor_limit() {
     return fail_errno(errno, "cannot raise the limit of open descriptors");
 }
 
-original_descriptor_limit::original_descriptor_limit() {
+void restore_descriptor_limit() {
     rlimit limit = {};
     if (original_soft_limit && ::getrlimit(RLIMIT_NOFILE, &limit) == 0) {
-        raised_ = limit;
         limit.rlim_cur = std::min(limit.rlim_cur, *original_soft_limit);
         ::setrlimit(RLIMIT_NOFILE, &limit);
-    }
-}
-
-original_descriptor_limit::~original_descriptor_limit() {
-    if (raised_) {
-        ::setrlimit(RLIMIT_NOFILE, &*raised_);
     }
 }
 

@@ -3,10 +3,6 @@
 // select(2) fails with higher descriptors.
 #pragma once
 
-#include <sys/resource.h>
-
-#include <optional>
-
 #include "kernel/base/error.hpp"
 
 namespace lockstep::daemon {
@@ -14,16 +10,7 @@ namespace lockstep::daemon {
 // Up to the hard limit.
 result<> raise_descriptor_limit();
 
-// Programs that are started during its lifetime inherit the limit from before the raise.
-class original_descriptor_limit {
-public:
-    original_descriptor_limit();
-    ~original_descriptor_limit();
-    original_descriptor_limit(const original_descriptor_limit&) = delete;
-    original_descriptor_limit& operator=(const original_descriptor_limit&) = delete;
-
-private:
-    std::optional<rlimit> raised_;
-};
+// For a child: returns to the limit from before the raise.
+void restore_descriptor_limit();
 
 } // namespace lockstep::daemon

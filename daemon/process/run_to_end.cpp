@@ -14,12 +14,8 @@ finished_program run_to_end(const program& what) {
             done.end = end;
             qb_loop_stop(loop);
         };
-        const auto child = child_process::start(loop, what, calls);
-        if (child) {
-            qb_loop_run(loop);
-        } else {
-            done.end.complaint = child.error().text();
-        }
+        const child_process child(loop, what, calls);
+        qb_loop_run(loop);
     }
     qb_loop_destroy(loop);
     return done;

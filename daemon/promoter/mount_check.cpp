@@ -20,14 +20,12 @@ void mount_check::run() {
                                     mount_.directory},
                                    {},
                                    {}};
-        auto started = daemon::child_process::start(
-            loop_, test,
-            {[](std::string_view) {}, [this](const daemon::child_end& how) { exited(how); }});
-        if (started) {
-            child_ = *std::move(started);
-            patience_.set(std::chrono::milliseconds(900));
-            return;
-        }
+        child_ = std::make_unique<daemon::child_process>(
+            loop_, test, daemon::child_process::hooks{{}, [this](const daemon::child_end& how) {
+                                                          exited(how);
+                                                      }});
+        patience_.set(std::chrono::milliseconds(900));
+        return;
     }
     ended_(std::exchange(late_failure_, {}));
 }

@@ -45,16 +45,7 @@ void program_slot::begin() {
         printed_ += part.substr(0, printed_bytes_max_ - printed_.size());
     };
     calls.ended = [this](const daemon::child_end& how) { exited(how); };
-    auto child = daemon::child_process::start(loop_, next_, std::move(calls));
-    if (child) {
-        child_ = *std::move(child);
-        return;
-    }
-    program_end end;
-    end.how.complaint = child.error().text();
-    end.is_missing = true;
-    end.lacks_resources = daemon::is_shortage(child.error().code);
-    tell(end);
+    child_ = std::make_unique<daemon::child_process>(loop_, next_, std::move(calls));
 }
 
 void program_slot::expired() {
@@ -77,7 +68,8 @@ void program_slot::exited(const daemon::child_end& how) {
         begin();
         return;
     }
-    program_end end{how, std::move(printed_), false, false};
+    program_end end{how, std::move(printed_), false, how.not_started.has_value(),
+                    how.not_started && daemon::is_shortage(how.not_started->code)};
     end.how.too_late = is_killed_ && !how.exit_code;
     tell(end);
 }

@@ -28,8 +28,9 @@ public:
 
     // Takes the place of the one before, which is killed and of which nobody hears, and begins when
     // that is gone. `ended` is called at the latest two seconds after what.limit, which counts from
-    // now; or before this returns, if the program can't be started. It may run the next.
-    // One without words does nothing but wait for the one before.
+    // now. It may run the next.
+    // One without words does nothing but wait for the one before, so it may end before this
+    // returns.
     void run(daemon::program what, on_end ended);
     void cancel(); // kills it; nobody hears of it
 

@@ -102,17 +102,10 @@ void lock_code() {
     ::dl_iterate_phdr(lock_segments, nullptr);
 }
 
-unprotected_children::unprotected_children() {
+void give_up_protection() {
     if (is_protected) {
         set_io_flusher(false);
         set_oom_exemption(false);
-    }
-}
-
-unprotected_children::~unprotected_children() {
-    if (is_protected) {
-        set_io_flusher(true);
-        set_oom_exemption(true);
     }
 }
 

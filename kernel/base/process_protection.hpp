@@ -14,13 +14,7 @@ std::vector<std::string> protect_process();
 // the system disk. All processes of the program share these pages, so one of them is enough.
 void lock_code();
 
-// Children inherit the last two measures. Those started during the life of this object do not.
-class unprotected_children {
-public:
-    unprotected_children();
-    ~unprotected_children();
-    unprotected_children(const unprotected_children&) = delete;
-    unprotected_children& operator=(const unprotected_children&) = delete;
-};
+// A child inherits the last two measures of protect_process(), unless it calls this.
+void give_up_protection();
 
 } // namespace lockstep

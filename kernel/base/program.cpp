@@ -1,7 +1,6 @@
 #include "kernel/base/program.hpp"
 
 #include <fcntl.h>
-#include <spawn.h>
 #include <sys/mman.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -9,6 +8,8 @@
 #include <algorithm>
 #include <cerrno>
 #include <csignal>
+#include <cstdlib>
+#include <ranges>
 #include <utility>
 
 #include "kernel/base/owned_fd.hpp"
@@ -17,45 +18,126 @@ namespace lockstep {
 
 namespace {
 
-void redirect(posix_spawn_file_actions_t& files, int source, int standard) {
-    if (source == program_start::null_device) {
-        ::posix_spawn_file_actions_addopen(&files, standard, "/dev/null",
-                                           standard == STDIN_FILENO ? O_RDONLY : O_WRONLY, 0);
-    } else if (source != program_start::inherited) {
-        ::posix_spawn_file_actions_adddup2(&files, source, standard);
+// In the order of PATH. Unlike execvp(), nothing hands a file that is no program to the shell: an
+// empty file would succeed there.
+std::vector<std::string> possible_files(const std::string& name) {
+    if (name.empty() || name.find('/') != std::string::npos) {
+        return {name};
     }
+    const char* const path = std::getenv("PATH");
+    std::vector<std::string> files;
+    for (const auto part :
+         std::views::split(std::string_view(path != nullptr ? path : "/bin:/usr/bin"), ':')) {
+        files.push_back((part.empty() ? "." : std::string(part.begin(), part.end())) + "/" + name);
+    }
+    return files;
 }
 
-void describe_files(const program_start& what, posix_spawn_file_actions_t& files) {
-    redirect(files, what.input, STDIN_FILENO);
-    redirect(files, what.output, STDOUT_FILENO);
-    redirect(files, what.errors, STDERR_FILENO);
-    if (what.kept_open) {
-        ::posix_spawn_file_actions_adddup2(&files, *what.kept_open, *what.kept_open);
-    }
-    if (what.closes_others) {
-        ::posix_spawn_file_actions_addclosefrom_np(&files, STDERR_FILENO + 1);
-    }
-    if (what.directory != nullptr) {
-        ::posix_spawn_file_actions_addchdir_np(&files, what.directory);
-    }
-}
+// What the new process needs. It shares the memory of this one until its execve(), so it may only
+// make system calls.
+class new_process {
+public:
+    explicit new_process(program_start& what)
+        : what_(what), files_(possible_files(what.words.front())), words_(exec_list(what.words)),
+          variables_(what.environment ? exec_list(*what.environment) : std::vector<char*>()) {}
 
-void describe_process(const program_start& what, posix_spawnattr_t& attributes) {
-    using grouping = program_start::grouping;
-    int flags = what.group == grouping::own_group     ? POSIX_SPAWN_SETPGROUP
-                : what.group == grouping::own_session ? POSIX_SPAWN_SETSID
-                                                      : 0;
-    if (what.resets_signals) {
-        sigset_t signals;
-        ::sigemptyset(&signals);
-        ::posix_spawnattr_setsigmask(&attributes, &signals);
-        ::sigfillset(&signals);
-        ::posix_spawnattr_setsigdefault(&attributes, &signals);
-        flags |= POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF;
+    // Signals are blocked meanwhile, so that no handler of ours runs in the new process.
+    result<pid_t> start() {
+        sigset_t all;
+        ::sigfillset(&all);
+        ::pthread_sigmask(SIG_SETMASK, &all, &blocked_);
+        const pid_t child = clone();
+        const int problem = child < 0 ? errno : problem_;
+        ::pthread_sigmask(SIG_SETMASK, &blocked_, nullptr);
+        if (problem == 0) {
+            return child;
+        }
+        if (child > 0) {
+            wait_for_program(child);
+        }
+        auto failure = fail_errno(problem, "the program could not be started", what_.words.front());
+        failure.value().code = problem;
+        return failure;
     }
-    ::posix_spawnattr_setflags(&attributes, static_cast<short>(flags));
-}
+
+private:
+    // posix_spawn() does the same, but it cannot call `before_exec`.
+    [[gnu::noinline]] pid_t clone() {
+        // NOLINTBEGIN(clang-analyzer-*)
+        const pid_t child = ::vfork();
+        if (child == 0) {
+            problem_ = take_place() ? execute() : errno;
+            ::_exit(127);
+        }
+        // NOLINTEND(clang-analyzer-*)
+        return child;
+    }
+
+    static bool pass_on(int source, int target) {
+        return source == target ? ::fcntl(source, F_SETFD, 0) == 0 : ::dup2(source, target) >= 0;
+    }
+
+    static bool redirect(int source, int standard) {
+        if (source == program_start::null_device) {
+            source =
+                ::open("/dev/null", (standard == STDIN_FILENO ? O_RDONLY : O_WRONLY) | O_CLOEXEC);
+            return source >= 0 && pass_on(source, standard);
+        }
+        return source == program_start::inherited || pass_on(source, standard);
+    }
+
+    bool take_place() const {
+        using grouping = program_start::grouping;
+        return redirect(what_.input, STDIN_FILENO) && redirect(what_.output, STDOUT_FILENO) &&
+               redirect(what_.errors, STDERR_FILENO) &&
+               (!what_.kept_open || pass_on(*what_.kept_open, *what_.kept_open)) &&
+               (what_.directory == nullptr || ::chdir(what_.directory) == 0) &&
+               (what_.group != grouping::own_group || ::setpgid(0, 0) == 0) &&
+               (what_.group != grouping::own_session || ::setsid() >= 0);
+    }
+
+    void restore_signals() const {
+        for (int number = 1; number < NSIG; ++number) {
+            struct sigaction present = {};
+            if (::sigaction(number, nullptr, &present) == 0 && present.sa_handler != SIG_DFL &&
+                (what_.resets_signals || present.sa_handler != SIG_IGN)) {
+                std::signal(number, SIG_DFL);
+            }
+        }
+        sigset_t none;
+        ::sigemptyset(&none);
+        ::pthread_sigmask(SIG_SETMASK, what_.resets_signals ? &none : &blocked_, nullptr);
+    }
+
+    // Returns only an errno value.
+    [[gnu::noinline]] int execute() const {
+        if (what_.closes_others) {
+            ::closefrom(STDERR_FILENO + 1);
+        }
+        restore_signals();
+        if (what_.before_exec) {
+            what_.before_exec();
+        }
+        int problem = ENOENT;
+        for (const std::string& file : files_) {
+            ::execve(file.c_str(), words_.data(), what_.environment ? variables_.data() : environ);
+            if (errno != ENOENT && errno != ENOTDIR) {
+                problem = errno;
+                if (problem != EACCES) {
+                    break;
+                }
+            }
+        }
+        return problem;
+    }
+
+    const program_start& what_;
+    const std::vector<std::string> files_;
+    const std::vector<char*> words_;
+    const std::vector<char*> variables_;
+    sigset_t blocked_{};
+    volatile int problem_ = 0; // written by the new process
+};
 
 } // namespace
 
@@ -77,25 +159,7 @@ std::vector<std::string> environment_with(std::vector<std::string> variables) {
 }
 
 result<pid_t> start_program(program_start what) {
-    const std::vector<char*> words = exec_list(what.words);
-    const auto variables = what.environment ? exec_list(*what.environment) : std::vector<char*>();
-    posix_spawn_file_actions_t files;
-    ::posix_spawn_file_actions_init(&files);
-    describe_files(what, files);
-    posix_spawnattr_t attributes;
-    ::posix_spawnattr_init(&attributes);
-    describe_process(what, attributes);
-    pid_t child = -1;
-    const int problem = ::posix_spawnp(&child, words.front(), &files, &attributes, words.data(),
-                                       what.environment ? variables.data() : environ);
-    ::posix_spawnattr_destroy(&attributes);
-    ::posix_spawn_file_actions_destroy(&files);
-    if (problem != 0) {
-        auto failure = fail_errno(problem, "the program could not be started", what.words.front());
-        failure.value().code = problem;
-        return failure;
-    }
-    return child;
+    return new_process(what).start();
 }
 
 std::optional<int> wait_for_program(pid_t child) {

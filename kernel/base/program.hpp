@@ -4,6 +4,7 @@
 #include <sys/types.h>
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
@@ -28,10 +29,12 @@ struct program_start {
     bool resets_signals = false;    // the program starts with none blocked or ignored
     grouping group = grouping::same_group;
     const char* directory = nullptr; // null: the working directory of this process
+    // The new process calls it while it still shares the caller's memory, so it must not allocate.
+    std::function<void()> before_exec{};
 };
 
 // It does not fork, which costs more than the rest of a short program if the caller is large.
-// The code of an error is an errno value.
+// The calling thread waits until the program is loaded. The code of an error is an errno value.
 result<pid_t> start_program(program_start what);
 // The status as waitpid() gives it; none if `child` is no child of this process.
 std::optional<int> wait_for_program(pid_t child);

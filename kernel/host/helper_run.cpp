@@ -35,6 +35,9 @@ int start(const keeper_job& job, int output, pid_t& pid) {
     for (std::size_t i = 0; i < job.argument_count(); ++i) {
         (i < 3 ? handler.words : *handler.environment).push_back(job.argument(i));
     }
+    if (!job.argument(1).starts_with("fence-")) { // no write waits for it
+        handler.before_exec = give_up_protection;
+    }
     const auto started = start_program(std::move(handler));
     pid = started.value_or(-1);
     return started ? 0 : started.error().code;
@@ -130,10 +133,6 @@ void run_helper_operation(keeper_job& job) {
         job.add_value("3"); // the disk is known to be gone: go on, as DRBD does
         job.add_value("");
         return;
-    }
-    std::optional<unprotected_children> unless_writes_wait;
-    if (!job.argument(1).starts_with("fence-")) {
-        unless_writes_wait.emplace();
     }
     pid_t pid = -1;
     const int error = start(job, output.writing.get(), pid);

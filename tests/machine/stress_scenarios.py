@@ -28,6 +28,7 @@ THRASH = """mkdir /ballast; mount -t tmpfs -o size=100% none /ballast; trap 'umo
         fallocate -l $(($(awk '/^MemAvailable/ { print $2 }' /proc/meminfo) / 2))K /ballast/$RANDOM$RANDOM
     done
     SECONDS=0
+    { sleep 90; for each in /ballast/*; do : >$each; done; } &  # a last round could otherwise take many minutes
     while ((SECONDS < 90)); do dd if=/dev/zero of=/srv/dirty bs=64k count=200 conv=notrunc status=none || true; done &
     while ((SECONDS < 90)); do lvm version && journalctl --version && perl -MPOSIX -e1 || true; done >/dev/null 2>&1
     wait

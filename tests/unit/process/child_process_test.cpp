@@ -1,11 +1,14 @@
 // Programs beside a real main loop: what they are given, what they say, and how they end.
 #include <cerrno>
 #include <chrono>
+#include <csignal>
 #include <cstdlib>
 #include <optional>
 #include <string>
 
+#include <fcntl.h>
 #include <poll.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -33,13 +36,25 @@ outcome run(const program& what) {
             all.end = end;
             qb_loop_stop(loop);
         };
-        const auto child = child_process::start(loop, what, std::move(calls));
-        assert_true(child.has_value());
+        const child_process child(loop, what, std::move(calls));
         qb_loop_run(loop);
     }
     qb_loop_destroy(loop);
     return all;
 }
+
+struct empty_program {
+    std::string path = "./empty-XXXXXX";
+
+    empty_program() {
+        const int file = ::mkstemp(path.data());
+        assert_int_equal(::fchmod(file, 0700), 0);
+        ::close(file);
+    }
+    ~empty_program() { ::unlink(path.c_str()); }
+    empty_program(const empty_program&) = delete;
+    empty_program& operator=(const empty_program&) = delete;
+};
 
 void it_reads_its_input(void**) {
     const std::string much(300'000, 'x');
@@ -87,9 +102,8 @@ void nothing_is_left_of_one_that_nobody_waits_for(void**) {
             pid = std::atoi(std::string(text).c_str());
             qb_loop_stop(loop);
         };
-        const auto child = child_process::start(
-            loop, {{"sh", "-c", "echo $$; exec sleep 1000"}, {}, {}, {}}, std::move(calls));
-        assert_true(child.has_value());
+        const child_process child(loop, {{"sh", "-c", "echo $$; exec sleep 1000"}, {}, {}, {}},
+                                  std::move(calls));
         qb_loop_run(loop);
     }
     qb_loop_destroy(loop);
@@ -100,6 +114,41 @@ void nothing_is_left_of_one_that_nobody_waits_for(void**) {
     assert_int_equal(errno, ECHILD);
 }
 
+void one_that_cannot_be_started_says_why(void**) {
+    const child_end missing = run({{"no-such-program"}, {}, {}, {}}).end;
+    assert_int_equal(missing.not_started->code, ENOENT);
+    assert_true(missing.text().find("no-such-program") != std::string::npos);
+    // The shell would run an empty file with success, which a fence agent must never have.
+    const empty_program empty;
+    assert_int_equal(run({{empty.path}, {}, {}, {}}).end.not_started->code, ENOEXEC);
+}
+
+// A lease on the file stands for a slow disk: it makes execve() wait, for up to 45 s.
+void a_program_that_does_not_load_holds_up_nothing(void**) {
+    const empty_program slow;
+    const int lease = ::open(slow.path.c_str(), O_RDONLY | O_CLOEXEC);
+    std::signal(SIGIO, SIG_IGN);
+    assert_int_equal(::fcntl(lease, F_SETLEASE, F_WRLCK), 0);
+    qb_loop_t* const loop = qb_loop_create();
+    {
+        std::optional<child_end> end;
+        child_process waiting(loop, {{slow.path}, {}, {}, {}}, {{}, [&](const child_end& how) {
+                                                                    end = how;
+                                                                    qb_loop_stop(loop);
+                                                                }});
+        const child_process other(loop, {{"true"}, {}, {}, {}},
+                                  {{}, [&](const child_end& how) {
+                                       assert_true(how.exit_code == 0);
+                                       assert_false(end.has_value());
+                                       waiting.kill();
+                                   }});
+        qb_loop_run(loop);
+        assert_string_equal(end->text().c_str(), "killed");
+    }
+    qb_loop_destroy(loop);
+    ::close(lease);
+}
+
 } // namespace
 
 int main() {
@@ -108,6 +157,8 @@ int main() {
         cmocka_unit_test(its_environment_takes_the_place_of_ours),
         cmocka_unit_test(one_that_takes_too_long_is_killed_with_what_it_started),
         cmocka_unit_test(nothing_is_left_of_one_that_nobody_waits_for),
+        cmocka_unit_test(one_that_cannot_be_started_says_why),
+        cmocka_unit_test(a_program_that_does_not_load_holds_up_nothing),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }
