@@ -15,6 +15,7 @@
 
 #include "kernel/base/check.hpp"
 #include "kernel/base/drbd_mode.hpp"
+#include "kernel/base/kernel_version.hpp"
 #include "kernel/base/process_protection.hpp"
 #include "kernel/device/keeper_jobs.hpp"
 #include "kernel/device/ublk_control.hpp"
@@ -143,12 +144,12 @@ result<> process::choose_device() {
             return fail(prepared.error().text(), "--device=ublk",
                         "--device=auto takes what the kernel has", 162);
         }
-        ublk_failure_ = prepared || !device::is_ublk_expected() ? "" : prepared.error().text();
         settings_.device = prepared ? settings_.device : device_choice::loop;
     }
-    may_have_successor_ = settings_.recovery == device::recovery_choice::automatic
-                              ? settings_.device != device_choice::loop
-                              : settings_.recovery == device::recovery_choice::yes;
+    // FUSE resends requests from Linux 6.9 on, and ublk is only used on later kernels.
+    may_have_successor_ = settings_.recovery == recovery_choice::automatic
+                              ? is_kernel_at_least(6, 9)
+                              : settings_.recovery == recovery_choice::yes;
     return {};
 }
 
@@ -270,7 +271,7 @@ result<> process::start_front_ends() {
     front.nbd_listen = settings_.nbd_listen;
     front.device_nodes = settings_.device_nodes;
     front.device = settings_.device;
-    front.recovery = settings_.recovery;
+    front.outlives_engine = may_have_successor_;
     front.changed = [this] { keep_recovery_note(); };
     front.warn = [this](const std::string& text) { note(log_severity::warning, text); };
     front.lost = [this](replica::volume_number volume, const std::string& why) {

@@ -144,7 +144,6 @@ private:
     std::string resource_claim_;
     host::run_note recovery_note_;
     bool may_have_successor_ = false;
-    std::string ublk_failure_;   // why a kernel that should have ublk offers none
     bool is_recovering_ = false; // the note of the engine before still holds
     bool prepared_ = false;
     std::multimap<replica::peer_id, std::string> claimed_addresses_;

@@ -92,7 +92,7 @@ const std::vector<option>& table() {
          }},
         {"recovery", "WHEN",
          "a Primary's engine that dies is replaced while its users wait: yes, no, or auto (the "
-         "default): with ublk",
+         "default): from Linux 6.9 on",
          [](settings& to, const std::string& text) {
              return set_choice(to.recovery, text, {"auto", "yes", "no"});
          }},

@@ -13,6 +13,8 @@
 
 namespace lockstep::engine {
 
+enum class recovery_choice : std::uint8_t { automatic, yes, no };
+
 struct settings {
     std::string resource;
     options::resource_options options;
@@ -28,7 +30,7 @@ struct settings {
     std::string nbd_listen; // ADDRESS:PORT; empty: the unix socket only
     bool device_nodes = true;
     device::device_choice device = device::device_choice::automatic;
-    device::recovery_choice recovery = device::recovery_choice::automatic;
+    recovery_choice recovery = recovery_choice::automatic;
     bool always_use_vnr = false; // drbd.conf: udev-always-use-vnr
     bool files_as_disks = false;
     bool restart = false; // after a crash

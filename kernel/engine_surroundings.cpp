@@ -64,7 +64,6 @@ void process::describe_device(control::volume_snapshot& into) const {
     into.front_end = std::move(facts.front_end);
     if (settings_.device_nodes) {
         into.chosen_front_end = settings_.device == device::device_choice::loop ? "loop" : "ublk";
-        into.front_end_fallback = may_have_successor_ ? "" : ublk_failure_;
     }
     into.device_outlives_engine = facts.outlives_engine;
     into.discard_granularity_bytes =

@@ -70,18 +70,6 @@ void report_link_security(const snapshot& state, diagnosis& found) {
     }
 }
 
-void report_front_end(const snapshot& state, diagnosis& found) {
-    if (!state.volumes.empty() && !state.volumes.front().front_end_fallback.empty()) {
-        found.faults.push_back(
-            {"front-end", state.resource,
-             "the device would not outlive its engine, which fell back from ublk to loop: " +
-                 state.volumes.front().front_end_fallback,
-             "Make ublk usable there and restart the resource, or set --recovery=yes as in "
-             "lockstep-engine(8)",
-             severity::degraded});
-    }
-}
-
 } // namespace
 
 bool backoff::is_due(bool holds, instant now) {
@@ -145,7 +133,6 @@ diagnosis engine_supervisor::examine(const engine_sample& sample, const engine_c
     examine_speed(sample, now, found);
     examine_keeper(state, context, found);
     report_link_security(state, found);
-    report_front_end(state, found);
     for (const volume_snapshot& each : state.volumes) {
         examine_disk(state, each, context, now, found);
     }

@@ -35,8 +35,6 @@ namespace lockstep::device {
 
 // Automatic: ublk, and a loop device where none can be had.
 enum class device_choice : std::uint8_t { automatic, ublk, loop };
-// Whether devices wait for the next engine when this one dies. Automatic: those of ublk do.
-enum class recovery_choice : std::uint8_t { automatic, yes, no };
 
 struct front_end_settings {
     std::string resource;
@@ -45,7 +43,7 @@ struct front_end_settings {
     std::string nbd_listen;                // "ADDRESS:PORT" for NBD over TCP as well; empty: none
     bool device_nodes = true;              // false: NBD only (no root, or no FUSE)
     device_choice device = device_choice::loop;
-    recovery_choice recovery = recovery_choice::no;
+    bool outlives_engine = false; // devices wait for the next engine when this one dies
     // What block_device() says is something else now.
     std::function<void()> changed = [] {};
     std::function<void(const std::string&)> warn = [](const std::string&) {};

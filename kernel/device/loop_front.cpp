@@ -26,7 +26,8 @@ public:
                                  : result_of(answer, "cannot make a FUSE mount"));
                 return;
             }
-            serve(make_loop_label(properties_.minor, is_to_outlive(), properties_.kind),
+            serve(make_loop_label(properties_.minor, around_.settings.outlives_engine,
+                                  properties_.kind),
                   std::move(answer.fds));
             attach(done);
         });
@@ -42,7 +43,7 @@ public:
     }
 
     bool hold_for_successor(const std::string& key) override {
-        if (!is_to_outlive() || !channel_->prepare_for_successor()) {
+        if (!around_.settings.outlives_engine || !channel_->prepare_for_successor()) {
             return false;
         }
         around_.keeper.hold(key, {std::string(name()), label_},
@@ -80,8 +81,6 @@ public:
     bool idle() const override { return channel_ == nullptr || closed_; }
 
 private:
-    bool is_to_outlive() const { return around_.settings.recovery == recovery_choice::yes; }
-
     void serve(std::string label, std::vector<owned_fd> fuse_and_mount) {
         label_ = std::move(label);
         mount_ = std::move(fuse_and_mount[1]);

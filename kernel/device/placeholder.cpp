@@ -21,7 +21,7 @@ placeholder::placeholder(const device_surroundings& around, const volume_names& 
                   .can_discard = true,
                   .number_seed = number_seed,
                   .kind = device_kind::placeholder} {
-    settings_.recovery = recovery_choice::no;
+    settings_.outlives_engine = false;
 }
 
 placeholder::~placeholder() {

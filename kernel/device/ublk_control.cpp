@@ -2,7 +2,6 @@
 
 #include <fcntl.h>
 #include <liburing.h>
-#include <sys/utsname.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -12,10 +11,10 @@
 #include <filesystem>
 #include <fstream>
 #include <new>
-#include <sstream>
 #include <string>
 #include <thread>
 
+#include "kernel/base/kernel_version.hpp"
 #include "kernel/base/owned_fd.hpp"
 #include "kernel/base/program.hpp"
 #include "kernel/device/mapped_device.hpp"
@@ -129,30 +128,15 @@ ublk_params parameters_of(const ublk_request& wanted) {
     return made;
 }
 
-// Earlier ones can't delete a device that somebody has open without waiting for him.
-bool is_recent_kernel(const std::string& release) {
-    std::pair<unsigned, unsigned> version;
-    char dot = 0;
-    std::istringstream(release) >> version.first >> dot >> version.second;
-    return version >= std::pair(6U, 12U);
-}
-
 } // namespace
 
-bool is_ublk_expected() {
-    utsname system = {};
-    return ::uname(&system) == 0 && is_recent_kernel(system.release);
-}
-
 result<> prepare_ublk() {
-    utsname system = {};
-    ::uname(&system);
-    const std::string release = system.release;
-    if (!is_recent_kernel(release)) {
-        return fail("ublk is used from Linux 6.12 on, and this is " + release);
+    // Earlier kernels cannot delete a device that is open without waiting for its user.
+    if (!is_kernel_at_least(6, 12)) {
+        return fail("ublk is used from Linux 6.12 on, and this is " + kernel_release());
     }
     if (::access("/sys/module/ublk_drv", F_OK) != 0 &&
-        ::access(("/lib/modules/" + release).c_str(), F_OK) == 0) {
+        ::access(("/lib/modules/" + kernel_release()).c_str(), F_OK) == 0) {
         // Whether that has helped is seen below. By itself the driver allows 64 devices.
         (void)run_and_collect({.words = {"/sbin/modprobe", "--quiet", "--use-blacklist", "ublk_drv",
                                          "ublks_max=4096"}});

@@ -28,8 +28,6 @@ struct ublk_request {
 
 // Loads the driver and the device mapper. An error says why this kernel won't do.
 result<> prepare_ublk();
-// The kernel is recent enough that ublk is the default.
-bool is_ublk_expected();
 
 // Its character device exists then.
 result<ublk_id> add_ublk(const ublk_request& wanted);

@@ -28,7 +28,7 @@ public:
             "ublk-add",
             arguments({std::to_string(properties_.logical_block_bytes),
                        properties_.read_only ? "1" : "0", properties_.can_discard ? "1" : "0",
-                       is_to_outlive() ? "1" : "0", properties_.backing_disk,
+                       around_.settings.outlives_engine ? "1" : "0", properties_.backing_disk,
                        std::to_string(properties_.discard_granularity_bytes.value_or(0))}),
             [this, done](const auto& answer) { serve(answer, "ublk-start", done); });
     }
@@ -41,10 +41,10 @@ public:
     }
 
     bool hold_for_successor(const std::string& key) override {
-        if (is_to_outlive()) {
+        if (around_.settings.outlives_engine) {
             around_.keeper.hold(key, {std::string(name()), id_});
         }
-        return is_to_outlive();
+        return around_.settings.outlives_engine;
     }
 
     void resize(std::uint64_t size_bytes, on_done done) override {
@@ -78,8 +78,6 @@ private:
         static void due(host::timer& self) { static_cast<watch&>(self).of.look_for_device(); }
         ublk_front& of;
     };
-
-    bool is_to_outlive() const { return around_.settings.recovery != recovery_choice::no; }
 
     std::vector<std::string> arguments(std::initializer_list<std::string> more) const {
         std::vector<std::string> all = {around_.settings.device_directory,

@@ -254,7 +254,7 @@ void volume_device::show_ended(const result<>& how, const on_done& done) {
     if (how) {
         state_ = state::shown;
         is_held_ = !is_aborted_ && front_->hold_for_successor(held_key(names_.minor));
-        if (!is_held_ && around_.settings.recovery == recovery_choice::yes) {
+        if (!is_held_ && !is_aborted_ && around_.settings.outlives_engine) {
             around_.settings.warn("a loop device outlives its engine only from Linux 6.9 on");
         }
         around_.settings.changed();

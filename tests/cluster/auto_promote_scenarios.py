@@ -290,7 +290,7 @@ def down_removes_the_device_unless_it_is_open(it):
 
 
 def program():
-    with Cluster(f"auto-{sys.argv[2]}", sys.argv[1], environment=[f"LOCKSTEP_ENGINE_OPTIONS=--log={LOG} --recovery=yes"]) as cluster:
+    with Cluster(f"auto-{sys.argv[2]}", sys.argv[1], environment=[f"LOCKSTEP_ENGINE_OPTIONS=--log={LOG}"]) as cluster:
         for name in NAMES:
             node = cluster.node(name)
             node.add_disk("sdb1", 320 << 20)  # XFS needs 300 MiB

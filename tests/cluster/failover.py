@@ -360,7 +360,7 @@ class Failover(UseOfDevice):
 @contextlib.contextmanager
 def failover_cluster(name, stage, nodes, seed=0):
     with CorosyncCluster(name, stage, NAMES[:nodes], token=TOKEN, transport="udpu", networks=2,
-                         environment=["LOCKSTEP_ENGINE_OPTIONS=--log=/var/log/engine.log"]) as cluster:
+                         environment=["LOCKSTEP_ENGINE_OPTIONS=--log=/var/log/engine.log --recovery=no"]) as cluster:
         for node in cluster.nodes[:2]:
             node.add_disk("sdb1", DISK)
         it = Failover(cluster, seed)

@@ -231,7 +231,7 @@ STORIES = {
 def program():
     part = sys.argv[2]
     with CorosyncCluster(f"growth-{part}", sys.argv[1], NAMES if part == "pair" else (*NAMES, "delta"), networks=2,
-                         environment=[f"LOCKSTEP_ENGINE_OPTIONS=--log={LOG} --recovery=yes"]) as cluster:
+                         environment=[f"LOCKSTEP_ENGINE_OPTIONS=--log={LOG}"]) as cluster:
         for node in cluster.nodes:
             node.add_disk("sdb1", DISK)
         cluster.start()

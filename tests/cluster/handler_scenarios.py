@@ -420,7 +420,7 @@ SCENARIOS = [
 
 
 def program():
-    options = [f"LOCKSTEP_ENGINE_OPTIONS=--helper-limit=4 --log={LOG}"]
+    options = [f"LOCKSTEP_ENGINE_OPTIONS=--helper-limit=4 --recovery=no --log={LOG}"]
     with Cluster("handlers", sys.argv[1], environment=options) as cluster:
         wanted = [each for each in SCENARIOS if len(sys.argv) < 3 or sys.argv[2] in each.__name__]
         return 1 if run_scenarios(wanted, FailingPair(cluster)) else 0

@@ -172,7 +172,7 @@ def both_disks_hold_the_same_in_the_end(story):
 def kills():
     seed = int(sys.argv[2]) if len(sys.argv) > 2 else random.SystemRandom().randrange(1 << 30)
     print(f"# seed {seed}", flush=True)
-    with Cluster("kills", sys.argv[1]) as cluster:
+    with Cluster("kills", sys.argv[1], environment=["LOCKSTEP_ENGINE_OPTIONS=--recovery=no"]) as cluster:
         try:
             story = Story(cluster, seed)
         except Failed as failure:

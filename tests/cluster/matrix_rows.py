@@ -42,6 +42,7 @@ def process_rows(part, name, ends):
 
 
 ABSENT = ("node", "corosync")
+WITHOUT_RECOVERY = "dies-without-recovery"  # as before Linux 6.9
 ROWS = [
     Row("node", "dies", faults.power_loss, NODE_LOST, DETECTION, ABSENT),
     Row("node", "hangs", stopped(), NODE_LOST, DETECTION, ABSENT),
@@ -79,7 +80,8 @@ ROWS = [
     Row("system-disk", "full", faults.system_disk_full, 0, 0, ("system-disk",), undisturbed=True),
     Row("system-disk", "hangs", faults.disk_hung("sda1"), 0, 0, ("system-disk",), undisturbed=True),
     Row("system-disk", "slow", slow(faults.disk_hung("sda1"), 3.5), 0, 0, undisturbed=True, warned=("system-disk",)),
-    Row("engine", "dies", killed("lockstep-engine"), 2, 1, warned=("engine",)),
+    Row("engine", "dies", killed("lockstep-engine"), 2, 1, undisturbed=True, warned=("engine",)),
+    Row("engine", WITHOUT_RECOVERY, killed("lockstep-engine"), 2, None, warned=("engine",)),
     Row("engine", "hangs", stopped("lockstep-engine"), 12, 3, ("engine",)),
     Row("engine", "slow", slow(stopped("lockstep-engine")), 1, 1, undisturbed=True, warned=("engine",)),
     Row("engine", "brief", briefly(stopped("lockstep-engine")), 4, 3, undisturbed=True, warned=("engine",)),
@@ -120,6 +122,7 @@ PACEMAKER_ROWS = [
     Row("disk", "dies", faults.disk_errors("sdb1", "read", "write"), TRANSITION, 0, ("disk",)),
     Row("system-disk", "dies", faults.system_disk_dead, 0, 0, ("system-disk",), undisturbed=True),
     Row("engine", "dies", killed("lockstep-engine"), 2 + TRANSITION, 5, warned=("engine",)),
+    Row("engine", WITHOUT_RECOVERY, killed("lockstep-engine"), 2 + TRANSITION, None, warned=("engine",)),
     Row("engine", "hangs", stopped("lockstep-engine"), 9 + TRANSITION, 5, ("engine",)),
     Row("engine", "brief", briefly(stopped("lockstep-engine")), 5, 5, undisturbed=True, warned=("engine",)),
     Row("keeper", "dies", killed("lockstep-keeper"), 2 + TRANSITION, 5, warned=("keeper",)),

@@ -19,7 +19,7 @@ from matrix_client import Client
 from matrix_cluster import MatrixCluster
 from matrix_monitors import compare_monitors, in_one_line
 from matrix_pacemaker import PacemakerMatrixCluster
-from matrix_rows import CELLS, ROLES
+from matrix_rows import CELLS, ROLES, WITHOUT_RECOVERY
 from nodes import SLOWNESS, main, until
 from pair import expect
 
@@ -146,6 +146,9 @@ def run_cell(stage, name):
               ring="replication_address" if row.fault == "dies-alone" else "address") as cluster:
         if (row.part, row.fault) == ("service", "brief"):  # only a monitor that runs during a stall can see it
             cluster.policy = cluster.policy.replace("command log {", "command log { monitor-interval 1;")
+        if row.fault == WITHOUT_RECOVERY:
+            cluster.environment = [each + " --recovery=no" * each.startswith("LOCKSTEP_ENGINE_OPTIONS=")
+                                   for each in cluster.environment]
         cluster.start()
         with Client(cluster) as client:
             print(f"# outage: {Cell(cluster, client, role, row).judge():.1f} s")

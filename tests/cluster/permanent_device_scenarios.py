@@ -119,7 +119,7 @@ def the_device_of_a_dead_engine_is_removed(it):
 
 
 def program():
-    environment = ["LOCKSTEP_DRBD_MODE=9", f"LOCKSTEP_ENGINE_OPTIONS=--log={LOG} --recovery=yes"]
+    environment = ["LOCKSTEP_DRBD_MODE=9", f"LOCKSTEP_ENGINE_OPTIONS=--log={LOG}"]
     with Cluster("permanent", sys.argv[1], environment=environment) as cluster:
         return 1 if run_scenarios([
             the_device_exists_from_new_minor_to_del_minor, a_bind_mount_follows_the_role_and_never_shows_old_data,

@@ -27,7 +27,7 @@ def recovering(pair: Pair, disk_options: str = "", **options: str) -> None:
     pair.beta.run("drbdadm", "down", "r0")
     pair.alpha.shell(f"drbdadm down r0 && rm -f {LOG} /run/asked /run/answer && "
                      f"install -D /usr/lib/lockstep/lockstep-engine {ENGINE} && LOCKSTEP_ENGINE={ENGINE} "
-                     f"LOCKSTEP_ENGINE_OPTIONS='--recovery=yes --log={LOG}' drbdadm up r0")
+                     f"LOCKSTEP_ENGINE_OPTIONS='--log={LOG}' drbdadm up r0")
     pair.beta.run("drbdadm", "up", "r0")
     pair.in_sync()
     pair.alpha.run("drbdadm", "primary", "r0")

@@ -129,7 +129,7 @@ def a_loop_device_can_be_chosen(pair: Pair) -> None:
     alpha = pair.alpha
     status = alpha.run("udevadm settle && drbdadm down r0 && LOCKSTEP_ENGINE_OPTIONS=--device=loop drbdadm up r0 && "
                        "drbdadm primary r0 && drbdsetup status --verbose r0")
-    expect("front-end:loop" in status and "recovery:no" in status, status)
+    expect("front-end:loop" in status and "recovery:yes" in status, status)
     nothing_is_left(pair)
 
 

@@ -47,9 +47,8 @@ struct volume_snapshot {
     // Whether the device is open. Who has /dev/drbdN open is not known while it is published.
     bool open = false;
     bool open_is_known = true;
-    std::string front_end;          // what /dev/drbdN is: "ublk", "loop"; empty while it is at rest
-    std::string chosen_front_end;   // what it becomes at a promotion; empty without device nodes
-    std::string front_end_fallback; // why that is a device without recovery instead of ublk
+    std::string front_end;        // what /dev/drbdN is: "ublk", "loop"; empty while it is at rest
+    std::string chosen_front_end; // what it becomes at a promotion; empty without device nodes
     bool device_outlives_engine = false;
     // The disk was attached after a crash as Primary without a peer.
     bool was_degraded = false;

@@ -39,7 +39,6 @@ constexpr auto volume_table = std::make_tuple(
     named{"open-is-known", &volume_snapshot::open_is_known},
     named{"front-end", &volume_snapshot::front_end},
     named{"chosen-front-end", &volume_snapshot::chosen_front_end},
-    named{"front-end-fallback", &volume_snapshot::front_end_fallback},
     named{"outlives-engine", &volume_snapshot::device_outlives_engine},
     named{"was-degraded", &volume_snapshot::was_degraded},
     named{"backing-device", &volume_snapshot::backing_device},
