@@ -37,6 +37,7 @@ void engine_probe::connect() {
         ucred listener = {};
         socklen_t size = sizeof listener;
         ::getsockopt(client_->descriptor(), SOL_SOCKET, SO_PEERCRED, &listener, &size);
+        first_engine_ = listener.pid;
         process_ = open_process(listener.pid, "lockstep-engine");
     }
 }
@@ -53,12 +54,14 @@ void engine_probe::read() {
     auto message = client_->take_available();
     for (; message && *message; message = client_->take_arrived()) {
         if (const auto* const greeting = std::get_if<control::hello>(&**message)) {
+            successor_ = greeting->pid != first_engine_ ? greeting->pid : 0;
             process_ = open_process(greeting->pid, "lockstep-engine");
         } else if (auto* const answer = std::get_if<control::reply>(&**message);
                    answer != nullptr && answer->state) {
             sample_ = {std::move(answer->state), 0, false,
                        static_cast<arbiter::instant>(drbdsetup::now_ms() - asked_ms_) *
-                           supervision::millisecond};
+                           supervision::millisecond,
+                       successor_};
             owes_answer_ = false;
         }
     }

@@ -33,7 +33,9 @@ private:
     const control::runtime_directory runtime_;
     std::unique_ptr<drbdsetup::engine_client> client_;
     daemon::loop_watch watch_;
-    owned_fd process_; // a pidfd
+    owned_fd process_;     // a pidfd
+    int first_engine_ = 0; // the pid that has made the socket
+    int successor_ = 0;
     bool owes_answer_ = false;
     std::int64_t asked_ms_ = 0;
     supervision::engine_sample sample_;

@@ -121,6 +121,11 @@ diagnosis engine_supervisor::examine(const engine_sample& sample, const engine_c
     if (!sample.state || !found.faults.empty()) {
         return found;
     }
+    if (const auto before = std::exchange(successor_, sample.successor);
+        before && sample.successor != 0 && sample.successor != *before) {
+        replacement_shown_until_ = now + recovery_shown_for;
+        distrusted_until_ = stall_shown_until_ = 0; // they were of its predecessor
+    }
     if (now < distrusted_until_) {
         found.faults.push_back(
             {"engine", resource_, "the engine has stalled within the last 10 s", check_load});
@@ -173,6 +178,11 @@ void engine_supervisor::tell_pacemaker(const engine_sample& sample, const engine
 }
 
 void engine_supervisor::report_brief_faults(const snapshot& state, instant now, diagnosis& found) {
+    if (now < replacement_shown_until_) {
+        found.faults.push_back(
+            {"engine", resource_, "the engine was replaced within the last minute",
+             "Unless that was drbdsetup restart-engine, see its log there", severity::recovered});
+    }
     if (!state.keeper_fault.empty()) {
         keeper_stall_shown_until_ = 0;
     } else if (state.keeper_silent_ms >= late_keeper_ms) {

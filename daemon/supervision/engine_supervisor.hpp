@@ -28,6 +28,7 @@ struct engine_sample {
     instant silent_for = 0;
     bool has_died = false;
     instant answer_took = 0;
+    int successor = 0; // its pid, if it has taken over from another engine
 };
 
 struct engine_context {
@@ -115,6 +116,8 @@ private:
     instant stall_shown_until_ = 0;
     instant keeper_stall_shown_until_ = 0;
     instant fence_peer_failure_shown_until_ = 0;
+    std::optional<int> successor_; // of the last sample with a state
+    instant replacement_shown_until_ = 0;
     std::optional<std::uint32_t> fence_peer_failures_; // of the last sample
     backoff fence_handler_{5 * second};
     instant distrusted_until_ = 0;   // an engine that stalls repeatedly may fail a takeover

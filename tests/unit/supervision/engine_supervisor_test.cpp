@@ -49,6 +49,17 @@ void a_silent_engine_is_killed_only_if_lockstepd_manages_it(void**) {
     assert_int_equal(it.count(action::kill_engine, 1), 0);
 }
 
+void a_replaced_engine_is_named_for_a_minute(void**) {
+    watched it;
+    const auto faults = [&] { return it.supervisor.examine(it.sample, it.context, it.now).faults; };
+    it.sample.successor = 7; // before this daemon has started
+    assert_true(faults().empty());
+    it.sample.successor = 8;
+    assert_true(faults().at(0).level == severity::recovered);
+    it.now += 61 * second;
+    assert_true(faults().empty());
+}
+
 void a_disk_that_does_not_exist_is_named_and_not_attached(void**) {
     watched it;
     it.volume().state.disk = state::disk::diskless;
@@ -175,6 +186,7 @@ void a_brief_fault_of_keeper_or_handler_is_listed_for_a_minute(void**) {
 int main() {
     const CMUnitTest tests[] = {
         cmocka_unit_test(a_silent_engine_is_killed_only_if_lockstepd_manages_it),
+        cmocka_unit_test(a_replaced_engine_is_named_for_a_minute),
         cmocka_unit_test(a_disk_that_does_not_exist_is_named_and_not_attached),
         cmocka_unit_test(a_dead_engine_is_restarted_after_its_services_have_stopped),
         cmocka_unit_test(under_pacemaker_a_dead_primary_is_reported_once_and_not_restarted),
