@@ -31,15 +31,30 @@ result<> store_identity(const std::string& stem, const tls::identity& what) {
     });
 }
 
+// The key gets its name last, so that the next run can complete or replace an interrupted CA.
 result<> provide_authority(const std::string& stem) {
-    const bool has_key = ::access((stem + ".key").c_str(), F_OK) == 0;
-    if (has_key != (::access((stem + ".crt").c_str(), F_OK) == 0)) {
-        return fail("this file of the CA is missing", stem + (has_key ? ".crt" : ".key"),
+    const std::string key = stem + ".key";
+    const std::string new_key = stem + ".new-key";
+    const std::string certificate = stem + ".crt";
+    const auto exists = [](const std::string& path) { return ::access(path.c_str(), F_OK) == 0; };
+    if (!exists(key) && !exists(certificate)) {
+        auto stored = tls::create_authority().and_then([&](const tls::identity& made) {
+            return replace_file(new_key, made.key, {.mode = 0600}).and_then([&] {
+                return replace_file(certificate, made.certificate, {.mode = 0644});
+            });
+        });
+        if (!stored) {
+            return stored;
+        }
+    }
+    if (!exists(key) && exists(new_key) && ::rename(new_key.c_str(), key.c_str()) != 0) {
+        return fail_errno(errno, "cannot store the key of the CA", key);
+    }
+    if (!exists(key) || !exists(certificate)) {
+        return fail("this file of the CA is missing", exists(key) ? certificate : key,
                     "restore it, or create a new CA with another --directory");
     }
-    return has_key ? result<>() : tls::create_authority().and_then([&](const tls::identity& made) {
-        return store_identity(stem, made);
-    });
+    return {};
 }
 
 } // namespace

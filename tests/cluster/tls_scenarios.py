@@ -253,12 +253,21 @@ def a_tiebreaker_gives_quorum_through_tls(hosts):
     hosts.has_all(hosts.beta)
 
 
+def an_interrupted_creation_of_the_ca_can_be_repeated(hosts):
+    for step in (1, 2, 3):
+        command = f"lockstep certificates --directory /tmp/ca{step} alpha"
+        hosts.alpha.shell(f"! strace -o /dev/null -e 'inject=/^rename:signal=KILL:when={step}' {command} && {command} && "
+                          f"cd /tmp/ca{step} && openssl verify -CAfile ca.crt alpha/tls.crt")
+    ended(hosts.alpha.try_run("sh", "-c", f"rm /tmp/ca3/ca.key && {command}"), 1, "/tmp/ca3/ca.key", "restore it")
+
+
 SCENARIOS = [the_link_carries_all_data_and_no_plaintext, tls_is_switched_on_and_off_under_a_writer,
              a_bad_certificate_is_named_and_a_new_one_needs_no_command, tls_on_one_side_is_named_on_both,
              unusable_files_are_named_and_tlshds_configuration_counts,
              a_hung_read_of_the_certificate_stops_neither_link_nor_metrics,
              another_implementation_needs_tls_1_3_and_a_certificate, stalled_handshakes_do_not_keep_the_peer_out,
-             an_expiry_is_announced, a_changed_secret_is_compared_at_adjust]
+             an_expiry_is_announced, a_changed_secret_is_compared_at_adjust,
+             an_interrupted_creation_of_the_ca_can_be_repeated]
 
 
 def program():
