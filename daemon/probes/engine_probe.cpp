@@ -54,7 +54,7 @@ void engine_probe::read() {
     auto message = client_->take_available();
     for (; message && *message; message = client_->take_arrived()) {
         if (const auto* const greeting = std::get_if<control::hello>(&**message)) {
-            successor_ = greeting->pid != first_engine_ ? greeting->pid : 0;
+            successor_ = greeting->pid != first_engine_ ? static_cast<int>(greeting->pid) : 0;
             process_ = open_process(greeting->pid, "lockstep-engine");
         } else if (auto* const answer = std::get_if<control::reply>(&**message);
                    answer != nullptr && answer->state) {

@@ -9,7 +9,6 @@
 #include <cerrno>
 #include <csignal>
 #include <cstdlib>
-#include <ranges>
 #include <utility>
 
 #include "kernel/base/owned_fd.hpp"
@@ -26,9 +25,10 @@ std::vector<std::string> possible_files(const std::string& name) {
     }
     const char* const path = std::getenv("PATH");
     std::vector<std::string> files;
-    for (const auto part :
-         std::views::split(std::string_view(path != nullptr ? path : "/bin:/usr/bin"), ':')) {
-        files.push_back((part.empty() ? "." : std::string(part.begin(), part.end())) + "/" + name);
+    const std::string all = std::string(path != nullptr ? path : "/bin:/usr/bin") + ":";
+    for (std::size_t begin = 0, end = 0; begin < all.size(); begin = end + 1) {
+        end = all.find(':', begin);
+        files.push_back((end == begin ? "." : all.substr(begin, end - begin)) + "/" + name);
     }
     return files;
 }
