@@ -99,17 +99,17 @@ def started(bench, name, count, **disk):
     return hosts
 
 
-def in_sync(bench, name, count, volume=VOLUME):
-    hosts = started(bench, name, count, size=volume, data=1 << 20)
+def in_sync(bench, name, count, volume=VOLUME, **more):
+    hosts = started(bench, name, count, size=volume, data=1 << 20, **more)
     hosts[0].setup("new-current-uuid", "0", "--clear-bitmap")
     wait_until(lambda: hosts[0].all_disks_are("UpToDate"), "the skipped sync")
     hosts[0].primary()
     return hosts
 
 
-def allocated(bench, name, count, volume=VOLUME):
+def allocated(bench, name, count, volume=VOLUME, **more):
     """The blocks are allocated below the engines, which therefore begin with an empty activity log and no mark."""
-    hosts = in_sync(bench, name, count, volume)
+    hosts = in_sync(bench, name, count, volume, **more)
     block = mmap.mmap(-1, 4096)
     block.write(os.urandom(4096))
     for each in hosts:
@@ -234,7 +234,7 @@ def memory(bench, name, hosts, volume):
 
 
 def large_crash(bench):
-    pair = allocated(bench, "crashed", 2)
+    pair = allocated(bench, "crashed", 2, options="--recovery=no")
     crash(bench, *pair)
     for each in pair:
         each.stop()

@@ -290,15 +290,17 @@ class FailoverStory:
     def hang_the_engine(self, steps):
         alpha, beta, _ = self.cluster.nodes
         steps.step("a partial failure: alpha stays online, but its engine hangs")
+        heir = alpha if "recovery:yes" in alpha.run("drbdsetup", "status", "--verbose") else beta  # by the kernel's version
         hung = time.time()
         show(alpha, "pkill", "-STOP", "-x", "lockstep-engine")
         until(lambda: self.status(beta)["faults"], "status names the fault")
         show(beta, "lockstep", "status")
-        self.orders.wait_for(beta, hung)
+        self.orders.wait_for(heir, time.time())
         began, ended = self.orders.pause(hung)
-        say(f"lockstepd killed that engine, and beta took over. The customer waited {ended - began:.2f} s")
+        then = "a new one took over its open requests" if heir is alpha else "beta took over"
+        say(f"lockstepd killed that engine, and {then}. The customer waited {ended - began:.2f} s")
         self.orders.check(steps, "after the engine hung")
-        self.wait_for(beta)
+        self.wait_for(heir)
         show(beta, "lockstep", "history")
         steps.proof("alpha's engine was restarted and resynced without an administrator")
 

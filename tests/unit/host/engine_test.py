@@ -325,7 +325,7 @@ class Engines(unittest.TestCase):
         nodes = self.directory + "/dev"
         os.mkdir(nodes)
         self.environment["LOCKSTEP_ENGINE_OPTIONS"] = (
-            f"--device-directory={nodes} --log={self.directory}/log --helper=disabled")
+            f"--device-directory={nodes} --log={self.directory}/log --helper=disabled --recovery=no")
         self.up("r0", 0)
         resting = os.stat(nodes + "/drbd0").st_rdev
         self.assertEqual((os.major(resting), os.minor(resting)), (147, 0))

@@ -51,7 +51,8 @@ void a_silent_engine_is_killed_only_if_lockstepd_manages_it(void**) {
 
 void a_replaced_engine_is_named_for_a_minute(void**) {
     watched it;
-    const auto faults = [&] { return it.supervisor.examine(it.sample, it.context, it.now).faults; };
+    engine_supervisor fresh{"r0"};
+    const auto faults = [&] { return fresh.examine(it.sample, it.context, it.now).faults; };
     it.sample.successor = 7; // before this daemon has started
     assert_true(faults().empty());
     it.sample.successor = 8;
