@@ -4,6 +4,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <thread>
+#include <utility>
 
 #include <fmt/format.h>
 
@@ -157,6 +158,7 @@ result<resource_state> agent::look() {
         how_.what == action::monitor
             ? limit_ / 2
             : std::min<std::chrono::milliseconds>(limit_ / 2, patience_with_engine);
+    bool has_looked_for_keeper = false;
     for (const auto began = elapsed();;) {
         auto now = tools_->look();
         const bool lacks_keeper = now && !now->keeper_fault.empty() && how_.what != action::monitor;
@@ -166,6 +168,11 @@ result<resource_state> agent::look() {
             log(fmt::format("the engine of {} was killed, because {}", how_.with.resource,
                             now ? "its keeper " + now->keeper_fault : "it did not answer"));
             has_killed_ = true;
+        } else if (has_killed_ && !now && !std::exchange(has_looked_for_keeper, true) &&
+                   tools_->kill_leftover_keeper(0s)) {
+            // It holds the socket and the devices for an engine that it does not start.
+            log(fmt::format("the keeper of {} was killed, because it hung too",
+                            how_.with.resource));
         } else if (now || how_.what == action::notify ||
                    left() < between_attempts + time_for_attempt) {
             return now;

@@ -10,6 +10,7 @@ namespace lockstep::probes {
 
 using drbdsetup::kill_process;
 using drbdsetup::open_process;
+using drbdsetup::open_process_of;
 
 engine_probe::engine_probe(qb_loop_t* loop, std::string resource)
     : resource_(std::move(resource)), watch_(loop, [this](int) { read(); }) {}
@@ -78,7 +79,11 @@ void engine_probe::send(const control::request& what) {
     }
 }
 
+// If there is none, a hung keeper holds the socket and the devices for a successor.
 void engine_probe::kill_engine() const {
+    if (!sample_.state && !open_process_of(runtime_, resource_, "lockstep-engine").valid()) {
+        kill_process(open_process_of(runtime_, resource_, "lockstep-keeper"));
+    }
     kill_process(process_);
 }
 

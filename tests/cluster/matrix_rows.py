@@ -83,6 +83,7 @@ ROWS = [
     Row("engine", "dies", killed("lockstep-engine"), 2, 1, undisturbed=True, warned=("engine",)),
     Row("engine", WITHOUT_RECOVERY, killed("lockstep-engine"), 2, None, warned=("engine",)),
     Row("engine", "hangs", stopped("lockstep-engine"), 12, 3, ("engine",)),
+    Row("engine", "hangs-with-keeper", stopped("lockstep-engine", "lockstep-keeper"), 22, None, ("engine",)),
     Row("engine", "slow", slow(stopped("lockstep-engine")), 1, 1, undisturbed=True, warned=("engine",)),
     Row("engine", "brief", briefly(stopped("lockstep-engine")), 4, 3, undisturbed=True, warned=("engine",)),
     Row("engine", "flaps", flapping(stopped("lockstep-engine")), 12, 3, warned=("engine",)),
