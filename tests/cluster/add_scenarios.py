@@ -114,6 +114,8 @@ def doctor_compares_the_ids_of_the_owners(it):
 
 def an_existing_resource_gets_a_service_unless_it_holds_unknown_data(it):
     it.alpha.write("/tmp/recipe", "services {\n    mount @device@ @directory@ ext4;\n}\n")
+    if not it.alpha.run("drbdadm", "role", "r0").startswith("Primary"):  # another node has loaded the files first
+        it.alpha.run("lockstep", "evict", "r0", "--to", "alpha")
     it.alpha.shell("echo precious >/dev/drbd0")
     words = "lockstep add r0 --recipe /tmp/recipe --address 10.78.0.101/24 --yes".split()
     refused(it.alpha, *words, saying="it holds unknown data")

@@ -11,6 +11,7 @@ import subprocess
 import sys
 import threading
 import time
+from pathlib import Path
 
 PROBE = os.path.abspath(sys.argv.pop(5))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../unit/setup"))
@@ -78,8 +79,7 @@ class Probe:
 
     def children(self):
         pid = self.process.pid
-        with open(f"/proc/{pid}/task/{pid}/children", encoding="ascii") as file:
-            return [int(each) for each in file.read().split()]
+        return [int(each) for thread in Path(f"/proc/{pid}/task").iterdir() for each in (thread / "children").read_text().split()]
 
     def stop(self):
         self.process.stdin.close()

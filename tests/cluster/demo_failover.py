@@ -131,8 +131,8 @@ class Orders:
 
 class FailoverStory:
     hints = (f"Try on gamma: customer {ADDRESS}, which prints each order as it is confirmed.\n"
-             "Meanwhile, on alpha: lockstep status, lockstep explain r0, lockstep log, lockstep evict\n"
-             "r0; or lockstep fence beta, which switches it off and on again.")
+             "Meanwhile, on beta: lockstep status, lockstep explain r0, lockstep log, lockstep evict\n"
+             "r0; or lockstep fence alpha, which switches it off and on again.")
 
     def __init__(self, stage):
         self.cluster = CorosyncCluster("demo", stage, ("alpha", "beta", "gamma"), real_time=True)

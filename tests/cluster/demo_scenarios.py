@@ -93,13 +93,13 @@ def type_into_nodes(entries):
 
     expect(len(entries) == 3, f"no instructions: {entries}")
     for node in range(3):
-        expect("beta: Primary, UpToDate, connected, services running"
+        expect("alpha: Primary, UpToDate, connected, services running"
                in typed(node, "lockstep status"), f"node {node} does not say how it is")
     # It is switched off, and comes back by itself.
-    typed(2, "lockstep fence beta")
-    until(lambda: "alpha: Primary, UpToDate, connected, services running"
-          in typed(2, "lockstep status"), "beta is back, and alpha has its place", 60)
-    blocked = int(typed(1, "sed -n 's/^SigBlk://p' /proc/1/status"), 16)
+    typed(2, "lockstep fence alpha")
+    until(lambda: "beta: Primary, UpToDate, connected, services running"
+          in typed(2, "lockstep status"), "alpha is back, and beta has its place", 60)
+    blocked = int(typed(0, "sed -n 's/^SigBlk://p' /proc/1/status"), 16)
     expect(not blocked & 1 << signal.SIGTERM - 1, "its programs do not end when they are told to")
 
 

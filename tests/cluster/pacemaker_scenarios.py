@@ -323,7 +323,7 @@ SCENARIOS = first_of([
 
 def program():
     with PacemakerCluster("pacemaker", sys.argv[1], ("alpha", "beta", "gamma"), networks=2,
-                          environment=["LOCKSTEP_ENGINE_OPTIONS=--log=/var/log/engine.log --recovery=no"]) as cluster:
+                          environment=["LOCKSTEP_ENGINE_OPTIONS=--log=/var/log/engine.log"]) as cluster:
         for node in cluster.nodes[:2]:
             add_disk_and_linbits_agent(node)
         it = Service(cluster)

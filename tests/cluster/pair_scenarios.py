@@ -143,7 +143,10 @@ def an_error_on_the_secondary_costs_only_its_disk(pair):
 # --- crashes ---
 
 def a_killed_engine_leaves_no_device_behind(pair):
-    pair.fresh(primary=pair.alpha)
+    pair.fresh()
+    pair.alpha.shell("drbdadm down r0 && LOCKSTEP_ENGINE_OPTIONS+=' --recovery=no' drbdadm up r0")
+    pair.in_sync()
+    pair.alpha.run("drbdadm", "primary", "r0")
     engines = pair.alpha.shell("pgrep -o -f 'lockstep-engine r0' || pgrep -o lockstep-engine")
     pair.alpha.run("kill", "-9", engines.split()[0])
 

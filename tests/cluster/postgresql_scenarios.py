@@ -90,17 +90,28 @@ def the_database_moves_for_maintenance(it):
 
 def commits_survive_a_hung_engine_and_the_loss_of_the_client_network(it):
     client = Lines(it.gamma.command("bash", "-c", CLIENT))
-    for fault, victim, survivor in ((faults.stopped("lockstep-engine"), it.beta, it.alpha),
-                                    (faults.unplugged(faults.CLIENT), it.alpha, it.beta)):
+
+    def commits():
+        while client.next(0):
+            pass
         client.wait(str.isdigit, 30)
-        with fault(victim):
-            until(lambda: "192.0.2.10" in survivor.run("ip", "address"), f"{survivor.name} has the address", 90)
-            expect("192.0.2.10" not in victim.run("ip", "address"), "both nodes have the address")
-            while client.next(0):
-                pass
-            client.wait(str.isdigit, 30)
-        it.until_in_sync(survivor, survivor)
-        until(lambda: not it.status(survivor)["faults"], "the fault is over", 90)
+
+    def is_well(primary):
+        it.until_in_sync(primary, primary)
+        until(lambda: not it.status(primary)["faults"], "the fault is over", 90)
+        commits()
+
+    commits()
+    with faults.stopped("lockstep-engine")(it.beta):
+        until(lambda: "was replaced" in it.beta.try_run("lockstep", "status").stdout, "a new engine serves", 90)
+    is_well(it.beta)
+    it.beta.run("lockstep", "evict", "r0")
+    is_well(it.alpha)
+    with faults.unplugged(faults.CLIENT)(it.alpha):
+        until(lambda: "192.0.2.10" in it.beta.run("ip", "address"), "beta has the address", 90)
+        expect("192.0.2.10" not in it.alpha.run("ip", "address"), "both nodes have the address")
+        commits()
+    is_well(it.beta)
     client.close()
     same(set(client.all) - set(query(it, "select id from orders").split()), set())
 

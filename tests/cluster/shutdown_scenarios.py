@@ -91,7 +91,12 @@ def an_engine_activates_the_unit_for_a_graceful_shutdown(node):
 
 
 def the_engine_that_follows_a_killed_one_has_a_group_of_its_own_too(node):
-    node.shell(f"kill -KILL {engine_of(node)}")
+    killed = engine_of(node)
+    node.shell(f"kill -KILL {killed}")
+    until(lambda: processes(node, "lockstep-engine") not in ([], [killed]), "the keeper has started the next one")
+    group = group_of(node, engine_of(node))
+    expect(group.startswith("/system.slice/lockstep-r0"), group)
+    node.shell(f"drbdadm secondary r0 && kill -KILL {engine_of(node)}")  # a Secondary gets no successor
     until(lambda: not processes(node, "lockstep-engine"), "it is dead")
     node.run("drbdadm", "up", "r0")
     group = group_of(node, engine_of(node))

@@ -222,7 +222,7 @@ def the_page_and_the_metrics_show_services_and_failovers(it, client):
     until(lambda: running + "0" in it.beta.run("lockstep-exporter", "--once"), "the metric shows the stop")
     start_exporter(it.beta)
     with Browser(it.beta, "http://127.0.0.1:9942/") as page:
-        for words in ("offline", "the node is off", "r0 moved from alpha to beta", "stopped"):
+        for words in ("offline", "the node is off", "r0 moved from alpha to beta", "The service is down"):
             page.shows(words)
         edges = page.value("[...document.querySelectorAll('table')].map(each => each.getBoundingClientRect().right)")
         expect(max(edges) <= WIDTH, f"a table is wider than a phone: {edges}")

@@ -242,7 +242,7 @@ def run_watched(scenarios, name, nodes, service=WatchedService):
     """A program of scenarios on a cluster of such nodes; the exit code."""
     stage, *parts = sys.argv[1:]
     with PacemakerCluster(name, stage, nodes, networks=2, transport="udpu",
-                          environment=["LOCKSTEP_ENGINE_OPTIONS=--log=/var/log/engine.log"]) as cluster:
+                          environment=["LOCKSTEP_ENGINE_OPTIONS=--log=/var/log/engine.log --recovery=no"]) as cluster:
         it = service(cluster)
         it.found()
         bad = run_scenarios([watched(each) for each in scenarios
