@@ -41,6 +41,7 @@ struct mesh_facts {
     bool some_stand_alone = false;
     bool was_superseded = false; // for that reason
     instant unsettled = 0;       // when a link was lost last, or the disks here became UpToDate
+    std::uint32_t primary = 0;
 
     friend bool operator==(const mesh_facts&, const mesh_facts&) = default;
 };

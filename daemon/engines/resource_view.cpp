@@ -60,6 +60,7 @@ arbiter::mesh_facts mesh_of(const snapshot& resource) {
         const std::uint32_t bit = each.peer->node_id < 32 ? 1U << each.peer->node_id : 0;
         now.connected |= each.is_linked() ? bit : 0;
         now.up_to_date |= each.is_linked() && has_current_disks(each) ? bit : 0;
+        now.primary |= each.peer_role == state::role::primary ? bit : 0;
         now.some_stand_alone |= stands_alone(each);
         now.was_superseded |= is_superseded(each);
     }

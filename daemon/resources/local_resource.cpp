@@ -9,6 +9,7 @@
 #include "daemon/process/printable.hpp"
 #include "daemon/resources/address_wait.hpp"
 #include "daemon/resources/explain.hpp"
+#include "daemon/resources/unreachable_primary.hpp"
 
 namespace lockstep::daemon {
 
@@ -286,9 +287,10 @@ placement::local_situation local_resource::situation() const {
 
 void local_resource::note_unreachable_primary() {
     const auto* const recorded = last_record();
-    const bool is_unreachable = recorded != nullptr && recorded->primary &&
-                                probed_.unreachable.contains(*recorded->primary) &&
-                                chosen().because == placement::rule::best;
+    const bool is_unreachable =
+        recorded != nullptr &&
+        is_primary_unreachable(recorded->primary, chosen(), probed_.unreachable,
+                               terms_.arbitration.mesh, engine_->mesh);
     if (std::exchange(terms_.arbitration.primary_is_unreachable, is_unreachable) !=
         is_unreachable) {
         node_.arbiter.serve(terms_.arbitration);
