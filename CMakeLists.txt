@@ -7,7 +7,6 @@ set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_SKIP_INSTALL_ALL_DEPENDENCY ON)
-set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 if(NOT CMAKE_BUILD_TYPE)
   set(CMAKE_BUILD_TYPE RelWithDebInfo)
 endif()
@@ -17,10 +16,11 @@ option(LOCKSTEP_FUZZ "Build the libFuzzer targets (needs clang)" OFF)
 option(LOCKSTEP_UNITY "Compile the sources of a room together: faster, but hides missing includes" OFF)
 option(LOCKSTEP_LTO "Optimise the engine at link time, for a lower write latency (needs GCC)" OFF)
 option(LOCKSTEP_CORE "Build only what replicates and fails over: `demo` shows it on a fresh machine" OFF)
+option(LOCKSTEP_PCH "Precompile the common headers: faster with Clang, but the compiler's cache is not used" OFF)
 option(LOCKSTEP_TESTS "Build the tests" ON)
 
 find_program(CCACHE ccache)
-if(CCACHE)
+if(CCACHE AND NOT LOCKSTEP_PCH)
   set(CMAKE_CXX_COMPILER_LAUNCHER ${CCACHE})
 endif()
 
@@ -46,6 +46,16 @@ find_package(PkgConfig REQUIRED)
 find_package(fmt REQUIRED)
 find_package(tl-expected REQUIRED)
 find_package(nlohmann_json REQUIRED)
+
+if(LOCKSTEP_PCH)
+  # A header can be shared only with equal options, and CMake's for libraries and programs differ.
+  file(CONFIGURE OUTPUT common_headers.cpp CONTENT "")
+  add_library(common_headers OBJECT ${CMAKE_BINARY_DIR}/common_headers.cpp)
+  target_link_libraries(common_headers PRIVATE fmt::fmt)
+  target_precompile_headers(common_headers PRIVATE cmake/common_headers.hpp)
+else()
+  set(CMAKE_POSITION_INDEPENDENT_CODE ON)
+endif()
 
 # Order is the order of dependencies: a room may use only rooms above it, and only those that it
 # names (see cmake/rooms.cmake).

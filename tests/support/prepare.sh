@@ -37,12 +37,12 @@ progress() {
     printf "$clear" >&3
 }
 
-# For the preset `demo`.
-core_packages="build-essential cmake ninja-build pkg-config ccache
+core_packages="cmake ninja-build pkg-config
   libfmt-dev libexpected-dev libxxhash-dev libcli11-dev nlohmann-json3-dev liburing-dev libqb-dev
   libssl-dev libblkid-dev libmount-dev libcpg-dev libquorum-dev libcmap-dev libsystemd-dev libxml2-dev"
-build_packages="$core_packages libmicrohttpd-dev libncurses-dev libcmocka-dev librapidcheck-dev xz-utils
-  pacemaker-dev libfuse3-dev"
+demo_packages="$core_packages clang lld"
+build_packages="$core_packages build-essential ccache libmicrohttpd-dev libncurses-dev libcmocka-dev
+  librapidcheck-dev xz-utils pacemaker-dev libfuse3-dev"
 run_packages="python3 iproute2 util-linux mount e2fsprogs procps psmisc kmod
   corosync resource-agents"
 pacemaker_packages="pacemaker pacemaker-cli-utils crmsh fence-agents"
@@ -60,7 +60,7 @@ test_packages="$unit_packages $lint_packages
   openssh-client openssh-sftp-server corosync-qdevice corosync-qnetd
   python3-bitarray python3-openssl python3-psutil python3-pycurl python3-pyparsing python3-simplejson"
 
-# prepare_packages GROUP...: installs what is missing of core, build, run, pacemaker, unit, lint, test.
+# prepare_packages GROUP...: installs what is missing of demo, build, run, pacemaker, unit, lint, test.
 prepare_packages() {
     local group package missing=()
     for group in "$@"; do
