@@ -4,7 +4,7 @@ find_package(Python3 REQUIRED COMPONENTS Interpreter)
 add_test(NAME bench_smoke
          COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/smoke_test.py
                  ${CMAKE_BINARY_DIR}/stage)
-set_tests_properties(bench_smoke PROPERTIES LABELS bench TIMEOUT 900 RUN_SERIAL TRUE)
+set_tests_properties(bench_smoke PROPERTIES LABELS bench TIMEOUT 1800 RUN_SERIAL TRUE)
 
 pkg_check_modules(LIBURING REQUIRED IMPORTED_TARGET liburing)
 find_package(OpenSSL REQUIRED)

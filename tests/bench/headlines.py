@@ -1,5 +1,5 @@
-"""The figures on the first screen of README.md. They are measured and kept in doc/performance.md and
-doc/measurements.md, and taken from there.
+"""The figures on the first screen of README.md. They are measured and kept in doc/performance.md,
+and taken from there.
 
     headlines.py             fails unless README.md shows them
     headlines.py --write     writes them
@@ -11,23 +11,23 @@ import sys
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 README = f"{ROOT}/README.md"
-PAGES = (f"{ROOT}/doc/performance.md", f"{ROOT}/doc/measurements.md")
+PAGE = f"{ROOT}/doc/performance.md"
 BEGIN = "<!-- from doc/performance.md, by tests/bench/headlines.py -->"
 END = "<!-- end of figures -->"
 # As README says it, and the row that has it.
 HEADLINES = {
-    "a write of 4 KiB, until it is on both disks": "pair, spread writes, depth 1, median latency",
-    "such writes in a second, 32 at a time": "pair, spread writes, depth 32",
-    "the first sync": "first sync over loopback",
-    "a client's outage when the Primary loses power": "outage: power loss, pair",
-    "the same with a fencing device": "outage: power loss, fenced pair",
+    "a write of 4 KiB, until it is on both disks": "a write of 4 KiB, median latency",
+    "such writes in a second, 32 at a time": "writes of 4 KiB, 32 at a time",
+    "the first sync": "the first sync",
+    "a client's outage when the Primary loses power": "the Primary loses power",
+    "the same with a fencing device": "the same with a fencing device",
 }
 
 
 def figure(page: str, row: str) -> str:
     found = re.search(rf"^\| {re.escape(row)} \| ([^|]+) \|", page, re.M)
     if found is None:
-        sys.exit(f"none of {PAGES} has a row '{row}'")
+        sys.exit(f"{PAGE} has no row '{row}'")
     return found.group(1).strip()
 
 
@@ -47,7 +47,7 @@ def wanted() -> str:
     _, end, tail = rest.partition(END)
     if not begin or not end:
         sys.exit(f"{README}: no place for the figures ({BEGIN} ... {END})")
-    return f"{head}{BEGIN}\n{table(''.join(map(content, PAGES)))}\n{END}{tail}"
+    return f"{head}{BEGIN}\n{table(content(PAGE))}\n{END}{tail}"
 
 
 def write() -> None:

@@ -18,6 +18,7 @@ from nodes import Failed, run, until
 from package_scenarios import make_package, make_root
 
 GIVEN_UP_AFTER = 75  # seconds
+RUNS_MAX = 3  # timeouts decide an outage, so it varies little
 # The fault as a row of the matrix; the goals in seconds without and with a fencing device.
 FAULTS = {"power loss": ("node/dies", DETECTION + 4, DETECTION + 0.5),
           "partition": ("node/partitioned", DETECTION + 4, DETECTION + 0.5),
@@ -53,7 +54,7 @@ def outage(bench, make_cluster, inject):
                 except Failed:
                     return GIVEN_UP_AFTER
                 return client.outage(began)
-    return statistics.median(once() for _ in range(bench.runs))
+    return statistics.median(once() for _ in range(min(bench.runs, RUNS_MAX)))
 
 
 def evict(node):
@@ -75,6 +76,21 @@ def outages(bench):
                 theirs = outage(bench, lambda: under_pacemaker(bench), INJECT[row])
                 bench.row(what, took, "s", f"Pacemaker's {theirs:.1f} s{' or more' * (theirs == GIVEN_UP_AFTER)}",
                           theirs, 1.0, below=True)
+
+
+# For the manual: the fault, the topology, and the reference. Pacemaker has the fenced pair.
+USUAL = {"the Primary loses power": ("node/dies", "pair", "corosync's detection"),
+         "that with three replicas": ("node/dies", "three", "corosync's detection"),
+         "the same with a fencing device": ("node/dies", "fenced_pair", "under Pacemaker"),
+         "the engine is killed": ("engine/dies", "fenced_pair", "under Pacemaker"),
+         "the engine hangs": ("engine/hangs", "fenced_pair", "under Pacemaker")}
+
+
+def usual_outages(bench):
+    for name, (row, topology, against) in USUAL.items():
+        took = outage(bench, lambda: under_lockstepd(bench, topology), INJECT[row])
+        other = outage(bench, lambda: under_pacemaker(bench), INJECT[row]) if against == "under Pacemaker" else DETECTION
+        bench.row(f"outage: {name}", took, "s", against, other, None)
 
 
 def unit_crash(bench):

@@ -1,14 +1,9 @@
-"""The rows of a run: shown as they come, and written as JSON or into a page."""
+"""The rows of a run: shown as they come, and written as JSON."""
 
 import json
 import os
 import re
 import subprocess
-import sys
-
-BEGIN = "<!-- results of tests/bench/run -->"
-END = "<!-- end of results -->"
-HEAD = "| what | value | ratio | of | goal | | setup |\n|---|---:|---:|---|---|---|---:|"
 
 
 def first_line(*command):
@@ -38,8 +33,13 @@ class Report:
         self.how = how # a few words: how often, how long
         self.load = os.getloadavg()[0] # of others: it belongs to what was measured
         self.rows = []
+        self.values = {} # by name and reference: the value, that of the reference, and their unit
+
+    def setup(self):
+        return f"{machine()}, load {self.load:.1f}; {self.how}"
 
     def row(self, name, value, unit, against, other, goal, below=False):
+        self.values[name, against] = value, other, unit
         ratio = value / other if other else 0
         holds = None if goal is None else (ratio <= goal if below else ratio >= goal)
         self.rows.append({"name": name, "value": round(value, 1), "unit": unit,
@@ -54,38 +54,3 @@ class Report:
         with open(path, "w", encoding="ascii") as file:
             json.dump(self.rows, file, indent=1)
             file.write("\n")
-
-    def write_page(self, path):
-        """Replaces the rows that this run has measured, and keeps the others with their setups."""
-        before, earlier, after = parts_of(path)
-        fresh = tuple(f"| {each['name']} | " for each in self.rows)
-        rows = [(row, setup) for row, setup in rows_of(earlier) if not row.startswith(fresh)]
-        setup = f"{machine()}, load {self.load:.1f}; {self.how}"
-        for each in self.rows:
-            word = {None: "", True: "holds", False: "**missed**"}[each["holds"]]
-            rows.append((f"| {each['name']} | {number(each['value'])} {each['unit']} | {each['ratio']:.2f} "
-                         f"| {each['against']} | {each['goal'] or ''} | {word} |", setup))
-        with open(path, "w", encoding="utf-8") as file:
-            file.write(f"{before}{BEGIN}\n{table_of(rows)}\n{END}{after}")
-
-
-def rows_of(table):
-    setups = dict(re.findall(r"^(\d+)\. (.*)$", table, re.M))
-    return [(row, setups[index]) for row, index in re.findall(r"^(\|.*\|) (\d+) \|$", table, re.M)]
-
-
-def table_of(rows):
-    setups = list(dict.fromkeys(setup for _, setup in rows))
-    return "\n".join([HEAD, *(f"{row} {setups.index(setup) + 1} |" for row, setup in rows), "",
-                      *(f"{index}. {setup}" for index, setup in enumerate(setups, 1))])
-
-
-def parts_of(path):
-    """What is before, within and behind the marked part of the file."""
-    with open(path, encoding="utf-8") as file:
-        text = file.read()
-    if text.count(BEGIN) != 1 or text.count(END) != 1 or text.index(BEGIN) > text.index(END):
-        sys.exit(f"{path}: the table goes between two lines, each there once and in this order; "
-                 f"add them where it belongs:\n{BEGIN}\n{END}")
-    before, rest = text.split(BEGIN)
-    return before, *rest.split(END)

@@ -9,7 +9,7 @@ import subprocess
 import sys
 import tempfile
 
-import report
+import manual_page
 
 RUN = os.path.join(os.path.dirname(os.path.abspath(__file__)), "run")
 KEYS = ["name", "value", "unit", "against", "ratio", "goal", "holds"]
@@ -34,8 +34,8 @@ def bench(*arguments):
 
 def every_group_runs(stage, directory, page):
     done = bench("--stage", stage, "--directory", directory, "--json", f"{directory}/rows",
-                 "--page", page, "--runs", "1", "--seconds", "0.05", "--size", "16",
-                 "large", "resync", "memory", "scale", "histories")
+                 "--page", page, "--runs", "1", "--seconds", "0.05", "--size", "64",
+                 "large", "memory", "scale", "histories")
     if done.returncode != 0:
         return f"exit {done.returncode}\n{done.stdout}"
     return ""
@@ -58,14 +58,13 @@ def rows_are_complete(directory):
 def page_has_the_table(page):
     with open(page, encoding="utf-8") as file:
         text = file.read()
-    before, rest = text.split(report.BEGIN)
-    table, after = rest.split(report.END)
+    before, rest = text.split(manual_page.BEGIN)
+    table, after = rest.split(manual_page.END)
     if (before, after) != ("# before\n\n", "\n\nbehind\n"):
         return f"what is around the table has changed:\n{text}"
-    wanted = (" processors (", "| what | value | ratio | of | goal | |",
-              "| pair, spread writes, depth 32 |", "| <= 1.5 |")
+    wanted = (" processors (", *(f"| {each} |" for rows in manual_page.TABLES.values() for each in rows))
     missing = [each for each in wanted if each not in table]
-    return f"not in the table: {missing}\n{text}" if missing or "last year" in table else ""
+    return f"not in the table: {missing}\n{text}" if missing or "last year" in table or "holds" in table else ""
 
 
 def a_page_without_a_place_is_refused(directory):
@@ -75,7 +74,7 @@ def a_page_without_a_place_is_refused(directory):
     done = bench("--directory", directory, "--page", path, "memory")
     with open(path, encoding="utf-8") as file:
         kept = file.read() == "nothing\n"
-    good = done.returncode == 1 and report.BEGIN in done.stdout and kept
+    good = done.returncode == 1 and manual_page.BEGIN in done.stdout and kept
     return "" if good else f"exit {done.returncode}\n{done.stdout}"
 
 
@@ -89,7 +88,7 @@ def main():
     with tempfile.TemporaryDirectory(prefix="lockstep-bench-smoke-", dir="/var/tmp") as directory:
         page = f"{directory}/performance.md"
         with open(page, "w", encoding="utf-8") as file:
-            file.write(f"# before\n\n{report.BEGIN}\nlast year\n{report.END}\n\nbehind\n")
+            file.write(f"# before\n\n{manual_page.BEGIN}\nlast year\n{manual_page.END}\n\nbehind\n")
         tests = {
             "every group runs": lambda: every_group_runs(stage, directory, page),
             "rows are complete, and memory keeps its limits": lambda: rows_are_complete(directory),

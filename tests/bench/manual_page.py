@@ -1,0 +1,89 @@
+"""doc/performance.md: the figures that an administrator asks for, each beside its reference, all from one run."""
+
+import sys
+from functools import partial
+
+import large_volumes
+import outages
+from large_volumes import allocated, depth, fio, in_turns, median_latencies, spread, warm_up
+from report import number
+
+BEGIN = "<!-- results of tests/bench/run -->"
+END = "<!-- end of results -->"
+GROUPS = ("overview", "tls", "pgbench", "resync", "yielding", "usual-outages")
+# The words of the page; then the row of a group, by its name and its reference.
+TABLES = {
+    "the device": {
+        "a write of 4 KiB, median latency": ("pair, latency", "the backing file"),
+        "the same with three replicas": ("three replicas, latency", "the backing file"),
+        "the same on a small volume with TLS": ("TLS, median latency of a write", "clear text"),
+        "writes of 4 KiB, each with fdatasync": ("pair, synced writes", "the backing file"),
+        "writes of 4 KiB, 32 at a time": ("pair, writes", "the backing file"),
+        "these with three replicas": ("three replicas, writes", "the backing file"),
+        "reads of 4 KiB, 32 at a time": ("pair, reads", "the backing file"),
+        "writes of 1 MiB, 8 at a time": ("pair, large writes", "the backing file"),
+        "these on a small volume with TLS": ("TLS, write 1M depth 8", "clear text"),
+        "memory of an engine": ("pair, memory of an engine", "its bitmap"),
+    },
+    "PostgreSQL": {
+        "pgbench, 1 client": ("pgbench, 1 client", "the unreplicated disk"),
+        "pgbench, 8 clients": ("pgbench, 8 clients", "the unreplicated disk"),
+        "the same against PostgreSQL's replication": ("pgbench, 8 clients", "a synchronous standby"),
+    },
+    "resync": {
+        "the first sync": ("first sync over loopback", "dd with O_DIRECT at 4 MiB"),
+        "a resync beside a saturating writer": ("resync beside a saturating writer", "an idle resync"),
+        "that writer": ("a saturating writer beside a resync", "itself alone"),
+    },
+    "a client's outage": {name: (f"outage: {name}", against) for name, (_, _, against) in outages.USUAL.items()},
+}
+
+
+def overview(bench):
+    """A pair and three replicas of 200 GiB, against the file that backs their Primary."""
+    small = (*spread(), *depth(32))
+    large = ("--bs=1M", f"--size={large_volumes.BLOCKS * 4096}", *depth(8))
+    loads = {"writes": ("randwrite", *small), "reads": ("randread", *small),
+             "synced writes": ("randwrite", *spread(), "--fdatasync=1"), "large writes": ("write", *large)}
+    for name, count, kinds in (("pair", 2, loads), ("three replicas", 3, ["writes"])):
+        hosts = allocated(bench, f"overview-{count}", count)
+        paths = {"ours": hosts[0].node, "disk": hosts[0].image}
+        warm_up(bench, paths["ours"])
+        seen = median_latencies(bench, **paths)
+        bench.row(f"{name}, latency", seen["ours"], "us", "the backing file", seen["disk"], None)
+        for kind in kinds:
+            seen = in_turns(bench, **{key: partial(fio, bench, path, *loads[kind]) for key, path in paths.items()})
+            bench.row(f"{name}, {kind}", seen["ours"][0], "MiB/s" if kind == "large writes" else "iops", "the backing file",
+                      seen["disk"][0], None)
+        bench.row(f"{name}, memory of an engine", max(each.memory_mib() for each in hosts), "MiB", "its bitmap",
+                  (count - 1) * large_volumes.VOLUME / 4096 / 8 / (1 << 20), None)
+        for each in hosts:
+            each.stop()
+
+
+def results(report):
+    lines = []
+    for title, rows in TABLES.items():
+        lines += [f"| {title} | measured | reference | its value |", "|---|---:|---|---:|"]
+        for what, (name, against) in rows.items():
+            value, other, unit = report.values[name, against]
+            lines.append(f"| {what} | {number(value)} {unit} | {against} | {number(other)} {unit} |")
+        lines.append("")
+    return "\n".join([*lines, report.setup() + "."])
+
+
+def parts_of(path):
+    """What is before and behind the results."""
+    with open(path, encoding="utf-8") as file:
+        text = file.read()
+    if text.count(BEGIN) != 1 or text.count(END) != 1 or text.index(BEGIN) > text.index(END):
+        sys.exit(f"{path}: the table goes between two lines, each there once and in this order; "
+                 f"add them where it belongs:\n{BEGIN}\n{END}")
+    return text[:text.index(BEGIN)], text[text.index(END) + len(END):]
+
+
+def write(path, report):
+    before, after = parts_of(path)
+    text = f"{before}{BEGIN}\n{results(report)}\n{END}{after}"
+    with open(path, "w", encoding="utf-8") as file:
+        file.write(text)
