@@ -52,7 +52,10 @@ if(LOCKSTEP_PCH)
   file(CONFIGURE OUTPUT common_headers.cpp CONTENT "")
   add_library(common_headers OBJECT ${CMAKE_BINARY_DIR}/common_headers.cpp)
   target_link_libraries(common_headers PRIVATE fmt::fmt)
-  target_precompile_headers(common_headers PRIVATE cmake/common_headers.hpp)
+  # <filesystem> and JSON are left out: they bring std::quoted, which would compete with ours.
+  target_precompile_headers(common_headers PRIVATE <algorithm> <array> <charconv> <chrono> <deque> <fstream> <functional>
+                            <map> <memory> <optional> <set> <span> <sstream> <string> <variant> <vector>
+                            <fmt/format.h> <fmt/ranges.h> <tl/expected.hpp>)
 else()
   set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 endif()
