@@ -135,10 +135,15 @@ void step_runner::run_program() {
 void step_runner::time_monitor() {
     const auto took = steady_clock::now() - began_;
     const auto usual = usual_monitor_time_.value_or(took);
-    if (took > 2 * usual + std::chrono::seconds(1)) {
+    const auto is_slower = [](auto time, auto than) {
+        return time > 2 * than + std::chrono::seconds(1);
+    };
+    // Only the second monitor shows whether the first one took the usual time.
+    const bool first_was_slow = ++timed_monitors_ == 2 && is_slower(usual, took);
+    if (first_was_slow || is_slower(took, usual)) {
         slow_monitor_.note();
     }
-    usual_monitor_time_ = usual + (took - usual) / 4;
+    usual_monitor_time_ = first_was_slow ? took : usual + (took - usual) / 4;
 }
 
 void step_runner::tell(const step_end& how) {

@@ -69,6 +69,7 @@ private:
     std::string network_problem_; // as it was logged last
     std::chrono::steady_clock::time_point began_;
     std::optional<std::chrono::steady_clock::duration> usual_monitor_time_; // a moving average
+    std::uint64_t timed_monitors_ = 0;
     recent_event slow_monitor_;
     std::string obstacle_;
     daemon::loop_timer try_again_;
