@@ -77,7 +77,9 @@ arbiter_host::hooks node_daemon::arbiter_hooks() {
 resource_host::hooks node_daemon::resource_hooks() {
     return {[this] { changed(); },
             [this](const std::string& name) { return engines_.events().minor_of(name); },
-            [this](const std::string& name) { return engines_.events().primary_peer_of(name); }};
+            [this](const std::string& name, std::uint32_t among) {
+                return engines_.events().primary_peer_of(name, among);
+            }};
 }
 
 node_supervisor::parts node_daemon::supervisor_parts() {

@@ -66,11 +66,14 @@ struct engine_facts {
     bool split_brain = false;
     std::uint64_t connection = 0; // counts the losses of the link
     std::uint64_t link = 0;       // the engine's own number of the last link; 0: not told
-    std::uint64_t refusals = 0;   // how often it met the peer, and stood alone of its own accord
-    bool gave_up = false;         // so it stands alone now, also if nobody was here to see it
-    bool superseded = false;      // a Primary that did so as the peer's data is newer: it is frozen
-    instant started = 0;          // of the engine
-    instant separated = 0;        // since when there is no link
+    // The last call of the fence-disk handler after which the peer's disk was reported as not
+    // UpToDate; 0: none, or the engine does not number its calls.
+    std::uint64_t disk_call = 0;
+    std::uint64_t refusals = 0; // how often it met the peer, and stood alone of its own accord
+    bool gave_up = false;       // so it stands alone now, also if nobody was here to see it
+    bool superseded = false;    // a Primary that did so as the peer's data is newer: it is frozen
+    instant started = 0;        // of the engine
+    instant separated = 0;      // since when there is no link
     // For so long the engine of the last peer completes reads after that; 0: nobody knows.
     instant peer_lease = 0;
     bool lacks_quorum = false; // by its own count

@@ -110,7 +110,8 @@ private:
     command what_ = command::connect; // under way
     on_end ended_;                    // of it, until it was told
     unsigned tries_ = 0;
-    bool without_drbdadm_ = false; // this try
+    std::optional<std::uint32_t> isolated_; // the node id that isolate_primary disconnects
+    bool without_drbdadm_ = false;          // this try
     daemon::loop_timer next_;
     daemon::loop_timer again_;
     daemon::loop_timer limit_;
@@ -122,7 +123,9 @@ void engine_commands::queue::begin() {
     ended_ = std::move(waiting_.front().second);
     waiting_.pop_front();
     tries_ = 0;
-    if (what_ == command::isolate_primary && !settings_.primary_peer_of(resource_)) {
+    isolated_ =
+        what_ == command::isolate_primary ? settings_.primary_peer_of(resource_) : std::nullopt;
+    if (what_ == command::isolate_primary && !isolated_) {
         finish({0, false, {}});
     } else if (const auto known = object()) {
         of_.gather(what_, {this, *known});
@@ -142,11 +145,10 @@ std::optional<std::string> engine_commands::queue::object() const {
 }
 
 std::vector<std::string> engine_commands::queue::words() {
-    if (what_ == command::isolate_primary) {
+    if (isolated_) {
         without_drbdadm_ = false;
-        return words_of_drbdsetup(
-            settings_.drbdsetup, what_,
-            {resource_, std::to_string(*settings_.primary_peer_of(resource_))});
+        return words_of_drbdsetup(settings_.drbdsetup, what_,
+                                  {resource_, std::to_string(*isolated_)});
     }
     const auto direct = tries_ == 0 || is_for_drbdsetup(what_) ? object() : std::nullopt;
     without_drbdadm_ = direct.has_value() && !is_for_drbdsetup(what_);

@@ -49,8 +49,9 @@ public:
         return view_.minor_of(resource);
     }
 
-    std::optional<std::uint32_t> primary_peer_of(const std::string& resource) const {
-        return view_.primary_peer_of(resource);
+    std::optional<std::uint32_t> primary_peer_of(const std::string& resource,
+                                                 std::uint32_t among) const {
+        return view_.primary_peer_of(resource, among);
     }
 
     // The same; none: not all is told yet.

@@ -1,6 +1,7 @@
 #include "daemon/engines/resource_view.hpp"
 
 #include <algorithm>
+#include <charconv>
 #include <utility>
 
 #include "kernel/control/protocol/state_words.hpp"
@@ -54,10 +55,20 @@ bool replicates_everything(const snapshot& resource) {
     });
 }
 
+void take_number(std::uint64_t& into, const std::string* text) {
+    if (text != nullptr) {
+        std::from_chars(text->data(), text->data() + text->size(), into);
+    }
+}
+
+std::uint32_t bit_of(const connection_snapshot& connection) {
+    return connection.peer->node_id < 32 ? 1U << connection.peer->node_id : 0;
+}
+
 arbiter::mesh_facts mesh_of(const snapshot& resource) {
     arbiter::mesh_facts now;
     for (const connection_snapshot& each : resource.connections) {
-        const std::uint32_t bit = each.peer->node_id < 32 ? 1U << each.peer->node_id : 0;
+        const std::uint32_t bit = bit_of(each);
         now.connected |= each.is_linked() ? bit : 0;
         now.up_to_date |= each.is_linked() && has_current_disks(each) ? bit : 0;
         now.primary |= each.peer_role == state::role::primary ? bit : 0;
@@ -189,6 +200,11 @@ void resource_view::follow(engine& of, const event_line& event) {
         }
     } else if (const std::string* const name = event.field("helper"); name != nullptr) {
         of.split_brain |= event.action == event_action::call && *name == "split-brain";
+        take_number(of.last_disk_call, event.field("call"));
+    }
+    take_number(of.disk_call, event.field("disk-call"));
+    if (!some_and_all(state.connections, has_current_disks)) {
+        of.disk_call = std::max(of.disk_call, of.last_disk_call);
     }
 }
 
@@ -243,6 +259,7 @@ engine_facts resource_view::facts_of(const engine& known) {
         now.has_differences |=
             std::ranges::any_of(each.peer_devices, &peer_device_snapshot::has_differences);
     }
+    now.disk_call = known.disk_call;
     now.split_brain = known.split_brain;
     now.started = known.started;
     now.lacks_quorum = !std::ranges::all_of(state.volumes, &volume_snapshot::has_quorum);
@@ -300,10 +317,11 @@ std::optional<std::uint32_t> resource_view::minor_of(const std::string& resource
                : std::nullopt;
 }
 
-std::optional<std::uint32_t> resource_view::primary_peer_of(const std::string& resource) const {
+std::optional<std::uint32_t> resource_view::primary_peer_of(const std::string& resource,
+                                                            std::uint32_t among) const {
     if (const snapshot* const state = status_of(resource)) {
         for (const connection_snapshot& each : state->connections) {
-            if (each.peer_role == state::role::primary) {
+            if (each.peer_role == state::role::primary && (bit_of(each) & among) != 0) {
                 return each.peer->node_id;
             }
         }

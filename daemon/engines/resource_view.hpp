@@ -43,7 +43,9 @@ public:
     std::vector<std::string> resources() const;
     // Of its only volume; none: there is no such engine, or it has more of them, or none.
     std::optional<std::uint32_t> minor_of(const std::string& resource) const;
-    std::optional<std::uint32_t> primary_peer_of(const std::string& resource) const;
+    // The node id of a peer that is Primary, and whose bit is set in `among`.
+    std::optional<std::uint32_t> primary_peer_of(const std::string& resource,
+                                                 std::uint32_t among) const;
     // How good a promotion would be, by resource; 0: it is not possible. Without engines that do
     // not say, as DRBD 8.4 in the kernel.
     std::map<std::string, std::uint32_t> promotion_scores() const;
@@ -56,6 +58,8 @@ private:
         bool split_brain = false;
         std::uint64_t refusals = 0; // that the facts do not count yet
         instant started = 0;
+        std::uint64_t last_disk_call = 0; // of the fence-disk handler
+        std::uint64_t disk_call = 0;      // as in engine_facts
     };
     // What stays when the engine goes.
     struct history {

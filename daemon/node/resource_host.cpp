@@ -57,12 +57,16 @@ resource_host::resource_host(const node_environment& env, arbiter::arbiter& arbi
       commands_(env.loop, command_settings()),
       resources_(arbiter, *this, env.cluster.self, env.own_name(), env.cluster.detection) {}
 
-engines::command_settings resource_host::command_settings() const {
+engines::command_settings resource_host::command_settings() {
     engines::command_settings made;
     made.drbdadm = env_.settings.drbdadm;
     made.drbdsetup = env_.settings.drbdsetup;
     made.minor_of = calls_.minor_of;
-    made.primary_peer_of = calls_.primary_peer_of;
+    // Its successor may be Primary by the time that the command runs, and must stay connected.
+    made.primary_peer_of = [this](const std::string& name) {
+        const local_resource* const served = resources_.find(name);
+        return calls_.primary_peer_of(name, served != nullptr ? served->unreachable_hosts() : 0);
+    };
     return made;
 }
 

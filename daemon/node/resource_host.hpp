@@ -17,7 +17,8 @@ public:
     struct hooks {
         std::function<void()> changed; // see node_ports
         std::function<std::optional<std::uint32_t>(const std::string&)> minor_of;
-        std::function<std::optional<std::uint32_t>(const std::string&)> primary_peer_of;
+        std::function<std::optional<std::uint32_t>(const std::string&, std::uint32_t among)>
+            primary_peer_of;
     };
 
     resource_host(const node_environment& env, arbiter::arbiter& arbiter, hooks calls);
@@ -37,7 +38,7 @@ private:
     void note(const std::string& line) override;
     void problem(const std::string& what) override;
 
-    engines::command_settings command_settings() const;
+    engines::command_settings command_settings();
 
     const node_environment& env_;
     const hooks calls_;

@@ -114,6 +114,14 @@ public:
     const std::string& doubt() const { return doubt_; }
     // Why the services stay here against a request; empty if they do not.
     std::string cancelled_move() const;
+    // The hosts of a mesh that the cluster network does not reach, as bits of mesh_facts.
+    std::uint32_t unreachable_hosts() const {
+        std::uint32_t bits = 0;
+        for (const arbiter::mesh_host& each : terms_.arbitration.mesh) {
+            bits |= probed_.unreachable.contains(each.node) ? each.bit : 0;
+        }
+        return bits;
+    }
     bool is_in_maintenance() const { return probed_.maintenance; }
     bool must_step_down() const { return duty_.demote; }
     escalation escalated() const { return escalated_; }

@@ -349,6 +349,35 @@ void scores_are_those_of_engines_that_tell_them(void**) {
     assert_true(view.promotion_scores().empty());
 }
 
+void a_call_about_the_peers_disk_counts_once_that_disk_is_reported_as_bad(void**) {
+    player at;
+    at.lines({"exists resource name:r0 role:Primary",
+              "exists connection name:r0 conn-name:peer connection:Connected",
+              "exists peer-device name:r0 conn-name:peer volume:0 replication:Established "
+              "peer-disk:UpToDate",
+              "exists -", "call helper name:r0 conn-name:peer helper:fence-disk call:4"});
+    assert_int_equal(at.known["r0"].disk_call, 0);
+    at.lines({"change peer-device name:r0 conn-name:peer volume:0 peer-disk:Inconsistent",
+              "change peer-device name:r0 conn-name:peer volume:0 peer-disk:UpToDate"});
+    assert_int_equal(at.known["r0"].disk_call, 4);
+    at.view.begin();
+    at.lines({"exists resource name:r0 role:Primary disk-call:9", "exists -"});
+    assert_int_equal(at.known["r0"].disk_call, 9);
+}
+
+void the_primary_to_isolate_is_never_its_successor(void**) {
+    player at;
+    at.lines(
+        {"exists resource name:r0 role:Secondary",
+         "exists connection name:r0 peer-node-id:0 conn-name:a connection:Connected role:Primary",
+         "exists connection name:r0 peer-node-id:1 conn-name:b connection:Connected role:Primary",
+         "exists -"});
+    assert_true(at.view.primary_peer_of("r0", 1U << 1U) == 1U);
+    at.line(
+        "change connection name:r0 peer-node-id:1 conn-name:b connection:TearDown role:Unknown");
+    assert_false(at.view.primary_peer_of("r0", 1U << 1U).has_value());
+}
+
 } // namespace
 
 int main() {
@@ -369,6 +398,8 @@ int main() {
         cmocka_unit_test(a_renamed_resource_is_another),
         cmocka_unit_test(what_does_not_matter_is_not_told),
         cmocka_unit_test(scores_are_those_of_engines_that_tell_them),
+        cmocka_unit_test(a_call_about_the_peers_disk_counts_once_that_disk_is_reported_as_bad),
+        cmocka_unit_test(the_primary_to_isolate_is_never_its_successor),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }
