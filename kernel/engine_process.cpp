@@ -326,6 +326,7 @@ void process::start_server(owned_fd listening, bool is_successor) {
     }
     server_ = control::socket_server::serve(*loop_, *target_, std::move(listening),
                                             runtime_.control_socket(settings_.resource), greeting);
+    server_->clients().set_disk_call(disk_call_);
     loop_->poll(signals_, signals_.fd.get(), POLLIN);
     apply_cpu_mask();
     note(log_severity::notice,

@@ -164,6 +164,7 @@ private:
     std::unique_ptr<control::resource_target> replica_target_;
     std::unique_ptr<target> target_;
     std::unique_ptr<control::socket_server> server_;
+    std::uint64_t disk_call_ = 0; // a successor can call handlers before it has a server
     signals signals_{*this};
     bool mask_applied_ = false;
 };

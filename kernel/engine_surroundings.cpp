@@ -321,8 +321,10 @@ void process::helper_called(const replica::helper_call& call) {
     if (const auto found = devices_.find(call.volume); call.for_volume && found != devices_.end()) {
         minor = found->second.minor;
     }
+    disk_call_ = call.reason == "peer-disk" ? call.id : disk_call_;
     if (server_ != nullptr) {
-        server_->clients().helper_called(call.name, volume_of(call), minor, peer_of(call));
+        server_->clients().set_disk_call(disk_call_);
+        server_->clients().helper_called(call.name, call.id, volume_of(call), minor, peer_of(call));
     }
 }
 

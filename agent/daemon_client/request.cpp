@@ -173,6 +173,9 @@ std::string text_of(const request& what) {
     if (what.link != 0) {
         text["link"] = what.link;
     }
+    if (what.call != 0) {
+        text["call"] = what.call;
+    }
     if (!what.argument.empty()) {
         text["argument"] = what.argument;
     }
@@ -204,6 +207,9 @@ result<request> parse_request(std::string_view text) {
     read.reason = static_cast<fence_reason>(reason);
     if (!take_number(*from, "link", read.link)) {
         return fail("not the number of a connection", "link");
+    }
+    if (!take_number(*from, "call", read.call)) {
+        return fail("not the number of a handler's call", "call");
     }
     if (!take_name(*from, "argument", read.argument)) {
         return fail("a text of one line and at most 127 bytes is needed", "argument");

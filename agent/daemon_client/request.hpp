@@ -81,6 +81,7 @@ struct request {
     fence_reason reason = fence_reason::peer_lost; // fence_peer
     std::uint32_t link = 0; // likewise: the engine's connection that it is about; 0: not told
     std::string argument{};
+    std::uint64_t call = 0; // fence_peer: the engine's number of the handler's call; 0: not told
 
     friend bool operator==(const request&, const request&) = default;
 };

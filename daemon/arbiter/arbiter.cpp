@@ -286,9 +286,9 @@ void arbiter::engine(const std::string& resource, const engine_facts& now) {
 }
 
 void arbiter::fence_asked(const std::string& resource, std::uint64_t request, fence_cause cause,
-                          std::uint64_t link) {
+                          fence_call call) {
     if (resource_arbiter* const found = find_pair(resource)) {
-        found->fence_asked(request, cause, link);
+        found->fence_asked(request, cause, call);
     } else if (seats_.contains(resource)) {
         ports_.answer(resource, request, fence_answer::void_now);
     }

@@ -60,7 +60,7 @@ public:
     // Of a resource that is not served: nothing.
     void engine(const std::string& resource, const engine_facts& now);
     void fence_asked(const std::string& resource, std::uint64_t request, fence_cause cause,
-                     std::uint64_t link = 0);
+                     fence_call call = {});
     void fence_given_up(const std::string& resource, std::uint64_t request);
     void outdated(const std::string& resource, bool done);
     void promoted(const std::string& resource, bool done);

@@ -23,11 +23,17 @@ bool misses_own_disk(const engine_facts& engine) {
 // would leave the record for it.
 bool fence_questions::is_early(const question& asked, const engine_facts& engine) {
     return asked.cause == fence_cause::link
-               ? engine.connected && (asked.link == 0 || engine.link <= asked.link)
+               ? engine.connected && (asked.call.link == 0 || engine.link <= asked.call.link)
                : !engine.primary || (is_mended(asked.cause, engine) && engine.suspended.empty());
 }
 
-void fence_questions::ask(std::uint64_t request, fence_cause cause, std::uint64_t link,
+// The engine has reported the disk as not UpToDate after this call, and then as UpToDate.
+bool fence_questions::is_resynced_since(const question& asked, const engine_facts& engine) {
+    return is_mended(asked.cause, engine) && asked.call.number != 0 &&
+           engine.link == asked.call.link && engine.disk_call >= asked.call.number;
+}
+
+void fence_questions::ask(std::uint64_t request, fence_cause cause, fence_call call,
                           const std::optional<engine_facts>& engine) {
     const resource_record* const record = ports_.record();
     // What the engine has said of a disk that was missed before may be of that time, and so may its
@@ -37,7 +43,7 @@ void fence_questions::ask(std::uint64_t request, fence_cause cause, std::uint64_
     question& asked =
         cause == fence_cause::own_disk ? about_own_disk_[request] : about_peer_[request];
     asked.cause = cause;
-    asked.link = link;
+    asked.call = call;
     // If no loss is known, it is the next.
     asked.connection = engine ? engine->connection + (engine->connected ? 1 : 0) : 0;
     asked.asked = ports_.now();
@@ -46,7 +52,7 @@ void fence_questions::ask(std::uint64_t request, fence_cause cause, std::uint64_
         last_about_link_ = asked;
         engine_started_ = engine ? engine->started : 0;
     } else if (cause == fence_cause::disk && was_missed) {
-        disk_doubted_until_ = ports_.now() + settings_.outdate_limit;
+        disk_doubts_.push_back(asked);
     }
 }
 
@@ -62,7 +68,9 @@ void fence_questions::stood_still(const standstill& when) {
         }
     }
     when.postpone_from(last_about_link_.asked, settings_.outdate_limit);
-    when.postpone(disk_doubted_until_);
+    for (question& asked : disk_doubts_) {
+        when.postpone_from(asked.asked, settings_.outdate_limit);
+    }
 }
 
 bool fence_questions::are_settled_by(const questions& which, const resource_record& record) {
@@ -100,13 +108,16 @@ void fence_questions::refuse_about_peer(bool is_out) {
 }
 
 bool fence_questions::is_void(const question& asked, const engine_facts& engine) const {
+    if (is_resynced_since(asked, engine)) {
+        return true;
+    }
     // What the handler asks about was over before it came: then no word of the engine follows.
     if ((is_early(asked, engine) || is_mended(asked.cause, engine)) && is_late(asked)) {
         return true;
     }
     // A question about the link is of one loss of it.
-    if (asked.cause == fence_cause::link && asked.link != 0 && engine.link != 0) {
-        return engine.link > asked.link;
+    if (asked.cause == fence_cause::link && asked.call.link != 0 && engine.link != 0) {
+        return engine.link > asked.call.link;
     }
     return asked.cause == fence_cause::link &&
            (engine.connection > asked.connection ||
@@ -115,6 +126,9 @@ bool fence_questions::is_void(const question& asked, const engine_facts& engine)
 
 void fence_questions::drop_void(const engine_facts& engine, bool is_out) {
     is_refused_ &= engine.primary;
+    std::erase_if(disk_doubts_, [&](const question& asked) {
+        return is_resynced_since(asked, engine) || is_late(asked);
+    });
     std::erase_if(about_peer_, [&](const auto& each) {
         const bool over = is_void(each.second, engine);
         if (over) {
@@ -156,12 +170,14 @@ instant fence_questions::word_awaited_until(const engine_facts& engine) const {
 }
 
 instant fence_questions::word_is_old_until(const engine_facts& engine) const {
+    const instant disk_doubted_until =
+        disk_doubts_.empty() ? 0 : disk_doubts_.back().asked + settings_.outdate_limit;
     const question& asked = last_about_link_;
-    const bool is_newer = asked.link != 0 && engine.link > asked.link;
+    const bool is_newer = asked.call.link != 0 && engine.link > asked.call.link;
     if (asked.asked == 0 || is_newer || engine.started != engine_started_) {
-        return disk_doubted_until_;
+        return disk_doubted_until;
     }
-    return std::max(disk_doubted_until_, asked.asked + settings_.outdate_limit);
+    return std::max(disk_doubted_until, asked.asked + settings_.outdate_limit);
 }
 
 } // namespace lockstep::arbiter

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <vector>
 
 #include "daemon/arbiter/resource_ports.hpp"
 
@@ -18,6 +19,13 @@ enum class fence_cause : std::uint8_t {
     unconfirmed_disk, // it is to be promoted, and the peer has no disk to compare with
 };
 
+// The engine's numbers for one call of the handler. They place the call among the engine's reports,
+// which reach the daemon on another path. 0: the engine has not given that number.
+struct fence_call {
+    std::uint64_t link = 0; // the connection that the call is about
+    std::uint64_t number = 0;
+};
+
 class fence_questions {
 public:
     // Both outlive it.
@@ -25,7 +33,7 @@ public:
         : settings_(settings), ports_(ports) {}
 
     // A handler may be faster than what the engine says of its link; none: it has said nothing yet.
-    void ask(std::uint64_t request, fence_cause cause, std::uint64_t link,
+    void ask(std::uint64_t request, fence_cause cause, fence_call call,
              const std::optional<engine_facts>& engine);
     void give_up(std::uint64_t request); // the handler waits no longer
 
@@ -64,7 +72,7 @@ public:
 private:
     struct question {
         fence_cause cause = fence_cause::link;
-        std::uint64_t link = 0;       // the engine's number of it; 0: not told
+        fence_call call;
         std::uint64_t connection = 0; // link, if not told: after which loss
         instant asked = 0;
         std::optional<version> since; // a later version answers; none: nothing was committed yet
@@ -72,6 +80,7 @@ private:
     using questions = std::map<std::uint64_t, question>;
 
     static bool is_early(const question& asked, const engine_facts& engine);
+    static bool is_resynced_since(const question& asked, const engine_facts& engine);
     static bool are_settled_by(const questions& which, const resource_record& record);
     bool is_void(const question& asked, const engine_facts& engine) const;
     bool is_late(const question& asked) const {
@@ -84,9 +93,11 @@ private:
     questions about_peer_;
     questions about_own_disk_;
     bool is_refused_ = false;
-    question last_about_link_;       // answered or not
-    instant engine_started_ = 0;     // when that was started
-    instant disk_doubted_until_ = 0; // after the last question about the peer's
+    question last_about_link_;   // answered or not
+    instant engine_started_ = 0; // when that was started
+    // Questions about the peer's disk, answered or not, that a report of UpToDate may be older
+    // than.
+    std::vector<question> disk_doubts_;
 };
 
 } // namespace lockstep::arbiter

@@ -35,7 +35,8 @@ void resource_arbiter::engine(const engine_facts& now) {
         !now.running) {
         role_.role_reported();
     }
-    if (!now.peer_up_to_date) {
+    // The successor of a killed engine may first report when it has connected and resynced again.
+    if (!now.peer_up_to_date || (engine_ && engine_->link != now.link)) {
         doubted_until_ = 0;
     }
     if (now.up_to_date || !now.connected) {
@@ -50,7 +51,7 @@ void resource_arbiter::engine(const engine_facts& now) {
     look();
 }
 
-void resource_arbiter::fence_asked(std::uint64_t request, fence_cause cause, std::uint64_t link) {
+void resource_arbiter::fence_asked(std::uint64_t request, fence_cause cause, fence_call call) {
     // Without a majority nobody knows whether the record has this node.
     if (cause == fence_cause::unconfirmed_disk) {
         const fence_answer if_in =
@@ -59,7 +60,7 @@ void resource_arbiter::fence_asked(std::uint64_t request, fence_cause cause, std
         return;
     }
     fence_again_at_ = 0; // whoever promotes by hand may have mended the device
-    questions_.ask(request, cause, link, engine_);
+    questions_.ask(request, cause, call, engine_);
     look();
 }
 
@@ -76,6 +77,7 @@ void resource_arbiter::record_committed() {
 void resource_arbiter::view_moved() {
     link_.doubt_peer();
     proposed_ = false;
+    leaves_with_bad_disk_ = false;
     outdating_.reset();
     peer_.forget(engine_ && engine_->connected);
     look();
@@ -83,6 +85,7 @@ void resource_arbiter::view_moved() {
 
 void resource_arbiter::judged(bool accepted) {
     proposed_ = accepted;
+    leaves_with_bad_disk_ &= accepted;
     look();
 }
 
@@ -258,8 +261,10 @@ void resource_arbiter::note_set(const resource_record& record) {
     const bool is_in = record.in_sync.contains(settings_.peer);
     if (std::exchange(peer_is_in_, is_in) && !is_in) {
         const bool is_called_good = engine_ && engine_->connected && engine_->peer_up_to_date;
-        doubted_until_ = is_called_good ? ports_.now() + settings_.outdate_limit : 0;
+        const bool may_be_old = is_called_good && !leaves_with_bad_disk_;
+        doubted_until_ = may_be_old ? ports_.now() + settings_.outdate_limit : 0;
     }
+    leaves_with_bad_disk_ &= is_in;
     const bool am_in = record.in_sync.contains(settings_.self);
     if (!std::exchange(is_in_, am_in) && am_in) {
         believed_until_ = ports_.now() + settings_.outdate_limit;
@@ -495,6 +500,7 @@ void resource_arbiter::answer_engine(const resource_record& record) {
         return;
     }
     if (!excluded || !questions_.is_peer_settled_by(record)) {
+        leaves_with_bad_disk_ = engine_->connected && !engine_->peer_up_to_date;
         propose(leave_set{settings_.peer});
         return;
     }

@@ -29,8 +29,7 @@ public:
     void engine(const engine_facts& now) override;
     // The handler asks, and waits; or waits no longer. It may be faster than what the engine says
     // of its link.
-    // link: the engine's number of the connection that it is about; 0: not told.
-    void fence_asked(std::uint64_t request, fence_cause cause, std::uint64_t link = 0);
+    void fence_asked(std::uint64_t request, fence_cause cause, fence_call call = {});
     void fence_given_up(std::uint64_t request);
     void record_committed() override;
     void view_moved() override;
@@ -120,6 +119,9 @@ private:
     // The peer's disk: it has left the set, and the link still calls it good. Not for ever, as it
     // may be good again before the link has called it anything else.
     instant doubted_until_ = 0;
+    // This node has proposed that while the link did not call the disk good. A later report of
+    // UpToDate is then no old one, even if it comes before the commit.
+    bool leaves_with_bad_disk_ = false;
     bool is_in_ = true;   // the same of this node
     bool is_out_ = false; // others are in it, and this node is not
     // The primary has put this node into the set, and its own engine has not said yet that the last

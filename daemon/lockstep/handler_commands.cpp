@@ -68,10 +68,14 @@ int handler_commands::fence_peer() const {
     if (const char* reason = std::getenv("DRBD_FENCE_REASON")) {
         what.reason = reason_of(reason);
     }
-    if (const char* link = std::getenv("LOCKSTEP_LINK")) {
-        const std::string_view text = link;
-        std::from_chars(text.data(), text.data() + text.size(), what.link);
-    }
+    const auto take = [](const char* variable, auto& number) {
+        if (const char* const value = std::getenv(variable)) {
+            const std::string_view text = value;
+            std::from_chars(text.data(), text.data() + text.size(), number);
+        }
+    };
+    take("LOCKSTEP_LINK", what.link);
+    take("LOCKSTEP_CALL", what.call);
     std::string told;
     for (;;) {
         const auto said = ask(what, std::nullopt);

@@ -40,7 +40,7 @@ void fence_peer_calls::asked(client_number who, const request& what) {
                          : what.reason == fence_reason::unconfirmed_disk
                              ? asked_for::unconfirmed_disk
                              : asked_for::link,
-                         what.link);
+                         {what.link, what.call});
 }
 
 void fence_peer_calls::answer(const std::string& resource, client_number who,

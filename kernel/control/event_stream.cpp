@@ -300,4 +300,19 @@ std::vector<event> event_stream::step(const snapshot& now, std::int64_t time_us)
     return out;
 }
 
+std::vector<event_field> helper_call_fields(std::string_view name, std::uint64_t number) {
+    std::vector<event_field> fields = {{"helper", std::string(name)}};
+    if (name == "fence-disk") {
+        fields.push_back({"call", fmt::to_string(number)});
+    }
+    return fields;
+}
+
+std::vector<event> with_disk_call(std::vector<event> existing, std::uint64_t number) {
+    if (number != 0 && !existing.empty()) {
+        existing.back().fields.push_back({"disk-call", fmt::to_string(number)});
+    }
+    return existing;
+}
+
 } // namespace lockstep::control

@@ -36,4 +36,12 @@ private:
 // Says in an event which peer it is about.
 void name_peer(event& in, const connection_snapshot& from);
 
+// The event for the start of a handler. DRBD's handlers get DRBD's fields. fence-disk also gets
+// the number that the handler has as LOCKSTEP_CALL, so that a reader can place its question.
+std::vector<event_field> helper_call_fields(std::string_view name, std::uint64_t number);
+
+// For a reader that has missed that event: adds to the last event of describe() the number of the
+// last call about a peer's disk that was not UpToDate. 0: there was none.
+std::vector<event> with_disk_call(std::vector<event> existing, std::uint64_t number);
+
 } // namespace lockstep::control

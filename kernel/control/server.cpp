@@ -221,7 +221,7 @@ void server::send(session& to, std::string_view line) {
 std::string server::all_that_exists() {
     const std::int64_t time_us = sockets_.wall_clock_us();
     std::string all;
-    for (const event& each : describe(engine_.look(), time_us)) {
+    for (const event& each : with_disk_call(describe(engine_.look(), time_us), disk_call_)) {
         all += encode(each);
     }
     event end;
@@ -278,13 +278,14 @@ void server::publish_helper(event what, std::optional<std::uint32_t> peer) {
     publish(what);
 }
 
-void server::helper_called(std::string_view name, std::optional<std::uint32_t> volume,
-                           std::optional<std::uint32_t> minor, std::optional<std::uint32_t> peer) {
+void server::helper_called(std::string_view name, std::uint64_t number,
+                           std::optional<std::uint32_t> volume, std::optional<std::uint32_t> minor,
+                           std::optional<std::uint32_t> peer) {
     event called;
     called.kind = event_kind::call;
     called.volume = volume;
     called.minor = minor;
-    called.fields = {{"helper", std::string(name)}};
+    called.fields = helper_call_fields(name, number);
     publish_helper(std::move(called), peer);
 }
 

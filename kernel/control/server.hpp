@@ -66,11 +66,14 @@ public:
     void changed();
     // A handler was started, or ended with `status` (its exit code; 0..255). For a volume's
     // handler volume and minor are given.
-    void helper_called(std::string_view name, std::optional<std::uint32_t> volume,
-                       std::optional<std::uint32_t> minor, std::optional<std::uint32_t> peer = {});
+    void helper_called(std::string_view name, std::uint64_t number,
+                       std::optional<std::uint32_t> volume, std::optional<std::uint32_t> minor,
+                       std::optional<std::uint32_t> peer = {});
     void helper_ended(std::string_view name, std::optional<std::uint32_t> volume,
                       std::optional<std::uint32_t> minor, int status,
                       std::optional<std::uint32_t> peer = {});
+
+    void set_disk_call(std::uint64_t number) { disk_call_ = number; } // see with_disk_call()
 
     // The engine has this name from now on.
     void renamed(const std::string& name);
@@ -102,6 +105,7 @@ private:
     hello greeting_;
     event_stream stream_;
     std::size_t watchers_ = 0;
+    std::uint64_t disk_call_ = 0;
     // Monitors ask every second, and mostly for what they were told before.
     reply last_shown_;
     std::string last_shown_line_;

@@ -28,6 +28,9 @@ std::vector<std::string> helper_environment(const helper_settings& settings,
     if (!call.reason.empty() && call.link != 0) {
         add("LOCKSTEP_LINK", std::to_string(call.link));
     }
+    if (call.name == "fence-disk") {
+        add("LOCKSTEP_CALL", std::to_string(call.id));
+    }
     if (call.for_volume) {
         // The minor may be another one, or none, in a configuration that has been changed.
         add("LOCKSTEP_RESOURCE", settings.resource);

@@ -24,7 +24,6 @@ from nodes import SLOWNESS, main, until
 from pair import expect
 
 NAMED_WITHIN = 15
-OUTDATE_LIMIT = 5
 # For the stop and start of the services beside other tests. tests/bench measures the outages themselves.
 MARGIN = 3
 
@@ -42,9 +41,6 @@ class Cell:
             self.suspects = set(cluster.names)
         self.cuts_all_links = role == "primary" and row.part in ("node", "replication", "engine")
         self.out_of_sync = [set()]
-        # The daemon doubts a peer's disk for its --outdate-limit if the resync from a replaced engine has ended before
-        # the engine's question about that disk arrives.
-        self.resync_checks = 3 + OUTDATE_LIMIT * (row.part == "engine" and row.fault != WITHOUT_RECOVERY)
         self.silent_monitors = {"status", "check_drbd", "metrics"} if row.named or row.warned else set()
         self.has_daemon = cluster.topology.has_daemon
 
@@ -77,7 +73,7 @@ class Cell:
         dropped_nodes = {each.name for each in self.cluster.replicas if in_sync and each.id not in in_sync}
         if self.cuts_all_links:  # each peer then needs a resync, which must be over a few seconds later
             self.out_of_sync.append(dropped_nodes)
-            dropped_nodes = set.intersection(*self.out_of_sync[-self.resync_checks:])
+            dropped_nodes = set.intersection(*self.out_of_sync[-3:])
         expect(blamed | dropped_nodes <= self.suspects,
                f"a healthy node is blamed: {status.get('faults')}, or dropped: {dropped_nodes}")
 

@@ -33,7 +33,7 @@ daemon_process::daemon_process(world& in, arbiter::test::member& its,
                 : what.reason == daemon::fence_reason::peer_disk        ? cause::disk
                 : what.reason == daemon::fence_reason::unconfirmed_disk ? cause::unconfirmed_disk
                                                                         : cause::link,
-                what.link);
+                {what.link, what.call});
         });
     };
     calls.give_up = [this](std::uint64_t request) {
@@ -44,7 +44,7 @@ daemon_process::daemon_process(world& in, arbiter::test::member& its,
         resources_->engine(resource, now_is);
     });
     engine().on_helper = [this](const replica::helper_call& call) {
-        events_->helper_called(call.name);
+        events_->helper_called(call);
         return programs_->handler_started(call);
     };
     engine().on_helper_killed = [this](std::uint64_t id) { programs_->handler_ended(id); };

@@ -46,7 +46,8 @@ void engine_events::listen() {
     std::string lines;
     if (engine().alive()) {
         const control::snapshot now = look();
-        for (const control::event& each : control::describe(now, 0, control::with_statistics::no)) {
+        for (const control::event& each : control::with_disk_call(
+                 control::describe(now, 0, control::with_statistics::no), disk_call_)) {
             lines += text_.line(each);
         }
         changes_.start(now);
@@ -75,18 +76,20 @@ void engine_events::engine_changed() {
     print(std::move(lines));
 }
 
-void engine_events::helper_called(const std::string& name) {
+void engine_events::helper_called(const replica::helper_call& made) {
+    disk_call_ = made.reason == "peer-disk" ? made.id : disk_call_;
     control::event call;
     call.kind = control::event_kind::call;
     call.object = control::event_object::helper;
     call.resource = engine().name();
-    call.fields = {{"helper", name}};
+    call.fields = control::helper_call_fields(made.name, made.id);
     print(text_.line(call));
 }
 
 void engine_events::engine_ended() {
     changes_ = control::event_stream(control::with_statistics::no);
     seen_.clear();
+    disk_call_ = 0;
     text_.forget();
     control::event end;
     end.kind = control::event_kind::destroy;

@@ -28,7 +28,7 @@ public:
 
     // To be called at each change, and when the engine has ended.
     void engine_changed();
-    void helper_called(const std::string& name);
+    void helper_called(const replica::helper_call& made);
     void engine_ended();
 
 private:
@@ -48,6 +48,7 @@ private:
     engines::resource_view view_;
     std::uint64_t listener_ = 0; // 0: none
     std::uint64_t listeners_ = 0;
+    std::uint64_t disk_call_ = 0;
     instant last_arrival_ = 0;
     bool paused_ = false;
     std::string unread_;

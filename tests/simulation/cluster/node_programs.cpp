@@ -214,6 +214,7 @@ void node_programs::handler_asks(std::uint64_t id) {
     daemon::request what;
     what.reason = daemon::reason_of(found->second.reason);
     what.link = found->second.link;
+    what.call = id;
     daemon_.ask(request, what);
 }
 

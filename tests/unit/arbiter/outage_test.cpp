@@ -206,6 +206,35 @@ void a_peer_is_not_put_back_by_a_word_from_before_the_question_about_its_disk(vo
     assert_false(here.is_checking || here.proposed.has_value());
 }
 
+// A short resync ends before the handler has reached the daemon.
+void a_peer_that_was_resynced_since_the_question_is_put_back_at_once(void**) {
+    for (const std::uint64_t reported_call : {6U, 7U}) {
+        node here;
+        here.is_primary();
+        here.kept.in_sync = {self};
+        here.engine([](engine_facts& its) { its.peer_up_to_date = false; });
+        here.arbiter.record_committed();
+        here.arbiter.fence_asked(1, fence_cause::disk, {here.facts.link, 7});
+        here.facts.disk_call = reported_call;
+        here.engine([](engine_facts& its) { its.peer_up_to_date = true; });
+        here.proposed.reset();
+        here.arbiter.judged(false);
+        const bool is_newer = reported_call == 7;
+        assert_int_equal(here.answers.size(), is_newer ? 1 : 0);
+        assert_int_equal(here.is_checking || here.proposed.has_value(), is_newer);
+    }
+}
+
+void a_peer_that_has_left_is_put_back_by_a_report_of_a_later_link(void**) {
+    node here;
+    here.is_primary();
+    here.kept.in_sync = {self};
+    here.arbiter.record_committed();
+    assert_false(here.is_checking || here.proposed.has_value());
+    here.engine([](engine_facts& its) { ++its.link; });
+    assert_true(here.is_checking || here.proposed.has_value());
+}
+
 } // namespace
 
 int main() {
@@ -223,6 +252,8 @@ int main() {
             a_link_stays_ours_though_the_daemon_stood_still_before_it_heard_of_the_drop),
         cmocka_unit_test(beside_a_peer_without_a_disk_the_record_says_whether_ours_is_current),
         cmocka_unit_test(a_peer_is_not_put_back_by_a_word_from_before_the_question_about_its_disk),
+        cmocka_unit_test(a_peer_that_was_resynced_since_the_question_is_put_back_at_once),
+        cmocka_unit_test(a_peer_that_has_left_is_put_back_by_a_report_of_a_later_link),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -130,7 +130,7 @@ void old_news_of_a_peer_takes_it_back_into_the_set_no_more(void**) {
         here.is_primary();
         here.facts.link = link == 0 ? 0 : 4;
         here.loses_the_link();
-        here.arbiter.fence_asked(1, fence_cause::link, link);
+        here.arbiter.fence_asked(1, fence_cause::link, {link});
         here.arbiter.told(peer, outdate_answer{"data", here.kept.at});
         here.commit();
         assert_true(here.answers == answer_list{fence_answer::outdated});

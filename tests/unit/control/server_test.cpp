@@ -236,7 +236,7 @@ void who_does_not_watch_hears_no_events(void**) {
     fixture at;
     samples::set_role(at.engine.state, state::role::primary);
     at.serving.changed();
-    at.serving.helper_called("fence-peer", std::nullopt, std::nullopt);
+    at.serving.helper_called("fence-peer", 1, std::nullopt, std::nullopt);
     assert_true(at.heard(1).empty());
 }
 
@@ -244,7 +244,7 @@ void runs_of_handlers_are_told_with_their_exit_code(void**) {
     fixture at;
     at.ask(1, command::events, 1);
     at.heard(1);
-    at.serving.helper_called("fence-peer", std::nullopt, std::nullopt);
+    at.serving.helper_called("fence-peer", 1, std::nullopt, std::nullopt);
     at.serving.helper_ended("before-resync-target", 0, 3, 7);
     const std::vector<server_message> both = at.heard(1);
     assert_int_equal(both.size(), 2);
