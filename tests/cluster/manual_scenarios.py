@@ -27,8 +27,10 @@ START_DAEMON = ("setsid lockstepd >>/var/log/lockstepd.log 2>&1 </dev/null & "
                 "until lockstep --wait 1 status >/dev/null 2>&1; do sleep 0.1; done")
 STANDS_FOR = {
     "apt-get install ./lockstep_*.deb": "cp -a --remove-destination $STAGE/usr /",
-    "systemctl enable --now corosync": "pidof corosync",
-    "systemctl enable --now drbd lockstepd lockstep-leave": f"[ ! -e /dev/sdb1 ] || drbdadm up r0; {START_DAEMON}",
+    "systemctl restart corosync": "pidof corosync || corosync",
+    "systemctl enable corosync drbdlinksclean": "drbdlinks clean",
+    "systemctl enable --now drbd lockstepd lockstep-leave": f"[ ! -e /dev/sdb1 ] || drbdadm adjust r0; {START_DAEMON}",
+    "systemctl enable --now lockstepd": START_DAEMON,
     "systemctl restart lockstepd": "old=$(pidof lockstepd); kill $old; while kill -0 $old 2>/dev/null; do "
                                    f"sleep 0.1; done; {START_DAEMON}",
 }
@@ -146,10 +148,13 @@ def each_policy_for_disk_errors_is_tried(reader):
     reader.alpha.shell("umount /mnt && drbdadm secondary r0")
 
 
+def is_serving(node):
+    return node.try_run("mountpoint", "-q", "/srv/data").returncode == 0
+
+
 def served_by(reader, node):
     """The file system is mounted there, and nowhere else."""
-    until(lambda: [each.try_run("mountpoint", "-q", "/srv/data").returncode == 0 for each in reader.both]
-          == [each is node for each in reader.both], f"the service runs on {node.name}", 60)
+    until(lambda: all(is_serving(each) == (each is node) for each in reader.both), f"the service runs on {node.name}", 60)
 
 
 def a_cluster_is_set_up_as_the_page_has_it(reader):
@@ -162,14 +167,12 @@ def a_cluster_is_set_up_as_the_page_has_it(reader):
         node.write("/etc/drbd.d/r0.res", blocks("README.md", "Run a pair")[0])
         node.write("/etc/drbd.d/global_common.conf", common)
         node.write("/etc/lockstep.conf", policy)
-    units = blocks("doc/failover.md", "Set up", "sh")
-    for node in reader.both:
-        node.run("drbdadm", "create-md", "r0")
-    reader.types(units[0], nodes)
-    reader.alpha.shell("drbdadm primary --force r0 && mkfs.ext4 -q /dev/drbd0 && drbdadm secondary r0")
+    prepare, enable, record = blocks("doc/failover.md", "Set up", "sh")
+    reader.types(prepare)
+    reader.types(enable, nodes)
     until(lambda: len(json.loads(reader.alpha.try_run("lockstep", "status", "--json").stdout or "{}").get("members", [])) == len(nodes),
           "the daemons see each other")
-    reader.types(units[1], [reader.alpha])
+    reader.types(record, [reader.alpha])
     served_by(reader, reader.alpha)
     reader.in_sync()
 
@@ -183,6 +186,33 @@ def its_nodes_are_upgraded(reader):
         expect(not set(before) & set(since), f"{node.name}: old programs run")
         reader.in_sync()
         served_by(reader, reader.alpha if node is reader.beta else reader.beta)
+
+
+def a_node_is_replaced(reader):
+    alpha, beta = reader.both
+    if not is_serving(alpha):
+        alpha.run("lockstep", "evict", "r0", "--to", "alpha")
+    served_by(reader, alpha)
+    alpha.shell("echo precious >/srv/data/file && sync /srv/data/file")
+    beta.power_off()
+    beta.start()
+    beta.run("ip", "addr", "add", f"{ADDRESSES['beta']}/24", "dev", "eth0")
+    beta.shell("blkdiscard --force --zeroout /dev/sdb1; rm -rf /var/lib/lockstepd/* /var/lib/drbd/* /var/lib/corosync/*")
+    reader.types(blocks("doc/failover.md", "Replace a node", "sh")[0])
+    reader.in_sync()
+    until(lambda: "Safe: " in alpha.on_terminal("lockstep", "status"), "status says Safe", 60)
+    alpha.run("lockstep", "evict", "r0")
+    served_by(reader, beta)
+    expect(beta.run("cat", "/srv/data/file") == "precious\n", "the new node has the data")
+    alpha.run("lockstep", "evict", "r0")
+    served_by(reader, alpha)
+
+
+@after(a_node_is_replaced)
+def a_resource_is_removed(reader):
+    reader.types(blocks("doc/failover.md", "Remove a resource", "sh")[0])
+    for node in reader.both:
+        expect(not is_serving(node) and node.try_run("pidof", "lockstep-engine").returncode, f"r0 runs on {node.name}")
 
 
 def the_link_gets_a_secret(reader):
@@ -207,7 +237,8 @@ def the_link_gets_tls(reader):
 ON_A_PAIR = first_of([readme_alone_gets_a_pair_running, a_service_is_moved_by_hand, a_pair_is_upgraded,
                       a_split_brain_is_solved, each_policy_for_disk_errors_is_tried, the_link_gets_a_secret,
                       the_link_gets_tls])
-ON_THREE = first_of([a_cluster_is_set_up_as_the_page_has_it, its_nodes_are_upgraded])
+ON_THREE = first_of([a_cluster_is_set_up_as_the_page_has_it, its_nodes_are_upgraded, a_node_is_replaced,
+                     a_resource_is_removed])
 
 
 def program():

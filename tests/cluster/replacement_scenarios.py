@@ -12,6 +12,7 @@ from manual_scenarios import blocks
 from mesh import Mesh, peer_devices, status
 from nodes import SLOWNESS, Cluster, main, resource_text, run_scenarios, until
 from pair import Pair, ended, expect, same
+from resize_scenarios import set_disks
 
 ORIGINAL_DRBDMETA = shutil.which("drbdmeta", path="/sbin:/usr/sbin")
 VERIFY = "verify-alg crc32c;"
@@ -314,6 +315,11 @@ def follow_the_manual(mesh, nodes, in_sync):
     same({first_mib(each) for each in nodes}, {old})
     types("Verify and repair", lambda: corrupt(mesh.beta) or mesh.alpha.try_run("lockstep", "scrub", "r0"))
     until(lambda: len({content(each) for each in nodes}) == 1, "the repair")
+    before = int(mesh.alpha.run("blockdev", "--getsize64", "/dev/drbd0"))
+    disk_size = int(mesh.alpha.run("blockdev", "--getsize64", "/dev/sdb1"))
+    set_disks(nodes, disk_size + (16 << 20))
+    types("Grow a volume", None)
+    expect(int(mesh.alpha.run("blockdev", "--getsize64", "/dev/drbd0")) > before + (15 << 20), "the device has not grown")
 
 
 def the_disk_procedures_of_the_manual_work_on_a_pair(mesh):
