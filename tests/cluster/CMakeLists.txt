@@ -49,6 +49,10 @@ foreach(nodes IN ITEMS pair cluster)
                    ${nodes})
   set_tests_properties(manual_typed_${nodes} PROPERTIES LABELS cluster TIMEOUT 400)
 endforeach()
+add_test(NAME manual_typed_pacemaker
+         COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/manual_pacemaker_scenarios.py
+                 ${CMAKE_BINARY_DIR}/stage)
+set_tests_properties(manual_typed_pacemaker PROPERTIES LABELS cluster TIMEOUT 900)
 add_test(NAME kills
          COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/kills_scenarios.py ${CMAKE_BINARY_DIR}/stage)
 set_tests_properties(kills PROPERTIES LABELS cluster TIMEOUT 400)
