@@ -20,19 +20,27 @@ DISKS = ["64M", "3G"]
 MOUNTS = {"r0": "/mnt", "r1": "/srv"}
 # systemd stops a unit in which the OOM killer strikes, so the victims must not run in the unit of the test's agent.
 HOGS = "systemd-run -q --collect -u hogs -p OOMPolicy=continue sh -c 'while :; do tail /dev/zero; done'"
-# A file in memory leaves a few MiB of page cache, for which a writer and the starts of programs compete.
+# A file in memory leaves so little page cache that a writer and the starts of programs wait for most of the time. The amount
+# depends on the kernel, and a little more calls the OOM killer, so the file grows only while they wait less.
 THRASH = """mkdir /ballast; mount -t tmpfs -o size=100% none /ballast; trap 'umount /ballast' EXIT
-    waited() { sed -n 's/^some.*total=//p' /proc/pressure/memory; }
-    before=$(waited)
-    while (($(awk '/^MemAvailable/ { print $2 }' /proc/meminfo) > 3000)); do
-        fallocate -l $(($(awk '/^MemAvailable/ { print $2 }' /proc/meminfo) / 2))K /ballast/$RANDOM$RANDOM
+    waited() { read -r _ _ _ _ total </proc/pressure/memory; total=${total#total=} now=${EPOCHREALTIME/./}; }
+    spare() { awk '/^MemAvailable/ { print $2 - 12000 }' /proc/meminfo; }
+    while (($(spare) > 2000)); do fallocate -l $(($(spare) / 2))K /ballast/$RANDOM$RANDOM; done
+    : >/ballast/on; exec 8<> <(:)
+    while [ -e /ballast/on ]; do dd if=/dev/zero of=/srv/dirty bs=64k count=200 conv=notrunc status=none || true; done &
+    while [ -e /ballast/on ]; do lvm version && journalctl --version && perl -MPOSIX -e1 || true; done >/dev/null 2>&1 &
+    waited; before=$total end=$((SECONDS + 300)) thrashes=
+    while ((SECONDS < end)); do
+        last=$total then=$now; read -rt 1 -u 8 || true; waited
+        if ((10 * (total - last) < 5 * (now - then))); then
+            printf '%262144s' >>/ballast/last
+        elif [ -z "$thrashes" ]; then
+            thrashes=yes end=$((SECONDS + 90))
+        fi
     done
-    SECONDS=0
-    { sleep 90; for each in /ballast/*; do : >$each; done; } &  # a last round could otherwise take many minutes
-    while ((SECONDS < 90)); do dd if=/dev/zero of=/srv/dirty bs=64k count=200 conv=notrunc status=none || true; done &
-    while ((SECONDS < 90)); do lvm version && journalctl --version && perl -MPOSIX -e1 || true; done >/dev/null 2>&1
+    for each in /ballast/*; do : >$each; done; rm /ballast/on
     wait
-    echo $((($(waited) - before) / 1000000))"""
+    echo $(((total - before) / 1000000))"""
 # It is no step of the resource, and it ignores SIGTERM until the end of the shutdown.
 STRAY_WRITER = ("systemd-run -q -p DefaultDependencies=no bash -c 'trap \"\" TERM; exec 9>>{0}/log; "
                 "for ((n = 1; ; n++)); do echo $n | dd conv=fsync status=none >&9 || exit; sleep 1; done'")
