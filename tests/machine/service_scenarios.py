@@ -167,8 +167,15 @@ def an_upgrade_of_the_packages_breaks_neither_the_links_nor_the_next_move(site: 
         for machine in site.servers:
             machine.put(each, f"/root/upgrade-{number}.deb")
     primary.run("lockstep maintenance r0")
-    site.on(site.servers, lambda each: each.run("DEBIAN_FRONTEND=noninteractive dpkg --force-depends-version -i /root/upgrade-*", 1800))
-    primary.run("drbdlinks -c /etc/drbdlinks-r0.conf status; lockstep release r0")
+
+    def upgrade() -> None:
+        for machine in secondary, primary:
+            machine.run("DEBIAN_FRONTEND=noninteractive dpkg --force-depends-version -i /root/upgrade-*", 1800)
+        primary.run("drbdlinks -c /etc/drbdlinks-r0.conf status; lockstep release r0")
+    if site.recipe == "nfs":  # its clients must get their locks back from the restarted server
+        site.clients_survive("upgrade", upgrade, primary)
+    else:
+        upgrade()
     same(secondary.try_run(f"systemctl is-active {RECIPES[site.recipe][0]}")[1], "inactive\n")
     site.clients_survive("move after an upgrade", lambda: site.move_to(secondary), secondary)
 
