@@ -93,7 +93,9 @@ def doctor_and_setup_know_lvm(pair: Pair) -> None:
     said = alpha.try_run("lockstep doctor")[1]
     expect(line in said, said)
     said = alpha.try_run(f"echo 'devices {{ scan_lvs = 1 {line} }}' >/etc/lvm/lvmlocal.conf; lockstep doctor")[1]
-    expect(line not in said and "as alpha has them" in said, said)  # the disk of r0 has a volume group too
+    expect(line not in said and "as alpha has them" in said, said)
+    # The first scenario leaves a volume group on the disk of r0; no other disk may be named.
+    expect(said.count("global_filter") == said.count("the volume group of resource r0 "), said)
 
     alpha.run("lvcreate -q --type thin-pool --size 8M --name offers vg && lvcreate -q -V 8M --thin --name free vg/offers", 300)
     offered = alpha.try_run("script -qec 'lockstep setup' /dev/null </dev/null")[1]
