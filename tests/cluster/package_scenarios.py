@@ -202,9 +202,8 @@ def package_programs_and_changelog_have_one_version(machine):
     run("dpkg", "--compare-versions", version, "gt", before)
 
 
-def lintian_objects_only_to_the_maintainers_address(machine):
-    run("lintian", "--allow-root", "--fail-on", "error", "--suppress-tags",
-        "bogus-mail-host,bogus-mail-host-in-debian-changelog,root-in-contact", machine.package)
+def each_warning_of_lintian_has_a_reason(machine):
+    run("lintian", "--allow-root", "--fail-on", "error,warning", machine.package)
 
 
 def nothing_is_installed_outside_of_the_usual_places(machine):
@@ -289,7 +288,7 @@ def package():
         booted += [on(node, each) for each in shutdown_scenarios.SCENARIOS]
         database = stack.enter_context(postgresql_scenarios.booted(f"{files}:{machine.root}"))
         booted += [on(database, each) for each in postgresql_scenarios.SCENARIOS]
-        return 1 if run_scenarios([*SCENARIOS, lintian_objects_only_to_the_maintainers_address, *booted], machine) else 0
+        return 1 if run_scenarios([*SCENARIOS, each_warning_of_lintian_has_a_reason, *booted], machine) else 0
 
 
 if __name__ == "__main__":
