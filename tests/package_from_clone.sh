@@ -1,14 +1,15 @@
 #!/usr/bin/env bash
 # Builds the package of the current commit as README says: from a clone, in a fresh Debian of this machine's
-# release. Then a cluster fails over with the files of that package. As root.
+# release. Then lintian checks the package, and a cluster fails over with its files. As root.
+# The package stays in build/from-clone.
 set -euo pipefail
 cd "$(dirname "$(readlink -f "$0")")/.."
 . tests/support/prepare.sh
-prepare_packages run test
+test_packages="git lintian mmdebstrap" prepare_packages run test
 
-mkdir -p build
-place=$(mktemp -d -p "$PWD/build")
-trap 'rm -rf "$place"' EXIT
+place=$PWD/build/from-clone
+rm -rf "$place"
+mkdir -p "$place"
 suite=$(sed -n 's/^VERSION_CODENAME=//p' /etc/os-release)
 # shellcheck disable=SC2016 # apt expands it
 mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Created-By: Packages' | grep -v security | sed -n 1p)
@@ -23,5 +24,6 @@ unshare --pid --fork --kill-child --mount-proc \
     --customize-hook="copy-out /lockstep.deb '$place'" \
     "$suite" /dev/null "deb $mirror $suite main"
 
+lintian --allow-root --fail-on error,warning "$place/lockstep.deb"
 dpkg-deb --extract "$place/lockstep.deb" "$place/files"
 python3 -B tests/cluster/matrix_scenarios.py "$place/files" {fenced_pair,three}/primary/node/dies
