@@ -60,4 +60,5 @@ target_link_libraries(lockstep-setup PRIVATE kernel_base kernel_tls agent_config
                       agent_drbdmon daemon_cman daemon_doctor daemon_fencing daemon_process daemon_promoter
                       daemon_resources daemon_settings daemon_setup daemon_store daemon_apply daemon_handlers daemon_recipe
                       fmt::fmt nlohmann_json::nlohmann_json CLI11::CLI11)
+lockstep_room_options(lockstep-setup)
 install(TARGETS lockstep-setup RUNTIME DESTINATION lib/lockstep)

@@ -6,6 +6,7 @@ add_library(simulation_world STATIC disk.cpp error_judge.cpp history.cpp history
             mesh_constraint.cpp mesh_history.cpp mesh_history_settings.cpp mesh_world.cpp wiretap.cpp)
 target_include_directories(simulation_world PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(simulation_world PUBLIC kernel_replica)
+lockstep_room_options(simulation_world)
 # It compares and copies sectors by the million.
 target_compile_options(simulation_world PRIVATE $<$<CONFIG:RelWithDebInfo>:-O3>)
 # The C library copies a few sectors in a third of the time that the compiler's own instruction takes.

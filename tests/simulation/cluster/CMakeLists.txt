@@ -7,6 +7,7 @@ target_include_directories(simulation_cluster PUBLIC ${CMAKE_SOURCE_DIR}/tests)
 target_link_libraries(simulation_cluster PUBLIC simulation_world arbiter_group agent_drbdsetup daemon_arbiter
                       agent_daemon_client daemon_engines agent_status daemon_resources daemon_supervision kernel_control
                       kernel_control_binding)
+lockstep_room_options(simulation_cluster)
 
 lockstep_test(simulation_relations LONG SOURCES relations_test.cpp related_cluster.cpp DEPENDS daemon/resources
               LIBRARIES arbiter_group fmt::fmt LABELS simulation)
