@@ -5,6 +5,7 @@ project(lockstep VERSION 0.3.0 LANGUAGES C CXX
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
+set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_SKIP_INSTALL_ALL_DEPENDENCY ON)
 if(NOT CMAKE_BUILD_TYPE)
@@ -16,12 +17,15 @@ option(LOCKSTEP_FUZZ "Build the libFuzzer targets (needs clang)" OFF)
 option(LOCKSTEP_UNITY "Compile the sources of a room together: faster, but hides missing includes" OFF)
 option(LOCKSTEP_LTO "Optimise the engine at link time, for a lower write latency (needs GCC)" OFF)
 option(LOCKSTEP_CORE "Build only what replicates and fails over: `demo` shows it on a fresh machine" OFF)
-option(LOCKSTEP_PCH "Precompile the common headers: faster with Clang, but the compiler's cache is not used" OFF)
+option(LOCKSTEP_PCH "Precompile the common headers: faster, but hides missing includes" OFF)
 option(LOCKSTEP_TESTS "Build the tests" ON)
 
 find_program(CCACHE ccache)
 if(CCACHE AND NOT LOCKSTEP_PCH)
   set(CMAKE_CXX_COMPILER_LAUNCHER ${CCACHE})
+elseif(CCACHE AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+  # ccache needs this permission for precompiled headers. Clang's contain time stamps, and never match.
+  set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_SLOPPINESS=pch_defines,time_macros ${CCACHE})
 endif()
 
 add_compile_options(-Wall -Wextra -Werror -Wshadow -Wnon-virtual-dtor -Woverloaded-virtual)
@@ -46,19 +50,6 @@ find_package(PkgConfig REQUIRED)
 find_package(fmt REQUIRED)
 find_package(tl-expected REQUIRED)
 find_package(nlohmann_json REQUIRED)
-
-if(LOCKSTEP_PCH)
-  # A header can be shared only with equal options, and CMake's for libraries and programs differ.
-  file(CONFIGURE OUTPUT common_headers.cpp CONTENT "")
-  add_library(common_headers OBJECT ${CMAKE_BINARY_DIR}/common_headers.cpp)
-  target_link_libraries(common_headers PRIVATE fmt::fmt)
-  # <filesystem> and JSON are left out: they bring std::quoted, which would compete with ours.
-  target_precompile_headers(common_headers PRIVATE <algorithm> <array> <charconv> <chrono> <deque> <fstream> <functional>
-                            <map> <memory> <optional> <set> <span> <sstream> <string> <variant> <vector>
-                            <fmt/format.h> <fmt/ranges.h> <tl/expected.hpp>)
-else()
-  set(CMAKE_POSITION_INDEPENDENT_CODE ON)
-endif()
 
 # Order is the order of dependencies: a room may use only rooms above it, and only those that it
 # names (see cmake/rooms.cmake).
@@ -100,6 +91,11 @@ endif()
 if(LOCKSTEP_TESTS)
   enable_testing()
   add_subdirectory(tests)
+endif()
+
+if(LOCKSTEP_PCH)
+  include(precompiled_headers)
+  lockstep_use_precompiled_headers()
 endif()
 
 install(FILES COPYING README.md ChangeLog DESTINATION ${CMAKE_INSTALL_DOCDIR})

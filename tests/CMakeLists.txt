@@ -30,8 +30,8 @@ get_property(unit_tests GLOBAL PROPERTY LOCKSTEP_UNIT_TESTS)
 add_custom_target(unit_tests DEPENDS ${unit_tests})
 
 # What `tests/other_debian.sh` builds: all that unit tests are and run.
-lockstep_programs_below(${CMAKE_SOURCE_DIR} programs)
-lockstep_programs_below(${CMAKE_CURRENT_SOURCE_DIR}/simulation simulations)
+lockstep_targets_below(${CMAKE_SOURCE_DIR} "EXECUTABLE|MODULE_LIBRARY" programs)
+lockstep_targets_below(${CMAKE_CURRENT_SOURCE_DIR}/simulation EXECUTABLE simulations)
 list(REMOVE_ITEM programs ${simulations})
 add_custom_target(tested_alone DEPENDS ${programs} manual)
 

@@ -51,7 +51,8 @@ class Compiler:
                        if source.startswith(f"{directory}/")]
             if not any(header is None or f'{header}"' in content(source) for source in sources):
                 continue
-            words = shlex.split(entry["command"])
+            # The precompiled headers would hide a missing include.
+            words = shlex.split(re.sub(r" -include \S*cmake_pch\.hxx", "", entry["command"]))
             return [*words[:words.index("-o")], "-iquote", os.path.abspath(directory)]
         return None
 

@@ -11,6 +11,7 @@ namespace {
 
 using namespace lockstep;
 using namespace lockstep::drbdlinks;
+using lockstep::drbdlinks::link; // hides link(2)
 
 const std::string suffix = ".kept";
 

@@ -1,0 +1,60 @@
+# With LOCKSTEP_PCH the compiler parses the common headers once, and not for each source. A missing include
+# then goes unnoticed, but clang-tidy and `./check machines` read the sources without them.
+
+# <filesystem> and JSON are left out: they bring std::quoted, which would compete with ours.
+set(LOCKSTEP_COMMON_HEADERS <algorithm> <array> <charconv> <chrono> <deque> <fstream> <functional> <map> <memory>
+    <optional> <set> <span> <sstream> <string> <variant> <vector> <fmt/format.h> <fmt/ranges.h> <tl/expected.hpp>)
+
+# A precompiled header fits only sources with the same options, so each kind of target has its own.
+function(lockstep_precompiled_headers_for target out)
+  get_target_property(type ${target} TYPE)
+  get_target_property(options ${target} COMPILE_OPTIONS)
+  get_target_property(libraries ${target} LINK_LIBRARIES)
+  set(name headers)
+  set(own_options)
+  set(own_headers)
+  set(own_directories)
+  if(type STREQUAL "EXECUTABLE")
+    string(APPEND name _program)
+    list(APPEND own_options -fPIE)
+  else()
+    list(APPEND own_options -fPIC)
+  endif()
+  if("-O0" IN_LIST options)
+    string(APPEND name _unoptimised)
+    list(APPEND own_options -O0)
+    if("simulation_world" IN_LIST libraries)
+      string(APPEND name _simulation)
+      set(own_headers <model.hpp> <node.hpp>)
+      set(own_directories $<TARGET_PROPERTY:simulation_world,INTERFACE_INCLUDE_DIRECTORIES>)
+    endif()
+  endif()
+  if(NOT TARGET ${name})
+    file(CONFIGURE OUTPUT empty.cpp CONTENT "")
+    add_library(${name} OBJECT ${CMAKE_BINARY_DIR}/empty.cpp)
+    set_target_properties(${name} PROPERTIES POSITION_INDEPENDENT_CODE OFF)
+    target_compile_options(${name} PRIVATE ${own_options} -pthread)
+    target_include_directories(${name} PRIVATE ${own_directories})
+    target_link_libraries(${name} PRIVATE fmt::fmt)
+    target_precompile_headers(${name} PRIVATE ${LOCKSTEP_COMMON_HEADERS} ${own_headers})
+  endif()
+  set(${out} ${name} PARENT_SCOPE)
+endfunction()
+
+function(lockstep_use_precompiled_headers)
+  lockstep_targets_below(${CMAKE_SOURCE_DIR} "EXECUTABLE|STATIC_LIBRARY|OBJECT_LIBRARY" targets)
+  foreach(target IN LISTS targets)
+    # In a precompiled header GCC forgets which warnings the standard library suppresses, and its optimiser
+    # then gives false ones.
+    get_target_property(options ${target} COMPILE_OPTIONS)
+    if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND NOT "-O0" IN_LIST options)
+      continue()
+    endif()
+    lockstep_precompiled_headers_for(${target} headers)
+    target_precompile_headers(${target} REUSE_FROM ${headers})
+    target_compile_options(${target} PRIVATE -pthread)
+    target_compile_definitions(${target} PRIVATE $<TARGET_PROPERTY:fmt::fmt,INTERFACE_COMPILE_DEFINITIONS>)
+    # Where further options rule the precompiled header out, GCC reads the headers themselves.
+    set_target_properties(${target} PROPERTIES PCH_WARN_INVALID OFF)
+  endforeach()
+endfunction()
