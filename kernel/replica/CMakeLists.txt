@@ -39,6 +39,7 @@ lockstep_room(kernel/replica
     peer/rate_marks.cpp peer/read_lease.cpp peer/receiver.cpp peer/resync.cpp peer/resync_gate.cpp peer/resync_pace.cpp
     peer/resync_source.cpp peer/resync_target.cpp peer/resync_throttle.cpp peer/sent_writes.cpp
     peer/sent_writes_answers.cpp peer/transfer_log.cpp peer/two_phase_commit.cpp peer/write_conflicts.cpp
+    mesh/invariants.cpp pair/invariants.cpp
     scrub/disk_access.cpp scrub/job.cpp scrub/participants.cpp scrub/scrub.cpp
   DEPENDS kernel/base kernel/options kernel/format kernel/wire kernel/state
   LIBRARIES fmt::fmt

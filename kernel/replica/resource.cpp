@@ -1,7 +1,9 @@
 #include "kernel/replica/resource.hpp"
 
 #include "kernel/replica/machinery.hpp"
+#include "kernel/replica/mesh/invariants.hpp"
 #include "kernel/replica/pair/control.hpp"
+#include "kernel/replica/pair/invariants.hpp"
 #include "kernel/replica/status_view.hpp"
 
 namespace lockstep::replica {
@@ -86,6 +88,11 @@ void resource::check_openers(std::function<void()> done, bool asks_peers) {
 
 resource_status resource::status() const {
     return view_status(*machinery_);
+}
+
+const char* resource::broken_invariant() const {
+    return machinery_->mesh ? mesh::broken_invariant(*machinery_)
+                            : pair::broken_invariant(*machinery_);
 }
 
 bool resource::awaits_peer_size(std::uint32_t minor) const {

@@ -88,6 +88,11 @@ bool mesh_world::run_until(const std::function<bool()>& condition, instant limit
         } else {
             events.run_one();
         }
+        for (const auto& each : nodes) {
+            if (const char* const broken = each->broken_invariant()) {
+                fail(fmt::format("node {} breaks an invariant: {}", each->side(), broken));
+            }
+        }
     }
     return failure_.empty();
 }

@@ -139,6 +139,9 @@ public:
     replica::peer_handle peer(replica::peer_id id = only_peer) const { return resource_->peer(id); }
     replica::outcome add_peer(unsigned node_id, network& by);
     replica::resource_status status() const { return resource_->status(); }
+    const char* broken_invariant() const {
+        return alive() ? resource_->broken_invariant() : nullptr;
+    }
     // What of it changes most often; cheap enough to be asked after each event.
     state::volume_state state(volume_number volume = 0) const { return peer().state_of(volume); }
 

@@ -74,6 +74,9 @@ void world::after_event() {
         while (each->alive() && each->deadline() <= events.now()) {
             each->expire();
         }
+        if (const char* const broken = each->broken_invariant()) {
+            fail_with(fmt::format("{} breaks an invariant: {}", each->name(), broken));
+        }
     }
     if (on_event) {
         on_event();

@@ -7,6 +7,7 @@
 #include "kernel/replica/mesh/follower.hpp"
 #include "kernel/replica/mesh/forwarded_io.hpp"
 #include "kernel/replica/mesh/forwarding.hpp"
+#include "kernel/replica/mesh/invariants.hpp"
 #include "kernel/replica/mesh/leader.hpp"
 #include "kernel/replica/mesh/links.hpp"
 #include "kernel/replica/mesh/membership.hpp"
@@ -111,6 +112,9 @@ bool settle(machinery& all, bool is_first_round) {
         const bool has_changed = all.mesh->is_due;
         all.mesh->is_due = all.mesh->polls = false;
         all.is_mixed() ? mixed::look(all) : look(all);
+        if (const char* const broken = broken_role_invariant(all)) {
+            check_failed(broken, __FILE__, __LINE__);
+        }
         if (all.reports_as_drbd_9 && has_changed) {
             all.world.changed(); // reported_state() depends on more than the states
         }

@@ -11,13 +11,11 @@
 //     resyncs.hpp     how it catches up
 //   peer_fencing.hpp, split_brain.hpp   for those who do without a quorum
 //
-// What always holds:
-//   - Where two disks differ, one of the two has that in its bitmap for the other, or in its
-//   activity
+// invariants.hpp has the rules about one node's state. These rules span nodes and disks:
+//   - Where two disks differ, one of them has that in its bitmap for the other, or in its activity
 //     log. So any disk can be synced from any other, and generations only choose the direction.
-//   - A write that was completed is on each usable disk of the generation under which that
-//   happened.
-//   Under the protocols A and B it may be on its way there: see `trails` in terms.hpp.
+//   - A completed write is on each usable disk of the generation under which it completed. Under
+//     the protocols A and B it may be on its way there: see `trails` in terms.hpp.
 //   - A report says nothing that is not stored.
 #pragma once
 

@@ -1,0 +1,13 @@
+// The rules that the state of a pair obeys between events.
+#pragma once
+
+namespace lockstep::replica {
+class machinery;
+} // namespace lockstep::replica
+
+namespace lockstep::replica::pair {
+
+// Returns the first rule that is broken, or null.
+const char* broken_invariant(const machinery& resource);
+
+} // namespace lockstep::replica::pair
