@@ -4,6 +4,8 @@
 #include <bit>
 #include <utility>
 
+#include "kernel/base/check.hpp"
+
 namespace lockstep::arbiter {
 
 constexpr instant mesh_command_again_after = 1'000'000'000;
@@ -114,7 +116,15 @@ void mesh_arbiter::configure(const resource_settings& settings) {
     look();
 }
 
+void mesh_arbiter::check_invariants() const {
+    // Links that this daemon is dropping are recorded, so that it or its successor restores them.
+    LOCKSTEP_CHECK(linking_until_ != never || has_parted_);
+    LOCKSTEP_CHECK(!role_.is_commanded() || engine_);
+    LOCKSTEP_CHECK(!role_.is_demoted_by_hand() || (engine_ && !engine_->primary));
+}
+
 void mesh_arbiter::look() {
+    check_invariants();
     role_.expire(ports_.now());
     waits_for_ = next_step();
     instant next = role_.next_deadline();

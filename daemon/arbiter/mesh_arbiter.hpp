@@ -38,6 +38,7 @@ public:
     bool may_follow_peer() const override { return false; }
 
 private:
+    void check_invariants() const;
     void look();
     reason next_step();
     void keep_links();

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "kernel/base/check.hpp"
+
 namespace lockstep::arbiter {
 
 resource_arbiter::resource_arbiter(resource_settings settings, resource_ports& ports)
@@ -203,7 +205,18 @@ void resource_arbiter::told(node_id from, const outdate_answer& what) {
 
 // --- what is due ---
 
+void resource_arbiter::check_invariants() const {
+    // The peer's Primary gets its answer when the command ends, so one must be running.
+    LOCKSTEP_CHECK(!outdating_ || outdate_commanded_);
+    LOCKSTEP_CHECK(!is_in_ || !is_out_);
+    // A connection makes the engine forget that its peer is out.
+    LOCKSTEP_CHECK(!peer_is_noted_ || (engine_ && !engine_->connected));
+    LOCKSTEP_CHECK(!role_.is_commanded() || engine_);
+    LOCKSTEP_CHECK(!role_.is_demoted_by_hand() || (engine_ && !engine_->primary));
+}
+
 void resource_arbiter::look() {
+    check_invariants();
     wakes_ = never;
     ports_.set_timer(never);
     if (engine_) {

@@ -93,6 +93,7 @@ private:
     void follow_peer_that_is_off(const resource_record& record);
     reason obstacle(const resource_record& record) const;
 
+    void check_invariants() const;
     void look();
     void note_set(const resource_record& record);
     bool leave_out_own_disk(const resource_record& record);

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "daemon/arbiter/resource_arbiter.hpp"
+#include "kernel/base/check.hpp"
 
 namespace lockstep::arbiter {
 
@@ -134,6 +135,8 @@ void resource_arbiter::become_primary(const resource_record& record) {
     }
     wait_for(reason::promotion);
     if (!role_.is_promoting()) {
+        // A majority must have stored both, or two nodes could be promoted with different data.
+        LOCKSTEP_CHECK(record.primary == settings_.self && record.in_sync.contains(settings_.self));
         role_.promotion_commanded();
         ports_.command(alone ? engine_command::promote_alone : engine_command::promote);
     }
