@@ -22,7 +22,9 @@ sys.dont_write_bytecode = True
 from sabotage import commands, compile_command, link_command, with_output
 
 ROOT = Path(__file__).resolve().parents[2]
-SOURCES = sorted(each for room in ("mesh", "mixed") for each in ROOT.glob(f"kernel/replica/{room}/*.cpp"))
+MESH = "kernel/replica/mesh"
+# An invariant that is left out cannot make a run fail.
+SOURCES = sorted(each for each in (ROOT / MESH).rglob("*.cpp") if each.name != "invariants.cpp")
 KINDS = ["", "--varied", "--dense", "--mixed", "--mixed --varied --dense", "--wide", "--mixed --wide"]
 SEEDED_STORIES = "simulation_mesh_reconfiguration"
 MOST_AT_ONCE = 40
@@ -34,7 +36,7 @@ SWITCH = """
 #include <cstdlib>
 #include <sstream>
 inline struct mutants {
-    std::bitset<4096> chosen, reached;
+    std::bitset<MUTANTS_MAX> chosen, reached;
     mutants() {
         std::istringstream numbers(std::getenv("MUTANTS"));
         for (std::size_t each = 0; numbers >> each;) chosen.set(each);
@@ -87,13 +89,19 @@ def build_programs(build: Path, work: Path, programs: list[str]) -> list[str]:
     lines = commands(build, "tests/simulation/simulate")
     units = {}
     for source in SOURCES:
-        (work / f"{source.parent.name}_{source.name}").write_text(instrument(source, names), encoding="utf-8")
+        copy = work / source.relative_to(ROOT)
+        copy.parent.mkdir(parents=True, exist_ok=True)
+        copy.write_text(instrument(source, names), encoding="utf-8")
         words, together = compile_command(lines, str(source.relative_to(ROOT)))
-        units[re.sub(r'"[^"]*kernel/replica/(mesh|mixed)/', rf'"{work}/\1_', together)] = words
+        units[together] = words
+    if not names:
+        sys.exit(f"{MESH} has no mutants: if the sources have moved, correct MESH in {__file__}")
     objects, compilations = [], []
     for number, (together, words) in enumerate(units.items()):
+        for path in (each.relative_to(ROOT) for each in SOURCES):
+            together = re.sub(f'"[^"]*{re.escape(str(path))}"', f'"{work / path}"', together)
         unit = work / f"unit_{number}.cpp"
-        unit.write_text(SWITCH + together, encoding="utf-8")
+        unit.write_text(SWITCH.replace("MUTANTS_MAX", str(len(names))) + together, encoding="utf-8")
         objects.append(f"{unit}.o")
         compilations.append([*with_output(words, str(unit), objects[-1]), "-w", "-g0"])
     (work / "objects").write_text("\n".join(f'"{each}"' for each in objects), encoding="utf-8")
@@ -152,6 +160,8 @@ def main(words: list[str]) -> None:
     names = build_programs(build, work, ["simulate", *stories])
     os.chdir(work.parent)  # as ctest does: fixtures are found from there
     left = [number for number, name in enumerate(names) if any(part in name.split()[0] for part in words[2:] or [""])]
+    if not left:
+        sys.exit(f"no mutant is in {' '.join(words[2:])}: name a part of a path below {MESH}")
     total, dice, at_once = len(left), random.Random(1), 1
     ever_reached: set[int] = set()
     with ThreadPoolExecutor(os.cpu_count()) as pool:
