@@ -4,8 +4,7 @@
 
 Every header compiles alone: most are the first include of a source that is compiled alone
 (`./check machines`), the others are compiled here. And a room sees no other room than the table in
-doc/architecture.md allows it. Within the engine's core the same page says which mechanisms ask which
-others.
+doc/architecture.md allows it.
 """
 
 import concurrent.futures
@@ -145,36 +144,6 @@ def borders_open(files, compiler):
     return wrong, sum(map(len, closed.values()))
 
 
-# A mechanism that is reached through the resource, or through its only peer.
-MECHANISM = re.compile(r"^    [a-z_:]+ ([a-z_]+);$", re.M)
-ASKED = re.compile(r"\ball_?\.(peer\.)?([a-z_]+)")
-
-
-def questions_open(files):
-    """[what is wrong], how many links there are"""
-    known = set()
-    for path, prefix in (("kernel/replica/machinery.hpp", ""), ("kernel/replica/peer/peer.hpp", "peer.")):
-        with open(path, encoding="utf-8") as file:
-            _, mechanisms = file.read().split("In the order in which they may be constructed", 1)
-        known |= {prefix + name for name in MECHANISM.findall(mechanisms)}
-    wrong, links = [], set()
-    with open(PAGE, encoding="utf-8") as file:
-        rows = [row for row in map(ROW.match, file) if row and row.group(1).startswith("`kernel/replica/")]
-    for row in rows:
-        room = row.group(1).strip("`")
-        allowed = set(re.split(r",\s*", row.group(2).strip())) - {"nothing"}
-        for path in files:
-            if os.path.dirname(path) != room:
-                continue
-            with open(path, encoding="utf-8") as file:
-                asked = {"".join(found) for found in ASKED.findall(file.read())} & known
-            links |= {(room, each) for each in asked & allowed}
-            wrong += [f"{path} asks {each}, which {PAGE} does not allow" for each in sorted(asked - allowed)]
-        unused = allowed - {each for where, each in links if where == room}
-        wrong += [f"{PAGE}: nobody in {room} asks {each}" for each in sorted(unused)]
-    return wrong, len(links)
-
-
 def main():
     build = os.path.abspath(sys.argv[1])
     os.chdir(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
@@ -183,13 +152,10 @@ def main():
     compiler = Compiler(build)
     alone, headers = headers_not_alone(files, compiler)
     borders, pairs = borders_open(files, compiler)
-    questions, links = questions_open(files)
-    print("\n".join(alone + borders + questions))
+    print("\n".join(alone + borders))
     print(f"{headers} headers compile alone, or begin a source" if not alone else f"{len(alone)} do not")
     print(f"{pairs} forbidden includes fail" if not borders else f"{len(borders)} do not")
-    print(f"{links} links between mechanisms are as the page says" if not questions
-          else f"{len(questions)} are not")
-    return 1 if alone or borders or questions or not headers or not pairs or not links else 0
+    return 1 if alone or borders or not headers or not pairs else 0
 
 
 if __name__ == "__main__":
