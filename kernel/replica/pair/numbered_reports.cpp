@@ -117,6 +117,11 @@ void numbered_reports::at_change(peer_volume& target, const state::volume_state&
         }
         all_.log(log_level::info, target,
                  fmt::format("sending new current UUID: {:016X}", own.pair->effective_generation));
+        // The peer takes a generation only from a Primary. If our disk has failed during the
+        // promotion, our last STATE has told the peer that this node is still Secondary.
+        if (before.role != role::primary) {
+            all_.pair->states.send_state(target);
+        }
         send_presented(target);
     }
 }
