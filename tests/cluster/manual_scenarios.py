@@ -134,15 +134,16 @@ def each_policy_for_disk_errors_is_tried(reader):
     page = "doc/disk-errors.md"
     reader.alpha.shell("drbdadm primary r0 && mount /dev/drbd0 /mnt")
     reader.beta.write("/etc/lockstep.conf", blocks(page, "The handler")[0])
+    inject, end = blocks(page, "Try it", "sh")
     for policy, state in zip(blocks(page, "Choose a policy"), ("Diskless", "Inconsistent", "Diskless"), strict=True):
         for node in reader.both:
             node.write("/etc/drbd.d/global_common.conf", policy)
         reader.types(blocks(page, "Choose a policy", "sh")[0])
-        reader.types(blocks(page, "Try it", "sh")[0])
+        reader.types(inject)
         reader.beta.wait_for("Connected", f"{state}/UpToDate")
         told = reader.beta.try_run("cat", "/var/log/disk-errors").stdout
         expect(("resource r0: local-io-error" in told) == ("call-local" in policy), f"the handler's file has: {told}")
-        for commands in blocks(page, "Repair", "sh"):
+        for commands in (end, *blocks(page, "Repair", "sh")):
             reader.types(commands)
             reader.in_sync()
     reader.alpha.shell("umount /mnt && drbdadm secondary r0")
