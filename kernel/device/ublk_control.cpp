@@ -19,7 +19,7 @@
 #include "kernel/base/program.hpp"
 #include "kernel/device/mapped_device.hpp"
 #include "kernel/device/ublk_protocol.hpp"
-#include "kernel/replica/io_request.hpp"
+#include "kernel/replica/api/io_request.hpp"
 
 namespace lockstep::device {
 

@@ -15,7 +15,7 @@
 #include "kernel/device/ublk_protocol.hpp"
 #include "kernel/device/volume_io.hpp"
 #include "kernel/host/event_loop.hpp"
-#include "kernel/replica/intrusive_list.hpp"
+#include "kernel/replica/containers/intrusive_list.hpp"
 
 namespace lockstep::device {
 

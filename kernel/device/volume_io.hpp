@@ -8,8 +8,8 @@
 #include <string>
 
 #include "kernel/device/device_kind.hpp"
-#include "kernel/replica/buffer_pool.hpp"
-#include "kernel/replica/io_request.hpp"
+#include "kernel/replica/api/io_request.hpp"
+#include "kernel/replica/containers/buffer_pool.hpp"
 
 namespace lockstep::device {
 

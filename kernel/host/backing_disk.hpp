@@ -17,7 +17,7 @@
 #include "kernel/base/owned_fd.hpp"
 #include "kernel/host/disk_pieces.hpp"
 #include "kernel/host/event_loop.hpp"
-#include "kernel/replica/ports.hpp"
+#include "kernel/replica/api/ports.hpp"
 
 namespace lockstep::host {
 

@@ -12,7 +12,7 @@
 
 #include <cstdint>
 
-#include "kernel/replica/ports.hpp"
+#include "kernel/replica/api/ports.hpp"
 
 namespace lockstep::host {
 

@@ -8,7 +8,7 @@
 #include <set>
 #include <string_view>
 
-#include "kernel/replica/ports.hpp"
+#include "kernel/replica/api/ports.hpp"
 
 namespace lockstep::host {
 

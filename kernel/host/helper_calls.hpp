@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "kernel/host/keeper.hpp"
-#include "kernel/replica/ports.hpp"
+#include "kernel/replica/api/ports.hpp"
 
 namespace lockstep::host {
 

@@ -41,7 +41,7 @@
 
 #include "kernel/host/event_loop.hpp"
 #include "kernel/host/rate_limit.hpp"
-#include "kernel/replica/ports.hpp"
+#include "kernel/replica/api/ports.hpp"
 
 namespace lockstep::host {
 

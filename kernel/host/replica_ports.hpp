@@ -15,8 +15,8 @@
 #include "kernel/host/resync_marks.hpp"
 #include "kernel/host/run_note.hpp"
 #include "kernel/host/volume_disks.hpp"
-#include "kernel/replica/io_request.hpp"
-#include "kernel/replica/ports.hpp"
+#include "kernel/replica/api/io_request.hpp"
+#include "kernel/replica/api/ports.hpp"
 #include "kernel/replica/resource.hpp"
 
 namespace lockstep::host {

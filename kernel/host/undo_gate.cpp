@@ -8,7 +8,7 @@
 #include <cerrno>
 
 #include "kernel/format/undo_file.hpp"
-#include "kernel/replica/disk/bitmap.hpp"
+#include "kernel/replica/core/disk/bitmap.hpp"
 
 namespace lockstep::host {
 

@@ -4,9 +4,10 @@
 #include <system_error>
 #include <utility>
 
-#include "kernel/replica/command_target.hpp"
-#include "kernel/replica/machinery.hpp"
-#include "kernel/replica/option_checks.hpp"
+#include "kernel/replica/assembly.hpp"
+#include "kernel/replica/commands/command_target.hpp"
+#include "kernel/replica/commands/option_checks.hpp"
+#include "kernel/replica/pair/control.hpp"
 
 namespace lockstep::replica {
 
@@ -19,11 +20,11 @@ void peer_handle::link_established(bool resolve_conflicts) {
     if (peer_.common.connection == connection::wf_connection) {
         peer_.handshake.link_established(resolve_conflicts);
     }
-    peer_.all.settle();
+    assembly_of(peer_).settle();
 }
 
 void peer_handle::link_lost(channel, int error) {
-    machinery& all = peer_.all;
+    assembly& all = assembly_of(peer_);
     if (all.plane->links.closed_by_peer(peer_)) {
         all.settle();
         return;
@@ -42,7 +43,7 @@ void peer_handle::link_lost(channel, int error) {
 
 std::size_t peer_handle::receive(channel which, const_byte_span bytes) {
     const std::size_t taken = peer_.link.receive(which, bytes);
-    peer_.all.settle();
+    assembly_of(peer_).settle();
     return taken;
 }
 
@@ -52,7 +53,7 @@ byte_span peer_handle::receive_target(channel which) {
 
 void peer_handle::received_in_place(channel which, std::size_t count) {
     peer_.link.received_in_place(which, count);
-    peer_.all.settle();
+    assembly_of(peer_).settle();
 }
 
 std::size_t peer_handle::gather(channel which, std::span<output_segment> segments) {
@@ -61,13 +62,13 @@ std::size_t peer_handle::gather(channel which, std::span<output_segment> segment
 
 void peer_handle::sent(channel which, std::size_t bytes) {
     peer_.link.sent(which, bytes);
-    peer_.all.settle();
+    assembly_of(peer_).settle();
 }
 
 // --- commands ---
 
 outcome peer_handle::connect(const connect_arguments& arguments) {
-    machinery& all = peer_.all;
+    assembly& all = assembly_of(peer_);
     if (peer_.common.connection != connection::standalone) {
         return refused(125, "Device has a net-config (use disconnect first)",
                        "disconnect first, or use net-options to change settings");
@@ -91,7 +92,7 @@ outcome peer_handle::connect(const connect_arguments& arguments) {
 }
 
 void peer_handle::disconnect(bool force, on_outcome done) {
-    machinery& all = peer_.all;
+    assembly& all = assembly_of(peer_);
     if (force) {
         peer_.disconnect_at_once("disconnect --force", parting::by_command);
         all.settle();
@@ -117,12 +118,14 @@ void peer_handle::check_peer(on_outcome done) {
 }
 
 void peer_handle::outdate_peer() {
-    peer_.all.plane->commands.outdate_peer(peer_);
-    peer_.all.settle();
+    if (pair_control* const pair = assembly_of(peer_).pair()) {
+        pair->fencing.peer_is_excluded();
+    }
+    assembly_of(peer_).settle();
 }
 
 void peer_handle::invalidate_local(volume_number number, on_outcome done, bool reset_bitmap) {
-    machinery& all = peer_.all;
+    assembly& all = assembly_of(peer_);
     with_known_disk(all, number, done, [&all, &meant = peer_, done, reset_bitmap](volume& target) {
         peer_volume& source = meant.of(target);
         if (target.disk == nullptr) {
@@ -131,20 +134,20 @@ void peer_handle::invalidate_local(volume_number number, on_outcome done, bool r
             done(outcome_of(source.connected() ? state::verdict::no_up_to_date_disk
                                                : state::verdict::need_connection));
         } else {
-            all.plane->commands.invalidate_from(source, reset_bitmap, done);
+            all.plane->commands.invalidate(target, &source, reset_bitmap, done);
         }
     });
 }
 
 void peer_handle::invalidate_remote(volume_number number, on_outcome done, bool reset_bitmap) {
-    machinery& all = peer_.all;
+    assembly& all = assembly_of(peer_);
     with_known_disk(all, number, done, [&all, &meant = peer_, done, reset_bitmap](volume& target) {
         all.plane->commands.invalidate_remote(meant.of(target), reset_bitmap, done);
     });
 }
 
 void peer_handle::pause_sync(volume_number number, on_outcome done) {
-    with_volume(peer_.all, number, done, [&](volume& target) {
+    with_volume(assembly_of(peer_), number, done, [&](volume& target) {
         if (peer_.of(target).state.sync_paused_user) {
             done(refused(134, "Sync-pause flag is already set", "resume-sync clears it"));
             return;
@@ -156,7 +159,7 @@ void peer_handle::pause_sync(volume_number number, on_outcome done) {
 }
 
 void peer_handle::resume_sync(volume_number number, on_outcome done) {
-    with_volume(peer_.all, number, done, [&](volume& target) {
+    with_volume(assembly_of(peer_), number, done, [&](volume& target) {
         if (!peer_.of(target).state.sync_paused_user) {
             const int code = peer_.of(target).state.sync_paused_after  ? 156
                              : peer_.of(target).state.sync_paused_peer ? 157
@@ -178,13 +181,13 @@ void peer_handle::resume_sync(volume_number number, on_outcome done) {
 
 void peer_handle::verify(volume_number number, std::uint64_t start_sector,
                          std::uint64_t stop_sector, on_outcome done) {
-    with_volume(peer_.all, number, done, [&](volume& target) {
+    with_volume(assembly_of(peer_), number, done, [&](volume& target) {
         peer_.verify.start(peer_.of(target), start_sector, stop_sector, done);
     });
 }
 
 outcome peer_handle::change_net_options(const options::net_options& options) {
-    machinery& all = peer_.all;
+    assembly& all = assembly_of(peer_);
     if (!peer_.has_net) {
         return refused(162, "Device does not have a net-config", "connect first");
     }

@@ -8,27 +8,12 @@
 
 #include "kernel/base/bytes.hpp"
 #include "kernel/options/options.hpp"
-#include "kernel/replica/outcome.hpp"
-#include "kernel/replica/peer_id.hpp"
-#include "kernel/replica/ports.hpp"
+#include "kernel/replica/api/arguments.hpp"
+#include "kernel/replica/api/outcome.hpp"
+#include "kernel/replica/api/peer_id.hpp"
+#include "kernel/replica/api/ports.hpp"
 
 namespace lockstep::replica {
-
-// Where a verify begins: behind what one that was interrupted has compared, else at the start.
-constexpr std::uint64_t verify_from_where_it_stopped = ~std::uint64_t{0};
-
-struct connect_arguments {
-    options::net_options net;
-    bool discard_my_data = false;
-    bool tentative = false;
-    std::optional<pair_ids> node_ids; // with them the language of DRBD 9 is offered, too
-};
-
-// One segment to send; valid until sent() or close_link().
-struct output_segment {
-    const std::byte* bytes = nullptr;
-    std::size_t size = 0;
-};
 
 class peer;
 

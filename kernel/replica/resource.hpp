@@ -12,59 +12,18 @@
 
 #include "kernel/base/bytes.hpp"
 #include "kernel/options/options.hpp"
-#include "kernel/replica/application/commit_predictor.hpp"
-#include "kernel/replica/buffer_pool.hpp"
-#include "kernel/replica/disk/write_intent.hpp"
-#include "kernel/replica/io_request.hpp"
-#include "kernel/replica/object_pool.hpp"
-#include "kernel/replica/outcome.hpp"
+#include "kernel/replica/api/arguments.hpp"
+#include "kernel/replica/api/io_request.hpp"
+#include "kernel/replica/api/memory_pools.hpp"
+#include "kernel/replica/api/outcome.hpp"
+#include "kernel/replica/api/ports.hpp"
+#include "kernel/replica/api/scrub_totals.hpp"
+#include "kernel/replica/api/status.hpp"
 #include "kernel/replica/peer_handle.hpp"
-#include "kernel/replica/ports.hpp"
-#include "kernel/replica/scrub/totals.hpp"
-#include "kernel/replica/status.hpp"
 
 namespace lockstep::replica {
 
-struct resize_arguments {
-    std::uint64_t size_sectors = 0; // option size; 0: as large as possible
-    bool assume_peer_has_space = false;
-    bool assume_clean = false; // the new part is not synced
-};
-
-// What the engine of a Primary knew of a peer when it died, and its disks do not say.
-struct recovery_facts {
-    std::uint64_t link = 0; // as in its status: connections are counted on
-    parting parted = parting::by_command;
-    std::map<volume_number, state::volume_state> states;
-    // Only a mesh needs these. They are the same for all peers.
-    struct own_volume {
-        std::uint64_t generation = 0;
-        bool had_quorum = true;
-    };
-    std::map<volume_number, own_volume> volumes{};
-    bool is_auto_promoted = false;
-};
-
-// Memory that the host provides, fixed for the life of the resource.
-struct memory_pools {
-    buffer_pool& peer; // payloads received from the peer, resync and verify
-    // Parts of the application's requests under way; what is beyond waits in its front end.
-    std::size_t application_requests_max = 2048;
-    // What the peer and the resync may have under way here.
-    std::size_t peer_requests_max = 3072;
-    pool_filling filling = pool_filling::at_once;
-    // Of each activity log, whatever al-extents says: with few a small device makes it forget.
-    std::uint32_t log_slots_max = UINT32_MAX;
-    write_intent_policy write_intent{};
-    // So many of the 32,768 blocks of a region must be marked for range_checksums.hpp.
-    std::uint32_t checksum_blocks_min = 16384;
-    std::uint8_t commit_pattern = commit_predictor::default_pattern;
-};
-
-// The longest read lease; see read_lease.hpp.
-constexpr std::uint32_t read_lease_ms_max = 60'000;
-
-class machinery;
+class assembly;
 
 class resource {
 public:
@@ -162,7 +121,7 @@ public:
     bool awaits_peer_size(std::uint32_t minor) const;
 
 private:
-    std::unique_ptr<machinery> machinery_;
+    std::unique_ptr<assembly> parts_;
 };
 
 } // namespace lockstep::replica

@@ -79,7 +79,7 @@ void encode(byte_writer& to, const scrub_reply& value, const protocol& rules);
 template <>
 result<scrub_reply> decode(command code, const_byte_span payload, const protocol& rules);
 
-// How the sender uses its devices; see kernel/replica/access/use_exchange.hpp.
+// How the sender uses its devices; see kernel/replica/machinery/access/use_exchange.hpp.
 struct use_notice {
     std::uint64_t query = 0;    // a new number asks the receiver to check its openers
     std::uint64_t answered = 0; // the receiver's last query that the sender has done that for

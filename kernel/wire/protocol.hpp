@@ -68,6 +68,9 @@ struct protocol {
     std::uint32_t mesh_version = 1;
     // Both are Lockstep nodes that know integrity_payloads.hpp, in a pair or a mesh.
     bool checks_integrity = false;
+    // A resync or verify can end while the connection stays, so its late packets are ignored. A
+    // resync requests a failed block again, and a verify skips it. Both nodes of a mesh do that.
+    bool repeats_runs = false;
 
     bool operator==(const protocol&) const = default;
 

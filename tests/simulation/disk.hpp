@@ -17,7 +17,7 @@
 
 #include "event_queue.hpp"
 #include "kernel/base/bytes.hpp"
-#include "kernel/replica/ports.hpp"
+#include "kernel/replica/api/ports.hpp"
 #include "random.hpp"
 
 namespace lockstep::simulation {

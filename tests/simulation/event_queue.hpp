@@ -14,7 +14,7 @@
 #include <utility>
 #include <vector>
 
-#include "kernel/replica/ports.hpp"
+#include "kernel/replica/api/ports.hpp"
 
 namespace lockstep::simulation {
 

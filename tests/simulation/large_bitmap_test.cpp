@@ -1,5 +1,5 @@
 // Bitmaps that are larger than what may wait to be sent. The in-kernel DRBD reads each in one
-// piece: see kernel/replica/peer/bitmap_exchange.hpp.
+// piece: see kernel/replica/core/peer/bitmap_exchange.hpp.
 #include <optional>
 
 #include "kernel/wire/header.hpp"

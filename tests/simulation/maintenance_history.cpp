@@ -2,7 +2,7 @@
 // error, a lost write, a split brain or a forced promotion, so the checks have no exemption.
 #include <fmt/format.h>
 
-#include "kernel/replica/timers.hpp"
+#include "kernel/replica/api/timers.hpp"
 #include "mesh_world.hpp"
 #include "metadata_dump.hpp"
 #include "random_run.hpp"

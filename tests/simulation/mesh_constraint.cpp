@@ -1,5 +1,5 @@
 #include "mesh_constraint.hpp"
-#include "kernel/replica/timers.hpp"
+#include "kernel/replica/api/timers.hpp"
 
 #include <algorithm>
 #include <fmt/format.h>

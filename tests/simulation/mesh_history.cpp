@@ -3,7 +3,7 @@
 // brain.
 #include <fmt/format.h>
 
-#include "kernel/replica/timers.hpp"
+#include "kernel/replica/api/timers.hpp"
 #include "mesh_constraint.hpp"
 #include "mesh_history_settings.hpp"
 #include "mesh_world.hpp"

@@ -1,7 +1,7 @@
 // For stories of a mesh, whose course is known: each step has ended before the next one begins.
 #pragma once
 
-#include "kernel/replica/timers.hpp"
+#include "kernel/replica/api/timers.hpp"
 #include "mesh_world.hpp"
 
 // Last: it makes a macro of the name fail.

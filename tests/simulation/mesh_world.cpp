@@ -4,7 +4,7 @@
 
 #include <fmt/format.h>
 
-#include "kernel/replica/timers.hpp"
+#include "kernel/replica/api/timers.hpp"
 #include "kernel/wire/protocol.hpp"
 
 namespace lockstep::simulation {

@@ -8,7 +8,7 @@
 #include "recorded_peer.hpp"
 
 // Last: it makes a macro of the name fail.
-#include "kernel/replica/timers.hpp"
+#include "kernel/replica/api/timers.hpp"
 #include "unit/cmocka.hpp"
 
 namespace {

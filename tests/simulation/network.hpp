@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "event_queue.hpp"
-#include "kernel/replica/ports.hpp"
+#include "kernel/replica/api/ports.hpp"
 #include "random.hpp"
 
 namespace lockstep::simulation {

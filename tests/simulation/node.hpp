@@ -44,7 +44,7 @@ struct node_settings {
     std::optional<replica::write_intent_policy> write_intent;
 
     std::uint32_t checksum_blocks_min = 16384;
-    std::uint8_t commit_pattern = replica::commit_predictor::default_pattern;
+    std::uint8_t commit_pattern = replica::default_commit_pattern;
 
     // For --large: a small device behaves like one that is much larger than the activity log.
     void act_large(random_source& random) {

@@ -3,9 +3,9 @@
 #include "kernel/replica/mesh/engine_restart.hpp"
 #include "kernel/replica/mesh/leader.hpp"
 #include "kernel/replica/mesh/links.hpp"
-#include "kernel/replica/mesh/plane.hpp"
 #include "kernel/replica/mesh/reports.hpp"
 #include "kernel/replica/mesh/resize.hpp"
+#include "kernel/replica/mesh/rules.hpp"
 #include "kernel/replica/mesh/terms.hpp"
 
 namespace lockstep::replica::mesh {
@@ -40,13 +40,15 @@ struct mesh_commands final : command_rules {
         mesh::outdate(target, done);
     }
 
-    void invalidate(volume& target, bool reset_bitmap, const on_outcome& done) const override {
-        mesh::invalidate(target, reset_bitmap, done);
+    void invalidate(volume& target, peer_volume* source, bool reset_bitmap,
+                    const on_outcome& done) const override {
+        source != nullptr ? invalidate_from(*source, reset_bitmap, done)
+                          : mesh::invalidate(target, reset_bitmap, done);
     }
 
-    void invalidate_from(peer_volume& source, bool reset_bitmap,
-                         const on_outcome& done) const override {
-        mesh::invalidate_from(source, reset_bitmap, done);
+    void repeat_failed_fencing(machinery& all) const override {
+        node_of(all).fence.repeat_at = 0;
+        look_again(all);
     }
 
     void invalidate_remote(peer_volume& there, bool reset_bitmap,
@@ -67,14 +69,20 @@ struct mesh_commands final : command_rules {
     void volume_added(volume& target) const override {
         const machinery& all = *target.owner;
         // Its first event must not claim a quorum that was never counted.
-        target.mesh->has_quorum &=
+        state_of(target).has_quorum &=
             !all.reports_as_drbd_9 || all.resource_options.quorum == options::node_count::off;
         look_again(*target.owner);
     }
 
     void prepare_removal(volume&, const std::function<void()>& then) const override { then(); }
 
-    void volume_removed(volume& target) const override { tell_of_removal(target); }
+    void volume_removed(volume& target) const override {
+        tell_of_removal(target);
+        node_of(*target.owner).volumes.erase(target);
+        for (const peer_volume* each : target.at) {
+            node_of(*target.owner).peer_volumes.erase(*each);
+        }
+    }
 
     std::string_view restart_obstacle(const machinery& all) const override {
         return mesh::restart_obstacle(all);

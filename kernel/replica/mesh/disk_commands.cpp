@@ -18,7 +18,7 @@ namespace lockstep::replica::mesh {
 using state::verdict;
 
 outcome may_detach(const volume& target) {
-    const wire::roster& roster = target.mesh->roster;
+    const wire::roster& roster = state_of(target).roster;
     const node_mask others = ~own_bit(target);
     const bool is_only_source =
         is_primary(*target.owner) &&
@@ -32,7 +32,7 @@ outcome may_detach(const volume& target) {
     const state::votes left =
         count_votes(target, roster.members() & others, roster.in_step & others);
     const bool loses_quorum = is_primary(*target.owner) && follows(target) &&
-                              target.mesh->has_quorum &&
+                              state_of(target).has_quorum &&
                               !state::has_quorum(left, target.owner->resource_options.quorum, true);
     return loses_quorum ? outcome_of(verdict::no_quorum) : outcome{};
 }
@@ -40,7 +40,7 @@ outcome may_detach(const volume& target) {
 void outdate(volume& target, const on_outcome& done) {
     const bool is_vouched_for =
         follows(target) || any_neighbour(target, [](const peer_volume& there, const report& said) {
-            return (is_equal(there) || there.mesh->mixed.is_even) &&
+            return (is_equal(there) || state_of(there).mixed.is_even) &&
                    disk_of(said) >= disk::consistent;
         });
     if (!target.has_disk(disk::outdated)) {
@@ -63,9 +63,9 @@ void invalidate(volume& target, bool reset_bitmap, const on_outcome& done) {
         });
     if (!target.has_disk()) {
         done(no_disk());
-    } else if (is_needed || target.mesh->roster.in_step == own_bit(target)) {
+    } else if (is_needed || state_of(target).roster.in_step == own_bit(target)) {
         done(outcome_of(verdict::no_up_to_date_disk));
-    } else if (target.owner->is_mixed() && is_primary(*target.owner)) {
+    } else if (is_mixed(*target.owner) && is_primary(*target.owner)) {
         done(mixed::not_with_drbd_9("invalidate at the Primary", "demote it first"));
     } else if (target.move != nullptr) {
         done(outcome_of(verdict::in_transient_state));
@@ -84,16 +84,16 @@ void invalidate(volume& target, bool reset_bitmap, const on_outcome& done) {
 
 void invalidate_from(peer_volume& source, bool reset_bitmap, const on_outcome& done) {
     machinery& all = source.peer.all;
-    if (all.is_mixed()) {
+    if (is_mixed(all)) {
         done(mixed::not_with_drbd_9("--sync-from-peer-node-id", "leave out the option"));
         return;
     }
     invalidate(source.own, reset_bitmap, done);
-    source.mesh->is_chosen_source = source.own.state.disk == disk::inconsistent;
+    state_of(source).is_chosen_source = source.own.state.disk == disk::inconsistent;
     // The Primary starts new generations now. A source that has not reported them is passed over.
-    if (source.mesh->is_chosen_source && all.mesh->backed != 0 &&
-        all.mesh->leader != &source.peer) {
-        source.own.mesh->resync_not_before = all.now() + seconds(1);
+    if (state_of(source).is_chosen_source && node_of(all).backed != 0 &&
+        node_of(all).leader != &source.peer) {
+        state_of(source.own).resync_not_before = all.now() + seconds(1);
     }
 }
 
@@ -105,13 +105,13 @@ static outcome may_invalidate_remote(const peer_volume& there, bool reset_bitmap
         return refused(code_invalid, "this peer does not support invalidate-remote in a mesh",
                        "on the node that is to be overwritten: drbdadm invalidate");
     }
-    if (!has_disk(*there.mesh->heard)) {
+    if (!has_disk(*state_of(there).heard)) {
         return outcome_of(verdict::no_remote_disk);
     }
     if (!there.own.has_disk(disk::up_to_date)) {
         return outcome_of(verdict::no_up_to_date_disk);
     }
-    return there.state.connection == connection::connected && is_complete(*there.mesh->heard)
+    return there.state.connection == connection::connected && is_complete(*state_of(there).heard)
                ? outcome{}
                : outcome_of(verdict::resync_running);
 }
@@ -122,19 +122,19 @@ void invalidate_remote(peer_volume& there, bool reset_bitmap, const on_outcome& 
         done(judged);
         return;
     }
-    there.mesh->invalidates = true;
-    there.mesh->keeps_bitmap = !reset_bitmap;
+    state_of(there).invalidates = true;
+    state_of(there).keeps_bitmap = !reset_bitmap;
     const instant end = all.now() + deciseconds(there.peer.net.timeout_ds);
-    all.mesh->commands.emplace_back([&all, &other = there.peer, number = there.number,
-                                     link = there.peer.link.serial, end, done] {
+    node_of(all).commands.emplace_back([&all, &other = there.peer, number = there.number,
+                                        link = there.peer.link.serial, end, done] {
         peer_volume* const found = other.find(number);
         outcome result;
         if (found == nullptr || !found->connected() || other.link.serial != link) {
             result = outcome_of(verdict::need_connection);
-        } else if (found->mesh->invalidates && all.now() < end) {
-            all.mesh->alarm.arm_earlier(end);
+        } else if (state_of(*found).invalidates && all.now() < end) {
+            node_of(all).alarm.arm_earlier(end);
             return false;
-        } else if (std::exchange(found->mesh->invalidates, false)) {
+        } else if (std::exchange(state_of(*found).invalidates, false)) {
             result = refused(code_invalid, other.label() + " has not invalidated its disk",
                              "see its log");
         }
@@ -151,30 +151,32 @@ void invalidate_requested(peer_volume& from) {
     };
     // Nodes that invalidate each other would leave no source.
     if (any_neighbour(from.own, [](const peer_volume& each, const report&) {
-            return each.mesh->invalidates;
+            return state_of(each).invalidates;
         })) {
         report_end(outcome_of(verdict::in_transient_state));
         return;
     }
-    invalidate_from(from, !from.mesh->heard->to_you.keeps_bitmap, report_end);
+    invalidate_from(from, !state_of(from).heard->to_you.keeps_bitmap, report_end);
 }
 
 static bool all_are_blank(const volume& target) {
-    return is_blank(target.mesh->lineage) &&
+    return is_blank(state_of(target).lineage) &&
            !any_neighbour(target, [](const peer_volume&, const report& said) {
                return has_disk(said) && !is_blank(said.lineage);
            });
 }
 
+outcome force_resync_refusal() {
+    return refused(code_invalid,
+                   "--force-resync needs a mesh of Lockstep nodes whose disks are all Inconsistent",
+                   "use drbdadm primary --force, or drbdadm invalidate on the target");
+}
+
 void force_resync(volume& target, const on_outcome& done) {
-    if (!target.owner->mesh || target.owner->is_mixed() ||
-        target.state.disk != disk::inconsistent ||
+    if (is_mixed(*target.owner) || target.state.disk != disk::inconsistent ||
         any_neighbour(target,
                       [](const peer_volume&, const report& said) { return is_complete(said); })) {
-        done(refused(
-            code_invalid,
-            "--force-resync needs a mesh of Lockstep nodes whose disks are all Inconsistent",
-            "use drbdadm primary --force, or drbdadm invalidate on the target"));
+        done(force_resync_refusal());
     } else if (target.move != nullptr) {
         done(outcome_of(verdict::in_transient_state));
     } else {
@@ -185,7 +187,7 @@ void force_resync(volume& target, const on_outcome& done) {
 
 // Only a Primary makes generations that the quorum stands behind.
 static void start_generation(volume& target, const on_outcome& done) {
-    office& ours = target.mesh->office;
+    office& ours = state_of(target).office;
     ours.generations_owed = 1;
     ours.service = service::waits;
     finish_when_stored(*target.owner, done);
@@ -193,12 +195,12 @@ static void start_generation(volume& target, const on_outcome& done) {
 
 static outcome may_start_generation_as_secondary(const volume& target, bool clear_bitmap) {
     constexpr int code_not_connected = 151;
-    if (target.owner->is_mixed()) {
+    if (is_mixed(*target.owner)) {
         return refused(code_not_connected,
                        "beside DRBD 9, new-current-uuid is not possible on a used disk",
                        "it only skips the first sync there, with --clear-bitmap");
     }
-    if (target.owner->mesh->backed != 0 || is_primary(*target.owner)) {
+    if (node_of(*target.owner).backed != 0 || is_primary(*target.owner)) {
         return clear_bitmap
                    ? refused(code_not_connected,
                              "--clear-bitmap on a used disk is not possible with a Primary",
@@ -209,7 +211,7 @@ static outcome may_start_generation_as_secondary(const volume& target, bool clea
     }
     // A crashed or asynchronous disk may lack writes of its generation, and must not pass for
     // newer.
-    if (!target.has_disk(disk::up_to_date) || target.mesh->position < state::position_origin) {
+    if (!target.has_disk(disk::up_to_date) || state_of(target).position < state::position_origin) {
         return refused(code_not_connected, "this disk may not have the newest data",
                        "give --clear-bitmap while all disks are just created, or promote and "
                        "demote this node first");
@@ -228,11 +230,12 @@ static outcome may_start_generation_as_secondary(const volume& target, bool clea
 // The bitmaps now start at the new generation, so a disk without it needs a full sync. They are
 // cleared only after the superblock has stored that.
 static void clear_bitmaps_when_stored(volume& target, const on_outcome& done) {
-    target.mesh->bases.fill(target.mesh->lineage[0]);
+    state_of(target).bases.fill(state_of(target).lineage[0]);
     finish_when_stored(*target.owner, [&all = *target.owner, number = target.number,
-                                       generation = target.mesh->lineage[0], done](const outcome&) {
+                                       generation = state_of(target).lineage[0],
+                                       done](const outcome&) {
         volume* const found = all.find(number);
-        if (found == nullptr || found->mesh->lineage[0] != generation ||
+        if (found == nullptr || state_of(*found).lineage[0] != generation ||
             !may_start_generation_as_secondary(*found, true).ok) {
             done(outcome_of(verdict::in_transient_state));
             return;
@@ -246,8 +249,8 @@ static void clear_bitmaps_when_stored(volume& target, const on_outcome& done) {
 }
 
 void new_current_uuid(volume& target, bool clear_bitmap, const on_outcome& done) {
-    if (!clear_bitmap && target.mesh->office.service == service::runs &&
-        !target.owner->is_mixed()) {
+    if (!clear_bitmap && state_of(target).office.service == service::runs &&
+        !is_mixed(*target.owner)) {
         start_generation(target, done);
         return;
     }
@@ -271,8 +274,8 @@ void new_current_uuid(volume& target, bool clear_bitmap, const on_outcome& done)
     }
     declare_good(target);
     each_neighbour(target, [](peer_volume& there, const report& said) {
-        there.mesh->skips_sync = there.mesh->may_skip_sync = has_disk(said);
-        if (has_disk(said) && there.peer.all.is_mixed()) {
+        state_of(there).skips_sync = state_of(there).may_skip_sync = has_disk(said);
+        if (has_disk(said) && is_mixed(there.peer.all)) {
             mixed::take_for_equal(there);
         }
         if (has_disk(said)) {
@@ -287,8 +290,9 @@ void resume_io(machinery& all) {
         overrule_fencing(all);
     }
     for (auto& [number, each] : all.volumes) {
-        each->mesh->office.gives_up = each->mesh->office.lacks_data ||
-                                      each->mesh->office.is_unreadable || all.mesh->is_superseded;
+        state_of(*each).office.gives_up = state_of(*each).office.lacks_data ||
+                                          state_of(*each).office.is_unreadable ||
+                                          node_of(all).is_superseded;
     }
     state::own_part next = all.common;
     next.suspended_user = false;

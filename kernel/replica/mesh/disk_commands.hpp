@@ -14,6 +14,7 @@ void invalidate_remote(peer_volume& there, bool reset_bitmap, const on_outcome& 
 void invalidate_requested(peer_volume& from);
 // new-current-uuid --force-resync: this new disk becomes the source of the first sync.
 void force_resync(volume& target, const on_outcome& done);
+outcome force_resync_refusal();
 void new_current_uuid(volume& target, bool clear_bitmap, const on_outcome& done);
 void resume_io(machinery& all);
 

@@ -3,8 +3,8 @@
 #include "kernel/replica/mesh/mesh.hpp"
 #include "kernel/replica/mesh/open_writes.hpp"
 #include "kernel/replica/mesh/pass_on.hpp"
-#include "kernel/replica/mesh/plane.hpp"
 #include "kernel/replica/mesh/records.hpp"
+#include "kernel/replica/mesh/rules.hpp"
 #include "kernel/replica/mesh/sizes.hpp"
 #include "kernel/replica/mesh/terms.hpp"
 
@@ -16,9 +16,17 @@ struct mesh_disks final : disk_rules {
     // Any disk may be attached, because it is not used before it is in sync.
     outcome may_attach(const volume&) const override { return {}; }
 
-    result<> superblock_loaded(volume& target) const override { return open_records(target); }
+    result<format::pair_superblock> decode_superblock(const volume& target,
+                                                      const_byte_span block) const override {
+        const disk_properties& given = target.disk->properties;
+        return format::pair_superblock::decode(block, {given.node_id, given.peer_node_id, true});
+    }
 
-    std::uint64_t size_limits(const volume& target, state::size_facts& facts) const override {
+    result<std::uint64_t> superblock_loaded(volume& target,
+                                            state::size_facts& facts) const override {
+        if (const auto opened = open_records(target); !opened) {
+            return tl::unexpected(opened.error());
+        }
         facts.user = size_at_attach(target);
         // The other disks may have grown without this one.
         facts.peer_disk = is_primary(*target.owner) ? target.size_sectors : 0;
@@ -33,17 +41,17 @@ struct mesh_disks final : disk_rules {
     void bitmap_loaded(volume& target) const override {
         load_records(target);
         // An attempt can fail because another node makes one at the same time.
-        target.mesh->size_attempts_left = target.options.size_sectors != 0 ? 3 : 0;
+        state_of(target).size_attempts_left = target.options.size_sectors != 0 ? 3 : 0;
     }
 
     result<> metadata_stored(volume&, state::attached&) const override { return {}; }
 
     state::verdict enter_service(volume& target, const state::attached& judged) const override {
         const bool is_stale =
-            !target.owner->is_mixed() &&
+            !is_mixed(*target.owner) &&
             (is_left_out(target) ||
              any_neighbour(target, [&target](const peer_volume&, const report& said) {
-                 return kinship_of(said, *target.mesh) == kinship::newer;
+                 return kinship_of(said, state_of(target)) == kinship::newer;
              }));
         set_disk(target, is_stale ? std::min(judged.disk, disk::consistent) : judged.disk);
         return state::verdict::success;

@@ -11,7 +11,7 @@ namespace {
 // Of this disk to the peer's. An Inconsistent disk is behind any other of its generation.
 kinship relation_of_data(const peer_volume& there, const report& said) {
     const volume& target = there.own;
-    const kinship found = kinship_of(*target.mesh, said);
+    const kinship found = kinship_of(state_of(target), said);
     const bool has_data = target.has_disk(disk::outdated);
     if (found == kinship::diverged && has_data && is_complete(said)) {
         return there.peer.handshake.discard_my_data() ? kinship::older : found;
@@ -25,10 +25,10 @@ kinship relation_of_data(const peer_volume& there, const report& said) {
     if (follows(target) != (said.roster != 0)) {
         return follows(target) ? kinship::newer : kinship::older;
     }
-    if (!has_data || follows(target) || target.mesh->position == said.position) {
+    if (!has_data || follows(target) || state_of(target).position == said.position) {
         return kinship::same;
     }
-    return target.mesh->position > said.position ? kinship::newer : kinship::older;
+    return state_of(target).position > said.position ? kinship::newer : kinship::older;
 }
 
 std::string verdict_on(const peer_volume& there, const report& said) {
@@ -42,9 +42,11 @@ std::string verdict_on(const peer_volume& there, const report& said) {
     }
     switch (relation_of_data(there, said)) {
     case kinship::older:
-        return resync("SyncTarget", needs_full_sync(*target.mesh, *target.owner->node_id, said));
+        return resync("SyncTarget",
+                      needs_full_sync(state_of(target), *target.owner->node_id, said));
     case kinship::newer:
-        return resync("SyncSource", needs_full_sync(said, there.peer.node_ids->peer, *target.mesh));
+        return resync("SyncSource",
+                      needs_full_sync(said, there.peer.node_ids->peer, state_of(target)));
     case kinship::diverged:
         return "the disks have diverged. Unless one is unchanged or an after-sb policy decides, "
                "that is a split brain.";
@@ -59,16 +61,16 @@ std::string verdict_on(const peer_volume& there, const report& said) {
 } // namespace
 
 void dry_run_report_received(peer_volume& there, const report& said) {
-    if (!std::exchange(there.mesh->is_dry_run_done, true)) {
+    if (!std::exchange(state_of(there).is_dry_run_done, true)) {
         there.peer.all.log(log_level::notice, there, "Dry run: " + verdict_on(there, said));
         look_again(there.peer.all);
     }
 }
 
 void drive_dry_run(peer& with) {
-    instant& end = with.mesh->dry_run_ends_at;
+    instant& end = state_of(with).dry_run_ends_at;
     end = std::min(end, with.all.now() + deciseconds(with.net.timeout_ds));
-    if (!with.any_volume([](const peer_volume& each) { return !each.mesh->is_dry_run_done; })) {
+    if (!with.any_volume([](const peer_volume& each) { return !state_of(each).is_dry_run_done; })) {
         stand_alone(with, {}, parting::by_command);
     } else if (with.all.now() >= end) {
         stand_alone(with,
@@ -76,7 +78,7 @@ void drive_dry_run(peer& with) {
                     "only.",
                     parting::refused);
     } else {
-        with.all.mesh->alarm.arm_earlier(end);
+        node_of(with.all).alarm.arm_earlier(end);
     }
 }
 

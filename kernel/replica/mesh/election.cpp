@@ -17,43 +17,44 @@ namespace lockstep::replica::mesh {
 using state::verdict;
 
 void back_nobody(machinery& all) {
-    const bool is_leader_lost = all.mesh->leader != nullptr && !all.mesh->leader->mesh->heard;
+    const bool is_leader_lost =
+        node_of(all).leader != nullptr && !state_of(*node_of(all).leader).heard;
     for (auto& [number, each] : all.volumes) {
-        if (!is_leader_lost && (each->mesh->roster.in_step & own_bit(*each)) != 0) {
-            each->mesh->closed_roster = each->mesh->roster.id;
+        if (!is_leader_lost && (state_of(*each).roster.in_step & own_bit(*each)) != 0) {
+            state_of(*each).closed_roster = state_of(*each).roster.id;
         }
         leave_roster(*each);
     }
-    all.mesh->claim = all.mesh->backed = 0;
-    all.mesh->leader = nullptr;
+    node_of(all).claim = node_of(all).backed = 0;
+    node_of(all).leader = nullptr;
     look_again(all);
 }
 
 void choose_leader(machinery& all) {
-    resource_facts& own = *all.mesh;
+    node& own = node_of(all);
     if (own.leader != nullptr &&
-        (!own.leader->mesh->heard || own.leader->mesh->heard->claim != own.backed)) {
-        if (!own.leader->mesh->heard) {
+        (!state_of(*own.leader).heard || state_of(*own.leader).heard->claim != own.backed)) {
+        if (!state_of(*own.leader).heard) {
             keep_granted_lease(*own.leader);
         }
         back_nobody(all);
     }
     for (peer* each : all.peers) {
         // A fencing handler that still runs here could undo what that of the next Primary does.
-        const auto& said = each->mesh->heard;
+        const auto& said = state_of(*each).heard;
         if (own.backed == 0 && !is_primary(all) && said && said->claim != 0 &&
             (said->is_primary || !own.fence.handler_runs) && may_vote_for(all, said->claim)) {
             own.leader = each;
-            own.backed = each->mesh->heard->claim;
+            own.backed = state_of(*each).heard->claim;
             look_again(all);
         }
     }
 }
 
 void finish_when_stored(machinery& all, on_outcome done) {
-    all.mesh->commands.emplace_back([&all, done = std::move(done)] {
-        if (all.mesh->is_due ||
-            any_volume(all, [](const volume& each) { return !each.mesh->told_is_current; })) {
+    node_of(all).commands.emplace_back([&all, done = std::move(done)] {
+        if (node_of(all).is_due ||
+            any_volume(all, [](const volume& each) { return !state_of(each).told_is_current; })) {
             return false;
         }
         all.defer([done] { done({}); });
@@ -74,40 +75,39 @@ static void force_disks(machinery& all) {
         if (each->has_disk() && !reaches_data(*each)) {
             all.log(log_level::warning, *each, "Forced to consider local data as UpToDate!");
             declare_good(*each);
-            each->mesh->office.served = 0;
+            state_of(*each).office.served = 0;
         }
     }
 }
 
 void promote(machinery& all, bool force, on_outcome done) {
-    if (all.forwards()) {
-        if (all.mesh->candidacy) {
-            all.mesh->candidacy->force |= force;
+    if (forwards(all)) {
+        if (node_of(all).candidacy) {
+            node_of(all).candidacy->force |= force;
         }
         finish_when_stored(all, std::move(done));
         return;
     }
     if (is_primary(all)) {
         // A volume that was added has no data yet.
-        if (force && !all.mesh->is_superseded && !all.is_mixed()) {
+        if (force && !node_of(all).is_superseded && !is_mixed(all)) {
             force_disks(all);
         }
         finish_when_stored(all, std::move(done));
         return;
     }
-    if (all.is_mixed() &&
-        any_volume(all, [](const volume& each) { return each.disk == nullptr; })) {
+    if (is_mixed(all) && any_volume(all, [](const volume& each) { return each.disk == nullptr; })) {
         done(mixed::not_with_drbd_9("a Primary without a disk", "promote a host that has one"));
         return;
     }
     begin_candidacy(all);
-    all.mesh->candidacy->force |= force;
-    all.mesh->candidacy->waiting.push_back(std::move(done));
+    node_of(all).candidacy->force |= force;
+    node_of(all).candidacy->waiting.push_back(std::move(done));
 }
 
 void begin_candidacy(machinery& all) {
-    if (!all.mesh->candidacy) {
-        all.mesh->candidacy = {false, all.now(), {}};
+    if (!node_of(all).candidacy) {
+        node_of(all).candidacy = {false, all.now(), {}};
         begin_term(all);
     }
     for (peer* each : all.peers) {
@@ -118,20 +118,21 @@ void begin_candidacy(machinery& all) {
 
 static verdict judge_backing(const machinery& all) {
     if (const peer* const leader = sharing_leader(all)) {
-        return leader->mesh->heard->primary_path == 0 ? verdict::no_quorum
-                                                      : verdict::in_transient_state;
+        return state_of(*leader).heard->primary_path == 0 ? verdict::no_quorum
+                                                          : verdict::in_transient_state;
     }
     const auto is_sole_primary = [](const peer* each) {
-        return each->mesh->heard && each->mesh->heard->forwards && !each->net.allow_two_primaries;
+        return state_of(*each).heard && state_of(*each).heard->forwards &&
+               !each->net.allow_two_primaries;
     };
     if (has_distant_primary(all) ||
-        (!all.forwards() && std::ranges::any_of(all.peers, is_sole_primary))) {
+        (!forwards(all) && std::ranges::any_of(all.peers, is_sole_primary))) {
         return verdict::two_primaries;
     }
-    verdict found = all.mesh->claim != 0 ? verdict::success : verdict::two_primaries;
+    verdict found = node_of(all).claim != 0 ? verdict::success : verdict::two_primaries;
     for (const peer* each : all.peers) {
         if (each->is_connected() && !backs_same(*each)) {
-            if (each->mesh->heard && each->mesh->heard->backed != 0) {
+            if (state_of(*each).heard && state_of(*each).heard->backed != 0) {
                 return verdict::two_primaries;
             }
             found = verdict::in_transient_state;
@@ -142,7 +143,7 @@ static verdict judge_backing(const machinery& all) {
 
 static verdict judge_volume(const volume& target, bool force) {
     const bool is_unsettled =
-        !target.mesh->told_is_current || target.attaching != nullptr || target.removing ||
+        !state_of(target).told_is_current || target.attaching != nullptr || target.removing ||
         any_neighbour(target,
                       [](const peer_volume&, const report& said) { return said.roster != 0; });
     if (is_unsettled) {
@@ -154,7 +155,7 @@ static verdict judge_volume(const volume& target, bool force) {
     if (reaches_data(target) && !target.has_disk(disk::up_to_date) && !has_readable_peer(target)) {
         return verdict::no_up_to_date_disk;
     }
-    return target.mesh->has_quorum || force ? verdict::success : verdict::no_quorum;
+    return state_of(target).has_quorum || force ? verdict::success : verdict::no_quorum;
 }
 
 // A dead node is found out within two pings, first here and then by the others. A disk takes
@@ -171,7 +172,7 @@ instant patience_for(const machinery& all, verdict obstacle) {
 
 static bool has_rival_before_it(const machinery& all) {
     return std::ranges::any_of(all.peers, [&all](const peer* each) {
-        return each->mesh->heard && each->mesh->heard->claim != 0 &&
+        return state_of(*each).heard && state_of(*each).heard->claim != 0 &&
                each->node_ids->peer < all.node_id;
     });
 }
@@ -180,19 +181,20 @@ static void set_role(machinery& all, state::role role) {
     state::own_part next = all.common;
     next.role = role;
     next.suspended_no_data = next.suspended_fencing = false;
-    all.mesh->is_superseded = false;
+    node_of(all).is_superseded = false;
     for (auto& [number, each] : all.volumes) {
-        each->mesh->office = {};
-        each->mesh->forwarded_generation = all.forwards() ? each->mesh->forwarded_generation : 0;
+        state_of(*each).office = {};
+        state_of(*each).forwarded_generation =
+            forwards(all) ? state_of(*each).forwarded_generation : 0;
     }
     set_common(all, next);
-    if (all.forwards()) {
+    if (forwards(all)) {
         take_over_as_leader(all);
     }
 }
 
 void drive_candidacy(machinery& all) {
-    resource_facts& own = *all.mesh;
+    node& own = node_of(all);
     if (!own.candidacy || (own.backed == 0 && !may_vote_for(all, 0))) {
         return;
     }
@@ -220,12 +222,12 @@ void drive_candidacy(machinery& all) {
         own.alarm.arm_earlier(end);
         return;
     }
-    all.forwards() && found != verdict::success ? note_blocked(all, found)
-                                                : end_candidacy(all, found);
+    forwards(all) && found != verdict::success ? note_blocked(all, found)
+                                               : end_candidacy(all, found);
 }
 
 void end_candidacy(machinery& all, verdict found) {
-    resource_facts& own = *all.mesh;
+    node& own = node_of(all);
     const candidacy ended = *std::exchange(own.candidacy, std::nullopt);
     if (found == verdict::success) {
         own.is_being_promoted = true;
@@ -248,9 +250,10 @@ void end_candidacy(machinery& all, verdict found) {
 // Beside DRBD 9 a candidate fences before it asks anybody, and our unfence-peer would undo that.
 // A disk whose size changes is set apart from the others at the end of that, as the Primary's.
 static bool is_needed_in_office(machinery& all) {
-    return all.is_mixed() ? all.mesh->fence.is_unfencing : any_volume(all, [](const volume& each) {
-        return each.resizing && each.move != nullptr;
-    });
+    return is_mixed(all) ? node_of(all).fence.is_unfencing
+                         : any_volume(all, [](const volume& each) {
+                               return each.resizing && each.move != nullptr;
+                           });
 }
 
 static bool step_down(machinery& all, const on_outcome& done) {
@@ -258,7 +261,7 @@ static bool step_down(machinery& all, const on_outcome& done) {
         return false;
     }
     --all.demotions;
-    if (all.is_mixed()) {
+    if (is_mixed(all)) {
         set_role(all, state::role::secondary);
         mixed::finish_demotion(all, done);
     } else {
@@ -285,35 +288,35 @@ void demote(machinery& all, bool force, on_outcome done) {
         done(outcome_of(verdict::device_in_use));
         return;
     }
-    if (all.forwards()) {
+    if (forwards(all)) {
         demote_second_primary(all, force, std::move(done));
         return;
     }
     all.demotion_is_forced = force || (all.demoting() && all.demotion_is_forced);
     ++all.demotions;
     look_again(all);
-    all.wait_idle([&all, done = std::move(done)](bool is_idle) {
+    all.wait_idle(true, [&all, done = std::move(done)](bool is_idle) {
         look_again(all);
         if (!is_idle) {
             --all.demotions;
             done(requests_under_way());
         } else if (!step_down(all, done)) {
-            all.mesh->commands.emplace_back([&all, done] { return step_down(all, done); });
+            node_of(all).commands.emplace_back([&all, done] { return step_down(all, done); });
         }
     });
 }
 
 void supersede(machinery& all) {
-    if (std::exchange(all.mesh->is_superseded, true)) {
+    if (std::exchange(node_of(all).is_superseded, true)) {
         return;
     }
     all.log(log_level::error,
             "another node has newer data: this Primary serves no I/O until it is demoted");
     back_nobody(all);
     for (auto& [number, each] : all.volumes) {
-        each->mesh->office = {};
+        state_of(*each).office = {};
     }
-    if (all.is_mixed()) {
+    if (is_mixed(all)) {
         mixed::leave_peers(all);
     }
     if (all.resource_options.on_suspended_primary_outdated ==

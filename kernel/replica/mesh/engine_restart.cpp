@@ -13,7 +13,7 @@ namespace lockstep::replica::mesh {
 // The previous engine may have sent a generation to its peers that its own disk had not stored.
 static void resume_replica_set(volume& target, std::uint64_t last_generation) {
     machinery& all = *target.owner;
-    volume_facts& own = *target.mesh;
+    volume_facts& own = state_of(target);
     if (!state::is_in(own.lineage, state::identity(last_generation))) {
         own.lineage = state::continued(own.lineage, last_generation);
     }
@@ -30,13 +30,13 @@ static void resume_replica_set(volume& target, std::uint64_t last_generation) {
 }
 
 std::string_view restart_obstacle(const machinery& all) {
-    if (all.is_mixed()) {
+    if (is_mixed(all)) {
         return "that is not supported in a mesh with DRBD 9";
     }
     if (has_other_primary(all)) {
         return "another node is Primary too";
     }
-    if (all.mesh->is_superseded) {
+    if (node_of(all).is_superseded) {
         return "another node has newer data";
     }
     return std::ranges::all_of(all.volumes,
@@ -47,7 +47,7 @@ std::string_view restart_obstacle(const machinery& all) {
 
 void continue_as_primary(machinery& all, const per_peer<recovery_facts>& before) {
     const recovery_facts& first = before.values.front();
-    all.mesh->claim = all.mesh->backed = random_id(all);
+    node_of(all).claim = node_of(all).backed = random_id(all);
     begin_term(all);
     for (peer* each : all.peers) {
         const recovery_facts& known = before[each->id];
@@ -56,13 +56,14 @@ void continue_as_primary(machinery& all, const per_peer<recovery_facts>& before)
         each->each_volume([&](peer_volume& there) {
             const state::volume_state& was = known.states.at(there.number);
             there.state.sync_paused_user = was.sync_paused_user;
-            all.mesh->awaited_peers |= was.connection != connection::standalone ? bit_of(there) : 0;
+            node_of(all).awaited_peers |=
+                was.connection != connection::standalone ? bit_of(there) : 0;
         });
     }
-    all.mesh->restarted_at = all.now();
+    node_of(all).restarted_at = all.now();
     for (auto& [number, each] : all.volumes) {
         resume_replica_set(*each, first.volumes.at(number).generation);
-        each->mesh->office.regains_quorum = first.volumes.at(number).had_quorum;
+        state_of(*each).office.regains_quorum = first.volumes.at(number).had_quorum;
     }
     state::own_part next = all.common;
     next.role = state::role::primary;
@@ -71,7 +72,7 @@ void continue_as_primary(machinery& all, const per_peer<recovery_facts>& before)
 }
 
 bool awaits_reconnects(machinery& all) {
-    resource_facts& own = *all.mesh;
+    node& own = node_of(all);
     node_mask awaited = 0;
     for (const peer* each : all.peers) {
         const node_mask bit =
@@ -92,7 +93,7 @@ bool awaits_reconnects(machinery& all) {
 
 // With quorum-minimum-redundancy, the quorum returns only after the resync.
 bool keeps_quorum_over_restart(volume& target, bool has_votes) {
-    office& ours = target.mesh->office;
+    office& ours = state_of(target).office;
     if (ours.regains_quorum) {
         node_mask disks = own_bit(target);
         each_neighbour(target, [&disks](const peer_volume& there, const report& said) {

@@ -5,13 +5,15 @@
 #include <optional>
 #include <vector>
 
-#include "kernel/replica/io_queue.hpp"
+#include "kernel/replica/api/io_queue.hpp"
+#include "kernel/replica/api/outcome.hpp"
+#include "kernel/replica/api/status.hpp"
+#include "kernel/replica/api/timers.hpp"
+#include "kernel/replica/containers/object_pool.hpp"
+#include "kernel/replica/core/request.hpp"
+#include "kernel/replica/core/state_table.hpp"
+#include "kernel/replica/machinery/machinery.hpp"
 #include "kernel/replica/mesh/drbd9/facts.hpp"
-#include "kernel/replica/object_pool.hpp"
-#include "kernel/replica/outcome.hpp"
-#include "kernel/replica/request.hpp"
-#include "kernel/replica/status.hpp"
-#include "kernel/replica/timers.hpp"
 #include "kernel/state/lineage.hpp"
 #include "kernel/wire/mesh_payloads.hpp"
 
@@ -132,7 +134,6 @@ struct peer_facts {
     // Positions in the stream of our writes, and in that of the peer's.
     std::optional<std::uint64_t> sent_through;
     std::uint64_t acknowledged_through = 0;
-    std::uint64_t received_through = 0;
     std::uint64_t stable_through = 0; // by CONFIRM_STABLE
     std::uint16_t last_volume = 0;    // that was written to
     // The two part, by then at the latest.
@@ -212,8 +213,21 @@ struct fence_facts {
     node_mask unfenced = 0; // of the current ones: unfence-peer was called
 };
 
-struct resource_facts {
-    explicit resource_facts(machinery& all);
+// The mesh's control plane of one resource.
+class node final : public control_plane {
+public:
+    explicit node(machinery& resource);
+
+    bool begin_round(bool is_first) override;
+    bool end_round() override;
+    bool acts_as_primary() const override;
+    void describe(resource_status& status) const override;
+    const char* broken_invariant() const override;
+
+    machinery& all;
+    state_table<volume_facts> volumes;
+    state_table<peer_facts> peers;
+    state_table<peer_volume_facts> peer_volumes;
 
     bool is_due = true; // something has changed
     bool polls = false; // something waits for a disk or a buffer: each event may end that
@@ -249,5 +263,30 @@ struct resource_facts {
     std::size_t marked_writes = 0;
     peer* held_link = nullptr; // the pool is empty
 };
+
+inline node& node_of(const resource_context& all) {
+    return static_cast<node&>(*all.plane);
+}
+
+inline volume_facts& state_of(const volume& target) {
+    return node_of(target.context).volumes[target];
+}
+
+inline peer_facts& state_of(const peer& other) {
+    return node_of(other.context).peers[other];
+}
+
+inline peer_volume_facts& state_of(const peer_volume& there) {
+    return node_of(there.peer.context).peer_volumes[there];
+}
+
+// A further Primary is a Secondary in `common`: see forwarding.hpp.
+inline bool forwards(const machinery& all) {
+    return node_of(all).forwarding.is_primary;
+}
+
+inline bool is_mixed(const machinery& all) {
+    return node_of(all).mixed.has_value();
+}
 
 } // namespace lockstep::replica::mesh

@@ -14,11 +14,11 @@ bool is_newer(const state::lineage& line, const wire::roster& than) {
 
 static bool fits(const volume& target, const wire::roster& offered) {
     const node_mask self = own_bit(target);
-    if ((offered.members() & self) == 0 || is_newer(target.mesh->lineage, offered)) {
+    if ((offered.members() & self) == 0 || is_newer(state_of(target).lineage, offered)) {
         return false;
     }
     if ((offered.witnesses & self) != 0) {
-        return target.mesh->is_witness;
+        return state_of(target).is_witness;
     }
     if (follows(target)) {
         return true;
@@ -27,7 +27,7 @@ static bool fits(const volume& target, const wire::roster& offered) {
         return false;
     }
     if ((offered.in_step & self) != 0) {
-        return target.has_disk(disk::outdated) && have_same_content(*target.mesh, offered);
+        return target.has_disk(disk::outdated) && have_same_content(state_of(target), offered);
     }
     return std::ranges::any_of(target.at,
                                [](const peer_volume* each) { return is_ready_for_writes(*each); });
@@ -39,31 +39,32 @@ void take_roster(volume& target, const wire::roster& offered) {
         leave_roster(target);
         return;
     }
-    target.mesh->roster = offered;
-    target.mesh->lineage = offered.lineage;
-    target.mesh->voters = offered.voters;
-    target.mesh->position = offered.position;
+    state_of(target).roster = offered;
+    state_of(target).lineage = offered.lineage;
+    state_of(target).voters = offered.voters;
+    state_of(target).position = offered.position;
     for (peer_volume* each : target.at) {
-        each->mesh->is_ahead = false;
+        state_of(*each).is_ahead = false;
         // If only the link to the Primary fails, a consistent copy is worth more than a partial
         // one.
-        each->mesh->indirect.keeps_data = true;
+        state_of(*each).indirect.keeps_data = true;
     }
     doubt_recipients(target);
 
     if ((offered.in_step & own_bit(target)) != 0) {
-        target.mesh->was_in_step = true;
+        state_of(target).was_in_step = true;
         set_disk(target, disk::up_to_date);
     }
     end_runs_beside_roster(target);
 }
 
 void roster_received(peer_volume& from, const wire::roster& offered) {
-    from.mesh->roster_seen = offered.id;
-    if (from.peer.all.mesh->leader == &from.peer) {
+    state_of(from).roster_seen = offered.id;
+    if (node_of(from.peer.all).leader == &from.peer) {
         const node_mask self = own_bit(from.own);
-        const bool was_dropped = (from.own.mesh->roster.in_step & ~offered.recipients & self) != 0;
-        from.mesh->is_ahead |=
+        const bool was_dropped =
+            (state_of(from.own).roster.in_step & ~offered.recipients & self) != 0;
+        state_of(from).is_ahead |=
             was_dropped && from.peer.net.on_congestion == options::on_congestion::pull_ahead;
         take_roster(from.own, offered);
     }
@@ -72,7 +73,7 @@ void roster_received(peer_volume& from, const wire::roster& offered) {
 
 // The activity log stops counting for a disk that leaves. Peers may still miss what it has written.
 static void mark_own_open_writes(volume& target) {
-    const auto& stream = target.owner->mesh->stream;
+    const auto& stream = node_of(*target.owner).stream;
     for (app_request* each = stream.front(); each != nullptr && target.has_disk();
          each = stream.after(*each)) {
         if (each->target == &target && each->local != local_part::none) {
@@ -87,8 +88,8 @@ void leave_roster(volume& target) {
     }
     give_up_open_writes(target);
     mark_own_open_writes(target);
-    target.mesh->roster = {};
-    target.mesh->told_is_current = false;
+    state_of(target).roster = {};
+    state_of(target).told_is_current = false;
     end_runs(target);
     look_again(*target.owner);
 }
@@ -96,13 +97,13 @@ void leave_roster(volume& target) {
 void note_stream_broken(machinery& all) {
     for (auto& [number, each] : all.volumes) {
         if (trails(*each)) {
-            each->mesh->position = state::as_trailing(each->mesh->position);
+            state_of(*each).position = state::as_trailing(state_of(*each).position);
         }
     }
 }
 
 void clear_marks_in_step(volume& target) {
-    const node_mask in_step = target.mesh->roster.in_step;
+    const node_mask in_step = state_of(target).roster.in_step;
     for (peer_volume* each : target.at) {
         if ((in_step & own_bit(target)) != 0 && (in_step & bit_of(*each)) != 0) {
             clear_marks(*each);
@@ -111,7 +112,7 @@ void clear_marks_in_step(volume& target) {
 }
 
 void in_step_received(peer_volume& from, const wire::in_step_notice& said) {
-    if (said.roster == from.own.mesh->roster.id) {
+    if (said.roster == state_of(from.own).roster.id) {
         clear_marks_in_step(from.own);
     }
 }

@@ -9,13 +9,13 @@ namespace {
 
 bool is_obsolete(const forwarded_request& one) {
     const peer& from = *one.from;
-    return !from.link.up || from.link.serial != one.link || from.all.mesh->claim != one.claim;
+    return !from.link.up || from.link.serial != one.link || node_of(from.all).claim != one.claim;
 }
 
 void accept_forwarded(peer_volume& from, const wire::forward_request& asked,
                       const buffer_ref& data) {
-    resource_facts& own = *from.peer.all.mesh;
-    if (!from.mesh->grant_sent || from.mesh->grant_sent->claim != own.claim) {
+    node& own = node_of(from.peer.all);
+    if (!state_of(from).grant_sent || state_of(from).grant_sent->claim != own.claim) {
         return; // the peer repeats it when it hears of the demotion
     }
     if (std::cmp_greater_equal(
@@ -61,7 +61,8 @@ void submit_forwarded(machinery& all, forwarded_request& one) {
 // False: the peer must first learn the generation that has the write.
 bool send_forward_reply(const forwarded_request& one) {
     const peer_volume& there = *one.from->find(one.request.volume);
-    if (there.mesh->grant_sent && there.mesh->grant_sent->served != there.own.mesh->office.served) {
+    if (state_of(there).grant_sent &&
+        state_of(there).grant_sent->served != state_of(there.own).office.served) {
         return false;
     }
     const bool has_succeeded = one.now == forwarded_request::stage::succeeded;
@@ -96,21 +97,21 @@ void forwarded_request::io_done(io_request&, int error) {
 
 void send_grants(volume& target) {
     machinery& all = *target.owner;
-    const office& ours = target.mesh->office;
+    const office& ours = state_of(target).office;
     each_neighbour(target, [&](peer_volume& there, const report&) {
-        auto& sent = there.mesh->grant_sent;
+        auto& sent = state_of(there).grant_sent;
         const bool is_due =
-            sent && sent->claim == all.mesh->claim
+            sent && sent->claim == node_of(all).claim
                 ? sent->served != ours.served
                 : there.peer.link.rules.mesh_version >= 3 &&
-                      (there.peer.net.allow_two_primaries || there.peer.mesh->heard->forwards);
+                      (there.peer.net.allow_two_primaries || state_of(there.peer).heard->forwards);
         if (is_due && is_primary(all) && backs_same(there.peer) &&
-            std::ranges::none_of(all.mesh->forwarded,
+            std::ranges::none_of(node_of(all).forwarded,
                                  [&there](const forwarded_request& each) {
                                      return each.from == &there.peer && is_obsolete(each);
                                  }) &&
             can_send(all)) {
-            sent = {all.mesh->claim, ours.served, ours.roster.lineage};
+            sent = {node_of(all).claim, ours.served, ours.roster.lineage};
             there.peer.link.send(channel::data, target.number, wire::command::forward_grant, *sent);
         }
     });
@@ -129,7 +130,7 @@ void forwarded_write_received(peer_volume& from, const wire::data_header& head,
 }
 
 void drive_forwarded(machinery& all) {
-    resource_facts& own = *all.mesh;
+    node& own = node_of(all);
     for (auto next = own.forwarded.begin(); next != own.forwarded.end();) {
         if (const auto each = next++; advance_forwarded(all, *each)) {
             each->request.buffer.reset();

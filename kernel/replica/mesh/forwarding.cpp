@@ -3,7 +3,7 @@
 #include <cerrno>
 #include <cstring>
 
-#include "kernel/replica/digests.hpp"
+#include "kernel/replica/core/integrity/digests.hpp"
 
 namespace lockstep::replica::mesh {
 
@@ -25,7 +25,7 @@ bool fits_window(const forwarding_facts& own, const io_request& next) {
 }
 
 void send_to_leader(peer& leader, io_request& request) {
-    forwarding_facts& own = leader.all.mesh->forwarding;
+    forwarding_facts& own = node_of(leader.all).forwarding;
     own.sent.push_back({&request, ++own.last_id});
     if (request.op == io_request::operation::write) {
         send_forward_data(leader, request, own.last_id);
@@ -45,7 +45,7 @@ void take_back_sent(forwarding_facts& own) {
 }
 
 bool fails_forwarding(const volume& target) {
-    const forwarding_facts& own = target.owner->mesh->forwarding;
+    const forwarding_facts& own = node_of(*target.owner).forwarding;
     const options::resource_options& wanted = target.owner->resource_options;
     const auto policy = wanted.quorum != options::node_count::off ? wanted.on_no_quorum
                                                                   : wanted.on_no_data_accessible;
@@ -66,31 +66,31 @@ io_request* take_sent(forwarding_facts& own, std::uint64_t id) {
 } // namespace
 
 peer* sharing_leader(const machinery& all) {
-    peer* const leader = all.mesh->leader;
-    return leader != nullptr && leader->net.allow_two_primaries && leader->mesh->heard &&
-                   leader->mesh->heard->is_primary
+    peer* const leader = node_of(all).leader;
+    return leader != nullptr && leader->net.allow_two_primaries && state_of(*leader).heard &&
+                   state_of(*leader).heard->is_primary
                ? leader
                : nullptr;
 }
 
 void forward(machinery& all, io_request& request) {
-    all.mesh->forwarding.waiting.push(request);
+    node_of(all).forwarding.waiting.push(request);
 }
 
 bool has_grant(const volume& target) {
-    const peer* const leader = target.owner->mesh->leader;
+    const peer* const leader = node_of(*target.owner).leader;
     if (leader == nullptr) {
         return false;
     }
-    const auto& grant = leader->find(target.number)->mesh->grant_received;
-    return grant && grant->claim == target.owner->mesh->backed &&
-           (grant->served != 0 || target.mesh->forwarded_generation == 0);
+    const auto& grant = state_of(leader->of(target)).grant_received;
+    return grant && grant->claim == node_of(*target.owner).backed &&
+           (grant->served != 0 || state_of(target).forwarded_generation == 0);
 }
 
 void drive_forwarding(machinery& all) {
-    forwarding_facts& own = all.mesh->forwarding;
-    peer* const leader = all.mesh->leader;
-    if (const std::pair now(all.mesh->backed, leader != nullptr ? leader->link.serial : 0);
+    forwarding_facts& own = node_of(all).forwarding;
+    peer* const leader = node_of(all).leader;
+    if (const std::pair now(node_of(all).backed, leader != nullptr ? leader->link.serial : 0);
         std::exchange(own.sent_to, now) != now) {
         take_back_sent(own);
     }
@@ -117,11 +117,11 @@ void drive_forwarding(machinery& all) {
 }
 
 void fail_forwarded(machinery& all) {
-    forwarding_facts& own = all.mesh->forwarding;
+    forwarding_facts& own = node_of(all).forwarding;
     // The next grant then waits for the end of these requests at the leader.
-    if (!own.sent.empty() && all.mesh->leader != nullptr) {
-        all.mesh->leader->drop_link(connection::network_failure,
-                                    "forwarded requests were given up");
+    if (!own.sent.empty() && node_of(all).leader != nullptr) {
+        node_of(all).leader->drop_link(connection::network_failure,
+                                       "forwarded requests were given up");
     }
     take_back_sent(own);
     own.waiting.take_if([&all](io_request& request) {
@@ -131,21 +131,21 @@ void fail_forwarded(machinery& all) {
 }
 
 bool has_forwarded_writes(const volume& target, const state::lineage& line) {
-    const state::lineage own{target.mesh->forwarded_generation};
+    const state::lineage own{state_of(target).forwarded_generation};
     return own[0] == 0 || state::is_in(line, own[0]) ||
            state::kinship_of({line, {}}, {own, {}}) == kinship::newer;
 }
 
 void grant_received(peer_volume& from, const wire::forward_grant& grant) {
     machinery& all = from.peer.all;
-    from.mesh->grant_received = grant;
+    state_of(from).grant_received = grant;
     look_again(all);
-    if (!all.forwards() || grant.served == 0) {
+    if (!forwards(all) || grant.served == 0) {
         return;
     }
     if (has_forwarded_writes(from.own, grant.lineage)) {
-        from.own.mesh->forwarded_generation = grant.served;
-    } else if (!std::exchange(all.mesh->forwarding.has_lost_data, true)) {
+        state_of(from.own).forwarded_generation = grant.served;
+    } else if (!std::exchange(node_of(all).forwarding.has_lost_data, true)) {
         all.log(log_level::error, from,
                 "The other Primary lacks writes of this node, so I/O fails here until a demotion");
         all.world.changed();
@@ -153,14 +153,14 @@ void grant_received(peer_volume& from, const wire::forward_grant& grant) {
 }
 
 void forward_reply_received(peer_volume& from, const wire::forward_reply& reply) {
-    if (io_request* const request = take_sent(from.peer.all.mesh->forwarding, reply.id)) {
+    if (io_request* const request = take_sent(node_of(from.peer.all).forwarding, reply.id)) {
         from.peer.all.end_io(
             *request, reply.has_succeeded && request->op != io_request::operation::read ? 0 : EIO);
     }
 }
 
 void read_data_received(peer_volume& from, std::uint64_t id, const buffer_ref& data) {
-    if (io_request* const request = take_sent(from.peer.all.mesh->forwarding, id)) {
+    if (io_request* const request = take_sent(node_of(from.peer.all).forwarding, id)) {
         const bool fits =
             request->op == io_request::operation::read && request->size == data.size();
         if (fits) {

@@ -13,12 +13,12 @@ bool is_subset(node_mask part, node_mask whole) {
 
 // In the DRBD 9 protocol, two-phase commits take the place of these votes.
 const char* broken_vote_invariant(const machinery& resource) {
-    const resource_facts& own = *resource.mesh;
+    const node& own = node_of(resource);
     if ((own.leader != nullptr) != (own.backed != 0 && own.claim == 0)) {
         return "A node has a leader exactly while it votes for another node.";
     }
     if (own.leader != nullptr &&
-        (!own.leader->mesh->heard || own.leader->mesh->heard->claim != own.backed)) {
+        (!state_of(*own.leader).heard || state_of(*own.leader).heard->claim != own.backed)) {
         return "A vote ends with the candidacy for which it was given, or with the connection.";
     }
     if (is_primary(resource) && !own.is_superseded && own.claim == 0) {
@@ -32,7 +32,7 @@ const char* broken_vote_invariant(const machinery& resource) {
 
 const char* broken_leader_invariant(const volume& target) {
     const machinery& resource = *target.owner;
-    const office& leader = target.mesh->office;
+    const office& leader = state_of(target).office;
     const wire::roster& set = leader.roster;
     if (!is_subset(set.in_step, set.recipients)) {
         return "Each disk that is in sync receives the writes.";
@@ -43,14 +43,14 @@ const char* broken_leader_invariant(const volume& target) {
     if (!is_subset(leader.dropped, set.members())) {
         return "Only a member of the replica set can be dropped from it.";
     }
-    if ((!is_primary(resource) || resource.mesh->is_superseded) &&
+    if ((!is_primary(resource) || node_of(resource).is_superseded) &&
         (set.members() != 0 || leader.service == service::runs)) {
         return "Only a current Primary has a replica set and runs requests.";
     }
     if (leader.service != service::runs) {
         return nullptr;
     }
-    if (!target.mesh->has_quorum) {
+    if (!state_of(target).has_quorum) {
         return "Requests run only with quorum.";
     }
     if (set.in_step == 0) {
@@ -66,9 +66,9 @@ const char* broken_leader_invariant(const volume& target) {
 }
 
 const char* broken_member_invariant(const volume& target) {
-    const volume_facts& own = *target.mesh;
+    const volume_facts& own = state_of(target);
     const node_mask self = own_bit(target);
-    if (target.owner->mesh->backed == 0) {
+    if (node_of(*target.owner).backed == 0) {
         return "A member of a replica set votes for its Primary.";
     }
     if ((own.roster.members() & self) == 0) {
@@ -90,7 +90,7 @@ const char* broken_resync_invariant(const volume& target) {
     unsigned sources = 0;
     for (const peer_volume* each : target.at) {
         const connection now = each->state.connection;
-        if (each->mesh->heard && !each->peer.link.up) {
+        if (state_of(*each).heard && !each->peer.link.up) {
             return "A peer's report is forgotten with its connection.";
         }
         if (now > connection::connected && now < connection::ahead && !target.has_disk()) {
@@ -110,7 +110,7 @@ const char* broken_resync_invariant(const volume& target) {
 } // namespace
 
 const char* broken_role_invariant(const machinery& resource) {
-    const resource_facts& own = *resource.mesh;
+    const node& own = node_of(resource);
     if (own.claim != 0 && own.claim != own.backed) {
         return "A node that asks for votes gives its own to nobody else.";
     }
@@ -120,14 +120,14 @@ const char* broken_role_invariant(const machinery& resource) {
     if (own.is_superseded && own.backed != 0) {
         return "A superseded Primary takes no part in elections.";
     }
-    if (is_primary(resource) && resource.forwards()) {
+    if (is_primary(resource) && forwards(resource)) {
         return "The leader does not forward its requests.";
     }
     return nullptr;
 }
 
 const char* broken_invariant(const machinery& resource) {
-    const resource_facts& own = *resource.mesh;
+    const node& own = node_of(resource);
     if (own.is_due) {
         return "An event ends only after the node has acted on all its changes.";
     }
@@ -137,7 +137,7 @@ const char* broken_invariant(const machinery& resource) {
     if (is_primary(resource) && (own.candidacy || own.leader != nullptr)) {
         return "A Primary is neither a candidate nor a follower.";
     }
-    const bool is_native = !resource.is_mixed();
+    const bool is_native = !is_mixed(resource);
     const char* broken = broken_role_invariant(resource);
     if (broken == nullptr && is_native) {
         broken = broken_vote_invariant(resource);

@@ -28,13 +28,14 @@ struct backer {
 };
 
 backer backer_at(const peer_volume& there) {
-    return {bit_of(there), *there.mesh->heard,
-            there.mesh->heard->to_you.roster_seen == there.mesh->roster_sent, there.is_client};
+    return {bit_of(there), *state_of(there).heard,
+            state_of(there).heard->to_you.roster_seen == state_of(there).roster_sent,
+            there.is_client};
 }
 
 template <class Use>
 void each_backer(const volume& target, Use use) {
-    const volume_facts& own = *target.mesh;
+    const volume_facts& own = state_of(target);
     use(backer{own_bit(target), own.told,
                own.told_is_current && own.told.to_you.roster_seen == own.own_roster_seen,
                target.is_client});
@@ -48,22 +49,22 @@ void each_backer(const volume& target, Use use) {
 node_mask confirmed_of(const volume& target) {
     node_mask nodes = 0;
     each_backer(target, [&](const backer& each) {
-        nodes |= each.said.roster == target.mesh->office.roster.id ? each.bit : 0;
+        nodes |= each.said.roster == state_of(target).office.roster.id ? each.bit : 0;
     });
-    return nodes & target.mesh->office.roster.members();
+    return nodes & state_of(target).office.roster.members();
 }
 
 state::votes votes_of(const volume& target) {
-    return count_votes(target, target.mesh->office.roster.members(),
-                       target.mesh->office.roster.in_step);
+    return count_votes(target, state_of(target).office.roster.members(),
+                       state_of(target).office.roster.in_step);
 }
 
 // Its last report answers a roster that had it as member.
 node_mask invited_of(const volume& target) {
     node_mask nodes =
-        target.mesh->own_roster_seen == target.mesh->office.roster.id ? own_bit(target) : 0;
+        state_of(target).own_roster_seen == state_of(target).office.roster.id ? own_bit(target) : 0;
     for (const peer_volume* each : target.at) {
-        nodes |= each->mesh->was_invited ? bit_of(*each) : 0;
+        nodes |= state_of(*each).was_invited ? bit_of(*each) : 0;
     }
     return nodes;
 }
@@ -78,7 +79,7 @@ void keep_members(const volume& target, wire::roster& next) {
         next.in_step |=
             each.said.roster == next.id && is_complete(each.said) ? each.bit & next.recipients : 0;
     });
-    kept &= ~target.mesh->office.dropped;
+    kept &= ~state_of(target).office.dropped;
     next.recipients &= kept;
     next.in_step &= kept;
     next.witnesses &= kept;
@@ -88,7 +89,7 @@ void keep_members(const volume& target, wire::roster& next) {
 void invite(const volume& target, wire::roster& next) {
     const auto each_outsider = [&](auto use) {
         each_backer(target, [&](const backer& each) {
-            if ((target.mesh->office.roster.members() & each.bit) == 0 && each.has_answered &&
+            if ((state_of(target).office.roster.members() & each.bit) == 0 && each.has_answered &&
                 each.said.roster == 0 && !is_newer(each.said.lineage, next)) {
                 use(each);
             }
@@ -109,7 +110,7 @@ void invite(const volume& target, wire::roster& next) {
 
 // The users of the device must find what they were told is written.
 bool has_all_that_was_served(const volume& target, const report& said) {
-    const office& ours = target.mesh->office;
+    const office& ours = state_of(target).office;
     if (ours.served != 0 && ours.roster.lineage[0] == 0) { // by the leader before this one
         return has_forwarded_writes(target, said.lineage) && !state::is_trailing(said.position);
     }
@@ -124,11 +125,12 @@ bool has_all_that_was_served(const volume& target, const report& said) {
 
 // With no disk in step: the best one there is.
 void find_data(volume& target, wire::roster& next) {
-    office& ours = target.mesh->office;
+    office& ours = state_of(target).office;
     const report* best = nullptr;
     // A peer skips the first sync only from a disk that is in no replica set.
-    bool is_open = any_neighbour(
-        target, [](const peer_volume& there, const report&) { return there.mesh->may_skip_sync; });
+    bool is_open = any_neighbour(target, [](const peer_volume& there, const report&) {
+        return state_of(there).may_skip_sync;
+    });
     each_backer(target, [&](const backer& each) {
         is_open |= !each.has_answered || each.said.roster != 0;
         if (!each.is_client && disk_of(each.said) >= disk::consistent &&
@@ -172,8 +174,8 @@ bool may_make_generation(const volume& target) {
 
 void make_generation(volume& target, wire::roster& next) {
     machinery& all = *target.owner;
-    office& ours = target.mesh->office;
-    const bool is_counted = !std::exchange(target.mesh->voters_were_removed, false) &&
+    office& ours = state_of(target).office;
+    const bool is_counted = !std::exchange(state_of(target).voters_were_removed, false) &&
                             !is_blank(next.lineage) &&
                             state::is_exclusive(votes_of(target), all.resource_options.quorum);
     const std::uint64_t random = all.world.random_number();
@@ -194,7 +196,7 @@ void make_generation(volume& target, wire::roster& next) {
 }
 
 wire::roster next_roster(volume& target) {
-    office& ours = target.mesh->office;
+    office& ours = state_of(target).office;
     wire::roster next = ours.roster;
     keep_members(target, next);
     if ((ours.roster.recipients & ~next.recipients) != 0) {
@@ -225,26 +227,27 @@ wire::roster next_roster(volume& target) {
 // A generation goes to disks with all data first: known only to others, it would outdate them all.
 void send_roster(volume& target) {
     machinery& all = *target.owner;
-    office& ours = target.mesh->office;
+    office& ours = state_of(target).office;
     const wire::roster& roster = ours.roster;
     const node_mask confirmed = confirmed_of(target);
     node_mask waiting = (confirmed & roster.in_step) != 0 ? 0 : roster.members() & ~roster.in_step;
     // After a restart a tie-breaker must find what it has confirmed on any majority of the disks.
     waiting |= (roster.recipients & ~confirmed) != 0 ? roster.witnesses : 0;
-    if (roster.id != 0 && target.mesh->own_roster_seen != roster.id &&
+    if (roster.id != 0 && state_of(target).own_roster_seen != roster.id &&
         (waiting & own_bit(target)) == 0) {
-        target.mesh->own_roster_seen = roster.id;
+        state_of(target).own_roster_seen = roster.id;
         take_roster(target, roster);
     }
     each_neighbour(target, [&](peer_volume& there, const report&) {
         const bool is_member = (roster.members() & bit_of(there)) != 0;
         // A node that had left as Outdated is none by our superblock, before it can catch up.
-        const bool may_hear = there.mesh->was_invited ||
-                              (is_member && target.mesh->told_is_current && !all.mesh->is_due);
-        if (roster.id != 0 && there.mesh->roster_sent != roster.id && may_hear &&
+        const bool may_hear =
+            state_of(there).was_invited ||
+            (is_member && state_of(target).told_is_current && !node_of(all).is_due);
+        if (roster.id != 0 && state_of(there).roster_sent != roster.id && may_hear &&
             (waiting & bit_of(there)) == 0 && can_send(all)) {
-            there.mesh->roster_sent = roster.id;
-            there.mesh->was_invited = is_member;
+            state_of(there).roster_sent = roster.id;
+            state_of(there).was_invited = is_member;
             ours.asked_at = all.now();
             there.peer.transfers.hurry();
             there.peer.link.send(channel::data, target.number, wire::command::roster, roster);
@@ -255,7 +258,7 @@ void send_roster(volume& target) {
 // Until such a disk has stored that it is Outdated, it could be promoted after a crash of this
 // node.
 void update_outdating(volume& target, const wire::roster& next) {
-    office& ours = target.mesh->office;
+    office& ours = state_of(target).office;
     node_mask promotable = 0;
     each_neighbour(target, [&promotable](const peer_volume& there, const report& said) {
         promotable |= backs_same(there.peer) && disk_of(said) > disk::outdated ? bit_of(there) : 0;
@@ -266,7 +269,7 @@ void update_outdating(volume& target, const wire::roster& next) {
 void drop_silent_members(volume& target) {
     each_neighbour(target, [&target](peer_volume& there, const report&) {
         const options::net_options& net = there.peer.net;
-        const office& ours = target.mesh->office;
+        const office& ours = state_of(target).office;
         const bool owes_outdate = (ours.outdating & bit_of(there)) != 0 &&
                                   ours.generations_owed == 0 && is_confirmed(target);
         if ((backer_at(there).has_answered && !owes_outdate) || net.ko_count == 0) {
@@ -277,7 +280,7 @@ void drop_silent_members(volume& target) {
             drop_link(there.peer, connection::timeout,
                       "its metadata were not stored within timeout x ko-count");
         } else {
-            target.owner->mesh->alarm.arm_earlier(end);
+            node_of(*target.owner).alarm.arm_earlier(end);
         }
     });
 }
@@ -288,29 +291,29 @@ bool is_unreadable(const volume& target) {
     for (const peer_volume* each : target.at) {
         readable |= each->serves_reads ? bit_of(*each) : 0;
     }
-    const node_mask in_sync = target.mesh->office.roster.in_step;
+    const node_mask in_sync = state_of(target).office.roster.in_step;
     return in_sync != 0 && (in_sync & readable) == 0;
 }
 
 service service_of(const volume& target) {
     const machinery& all = *target.owner;
-    const office& ours = target.mesh->office;
+    const office& ours = state_of(target).office;
     const options::resource_options& wanted = all.resource_options;
-    const bool gives_up = all.demoting() && (all.demotion_is_forced || all.mesh->is_superseded);
+    const bool gives_up = all.demoting() && (all.demotion_is_forced || node_of(all).is_superseded);
     const auto by = [gives_up](options::on_no_data policy) {
         return gives_up || policy == options::on_no_data::io_error ? service::fails
                                                                    : service::waits;
     };
-    if (all.mesh->is_superseded &&
+    if (node_of(all).is_superseded &&
         wanted.on_suspended_primary_outdated == options::on_outdated_primary::force_secondary) {
         return service::fails;
     }
-    if (!target.mesh->has_quorum) {
+    if (!state_of(target).has_quorum) {
         const bool is_passing =
-            all.is_mixed() && !all.mesh->is_superseded && mixed::expects_peer(*target.owner);
+            is_mixed(all) && !node_of(all).is_superseded && mixed::expects_peer(*target.owner);
         return by(is_passing ? options::on_no_data::suspend_io : wanted.on_no_quorum);
     }
-    if (ours.lacks_data || ours.is_unreadable || all.mesh->is_superseded) {
+    if (ours.lacks_data || ours.is_unreadable || node_of(all).is_superseded) {
         return ours.gives_up ? service::fails : by(wanted.on_no_data_accessible);
     }
     const bool has_copies = wanted.quorum == options::node_count::off ||
@@ -329,16 +332,16 @@ bool members_have_quorum(const volume& target) {
 }
 
 bool is_confirmed(const volume& target) {
-    if (target.owner->is_mixed()) {
+    if (is_mixed(*target.owner)) {
         return mixed::is_confirmed(target);
     }
-    const office& ours = target.mesh->office;
+    const office& ours = state_of(target).office;
     return ours.roster.in_step != 0 && ours.dropped == 0 &&
            confirmed_of(target) == ours.roster.members();
 }
 
 void drop_member(volume& target, node_mask node) {
-    office& ours = target.mesh->office;
+    office& ours = state_of(target).office;
     if ((ours.roster.members() & node) != 0) {
         ours.dropped |= node;
         ours.service = service::waits;
@@ -352,7 +355,7 @@ void announce_protocol(peer& to) {
         return;
     }
     for (auto& [number, each] : to.all.volumes) {
-        office& ours = each->mesh->office;
+        office& ours = state_of(*each).office;
         ours.generations_owed = std::max(ours.generations_owed, 1U);
         ours.service = ours.service == service::runs ? service::waits : ours.service;
     }
@@ -377,8 +380,8 @@ void log_replica_set(const volume& target, const wire::roster& next) {
 
 void lead(volume& target) {
     machinery& all = *target.owner;
-    office& ours = target.mesh->office;
-    if (!is_primary(all) || all.mesh->is_superseded) {
+    office& ours = state_of(target).office;
+    if (!is_primary(all) || node_of(all).is_superseded) {
         return;
     }
     for (peer* each : all.peers) {
@@ -395,7 +398,7 @@ void lead(volume& target) {
         ours.dropped = 0;
         ours.asked_at = all.now();
         ours.service = service::waits;
-        target.mesh->left_outdated &= ~next.recipients;
+        state_of(target).left_outdated &= ~next.recipients;
         look_again(all);
         all.world.changed(); // restart_obstacle() depends on the replica set
     }
@@ -410,9 +413,9 @@ void decide_service(machinery& all) {
     state::own_part common = all.common;
     common.suspended_no_data = false;
     for (auto& [number, each] : all.volumes) {
-        office& ours = each->mesh->office;
+        office& ours = state_of(*each).office;
         ours.is_unreadable = is_unreadable(*each);
-        ours.gives_up &= ours.is_unreadable || ours.lacks_data || all.mesh->is_superseded;
+        ours.gives_up &= ours.is_unreadable || ours.lacks_data || node_of(all).is_superseded;
         const service next = service_of(*each);
         if (std::exchange(ours.service, next) != next) {
             all.writes.state_moved(*each);
@@ -424,44 +427,45 @@ void decide_service(machinery& all) {
             note_sole_copy(*each);
         }
         common.suspended_no_data |= ((ours.lacks_data && ours.served != 0) || ours.is_unreadable ||
-                                     all.mesh->is_superseded) &&
-                                    next == service::waits && each->mesh->has_quorum;
+                                     node_of(all).is_superseded) &&
+                                    next == service::waits && state_of(*each).has_quorum;
     }
     common.suspended_fencing = is_frozen_by_fencing(all);
     set_common(all, common);
 }
 
 bool is_newer_than_office(const volume& target, const report& said) {
-    const wire::roster& roster = target.mesh->office.roster;
+    const wire::roster& roster = state_of(target).office.roster;
     return roster.lineage[0] != 0 && is_newer(said.lineage, roster);
 }
 
 // A node that has just connected does not know yet that it is behind, and a Primary without a disk
 // has no generation of its own to show it.
 disk peer_disk_of(const peer_volume& there, const report& said) {
-    const wire::roster& roster = there.own.mesh->office.roster;
+    const wire::roster& roster = state_of(there.own).office.roster;
     const bool is_behind = is_primary(there.peer.all) && roster.in_step != 0 &&
                            (roster.recipients & bit_of(there)) == 0 &&
                            roster.lineage[0] != said.lineage[0] && !is_newer(said.lineage, roster);
     const bool is_older = said.roster == 0 &&
-                          (there.own.mesh->roster.in_step & bit_of(there)) == 0 &&
-                          kinship_of(*there.own.mesh, said) == kinship::newer;
+                          (state_of(there.own).roster.in_step & bit_of(there)) == 0 &&
+                          kinship_of(state_of(there.own), said) == kinship::newer;
     return is_behind || is_older ? std::min(disk_of(said), disk::consistent) : disk_of(said);
 }
 
 bool is_left_out(const peer_volume& there) {
-    const node_mask in_step = there.own.mesh->office.roster.in_step;
-    return in_step != 0 && (in_step & bit_of(there)) == 0 && there.mesh->heard &&
-           backs_same(there.peer) && has_disk(*there.mesh->heard) &&
-           backer_at(there).has_answered && !is_newer_than_office(there.own, *there.mesh->heard);
+    const node_mask in_step = state_of(there.own).office.roster.in_step;
+    return in_step != 0 && (in_step & bit_of(there)) == 0 && state_of(there).heard &&
+           backs_same(there.peer) && has_disk(*state_of(there).heard) &&
+           backer_at(there).has_answered &&
+           !is_newer_than_office(there.own, *state_of(there).heard);
 }
 
 bool is_left_out(const volume& target) {
-    if (const peer* const leader = target.owner->mesh->leader) {
-        const auto& said = leader->find(target.number)->mesh->heard;
+    if (const peer* const leader = node_of(*target.owner).leader) {
+        const auto& said = state_of(leader->of(target)).heard;
         return said && said->to_you.is_left_out;
     }
-    const wire::roster& roster = target.mesh->office.roster;
+    const wire::roster& roster = state_of(target).office.roster;
     return roster.in_step != 0 && (roster.in_step & own_bit(target)) == 0;
 }
 

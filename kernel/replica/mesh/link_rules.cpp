@@ -1,6 +1,8 @@
 // The connections of a mesh, and the packets that only a mesh handles.
 #include <fmt/format.h>
 
+#include "kernel/replica/core/peer/arrival.hpp"
+#include "kernel/replica/mesh/drbd9/busy_source.hpp"
 #include "kernel/replica/mesh/drbd9/hearing.hpp"
 #include "kernel/replica/mesh/drbd9/meeting.hpp"
 #include "kernel/replica/mesh/drbd9/mixed.hpp"
@@ -11,11 +13,10 @@
 #include "kernel/replica/mesh/leader.hpp"
 #include "kernel/replica/mesh/links.hpp"
 #include "kernel/replica/mesh/open_writes.hpp"
-#include "kernel/replica/mesh/plane.hpp"
 #include "kernel/replica/mesh/reports.hpp"
 #include "kernel/replica/mesh/resize.hpp"
+#include "kernel/replica/mesh/rules.hpp"
 #include "kernel/replica/mesh/terms.hpp"
-#include "kernel/replica/peer/arrival.hpp"
 
 namespace lockstep::replica::mesh {
 
@@ -52,7 +53,7 @@ bool mesh_packet_received(const arrival& packet) {
         return packet.for_volume(forward_reply_received);
     case command::dagtag:
         return packet.as<wire::dagtag>(
-            [&](const auto& said) { from.mesh->received_through = said.position; });
+            [&](const auto& said) { from.writes.stream_position = said.position; });
     case command::peer_ack:
         return packet.as<wire::peer_ack>([&](const auto& said) { peer_ack_received(from, said); });
     default:
@@ -70,7 +71,7 @@ void switch_to_drbd_9_for(peer& other) {
 
 struct mesh_links final : link_rules {
     std::uint64_t offered_rules(const peer& to) const override {
-        return rule_is_mesh | (to.all.is_mixed() ? rule_is_mixed : 0);
+        return rule_is_mesh | (is_mixed(to.all) ? rule_is_mixed : 0);
     }
 
     // If the two nodes use different protocols, one of them switches and reconnects.
@@ -80,6 +81,8 @@ struct mesh_links final : link_rules {
                 each.counters.sent_sectors = each.counters.received_sectors = 0;
             });
         }
+        with.link.rules.repeats_runs = true;
+        with.link.resolve_conflicts = false; // the leader orders all writes
         handshake& shake = with.handshake;
         shake.enter(handshake_phase::idle);
         const bool peer_is_ready =
@@ -88,7 +91,7 @@ struct mesh_links final : link_rules {
                 : with.link.rules.is_mesh;
         if (with.is_numbered() && shake.is_tentative()) {
             with.disconnect_at_once(mixed::not_with_drbd_9("--tentative", {}).text);
-        } else if (with.is_numbered() && !with.all.is_mixed()) {
+        } else if (with.is_numbered() && !is_mixed(with.all)) {
             with.all.defer([&with] { switch_to_drbd_9_for(with); });
         } else if (peer_is_ready) {
             shake.enter(handshake_phase::parameters);
@@ -100,19 +103,27 @@ struct mesh_links final : link_rules {
 
     void net_options_changed(peer& with) const override {
         announce_protocol(with);
-        with.all.mesh->is_due |= with.net.allow_two_primaries; // a grant may be due
+        node_of(with.all).is_due |= with.net.allow_two_primaries; // a grant may be due
     }
 
-    void forwarded_data_received(peer_volume& from, const wire::data_header& head,
-                                 const buffer_ref& data) const override {
-        head.flags == wire::forward_flag_reply ? read_data_received(from, head.block_id, data)
-                                               : forwarded_write_received(from, head, data);
+    bool data_received(peer_volume& from, command code, const wire::data_header& head,
+                       buffer_ref& data) const override {
+        if (code == command::forward_data) {
+            head.flags == wire::forward_flag_reply ? read_data_received(from, head.block_id, data)
+                                                   : forwarded_write_received(from, head, data);
+            return true;
+        }
+        return is_mixed(from.peer.all) && mixed::substitute_received(from, code, head, data);
+    }
+
+    std::string log_prefix(const peer& about) const override {
+        return about.node_ids ? about.label() + ": " : "";
     }
 
     bool packet_received(peer& from, channel, const wire::header& head,
                          const_byte_span payload) const override {
         return !from.handshake.before_parameters() &&
-               ((from.all.is_mixed() && mixed::packet_received(from, head, payload)) ||
+               ((is_mixed(from.all) && mixed::packet_received(from, head, payload)) ||
                 mesh_packet_received({from, head, payload}));
     }
 

@@ -9,7 +9,7 @@ namespace {
 
 bool quorum_depends_on_size(const machinery& all) {
     const options::node_count quorum = all.resource_options.quorum;
-    return !all.is_mixed() &&
+    return !is_mixed(all) &&
            (quorum == options::node_count::majority || quorum == options::node_count::all);
 }
 
@@ -35,8 +35,9 @@ configured_nodes configured_for(const volume& target) {
         disks |= target.has_disk() ? 0 : bit_of(*each);
         voteless |= each->has_no_vote ? bit_of(*each) : 0;
         // As in DRBD 9, only the peers of a node are given that option.
-        voteless |=
-            each->mesh->heard && each->mesh->heard->to_you.has_no_vote ? own_bit(target) : 0;
+        voteless |= state_of(*each).heard && state_of(*each).heard->to_you.has_no_vote
+                        ? own_bit(target)
+                        : 0;
     }
     return {disks & ~clients, clients & ~voteless};
 }
@@ -45,10 +46,10 @@ wire::voter_sets voters_in_force(const volume& target) {
     if (!quorum_depends_on_size(*target.owner)) {
         return {};
     }
-    if (target.mesh->office.roster.lineage[0] != 0) {
-        return target.mesh->office.roster.voters;
+    if (state_of(target).office.roster.lineage[0] != 0) {
+        return state_of(target).office.roster.voters;
     }
-    const report* newest = &target.mesh->told;
+    const report* newest = &state_of(target).told;
     each_neighbour(target, [&newest](const peer_volume&, const report& said) {
         const kinship found = kinship_of(said, *newest);
         if (found == kinship::newer || (found == kinship::same && !has_disk(*newest))) {
@@ -59,7 +60,7 @@ wire::voter_sets voters_in_force(const volume& target) {
 }
 
 wire::voter_sets next_voters(const volume& target) {
-    const office& ours = target.mesh->office;
+    const office& ours = state_of(target).office;
     const wire::voter_sets now = ours.roster.voters;
     const node_mask configured = configured_for(target).all();
     if (!can_store_voters(target)) {
@@ -79,17 +80,17 @@ wire::voter_sets next_voters(const volume& target) {
 }
 
 void admit_without_primary(volume& target) {
-    if (target.owner->mesh->backed != 0 || !target.has_disk(disk::up_to_date) ||
-        !target.mesh->told_is_current || !can_store_voters(target)) {
+    if (node_of(*target.owner).backed != 0 || !target.has_disk(disk::up_to_date) ||
+        !state_of(target).told_is_current || !can_store_voters(target)) {
         return;
     }
-    wire::voter_sets& own = target.mesh->voters;
+    wire::voter_sets& own = state_of(target).voters;
     const node_mask configured = configured_for(target).all();
     node_mask ready = own_bit(target);
     bool all_have_next = true;
     each_neighbour(target, [&](const peer_volume& there, const report& said) {
         const bool is_current = there.is_client ? said.is_witness : is_equal(there);
-        ready |= is_current && there.peer.mesh->heard->backed == 0 ? bit_of(there) : 0;
+        ready |= is_current && state_of(there.peer).heard->backed == 0 ? bit_of(there) : 0;
         all_have_next &= there.is_client || said.voters.next == own.next;
     });
     if (own.current == 0 || (configured & ~ready) != 0) {

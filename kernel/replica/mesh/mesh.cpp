@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "kernel/replica/machinery/state_log.hpp"
 #include "kernel/replica/mesh/drbd9/mixed.hpp"
 #include "kernel/replica/mesh/election.hpp"
 #include "kernel/replica/mesh/follower.hpp"
@@ -15,9 +16,11 @@
 #include "kernel/replica/mesh/peer_fencing.hpp"
 #include "kernel/replica/mesh/quorum_lease.hpp"
 #include "kernel/replica/mesh/records.hpp"
+#include "kernel/replica/mesh/reported_state.hpp"
 #include "kernel/replica/mesh/reports.hpp"
 #include "kernel/replica/mesh/resize.hpp"
 #include "kernel/replica/mesh/resyncs.hpp"
+#include "kernel/replica/mesh/rules.hpp"
 #include "kernel/replica/mesh/second_primary.hpp"
 #include "kernel/replica/mesh/sizes.hpp"
 #include "kernel/replica/mesh/split_brain.hpp"
@@ -26,12 +29,15 @@
 #include "kernel/replica/mesh/terms.hpp"
 #include "kernel/replica/mesh/verifies.hpp"
 #include "kernel/replica/mesh/voters.hpp"
-#include "kernel/replica/state_log.hpp"
 
 namespace lockstep::replica::mesh {
 
-resource_facts::resource_facts(machinery& all)
-    : alarm(all.clock, [this] { is_due = true; }), granted_until(all.peer.lease.granted_until()),
+node::node(machinery& resource)
+    : control_plane({rules_for_writes(), rules_for_reads(), rules_for_secondary(),
+                     rules_for_disks(), rules_for_links(), rules_for_states(), rules_for_syncs(),
+                     rules_for_scrubs(), rules_for_commands()}),
+      all(resource), alarm(all.clock, [this] { is_due = true; }),
+      granted_until(all.peers.front()->lease.granted_until()),
       open_pool(2 * all.memory.application_requests_max, all.memory.filling) {}
 
 static outcome as_refusal(const result<>& judged) {
@@ -53,9 +59,9 @@ outcome check_options(const options::disk_options& options, options::topology in
 }
 
 void drive_commands(machinery& all) {
-    for (auto& waiting : std::exchange(all.mesh->commands, {})) {
+    for (auto& waiting : std::exchange(node_of(all).commands, {})) {
         if (!waiting()) {
-            all.mesh->commands.push_back(std::move(waiting));
+            node_of(all).commands.push_back(std::move(waiting));
         }
     }
 }
@@ -82,7 +88,7 @@ static void look(machinery& all) {
     drive_fencing(all);
     drive_second_primary(all);
     // What was concluded is looked at again before anything is said, or done for the application.
-    if (all.mesh->is_due) {
+    if (node_of(all).is_due) {
         return;
     }
     for (auto& [number, each] : all.volumes) {
@@ -94,11 +100,11 @@ static void look(machinery& all) {
         drive_parting(*each);
     }
     for (peer* each : all.peers) {
-        if (!all.mesh->is_due) {
+        if (!node_of(all).is_due) {
             send_reports(*each);
         }
     }
-    if (!all.mesh->is_due) {
+    if (!node_of(all).is_due) {
         decide_service(all);
         for (auto& [number, each] : all.volumes) {
             send_grants(*each);
@@ -106,12 +112,24 @@ static void look(machinery& all) {
     }
 }
 
-bool settle(machinery& all, bool is_first_round) {
-    const bool looks = all.mesh->is_due || (all.mesh->polls && is_first_round);
+bool node::acts_as_primary() const {
+    return is_primary(all) || forwarding.is_primary;
+}
+
+void node::describe(resource_status& status) const {
+    mesh::describe(all, status);
+}
+
+const char* node::broken_invariant() const {
+    return mesh::broken_invariant(all);
+}
+
+bool node::begin_round(bool is_first_round) {
+    const bool looks = node_of(all).is_due || (node_of(all).polls && is_first_round);
     if (looks) {
-        const bool has_changed = all.mesh->is_due;
-        all.mesh->is_due = all.mesh->polls = false;
-        all.is_mixed() ? mixed::look(all) : look(all);
+        const bool has_changed = node_of(all).is_due;
+        node_of(all).is_due = node_of(all).polls = false;
+        is_mixed(all) ? mixed::look(all) : look(all);
         if (const char* const broken = broken_role_invariant(all)) {
             check_failed(broken, __FILE__, __LINE__);
         }
@@ -121,16 +139,17 @@ bool settle(machinery& all, bool is_first_round) {
     }
     acknowledge_stream(all);
     retry_held_reads(all);
-    return looks || all.mesh->is_due;
+    return looks || node_of(all).is_due;
 }
 
-void settle_forwarding(machinery& all) {
-    if (!all.mesh->forwarding.is_idle()) {
+bool node::end_round() {
+    if (!node_of(all).forwarding.is_idle()) {
         drive_forwarding(all);
     }
-    if (!all.mesh->forwarded.empty()) {
+    if (!node_of(all).forwarded.empty()) {
         drive_forwarded(all);
     }
+    return is_due;
 }
 
 static void note_disk_lost(volume& target) {
@@ -138,17 +157,17 @@ static void note_disk_lost(volume& target) {
     drop_member(target, own_bit(target));
     leave_roster(target);
     end_runs(target);
-    target.mesh->lineage = state::blank_lineage;
-    target.mesh->bases = {};
-    target.mesh->voters = {};
-    target.mesh->left_outdated = 0;
-    target.mesh->was_in_step = false;
-    target.mesh->resync_not_before = target.mesh->resync_delay = 0;
+    state_of(target).lineage = state::blank_lineage;
+    state_of(target).bases = {};
+    state_of(target).voters = {};
+    state_of(target).left_outdated = 0;
+    state_of(target).was_in_step = false;
+    state_of(target).resync_not_before = state_of(target).resync_delay = 0;
 }
 
 void set_disk(volume& target, disk next) {
     machinery& all = *target.owner;
-    target.mesh->reconciles_to.reset();
+    state_of(target).reconciles_to.reset();
     const disk before = std::exchange(target.state.disk, next);
     if (before == next) {
         return;
@@ -156,11 +175,11 @@ void set_disk(volume& target, disk next) {
     all.log(log_level::info, target,
             fmt::format("disk( {} -> {} )", state::name(before), state::name(next)));
     for (peer_volume* each : target.at) {
-        each->mesh->is_ahead &= next == disk::consistent || next == disk::outdated;
+        state_of(*each).is_ahead &= next == disk::consistent || next == disk::outdated;
     }
     if (next < disk::inconsistent) {
         note_disk_lost(target);
-    } else if (before < disk::inconsistent && all.is_mixed()) {
+    } else if (before < disk::inconsistent && is_mixed(all)) {
         mixed::disk_attached(target);
     }
     all.defer([&all, number = target.number, next] {
@@ -195,7 +214,7 @@ void set_state(peer_volume& there, state::peer_part next) {
 void set_replication(peer_volume& there, connection next) {
     state::peer_part wanted = there.state;
     wanted.connection = next;
-    there.mesh->step = step::begun;
+    state_of(there).step = step::begun;
     set_state(there, wanted);
 }
 
@@ -209,7 +228,7 @@ void set_common(machinery& all, const state::own_part& next) {
         each->state = next;
         each->state.disk = own;
     }
-    if (before.role != next.role && !all.forwards()) {
+    if (before.role != next.role && !forwards(all)) {
         all.log(log_level::info,
                 fmt::format("role( {} -> {} )", state::name(before.role), state::name(next.role)));
         all.world.role_changed(next.role);

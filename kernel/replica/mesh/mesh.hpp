@@ -30,10 +30,6 @@ outcome check_options(const options::net_options& net,
 outcome check_options(const options::disk_options& options,
                       options::topology in = options::topology::mesh);
 
-// At the end of each event. True: it has looked, and more may follow from that.
-bool settle(machinery& all, bool is_first_round);
-// After all else that can end a request in this round.
-void settle_forwarding(machinery& all);
 void drive_commands(machinery& all);
 
 // In the place of state_changes: the rules of a pair do not apply.

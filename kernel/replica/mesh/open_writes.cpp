@@ -10,7 +10,7 @@ namespace {
 
 template <class Use>
 void each_open_write(const volume& target, Use use) {
-    const auto& writes = target.owner->mesh->open_writes;
+    const auto& writes = node_of(*target.owner).open_writes;
     for (open_write* each = writes.front(); each != nullptr;) {
         open_write& present = *std::exchange(each, writes.after(*each));
         if (present.target == &target) {
@@ -26,15 +26,15 @@ bool overlaps(const open_write& write, std::uint64_t sector, std::uint64_t secto
 // What the Primary's own disk gets is in its own activity log.
 void mark(const open_write& write, peer_volume& there) {
     const bool is_logged_there =
-        there.peer.all.mesh->leader == &there.peer && (write.recipients & bit_of(there)) != 0;
+        node_of(there.peer.all).leader == &there.peer && (write.recipients & bit_of(there)) != 0;
     if (!is_logged_there && there.own.disk != nullptr &&
         there.own.disk->keeps_bitmap(there.peer.id)) {
-        there.peer.all.mesh->is_due |= there.bits().weight() == 0;
+        node_of(there.peer.all).is_due |= there.bits().weight() == 0;
         there.bits().set(write.sector, write.sectors);
     }
 }
 
-void forget(resource_facts& own, open_write& write) {
+void forget(node& own, open_write& write) {
     own.marked_writes -= write.is_marked ? 1 : 0;
     own.open_writes.remove(write);
     own.open_pool.give_back(write);
@@ -46,14 +46,14 @@ void forget(resource_facts& own, open_write& write) {
 // In a mixed mesh no roster says who has missed something.
 void mark_as_missed(const open_write& write, peer_volume& there) {
     if ((write.recipients & bit_of(there)) == 0) {
-        there.mesh->mixed.has_missed_write = true;
-        there.peer.all.mesh->is_due |= std::exchange(there.mesh->mixed.is_even, false);
+        state_of(there).mixed.has_missed_write = true;
+        node_of(there.peer.all).is_due |= std::exchange(state_of(there).mixed.is_even, false);
     }
     mark(write, there);
 }
 
 // DRBD 9 may send no PEER_ACK before we have read on.
-void make_room(resource_facts& own) {
+void make_room(node& own) {
     open_write& oldest = *own.open_writes.front();
     for (peer_volume* each : oldest.target->at) {
         &each->peer == own.leader ? mark(oldest, *each) : mark_as_missed(oldest, *each);
@@ -63,14 +63,14 @@ void make_room(resource_facts& own) {
 }
 
 void settle_write(const open_write& write, peer_volume& there, bool has_it) {
-    if (there.peer.all.is_mixed()) {
+    if (is_mixed(there.peer.all)) {
         if (!has_it) {
             mark_as_missed(write, there);
         }
-        there.peer.all.mesh->is_due |= write.is_marked;
+        node_of(there.peer.all).is_due |= write.is_marked;
     } else if (!has_it) {
         if (there.state.connection != connection::starting_sync_s &&
-            !there.mesh->indirect.is_running) {
+            !state_of(there).indirect.is_running) {
             end_run(there);
         }
         mark(write, there);
@@ -84,21 +84,20 @@ void settle_write(const open_write& write, peer_volume& there, bool has_it) {
 bool write_arrives(peer_request& write) {
     peer& from = write.target->peer;
     volume& target = write.target->own;
-    resource_facts& own = *from.all.mesh;
-    from.mesh->received_through += write.sectors();
-    if (own.leader != &from || (target.mesh->roster.recipients & own_bit(target)) == 0 ||
+    node& own = node_of(from.all);
+    if (own.leader != &from || (state_of(target).roster.recipients & own_bit(target)) == 0 ||
         write.size == 0) {
         return false;
     }
-    target.mesh->position += write.sectors();
+    state_of(target).position += write.sectors();
     open_write* const added = own.open_pool.take();
     LOCKSTEP_CHECK(added != nullptr);
     *added = {{},
               &target,
               write.sector,
               write.sectors(),
-              from.mesh->received_through,
-              target.mesh->roster.recipients};
+              from.writes.stream_position,
+              state_of(target).roster.recipients};
     own.open_writes.push_back(*added);
     if (own.open_pool.available() == 0 && own.mixed) {
         make_room(own);
@@ -118,8 +117,8 @@ bool write_arrives(peer_request& write) {
 }
 
 void peer_ack_received(peer& from, const wire::peer_ack& said) {
-    resource_facts& own = *from.all.mesh;
-    from.mesh->mixed.settled_through = said.position;
+    node& own = node_of(from.all);
+    state_of(from).mixed.settled_through = said.position;
     while (own.leader == &from && !own.open_writes.empty() &&
            own.open_writes.front()->position <= said.position) {
         const open_write write = *own.open_writes.front();
@@ -135,7 +134,7 @@ void give_up_open_writes(volume& target) {
         for (peer_volume* each : target.at) {
             mark_as_missed(write, *each);
         }
-        forget(*target.owner->mesh, write);
+        forget(node_of(*target.owner), write);
     });
 }
 
@@ -147,14 +146,15 @@ void mark_open_writes(peer_volume& there) {
 }
 
 void doubt_recipients(volume& target) {
-    each_open_write(
-        target, [&target](open_write& write) { write.recipients &= target.mesh->roster.in_step; });
+    each_open_write(target, [&target](open_write& write) {
+        write.recipients &= state_of(target).roster.in_step;
+    });
 }
 
 void log_forgets(volume& target, std::uint64_t sector, std::uint64_t sectors) {
     each_open_write(target, [&](open_write& write) {
         if (overlaps(write, sector, sectors) && !std::exchange(write.is_marked, true)) {
-            ++target.owner->mesh->marked_writes;
+            ++node_of(*target.owner).marked_writes;
             for (peer_volume* each : target.at) {
                 mark(write, *each);
             }
@@ -163,7 +163,7 @@ void log_forgets(volume& target, std::uint64_t sector, std::uint64_t sectors) {
 }
 
 void restore_marks(peer_volume& there) {
-    if (there.peer.all.mesh->marked_writes > 0) {
+    if (node_of(there.peer.all).marked_writes > 0) {
         each_open_write(there.own, [&there](const open_write& write) {
             if (write.is_marked) {
                 mark(write, there);
@@ -178,12 +178,12 @@ void clear_marks(peer_volume& there) {
         return;
     }
     const auto before = there.bits().weight();
-    const bool was_due = there.peer.all.mesh->is_due;
+    const bool was_due = node_of(there.peer.all).is_due;
     there.bits().clear_all();
     restore_marks(there);
     if (there.bits().weight() == before) {
         // All are of open writes: another look would find the same.
-        there.peer.all.mesh->is_due = was_due;
+        node_of(there.peer.all).is_due = was_due;
         return;
     }
     if (there.bits().weight() == 0 && !there.own.disk->storing_bitmap() &&
@@ -195,7 +195,7 @@ void clear_marks(peer_volume& there) {
 
 bool is_written_by_third(const peer_volume& there) {
     const machinery& all = there.peer.all;
-    return follows(there.own) && !is_primary(all) && all.mesh->leader != &there.peer;
+    return follows(there.own) && !is_primary(all) && node_of(all).leader != &there.peer;
 }
 
 bool has_open_write(const volume& target, std::uint64_t sector, std::uint64_t sectors) {

@@ -6,7 +6,7 @@
 namespace lockstep::replica::mesh {
 
 static instant report_deadline(const peer_volume& there, const report& said) {
-    const instant since = there.mesh->report_owed_since;
+    const instant since = state_of(there).report_owed_since;
     if (since == never) {
         return never;
     }
@@ -16,8 +16,8 @@ static instant report_deadline(const peer_volume& there, const report& said) {
 
 void expect_new_reports(peer& from) {
     from.each_volume([now = from.all.now()](peer_volume& each) {
-        if (each.mesh->heard && each.mesh->heard->roster != 0) {
-            each.mesh->report_owed_since = std::min(each.mesh->report_owed_since, now);
+        if (state_of(each).heard && state_of(each).heard->roster != 0) {
+            state_of(each).report_owed_since = std::min(state_of(each).report_owed_since, now);
         }
     });
 }
@@ -30,7 +30,7 @@ void drop_overdue_peers(volume& target) {
                       "the peer has not stored its metadata in time. Its disk may hang: check it, "
                       "or run drbdadm detach --force there");
         } else if (end != never) {
-            all.mesh->alarm.arm_earlier(end);
+            node_of(all).alarm.arm_earlier(end);
         }
     });
 }

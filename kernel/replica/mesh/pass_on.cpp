@@ -15,7 +15,8 @@ constexpr instant resync_delay_max = seconds(120);
 
 static bool has_other_good_disk(const volume& target) {
     if (follows(target)) {
-        return (target.mesh->roster.in_step & ~target.mesh->office.dropped & ~own_bit(target)) != 0;
+        return (state_of(target).roster.in_step & ~state_of(target).office.dropped &
+                ~own_bit(target)) != 0;
     }
     return any_neighbour(target, [](const peer_volume&, const report& said) {
         return disk_of(said) == disk::up_to_date;
@@ -24,7 +25,7 @@ static bool has_other_good_disk(const volume& target) {
 
 // Errors of requests that were in flight together count once, as do those within one delay.
 static void delay_next_resync(volume& target) {
-    volume_facts& own = *target.mesh;
+    volume_facts& own = state_of(target);
     const instant now = target.owner->now();
     const bool is_in_use =
         follows(target) ||
@@ -49,10 +50,10 @@ static std::uint64_t position_after_error(std::uint64_t before, std::uint64_t ra
 bool pass_error_on(volume& target, disk_management::failed_operation what, std::uint64_t sector) {
     using enum disk_management::failed_operation;
     machinery& all = *target.owner;
-    volume_facts& own = *target.mesh;
+    volume_facts& own = state_of(target);
     // Under protocol A or B the Primary may have completed the write, and made a generation on it.
     const bool is_asynchronous = trails(target) || own.stored_as_trailing.has_value();
-    if (what == flush || all.is_mixed() || target.move != nullptr ||
+    if (what == flush || is_mixed(all) || target.move != nullptr ||
         (is_asynchronous && target.disk->superblock_dirty() && target.has_disk(disk::outdated))) {
         return false;
     }
@@ -81,11 +82,11 @@ bool pass_error_on(volume& target, disk_management::failed_operation what, std::
 }
 
 bool defers_resync(const volume& target) {
-    if (target.owner->now() >= target.mesh->resync_not_before || follows(target) ||
+    if (target.owner->now() >= state_of(target).resync_not_before || follows(target) ||
         target.has_disk(disk::up_to_date)) {
         return false;
     }
-    target.owner->mesh->alarm.arm_earlier(target.mesh->resync_not_before);
+    node_of(*target.owner).alarm.arm_earlier(state_of(target).resync_not_before);
     return true;
 }
 

@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "kernel/replica/handler_retry.hpp"
+#include "kernel/replica/machinery/handler_retry.hpp"
 #include "kernel/replica/mesh/engine_restart.hpp"
 #include "kernel/replica/mesh/leader.hpp"
 #include "kernel/replica/mesh/terms.hpp"
@@ -20,19 +20,20 @@ node_mask bit_of_peer(const peer& other) {
 
 bool is_unfenced_and_away(const peer& other) {
     return !other.is_connected() && fencing_of(other) != options::fencing::dont_care &&
-           other.any_volume([](const peer_volume& each) { return each.mesh->must_be_fenced; });
+           other.any_volume([](const peer_volume& each) { return state_of(each).must_be_fenced; });
 }
 
 // Though it gets no writes.
 bool could_be_promoted(const peer_volume* there) {
-    const bool knows_it = there->mesh->heard && disk_of(*there->mesh->heard) <= disk::outdated;
-    return there->mesh->must_be_fenced && !knows_it &&
-           (there->own.mesh->office.roster.recipients & bit_of(*there)) == 0;
+    const bool knows_it =
+        state_of(*there).heard && disk_of(*state_of(*there).heard) <= disk::outdated;
+    return state_of(*there).must_be_fenced && !knows_it &&
+           (state_of(there->own).office.roster.recipients & bit_of(*there)) == 0;
 }
 
 node_mask current_nodes_in(const volume& target) {
     if (is_primary(*target.owner)) {
-        return target.mesh->office.roster.in_step & ~target.mesh->office.dropped;
+        return state_of(target).office.roster.in_step & ~state_of(target).office.dropped;
     }
     node_mask nodes = target.has_disk(disk::up_to_date) ? own_bit(target) : 0;
     each_neighbour(target, [&nodes](const peer_volume& there, const report& said) {
@@ -43,7 +44,7 @@ node_mask current_nodes_in(const volume& target) {
 
 // It was added to a Primary, and waits for its first data.
 bool is_unused(const volume& target) {
-    return target.mesh->office.lacks_data && target.mesh->office.served == 0;
+    return state_of(target).office.lacks_data && state_of(target).office.served == 0;
 }
 
 node_mask current_nodes(const machinery& all) {
@@ -67,7 +68,8 @@ bool gives_consent(const machinery& all, int exit_code) {
         return true;
     case fence_answer::unreachable:
         return !any_volume(all, [](const volume& each) {
-            return !is_unused(each) && !(each.mesh->was_in_step && each.has_disk(disk::up_to_date));
+            return !is_unused(each) &&
+                   !(state_of(each).was_in_step && each.has_disk(disk::up_to_date));
         });
     }
     return false;
@@ -76,7 +78,7 @@ bool gives_consent(const machinery& all, int exit_code) {
 // `done` hears of it only if the connection and the term are still the same.
 void call_handler(peer& other, const char* name, const char* reason,
                   std::function<void(int)> done) {
-    fence_facts& fence = other.all.mesh->fence;
+    fence_facts& fence = node_of(other.all).fence;
     helper_call call;
     call.name = name;
     call.reason = reason;
@@ -96,7 +98,7 @@ void call_handler(peer& other, const char* name, const char* reason,
 
 void fence_peer(peer& other, const char* reason) {
     call_handler(other, "fence-peer", reason, [&other](int exit_code) {
-        fence_facts& fence = other.all.mesh->fence;
+        fence_facts& fence = node_of(other.all).fence;
         fence.unanswered &= ~bit_of_peer(other);
         if (state::fence_answer_of(exit_code)) {
             fence.failures = 0;
@@ -109,8 +111,8 @@ void fence_peer(peer& other, const char* reason) {
         if (gives_consent(other.all, exit_code)) {
             fence.refused &= ~bit_of_peer(other);
             other.each_volume([](peer_volume& each) {
-                each.mesh->must_be_fenced = false;
-                each.mesh->is_fenced = true;
+                state_of(each).must_be_fenced = false;
+                state_of(each).is_fenced = true;
             });
             other.all.world.changed();
         } else {
@@ -118,14 +120,14 @@ void fence_peer(peer& other, const char* reason) {
                       fmt::format("not fenced: the fence-peer handler returned {}", exit_code));
             fence.refused |= bit_of_peer(other);
         }
-        if (auto& candidacy = other.all.mesh->candidacy) {
+        if (auto& candidacy = node_of(other.all).candidacy) {
             candidacy->since = other.all.now();
         }
     });
 }
 
 bool is_call_due(const peer& other) {
-    const fence_facts& fence = other.all.mesh->fence;
+    const fence_facts& fence = node_of(other.all).fence;
     if ((fence.refused & bit_of_peer(other)) == 0) {
         return true;
     }
@@ -133,7 +135,7 @@ bool is_call_due(const peer& other) {
         return false;
     }
     if (other.all.now() < fence.repeat_at) {
-        other.all.mesh->alarm.arm_earlier(fence.repeat_at);
+        node_of(other.all).alarm.arm_earlier(fence.repeat_at);
         return false;
     }
     return true;
@@ -141,11 +143,11 @@ bool is_call_due(const peer& other) {
 
 // A good disk that follows us no more can bring those up to date that have left.
 void doubt_spared(volume& target) {
-    office& ours = target.mesh->office;
+    office& ours = state_of(target).office;
     ours.spared &= ~ours.roster.recipients;
     if (std::ranges::any_of(target.at, could_be_promoted)) {
         for (peer_volume* each : target.at) {
-            each->mesh->must_be_fenced |= (ours.spared & bit_of(*each)) != 0;
+            state_of(*each).must_be_fenced |= (ours.spared & bit_of(*each)) != 0;
         }
         ours.spared = 0;
     }
@@ -155,7 +157,7 @@ void note_members(machinery& all) {
     for (auto& [number, each] : all.volumes) {
         doubt_spared(*each);
     }
-    fence_facts& fence = all.mesh->fence;
+    fence_facts& fence = node_of(all).fence;
     const node_mask current = current_nodes(all);
     if ((current & ~std::exchange(fence.current, current)) != 0) {
         fence.refused = 0; // with one more good disk the answer may be another
@@ -165,10 +167,10 @@ void note_members(machinery& all) {
         const bool is_fenceable = fencing_of(*other) != options::fencing::dont_care;
         fence.refused &= other->is_connected() ? ~bit_of_peer(*other) : fence.refused;
         other->each_volume([is_fenceable](peer_volume& each) {
-            const office& ours = each.own.mesh->office;
+            const office& ours = state_of(each.own).office;
             const bool gets_writes = (ours.roster.recipients & ~ours.dropped & bit_of(each)) != 0;
-            each.mesh->must_be_fenced =
-                is_fenceable && !each.is_client && (each.mesh->must_be_fenced || gets_writes);
+            state_of(each).must_be_fenced =
+                is_fenceable && !each.is_client && (state_of(each).must_be_fenced || gets_writes);
         });
     }
 }
@@ -178,18 +180,18 @@ void note_members(machinery& all) {
 options::fencing fencing_of(const peer& other) {
     auto strictest = options::fencing::dont_care;
     for (const auto& [number, each] : other.all.volumes) {
-        strictest = std::max(strictest, other.find(number)->sync_options().fencing);
+        strictest = std::max(strictest, sync_options(other.of(*each)).fencing);
     }
     return strictest;
 }
 
 void begin_term(machinery& all) {
-    fence_facts& fence = all.mesh->fence;
+    fence_facts& fence = node_of(all).fence;
     fence = {.handler_runs = fence.handler_runs, .term = fence.term + 1};
     for (peer* other : all.peers) {
         other->each_volume([](peer_volume& each) {
-            each.mesh->must_be_fenced = !each.is_client;
-            each.mesh->is_fenced = false;
+            state_of(each).must_be_fenced = !each.is_client;
+            state_of(each).is_fenced = false;
         });
     }
 }
@@ -198,17 +200,17 @@ std::optional<state::verdict> fence_for_promotion(machinery& all) {
     const auto next = std::ranges::find_if(
         all.peers, [](const peer* each) { return is_unfenced_and_away(*each); });
     // The handler may still power off a peer that has connected since.
-    if (all.reports_as_drbd_9 && all.mesh->fence.handler_runs &&
-        all.mesh->candidacy->has_called_handler) {
+    if (all.reports_as_drbd_9 && node_of(all).fence.handler_runs &&
+        node_of(all).candidacy->has_called_handler) {
         return std::nullopt;
     }
     if (next == all.peers.end()) {
         return state::verdict::success;
     }
-    if (all.mesh->fence.handler_runs) {
+    if (node_of(all).fence.handler_runs) {
         return std::nullopt;
     }
-    if ((all.mesh->fence.refused & bit_of_peer(**next)) != 0) {
+    if ((node_of(all).fence.refused & bit_of_peer(**next)) != 0) {
         return state::verdict::primary_needs_peer;
     }
     // A handler believes a node with all data only, and the survivors may still be made equal.
@@ -217,13 +219,13 @@ std::optional<state::verdict> fence_for_promotion(machinery& all) {
         })) {
         return state::verdict::in_transient_state;
     }
-    all.mesh->candidacy->has_called_handler = true;
+    node_of(all).candidacy->has_called_handler = true;
     fence_peer(**next, "promotion");
     return std::nullopt;
 }
 
 void drive_fencing(machinery& all) {
-    if (!is_primary(all) || all.mesh->is_superseded) {
+    if (!is_primary(all) || node_of(all).is_superseded) {
         return;
     }
     note_members(all);
@@ -232,11 +234,11 @@ void drive_fencing(machinery& all) {
     }
     // Who has confirmed the roster was not lost together with the one that is asked about.
     if (any_volume(all, [](const volume& each) {
-            return !is_unused(each) && !(each.mesh->has_quorum && is_confirmed(each));
+            return !is_unused(each) && !(state_of(each).has_quorum && is_confirmed(each));
         })) {
         return;
     }
-    fence_facts& fence = all.mesh->fence;
+    fence_facts& fence = node_of(all).fence;
     for (peer* each : all.peers) {
         if (!fence.handler_runs && is_unfenced_and_away(*each) && is_call_due(*each)) {
             fence_peer(*each, "peer-lost");
@@ -260,23 +262,24 @@ void drive_fencing(machinery& all) {
 void note_absent_are_fenced(machinery& all) {
     for (peer* other : all.peers) {
         other->each_volume([](peer_volume& each) {
-            each.mesh->must_be_fenced &=
+            state_of(each).must_be_fenced &=
                 each.peer.is_connected() &&
-                (each.mesh->heard ||
-                 each.own.mesh->bases.at(each.peer.node_ids->peer) != state::uuid_just_created);
+                (state_of(each).heard ||
+                 state_of(each.own).bases.at(each.peer.node_ids->peer) != state::uuid_just_created);
         });
     }
 }
 
 void overrule_fencing(machinery& all) {
     for (peer* other : all.peers) {
-        other->each_volume(
-            [](peer_volume& each) { each.mesh->must_be_fenced &= each.mesh->heard.has_value(); });
+        other->each_volume([](peer_volume& each) {
+            state_of(each).must_be_fenced &= state_of(each).heard.has_value();
+        });
     }
 }
 
 bool has_stale_handler(const machinery& all) {
-    return all.mesh->fence.handler_runs && all.mesh->leader != nullptr;
+    return node_of(all).fence.handler_runs && node_of(all).leader != nullptr;
 }
 
 bool awaits_fencing(const volume& target) {
@@ -287,8 +290,8 @@ bool awaits_fencing(const volume& target) {
 }
 
 bool is_frozen_by_fencing(const machinery& all) {
-    return !all.mesh->is_superseded && !any_volume(all, [](const volume& each) {
-        return each.mesh->office.service == service::fails;
+    return !node_of(all).is_superseded && !any_volume(all, [](const volume& each) {
+        return state_of(each).office.service == service::fails;
     }) && std::ranges::any_of(all.peers, [](const peer* each) {
         return is_unfenced_and_away(*each) &&
                fencing_of(*each) == options::fencing::resource_and_stonith;

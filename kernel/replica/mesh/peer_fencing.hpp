@@ -11,7 +11,7 @@
 // go on would bar the one that can.
 #pragma once
 
-#include "kernel/replica/machinery.hpp"
+#include "kernel/replica/machinery/machinery.hpp"
 
 namespace lockstep::replica::mesh {
 

@@ -8,11 +8,11 @@ namespace lockstep::replica::mesh {
 static node_mask shortest_reported_path(const machinery& all) {
     node_mask near = mask_of(*all.node_id);
     for (const peer* each : all.peers) {
-        near |= each->mesh->heard ? mask_of(each->node_ids->peer) : 0;
+        near |= state_of(*each).heard ? mask_of(each->node_ids->peer) : 0;
     }
     node_mask best = 0;
     for (const peer* each : all.peers) {
-        const node_mask path = each->mesh->heard ? each->mesh->heard->primary_path : 0;
+        const node_mask path = state_of(*each).heard ? state_of(*each).heard->primary_path : 0;
         if (std::has_single_bit(path & near) &&
             (best == 0 || std::popcount(path) < std::popcount(best))) {
             best = path;
@@ -25,8 +25,8 @@ node_mask path_to_primary(const machinery& all) {
     const node_mask self = mask_of(*all.node_id);
     if (is_primary(all)) {
         // A Primary without quorum must not keep the majority from electing another.
-        const bool serves = !all.mesh->is_superseded && any_volume(all, [](const volume& each) {
-            return each.mesh->has_quorum;
+        const bool serves = !node_of(all).is_superseded && any_volume(all, [](const volume& each) {
+            return state_of(each).has_quorum;
         });
         return serves ? self : 0;
     }

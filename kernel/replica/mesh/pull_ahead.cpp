@@ -8,7 +8,7 @@ namespace lockstep::replica::mesh {
 
 static bool is_dispensable(const peer_volume& there) {
     const volume& target = there.own;
-    const office& ours = target.mesh->office;
+    const office& ours = state_of(target).office;
     const node_mask members = ours.roster.members() & ~(ours.dropped | bit_of(there));
     const node_mask in_step = ours.roster.in_step & members;
     return target.owner->resource_options.quorum == options::node_count::off ||
@@ -18,13 +18,13 @@ static bool is_dispensable(const peer_volume& there) {
 
 // PEER_ACK must not wait for the queued writes, so they count as missed.
 static void pull_ahead_of(peer_volume& there) {
-    const auto& stream = there.peer.all.mesh->stream;
+    const auto& stream = node_of(there.peer.all).stream;
     for (app_request* each = stream.front(); each != nullptr; each = stream.after(*each)) {
         if (each->target == &there.own) {
             there.peer.sent.mark_out_of_sync(*each);
         }
     }
-    there.mesh->is_behind = true;
+    state_of(there).is_behind = true;
     drop_member(there.own, bit_of(there));
 }
 
@@ -33,7 +33,7 @@ void drop_congested_peers(volume& target) {
         const options::on_congestion policy = each->peer.net.on_congestion;
         if (policy == options::on_congestion::block || !own_disk_is_in_step(target) ||
             each->state.connection != connection::connected ||
-            (target.mesh->office.roster.in_step & bit_of(*each)) == 0) {
+            (state_of(target).office.roster.in_step & bit_of(*each)) == 0) {
             continue;
         }
         const std::string why = threshold_reached(*each, each->peer.net);

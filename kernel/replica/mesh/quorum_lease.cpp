@@ -16,20 +16,20 @@ bool uses_leases(const machinery& all) {
 }
 
 bool reads_need_lease(const machinery& all) {
-    return all.peer.lease.offered_ms() != 0 && uses_leases(all);
+    return all.read_lease_ms != 0 && uses_leases(all);
 }
 
 template <class Use>
 void each_grantor(const volume& target, Use use) {
     for (peer_volume* each : target.at) {
-        if ((target.mesh->office.roster.members() & bit_of(*each)) != 0) {
+        if ((state_of(target).office.roster.members() & bit_of(*each)) != 0) {
             use(bit_of(*each), each->peer.lease);
         }
     }
 }
 
 bool extend_lease(volume& target, instant read_start) {
-    office& ours = target.mesh->office;
+    office& ours = state_of(target).office;
     node_mask grantors = ours.roster.members() & own_bit(target);
     instant end = never;
     each_grantor(target, [&](node_mask node, const read_lease& lease) {
@@ -62,12 +62,12 @@ void read_begins(app_request& read) {
 void read_ended(app_request& read) {
     volume& target = *read.target;
     machinery& all = *target.owner;
-    const bool is_serving = target.mesh->office.service == service::runs;
-    if (read.position < target.mesh->office.lease_end || !reads_need_lease(all) ||
+    const bool is_serving = state_of(target).office.service == service::runs;
+    if (read.position < state_of(target).office.lease_end || !reads_need_lease(all) ||
         (is_serving && extend_lease(target, read.position))) {
         all.reads.finish(read, 0);
     } else if (is_serving) {
-        all.mesh->held_reads.push_back(read);
+        node_of(all).held_reads.push_back(read);
         each_grantor(target, [&read](node_mask, read_lease& lease) {
             if (lease.held_until() <= read.position) {
                 lease.renew_now();
@@ -79,19 +79,19 @@ void read_ended(app_request& read) {
 }
 
 void retry_held_reads(machinery& all) {
-    for (std::size_t left = all.mesh->held_reads.size(); left > 0; --left) {
-        read_ended(*all.mesh->held_reads.pop_front());
+    for (std::size_t left = node_of(all).held_reads.size(); left > 0; --left) {
+        read_ended(*node_of(all).held_reads.pop_front());
     }
 }
 
 void keep_granted_lease(const peer& leader) {
-    resource_facts& own = *leader.all.mesh;
+    node& own = node_of(leader.all);
     own.granted_claim = own.backed;
     own.granted_until = leader.lease.granted_until();
 }
 
 bool may_vote_for(machinery& all, std::uint64_t claim) {
-    resource_facts& own = *all.mesh;
+    node& own = node_of(all);
     const instant now = all.world.lease_time();
     if (now >= own.granted_until || (claim != 0 && claim == own.granted_claim) ||
         !uses_leases(all)) {
@@ -102,12 +102,12 @@ bool may_vote_for(machinery& all, std::uint64_t claim) {
 }
 
 void wait_out_absent_nodes(machinery& all) {
-    all.mesh->granted_until = 0;
+    node_of(all).granted_until = 0;
     for (const peer* each : all.peers) {
         if (each->is_configured && !each->is_connected()) {
             const auto length_ms = each->lease.peer_length_ms().value_or(each->lease.offered_ms());
-            all.mesh->granted_until =
-                std::max(all.mesh->granted_until, all.world.lease_time() + milliseconds(length_ms));
+            node_of(all).granted_until = std::max(node_of(all).granted_until,
+                                                  all.world.lease_time() + milliseconds(length_ms));
         }
     }
 }

@@ -1,9 +1,9 @@
 #include "kernel/replica/mesh/forwarding.hpp"
 #include "kernel/replica/mesh/leader.hpp"
 #include "kernel/replica/mesh/pass_on.hpp"
-#include "kernel/replica/mesh/plane.hpp"
 #include "kernel/replica/mesh/primary_path.hpp"
 #include "kernel/replica/mesh/quorum_lease.hpp"
+#include "kernel/replica/mesh/rules.hpp"
 #include "kernel/replica/mesh/stream.hpp"
 #include "kernel/replica/mesh/terms.hpp"
 
@@ -12,7 +12,7 @@ namespace lockstep::replica::mesh {
 namespace {
 
 struct mesh_reads final : read_rules {
-    void read_begins(app_request& read) const override { mesh::read_begins(read); }
+    void read_begins(app_request& read, bool) const override { mesh::read_begins(read); }
 
     bool own_disk_has(const app_request& read) const override {
         return own_disk_is_in_step(*read.target);
@@ -22,13 +22,9 @@ struct mesh_reads final : read_rules {
         return mesh::peer_to_read_from(target);
     }
 
-    void no_source(app_request& read) const override { retry_read(read); }
+    void no_source(app_request& read, bool) const override { retry_read(read); }
 
-    void read_locally(app_request& read) const override { read_ended(read); }
-
-    void read_remotely(app_request& read) const override { read_ended(read); }
-
-    void last_source_failed(app_request& read) const override { retry_read(read); }
+    void read_ended(app_request& read, bool) const override { mesh::read_ended(read); }
 
     void peer_failed(app_request& read, peer_volume& there) const override {
         drop_member(there.own, bit_of(there));
@@ -51,16 +47,20 @@ struct mesh_secondary final : secondary_rules {
         const peer_volume* const there = source(target);
         // The disk state may not yet follow from the last report.
         found.is_local = target.has_disk(disk::up_to_date) &&
-                         (there == nullptr || !is_ahead(*there->mesh->heard, *target.mesh));
+                         (there == nullptr || !is_ahead(*state_of(*there).heard, state_of(target)));
         if (found.is_local || there != nullptr) {
-            found.is_readable = target.mesh->has_quorum;
+            found.is_readable = state_of(target).has_quorum;
             found.version =
-                found.is_local ? version_of(*target.mesh) : version_of(*there->mesh->heard);
+                found.is_local ? version_of(state_of(target)) : version_of(*state_of(*there).heard);
         }
         return found;
     }
 
-    peer_volume* source(const volume& target) const override {
+    peer_volume* source(const volume& target, const app_request* repeated) const override {
+        return repeated != nullptr ? next_source(*repeated) : source(target);
+    }
+
+    static peer_volume* source(const volume& target) {
         if (is_primary(*target.owner)) {
             return mesh::peer_to_read_from(target);
         }
@@ -68,19 +68,19 @@ struct mesh_secondary final : secondary_rules {
         each_neighbour(target, [&](peer_volume& there, const report& said) {
             if (there.serves_reads && disk_of(said) == disk::up_to_date &&
                 !is_overtaken(target, said) &&
-                (best == nullptr || is_ahead(said, *best->mesh->heard))) {
+                (best == nullptr || is_ahead(said, *state_of(*best).heard))) {
                 best = &there;
             }
         });
         return best;
     }
 
-    peer_volume* next_source(const app_request& read) const override {
+    static peer_volume* next_source(const app_request& read) {
         const peer_volume* const best = source(*read.target);
         peer_volume* next = nullptr;
         each_neighbour(*read.target, [&](peer_volume& there, const report& said) {
             if (best != nullptr && there.serves_reads && disk_of(said) == disk::up_to_date &&
-                said.roster == 0 && have_same_content(said, *best->mesh->heard) &&
+                said.roster == 0 && have_same_content(said, *state_of(*best).heard) &&
                 read.at[there.peer.id].net != net_part::failed) {
                 next = &there;
             }

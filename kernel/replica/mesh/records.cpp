@@ -47,7 +47,7 @@ result<> assign_bitmap(peer_volume& there) {
         record.bitmap_index = index;
         record.flags = peer_flag::node_exists | peer_flag::full_sync;
         // A new host has no data from which an Outdated disk could catch up.
-        volume_facts& own = *there.own.mesh;
+        volume_facts& own = state_of(there.own);
         own.left_outdated |= own.left_outdated != 0 && own.voters.current != 0 ? bit_of(there) : 0;
         there.own.disk->mark_superblock();
     }
@@ -63,10 +63,10 @@ void release_bitmap(volume& target, std::uint32_t node_id) {
     }
     if (records_of(target).peers.at(node_id).bitmap_index >= 0) {
         records_of(target).peers.at(node_id) = {};
-        target.mesh->voters_were_removed = true;
+        state_of(target).voters_were_removed = true;
         target.disk->mark_superblock();
     }
-    target.mesh->bases.at(node_id) = state::uuid_just_created;
+    state_of(target).bases.at(node_id) = state::uuid_just_created;
     look_again(*target.owner);
 }
 
@@ -82,7 +82,7 @@ result<> open_records(volume& target) {
     if (!target.disk->stored_form().is_v09()) {
         return tl::unexpected(needs_v09());
     }
-    if (target.owner->is_mixed() && is_primary(*target.owner)) {
+    if (is_mixed(*target.owner) && is_primary(*target.owner)) {
         const outcome refusal =
             mixed::not_with_drbd_9("an attach at the Primary", "demote it first");
         return fail(refusal.text, {}, refusal.remedy, code_invalid);
@@ -105,7 +105,7 @@ void load_records(volume& target) {
     leave_roster(target); // as a witness
 
     const format::superblock_v09& stored = records_of(target);
-    volume_facts& own = *target.mesh;
+    volume_facts& own = state_of(target);
     own.lineage = state::stored_lineage(target.disk->super.uuids.current, stored.past);
     own.left_outdated = 0;
     const bool is_unconfirmed = stored.position == state::position_mixed &&
@@ -161,7 +161,7 @@ void load_records(volume& target) {
 }
 
 void take_over_from_pair(volume& target) {
-    const auto& ids = target.at_peer.peer.node_ids;
+    const auto& ids = target.at.front()->peer.node_ids;
     target.disk->stored_form().open_to_several(
         target.disk->super, {target.owner->node_id, ids ? std::optional(ids->peer) : std::nullopt});
     if (!ids) {
@@ -172,7 +172,7 @@ void take_over_from_pair(volume& target) {
     // The Primary of a pair needed no votes. The other hosts get theirs when they are in sync.
     if (is_primary(*target.owner)) {
         const auto self = static_cast<std::uint32_t>(own_bit(target));
-        target.mesh->voters = target.mesh->told.voters = {self, self};
+        state_of(target).voters = state_of(target).told.voters = {self, self};
     }
 }
 
@@ -193,7 +193,7 @@ bool is_written_to(const volume& target) {
 }
 
 static void update_peer_records(const volume& target, format::superblock_v09& stored) {
-    const volume_facts& own = *target.mesh;
+    const volume_facts& own = state_of(target);
     for (std::uint32_t id = 0; id < wire::nodes_max; ++id) {
         format::peer_record& record = stored.peers.at(id);
         const bool has_base = id != target.owner->node_id && own.bases.at(id) != own.lineage[0];
@@ -207,18 +207,21 @@ static void update_peer_records(const volume& target, format::superblock_v09& st
             std::uint32_t& flags = stored.peers.at(each->peer.node_ids->peer).flags;
             flags &= ~(peer_flag::full_sync | peer_flag::has_differences);
             flags |= each->has_differences ? peer_flag::has_differences : 0;
-            flags |= each->mesh->heard && has_disk(*each->mesh->heard) ? peer_flag::device_seen : 0;
+            flags |= state_of(*each).heard && has_disk(*state_of(*each).heard)
+                         ? peer_flag::device_seen
+                         : 0;
         }
     }
 }
 
 static std::uint64_t position_while_written(const volume& target) {
-    return trails(target) || state::is_trailing(target.mesh->position) ? state::position_trailing
-                                                                       : state::position_in_motion;
+    return trails(target) || state::is_trailing(state_of(target).position)
+               ? state::position_trailing
+               : state::position_in_motion;
 }
 
 void take_back_records(volume& target) {
-    const auto line = std::exchange(target.mesh->stored_as_trailing, std::nullopt);
+    const auto line = std::exchange(state_of(target).stored_as_trailing, std::nullopt);
     if (!line || target.disk == nullptr || !target.disk->superblock_dirty()) {
         return;
     }
@@ -233,10 +236,10 @@ void update_records(volume& target) {
         return;
     }
     local_disk& device = *target.disk;
-    const volume_facts& own = *target.mesh;
+    const volume_facts& own = state_of(target);
     if (!device.superblock_dirty()) {
         const format::superblock_v09& stored = records_of(target);
-        target.mesh->stored_as_trailing =
+        state_of(target).stored_as_trailing =
             stored.position == state::position_trailing
                 ? std::optional(state::stored_lineage(device.super.uuids.current, stored.past))
                 : std::nullopt;
@@ -272,7 +275,7 @@ void update_records(volume& target) {
     std::copy(own.lineage.begin() + 1, own.lineage.end(), stored.past.begin());
     stored.position = is_in_motion ? position_while_written(target) : own.position;
     stored.voters = std::uint64_t{own.voters.current} << 32U | own.voters.next;
-    if (const auto& beside = target.owner->mesh->mixed) {
+    if (const auto& beside = node_of(*target.owner).mixed) {
         stored.voters = 0;
         stored.position = beside->is_dispensable ? state::position_unset : state::position_mixed;
     }

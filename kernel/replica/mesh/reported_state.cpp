@@ -1,5 +1,6 @@
 #include "kernel/replica/mesh/reported_state.hpp"
 
+#include "kernel/replica/machinery/waiting_reasons.hpp"
 #include "kernel/replica/mesh/peer_fencing.hpp"
 #include "kernel/replica/mesh/primary_path.hpp"
 #include "kernel/replica/mesh/resyncs.hpp"
@@ -8,9 +9,9 @@
 namespace lockstep::replica::mesh {
 
 static kinship relation_after_repair(const peer_volume& there, const report& said) {
-    const kinship own = kinship_of(*there.own.mesh, said);
+    const kinship own = kinship_of(state_of(there.own), said);
     const victim loser =
-        own == kinship::diverged && there.peer.mesh->heard ? victim_of(there) : victim::nobody;
+        own == kinship::diverged && state_of(there.peer).heard ? victim_of(there) : victim::nobody;
     if (loser == victim::nobody) {
         return own;
     }
@@ -19,8 +20,9 @@ static kinship relation_after_repair(const peer_volume& there, const report& sai
 
 static connection due_resync(const peer_volume& there, const report& said) {
     const volume& target = there.own;
-    if (!target.has_disk() || !has_disk(said) || there.mesh->may_skip_sync ||
-        said.to_you.skips_sync || (there.mesh->indirect.passes > 0 && !backs_same(there.peer))) {
+    if (!target.has_disk() || !has_disk(said) || state_of(there).may_skip_sync ||
+        said.to_you.skips_sync ||
+        (state_of(there).indirect.passes > 0 && !backs_same(there.peer))) {
         return connection::connected;
     }
     // Members of a replica set store a generation one after the other.
@@ -48,24 +50,24 @@ static connection due_resync(const peer_volume& there, const report& said) {
                                                                  : connection::connected;
 }
 
-state::peer_part reported_state(const peer_volume& there) {
+static state::peer_part reported_state(const peer_volume& there) {
     const machinery& all = there.peer.all;
     state::peer_part shown = there.state;
-    if (there.mesh->is_behind) {
+    if (state_of(there).is_behind) {
         shown.connection = connection::ahead;
-    } else if (there.mesh->is_ahead && shown.connection == connection::connected) {
+    } else if (state_of(there).is_ahead && shown.connection == connection::connected) {
         shown.connection = connection::behind;
     }
-    if (!all.reports_as_drbd_9 || all.is_mixed()) {
+    if (!all.reports_as_drbd_9 || is_mixed(all)) {
         return shown;
     }
-    if (!there.mesh->heard) {
+    if (!state_of(there).heard) {
         const bool is_outdated =
-            (there.own.mesh->left_outdated & bit_of(there)) != 0 ||
-            (there.mesh->is_fenced && (is_primary(all) || all.mesh->candidacy));
+            (state_of(there.own).left_outdated & bit_of(there)) != 0 ||
+            (state_of(there).is_fenced && (is_primary(all) || node_of(all).candidacy));
         shown.peer_disk = is_outdated ? disk::outdated : shown.peer_disk;
     } else if (shown.connection == connection::connected) {
-        shown.connection = due_resync(there, *there.mesh->heard);
+        shown.connection = due_resync(there, *state_of(there).heard);
     } else if (is_sync_source(shown.connection)) {
         shown.peer_disk =
             std::min(shown.peer_disk, disk::inconsistent); // one event ends the resync
@@ -73,9 +75,9 @@ state::peer_part reported_state(const peer_volume& there) {
     return shown;
 }
 
-state::own_part reported_state(const volume& target) {
+static state::own_part reported_state(const volume& target) {
     state::own_part shown = target.state;
-    shown.role = target.owner->forwards() ? state::role::primary : shown.role;
+    shown.role = forwards(*target.owner) ? state::role::primary : shown.role;
     if (target.owner->reports_as_drbd_9 && shown.disk == disk::consistent &&
         has_distant_primary(*target.owner)) {
         shown.disk = disk::outdated;
@@ -83,14 +85,100 @@ state::own_part reported_state(const volume& target) {
     return shown;
 }
 
-state::role reported_role(const machinery& all) {
-    return all.forwards() || (all.reports_as_drbd_9 && all.mesh->is_being_promoted)
+static state::role reported_role(const machinery& all) {
+    return forwards(all) || (all.reports_as_drbd_9 && node_of(all).is_being_promoted)
                ? state::role::primary
                : all.common.role;
 }
 
-bool reports_fencing(const machinery& all) {
+static bool reports_fencing(const machinery& all) {
     return all.reports_as_drbd_9 && is_primary(all) && is_frozen_by_fencing(all);
+}
+
+static bool lacks_quorum(const volume& target) {
+    if (forwards(*target.owner)) {
+        return node_of(*target.owner).forwarding.is_blocked &&
+               target.owner->resource_options.quorum != options::node_count::off;
+    }
+    return target.state.role == state::role::primary && !state_of(target).has_quorum;
+}
+
+static std::string_view most_urgent_reason(const machinery& all, const volume& target) {
+    if (node_of(all).is_superseded) {
+        return superseded_reason;
+    }
+    if (forwards(all) && node_of(all).forwarding.has_lost_data) {
+        return "the other Primary lacks writes of this node; stop the users of the device and "
+               "demote this node";
+    }
+    if (forwards(all) && node_of(all).candidacy) {
+        return "the other Primary is gone; waiting for its return, or for quorum and fencing";
+    }
+    if (lacks_quorum(target)) {
+        return "no quorum: too few of the other nodes are connected";
+    }
+    if (target.state.suspended()) {
+        return suspension_reason(target, node_of(all).fence.handler_runs);
+    }
+    if (state_of(target).office.roster.in_step != 0 &&
+        state_of(target).office.service == service::waits) {
+        return "waiting for the other nodes to store the new replica set";
+    }
+    if (!node_of(all).held_reads.empty()) {
+        return read_lease_reason;
+    }
+    if (all.now() < state_of(target).resync_not_before && !target.has_disk(disk::up_to_date)) {
+        return "the disk keeps failing, so its resync is delayed; replace it, or detach and attach "
+               "it";
+    }
+    return {};
+}
+
+// Those of a resync or a connection that has ended are never answered.
+static std::uint32_t requests_of(const peer_volume& there) {
+    std::uint32_t count = 0;
+    const auto& requests = there.own.peer_requests;
+    for (peer_request* each = requests.front(); each != nullptr; each = requests.after(*each)) {
+        const bool is_owed = each->target == &there && there.peer.requests.current(*each);
+        count += is_owed && !peer_requests::is_asked(each->interval) ? 1 : 0;
+    }
+    return count;
+}
+
+void describe(const machinery& all, resource_status& status) {
+    status.is_mesh = true;
+    status.role = reported_role(all);
+    status.knows_primary = knows_primary(all);
+    status.suspended_fencing |= reports_fencing(all);
+    status.fails_io |=
+        node_of(all).is_superseded && all.resource_options.on_suspended_primary_outdated ==
+                                          options::on_outdated_primary::force_secondary;
+    for (volume_status& shown : status.volumes) {
+        const volume& target = *all.find(shown.volume);
+        shown.state = reported_state(target);
+        shown.lacks_data = state_of(target).office.lacks_data ||
+                           state_of(target).office.is_unreadable || node_of(all).is_superseded ||
+                           node_of(all).forwarding.has_lost_data;
+        shown.has_quorum = state_of(target).has_quorum && !lacks_quorum(target);
+        if (const std::string_view why = most_urgent_reason(all, target); !why.empty()) {
+            shown.waiting_for = why;
+        }
+        for (const peer_volume* each : target.at) {
+            peer_volume_status& there = shown.at[each->peer.id];
+            there.state = reported_state(*each);
+            there.unacked = requests_of(*each);
+            if (target.has_disk() && each->peer.node_ids) {
+                there.bitmap_uuid = target.disk->stored_form()
+                                        .records()
+                                        .peers.at(each->peer.node_ids->peer)
+                                        .bitmap_uuid;
+            }
+        }
+        status.suspended_quorum |=
+            lacks_quorum(target) && !status.fails_io &&
+            all.resource_options.on_no_quorum == options::on_no_data::suspend_io;
+    }
+    status.suspended |= status.suspended_fencing || status.suspended_quorum;
 }
 
 } // namespace lockstep::replica::mesh

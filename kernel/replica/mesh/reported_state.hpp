@@ -9,10 +9,6 @@
 
 namespace lockstep::replica::mesh {
 
-state::peer_part reported_state(const peer_volume& there);
-state::own_part reported_state(const volume& target);
-state::role reported_role(const machinery& all);
-// Also before the end of the event in which the peer was lost.
-bool reports_fencing(const machinery& all);
+void describe(const machinery& all, resource_status& status);
 
 } // namespace lockstep::replica::mesh

@@ -4,7 +4,7 @@
 
 #include <fmt/format.h>
 
-#include "kernel/replica/disk/volume_size.hpp"
+#include "kernel/replica/core/disk/volume_size.hpp"
 #include "kernel/replica/mesh/drbd9/mixed.hpp"
 #include "kernel/replica/mesh/leader.hpp"
 #include "kernel/replica/mesh/records.hpp"
@@ -33,11 +33,11 @@ node_mask connected_disks(const volume& target) {
 
 bool are_all_in_sync(const volume& target, bool skips_absent) {
     const wire::roster& roster =
-        is_primary(*target.owner) ? target.mesh->office.roster : target.mesh->roster;
+        is_primary(*target.owner) ? state_of(target).office.roster : state_of(target).roster;
     const node_mask others = skips_absent ? connected_disks(target) : nodes_with_bitmaps(target);
-    const bool is_at_rest = target.owner->mesh->backed == 0;
-    return target.has_disk(disk::up_to_date) && target.mesh->has_quorum && target.move == nullptr &&
-           connected_disks(target) == others &&
+    const bool is_at_rest = node_of(*target.owner).backed == 0;
+    return target.has_disk(disk::up_to_date) && state_of(target).has_quorum &&
+           target.move == nullptr && connected_disks(target) == others &&
            (is_at_rest || roster.in_step == (others | own_bit(target))) &&
            !any_neighbour(target, [is_at_rest](const peer_volume& there, const report& said) {
                return there.state.connection > connection::connected ||
@@ -46,7 +46,7 @@ bool are_all_in_sync(const volume& target, bool skips_absent) {
 }
 
 outcome may_resize(const volume& target, const resize_arguments& arguments) {
-    if (target.owner->is_mixed()) {
+    if (is_mixed(*target.owner)) {
         return mixed::not_with_drbd_9(
             "a resize", "run Lockstep on all hosts first: see beside-drbd-9.md in the manual");
     }
@@ -64,7 +64,7 @@ outcome may_resize(const volume& target, const resize_arguments& arguments) {
 
 bool would_stop_primary(const volume& target) {
     const machinery& all = *target.owner;
-    return all.mesh->backed != 0 && all.resource_options.quorum != options::node_count::off &&
+    return node_of(all).backed != 0 && all.resource_options.quorum != options::node_count::off &&
            !is_redundant(target, connected_disks(target) | own_bit(target), own_bit(target));
 }
 
@@ -75,7 +75,7 @@ outcome interrupted(std::string_view why) {
 
 // Of a Primary: no other disk is equal to that one any more.
 void single_out(volume& target, node_mask kept) {
-    office& ours = target.mesh->office;
+    office& ours = state_of(target).office;
     ++ours.roster.position;
     ours.outdating |= ours.roster.in_step & ~kept;
     drop_member(target, ours.roster.recipients & ~kept);
@@ -124,8 +124,8 @@ private:
         const bool is_order = next == phase::ordering;
         each_neighbour(target, [&](peer_volume& there, const report&) {
             if ((nodes & bit_of(there)) != 0) {
-                there.mesh->resize_asked = id_;
-                there.mesh->resize_reply.reset();
+                state_of(there).resize_asked = id_;
+                state_of(there).resize_reply.reset();
                 there.peer.link.send(channel::data, target.number, wire::command::resize_request,
                                      wire::resize_request{id_,
                                                           is_order ? arguments_.size_sectors : 0,
@@ -142,7 +142,7 @@ private:
         if (target.owner->now() >= deadline_) {
             return interrupted("another node takes too long, see its log");
         }
-        target.owner->mesh->alarm.arm_earlier(deadline_);
+        node_of(*target.owner).alarm.arm_earlier(deadline_);
         const bool is_overruled = phase_ == phase::spreading
                                       ? target.size_sectors != wanted_
                                       : is_first_ && !target.has_disk(disk::up_to_date);
@@ -155,7 +155,7 @@ private:
         if (phase_ != phase::leaving_others) {
             return take_replies(target);
         }
-        if (target.mesh->told_is_current) {
+        if (state_of(target).told_is_current) {
             change(target);
         }
         return std::nullopt;
@@ -164,11 +164,11 @@ private:
     std::optional<outcome> take_replies(volume& target) {
         std::uint64_t room = wire::sectors_max;
         for (const peer_volume* each : target.at) {
-            const auto& reply = each->mesh->resize_reply;
+            const auto& reply = state_of(*each).resize_reply;
             if ((asked_ & bit_of(*each)) == 0) {
                 continue;
             }
-            if (each->mesh->resize_asked != id_) {
+            if (state_of(*each).resize_asked != id_) {
                 return interrupted("a connection was lost");
             }
             if (!reply) {
@@ -218,7 +218,7 @@ private:
             if (is_confirmed(target)) {
                 change(target);
             }
-        } else if (const peer* const leader = all.mesh->leader) {
+        } else if (const peer* const leader = node_of(all).leader) {
             const node_mask primary = mask_of(leader->node_ids->peer);
             is_first_ = (others_ & primary) == 0;
             set_guard(target, is_first_); // a third disk may get the new size from this one
@@ -227,8 +227,8 @@ private:
         } else {
             // Another node may do the same just now. A crashed disk keeps its low rank: an absent
             // Primary must still see that unflushed writes may be lost.
-            target.mesh->position += 1 + (all.world.random_number() >> 32U);
-            target.mesh->told_is_current = false;
+            state_of(target).position += 1 + (all.world.random_number() >> 32U);
+            state_of(target).told_is_current = false;
             enter(target, phase::leaving_others);
         }
         return std::nullopt;
@@ -243,9 +243,9 @@ private:
     }
 
     void finish_change(volume& target, bool is_stored) {
-        if ((target.mesh->office.roster.in_step & own_bit(target)) != 0) {
+        if ((state_of(target).office.roster.in_step & own_bit(target)) != 0) {
             single_out(target, own_bit(target));
-            target.mesh->position = target.mesh->office.roster.position;
+            state_of(target).position = state_of(target).office.roster.position;
         }
         end_runs(target);
         set_guard(target, false);
@@ -257,7 +257,7 @@ private:
     }
 
     bool is_spread(const volume& target) const {
-        return target.mesh->told_is_current &&
+        return state_of(target).told_is_current &&
                !any_neighbour(target, [this](const peer_volume&, const report& said) {
                    return has_disk(said) && said.size_sectors != wanted_;
                });
@@ -279,18 +279,18 @@ private:
 void make_way_for(peer_volume& first, const on_outcome& done) {
     volume& target = first.own;
     machinery& all = *target.owner;
-    const wire::roster& roster = target.mesh->office.roster;
+    const wire::roster& roster = state_of(target).office.roster;
     if (!is_confirmed(target) || roster.in_step != connected_disks(target) ||
         (roster.in_step & bit_of(first)) == 0) {
         done(interrupted("not all disks are in sync"));
         return;
     }
     single_out(target, bit_of(first));
-    all.mesh->commands.emplace_back(
+    node_of(all).commands.emplace_back(
         [&all, number = target.number, kept = bit_of(first), position = roster.position, done] {
             const volume* const found = all.find(number);
-            const bool holds = found != nullptr && found->mesh->office.roster.in_step == kept &&
-                               found->mesh->office.roster.position >= position;
+            const bool holds = found != nullptr && state_of(*found).office.roster.in_step == kept &&
+                               state_of(*found).office.roster.position >= position;
             if (holds && !is_confirmed(*found)) {
                 return false;
             }
@@ -310,9 +310,9 @@ void resize(volume& target, const resize_arguments& arguments, on_outcome done) 
                  : judged);
         return;
     }
-    all.mesh->commands.emplace_back([&all, number = target.number,
-                                     job = std::make_shared<resize_job>(target, arguments),
-                                     done = std::move(done)] {
+    node_of(all).commands.emplace_back([&all, number = target.number,
+                                        job = std::make_shared<resize_job>(target, arguments),
+                                        done = std::move(done)] {
         volume* const found = all.find(number);
         const auto ended =
             found != nullptr ? job->proceed(*found) : interrupted("the volume was removed");
@@ -324,7 +324,7 @@ void resize(volume& target, const resize_arguments& arguments, on_outcome done) 
 }
 
 void grow_to_configured_size(volume& target) {
-    volume_facts& own = *target.mesh;
+    volume_facts& own = state_of(target);
     const std::uint64_t wanted = target.options.size_sectors;
     if (own.size_attempts_left == 0 || own.grows_by_option || target.resizing ||
         !target.has_disk() || !may_resize(target, {}).ok) {
@@ -346,8 +346,8 @@ void grow_to_configured_size(volume& target) {
     arguments.size_sectors = wanted;
     resize(target, arguments, [&all = *target.owner, number = target.number](const outcome& end) {
         if (volume* const found = all.find(number)) {
-            found->mesh->grows_by_option = false;
-            if (!end.ok && found->mesh->size_attempts_left == 0) {
+            state_of(*found).grows_by_option = false;
+            if (!end.ok && state_of(*found).size_attempts_left == 0) {
                 all.log(
                     log_level::warning, *found,
                     fmt::format("The option size is not applied: {}; {}", end.text, end.remedy));
@@ -386,8 +386,8 @@ void resize_requested(peer_volume& from, const wire::resize_request& request) {
 }
 
 void resize_answered(peer_volume& from, const wire::resize_reply& reply) {
-    if (reply.id == from.mesh->resize_asked) {
-        from.mesh->resize_reply = reply;
+    if (reply.id == state_of(from).resize_asked) {
+        state_of(from).resize_reply = reply;
         look_again(from.peer.all);
     }
 }

@@ -10,7 +10,7 @@
 // The command ends when all disks have the size: only then may those below be made smaller.
 #pragma once
 
-#include "kernel/replica/machinery.hpp"
+#include "kernel/replica/machinery/machinery.hpp"
 
 namespace lockstep::replica::mesh {
 

@@ -37,7 +37,7 @@ void end_runs_beside_roster(volume& target);
 // For what ends later: `then` is called if the run is still the same.
 template <class Then>
 auto resuming(peer_volume& there, Then then) {
-    there.mesh->step = step::busy;
+    state_of(there).step = step::busy;
     return
         [&other = there.peer, number = there.number, run = there.syncs_ended, then](auto result) {
             if (peer_volume* const found = other.find(number);

@@ -13,12 +13,12 @@ namespace {
 constexpr instant handover_wait_max = seconds(10);
 
 void set_forwarding(machinery& all, bool is_on) {
-    forwarding_facts& own = all.mesh->forwarding;
+    forwarding_facts& own = node_of(all).forwarding;
     own.is_primary = is_on;
     own.is_blocked = own.has_lost_data = false;
     for (auto& [number, each] : all.volumes) {
-        each->mesh->forwarded_generation =
-            is_on ? all.mesh->leader->of(*each).mesh->grant_received->served : 0;
+        state_of(*each).forwarded_generation =
+            is_on ? state_of(node_of(all).leader->of(*each)).grant_received->served : 0;
     }
     all.log(log_level::info,
             is_on ? "role( Secondary -> Primary )" : "role( Primary -> Secondary )");
@@ -29,32 +29,32 @@ void set_forwarding(machinery& all, bool is_on) {
 
 bool can_join_leader(const machinery& all) {
     const peer* const leader = sharing_leader(all);
-    return leader != nullptr && leader->mesh->heard->primary_path != 0 &&
+    return leader != nullptr && state_of(*leader).heard->primary_path != 0 &&
            !any_volume(all, [](const volume& each) {
                return !has_grant(each) || each.removing || each.size_sectors == 0;
            });
 }
 
 bool leads_beside(const peer* other) {
-    return other->net.allow_two_primaries && other->mesh->heard && other->mesh->heard->is_primary &&
-           other->mesh->heard->claim != 0;
+    return other->net.allow_two_primaries && state_of(*other).heard &&
+           state_of(*other).heard->is_primary && state_of(*other).heard->claim != 0;
 }
 
 } // namespace
 
 void drive_second_primary(machinery& all) {
-    resource_facts& own = *all.mesh;
+    node& own = node_of(all);
     if (own.candidacy && own.claim != 0 && std::ranges::any_of(all.peers, leads_beside)) {
         back_nobody(all);
     }
-    if (own.candidacy && !all.forwards() && can_join_leader(all)) {
+    if (own.candidacy && !forwards(all) && can_join_leader(all)) {
         set_forwarding(all, true);
     }
-    if (!all.forwards()) {
+    if (!forwards(all)) {
         return;
     }
     const bool needs_election = !own.forwarding.has_lost_data &&
-                                (own.leader == nullptr || !own.leader->mesh->heard->is_primary);
+                                (own.leader == nullptr || !state_of(*own.leader).heard->is_primary);
     if (needs_election && !own.candidacy) {
         begin_candidacy(all);
     } else if (!needs_election && own.candidacy) {
@@ -68,7 +68,7 @@ void drive_second_primary(machinery& all) {
 }
 
 void note_blocked(machinery& all, state::verdict why) {
-    if (!std::exchange(all.mesh->forwarding.is_blocked, true)) {
+    if (!std::exchange(node_of(all).forwarding.is_blocked, true)) {
         all.log(log_level::error,
                 fmt::format("The other Primary is lost, and this node cannot replace it: {}",
                             state::text(why)));
@@ -77,34 +77,34 @@ void note_blocked(machinery& all, state::verdict why) {
 }
 
 void take_over_as_leader(machinery& all) {
-    all.mesh->forwarding.is_primary = all.mesh->forwarding.is_blocked = false;
+    node_of(all).forwarding.is_primary = node_of(all).forwarding.is_blocked = false;
     for (auto& [number, each] : all.volumes) {
-        each->mesh->office.served = each->mesh->forwarded_generation;
+        state_of(*each).office.served = state_of(*each).forwarded_generation;
     }
     all.log(log_level::notice, "This Primary now leads the replication");
 }
 
 void demote_second_primary(machinery& all, bool force, on_outcome done) {
-    all.mesh->commands.emplace_back(
+    node_of(all).commands.emplace_back(
         [&all, force, end = all.now() + handover_wait_max, done = std::move(done)] {
-            if (!all.forwards()) {
+            if (!forwards(all)) {
                 all.defer([&all, force, done] { demote(all, force, done); });
                 return true;
             }
             if (force) {
                 fail_forwarded(all);
             }
-            if (all.mesh->forwarding.is_idle()) {
+            if (node_of(all).forwarding.is_idle()) {
                 set_forwarding(all, false);
-                if (all.mesh->candidacy) {
+                if (node_of(all).candidacy) {
                     end_candidacy(all, state::verdict::concurrent_change);
                 }
                 finish_when_stored(all, done);
             } else if (all.now() >= end) {
                 all.defer([done] { done(requests_under_way()); });
             } else {
-                all.mesh->polls = true;
-                all.mesh->alarm.arm_earlier(end);
+                node_of(all).polls = true;
+                node_of(all).alarm.arm_earlier(end);
                 return false;
             }
             return true;
@@ -113,8 +113,8 @@ void demote_second_primary(machinery& all, bool force, on_outcome done) {
 }
 
 bool has_other_primary(const machinery& all) {
-    return all.forwards() || std::ranges::any_of(all.peers, [](const peer* each) {
-               return each->mesh->heard && each->mesh->heard->forwards;
+    return forwards(all) || std::ranges::any_of(all.peers, [](const peer* each) {
+               return state_of(*each).heard && state_of(*each).heard->forwards;
            });
 }
 
@@ -124,7 +124,7 @@ on_outcome after_handover(machinery& all, on_outcome done) {
     }
     return
         [&all, end = all.now() + handover_wait_max, done = std::move(done)](const outcome& result) {
-            all.mesh->commands.emplace_back([&all, end, done, result] {
+            node_of(all).commands.emplace_back([&all, end, done, result] {
                 const bool is_awaited =
                     sharing_leader(all) == nullptr
                         ? has_other_primary(all)
@@ -132,7 +132,7 @@ on_outcome after_handover(machinery& all, on_outcome done) {
                               return each.has_disk(disk::up_to_date) && !follows(each);
                           });
                 if (is_awaited && all.now() < end) {
-                    all.mesh->alarm.arm_earlier(end);
+                    node_of(all).alarm.arm_earlier(end);
                     return false;
                 }
                 all.defer([done, result] { done(result); });

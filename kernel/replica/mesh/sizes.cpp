@@ -1,7 +1,7 @@
 #include "kernel/replica/mesh/sizes.hpp"
 
-#include "kernel/replica/disk/volume_size.hpp"
-#include "kernel/replica/logical_block.hpp"
+#include "kernel/replica/core/disk/logical_block.hpp"
+#include "kernel/replica/core/disk/volume_size.hpp"
 #include "kernel/replica/mesh/terms.hpp"
 
 namespace lockstep::replica::mesh {
@@ -22,8 +22,8 @@ void change_size(volume& target, std::uint64_t sectors, bool is_clean,
         all.moves.end(found);
         look_again(all);
     };
-    target.mesh->capacity_sectors = layout->data_sectors_max;
-    target.mesh->told_is_current = false;
+    state_of(target).capacity_sectors = layout->data_sectors_max;
+    state_of(target).told_is_current = false;
     all.moves.begin(target, measured, *layout,
                     [&target, sectors, is_clean, end](const result<>& moved) {
                         moved ? set_size(target, sectors, is_clean, end) : end(false);
@@ -44,13 +44,13 @@ std::uint64_t size_at_attach(const volume& target) {
 bool has_size(volume& target, std::uint64_t sectors) {
     if (target.move == nullptr && target.size_sectors != sectors) {
         // What of a new part has to be copied its source has marked.
-        change_size(target, sectors, !is_blank(target.mesh->lineage), [](volume&, bool) {});
+        change_size(target, sectors, !is_blank(state_of(target).lineage), [](volume&, bool) {});
     }
     return target.move == nullptr && target.size_sectors == sectors;
 }
 
 void follow_size(volume& target) {
-    if (target.has_disk() && is_blank(target.mesh->lineage)) {
+    if (target.has_disk() && is_blank(state_of(target).lineage)) {
         std::uint64_t least = target.size_sectors;
         bool some_have_data = false;
         each_neighbour(target, [&](const peer_volume&, const report& said) {
@@ -63,11 +63,11 @@ void follow_size(volume& target) {
             has_size(target, least);
         }
     } else if (target.disk == nullptr) {
-        const office& ours = target.mesh->office;
+        const office& ours = state_of(target).office;
         const report* best = nullptr;
         each_neighbour(target, [&](const peer_volume& there, const report& said) {
             const bool counts =
-                ours.served == 0 || (!target.owner->is_mixed() && said.roster == ours.roster.id &&
+                ours.served == 0 || (!is_mixed(*target.owner) && said.roster == ours.roster.id &&
                                      (ours.roster.in_step & bit_of(there)) != 0);
             if (counts && disk_of(said) == disk::up_to_date &&
                 (best == nullptr || is_ahead(said, *best))) {

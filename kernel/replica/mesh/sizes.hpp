@@ -2,8 +2,9 @@
 // of a good one. Disks that were just created take the least among them.
 #pragma once
 
+#include "kernel/replica/api/arguments.hpp"
+#include "kernel/replica/api/outcome.hpp"
 #include "kernel/replica/mesh/facts.hpp"
-#include "kernel/replica/resource.hpp"
 
 namespace lockstep::replica::mesh {
 

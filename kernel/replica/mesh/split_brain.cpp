@@ -9,16 +9,16 @@ namespace lockstep::replica::mesh {
 
 // If neither disk has changes, all pairs of the two sides have to choose alike.
 static bool loses_tie(const peer_volume& there, const report& said) {
-    return there.own.mesh->lineage[0] < said.lineage[0];
+    return state_of(there.own).lineage[0] < said.lineage[0];
 }
 
 victim victim_of(const peer_volume& there) {
     const peer& other = there.peer;
-    const report& said = *there.mesh->heard;
-    if (other.handshake.discard_my_data() != other.mesh->heard->discards) {
-        return other.mesh->heard->discards ? victim::peer : victim::self;
+    const report& said = *state_of(there).heard;
+    if (other.handshake.discard_my_data() != state_of(other).heard->discards) {
+        return state_of(other).heard->discards ? victim::peer : victim::self;
     }
-    const bool is_used_there = other.mesh->heard->is_primary || said.roster != 0;
+    const bool is_used_there = state_of(other).heard->is_primary || said.roster != 0;
     const victim chosen = victim_by_policy(there, said, is_used_there);
     if (chosen != victim::nobody || other.link.rules.mesh_version < 2) {
         return chosen;
@@ -34,9 +34,10 @@ victim victim_of(const peer_volume& there) {
 }
 
 bool yields_without_changes(const peer_volume& there) {
-    const report& said = *there.mesh->heard;
+    const report& said = *state_of(there).heard;
     return !there.peer.handshake.discard_my_data() &&
-           victim_by_policy(there, said, there.peer.mesh->heard->is_primary || said.roster != 0) ==
+           victim_by_policy(there, said,
+                            state_of(there.peer).heard->is_primary || said.roster != 0) ==
                victim::nobody;
 }
 
@@ -67,8 +68,8 @@ victim victim_by_policy(const peer_volume& there, const report& said, bool is_us
 
 bool demote_for_policy(peer_volume& there) {
     machinery& all = there.peer.all;
-    const report& said = *there.mesh->heard;
-    const wire::node_report& node = *there.peer.mesh->heard;
+    const report& said = *state_of(there).heard;
+    const wire::node_report& node = *state_of(there.peer).heard;
     if (node.discards != there.peer.handshake.discard_my_data() ||
         !apply_policies(there, said, node.is_primary || said.roster != 0).demote_first) {
         return false;
@@ -89,7 +90,7 @@ bool demote_for_policy(peer_volume& there) {
 bool wait_for_demotion(peer_volume& there) {
     peer& other = there.peer;
     const bool has_own = there.bits().weight() != 0;
-    const bool has_theirs = (there.mesh->heard->marked & own_bit(there.own)) != 0;
+    const bool has_theirs = (state_of(there).heard->marked & own_bit(there.own)) != 0;
     if (other.net.rr_conflict != options::rr_conflict::retry_connect ||
         other.link.rules.mesh_version < 2 || has_own == has_theirs) {
         return false;
@@ -98,7 +99,7 @@ bool wait_for_demotion(peer_volume& there) {
         supersede(other.all);
         return true;
     }
-    return has_own && other.mesh->heard->is_primary;
+    return has_own && state_of(other).heard->is_primary;
 }
 
 void refuse_split_brain(peer_volume& there) {

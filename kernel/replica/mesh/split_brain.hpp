@@ -5,7 +5,7 @@
 // The victim acts on its own verdict, anew at each look until it has given up its data.
 #pragma once
 
-#include "kernel/replica/machinery.hpp"
+#include "kernel/replica/machinery/machinery.hpp"
 
 namespace lockstep::replica::mesh {
 

@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "kernel/replica/disk/volume_size.hpp"
+#include "kernel/replica/core/disk/volume_size.hpp"
 #include "kernel/replica/mesh/follower.hpp"
 #include "kernel/replica/mesh/leader.hpp"
 #include "kernel/replica/mesh/links.hpp"
@@ -19,7 +19,7 @@ namespace lockstep::replica::mesh {
 namespace {
 
 void note_bases(const peer_volume& there, const report& said) {
-    volume_facts& own = *there.own.mesh;
+    volume_facts& own = state_of(there.own);
     for (std::uint32_t id = 0; id < wire::nodes_max; ++id) {
         const std::uint64_t known =
             mask_of(id) == bit_of(there) ? said.lineage[0] : said.bases.at(id);
@@ -34,11 +34,11 @@ void note_bases(const peer_volume& there, const report& said) {
 // cannot.
 void mark_all_if_uncovered(peer_volume& there, const report& said) {
     const volume& target = there.own;
-    const std::uint64_t base = target.mesh->bases.at(there.peer.node_ids->peer);
-    if (target.has_disk() && has_disk(said) && state::is_in(target.mesh->lineage, base) &&
-        kinship_of(*target.mesh, said) == kinship::diverged &&
+    const std::uint64_t base = state_of(target).bases.at(there.peer.node_ids->peer);
+    if (target.has_disk() && has_disk(said) && state::is_in(state_of(target).lineage, base) &&
+        kinship_of(state_of(target), said) == kinship::diverged &&
         !state::remembers({said.lineage, said.bases}, base) &&
-        !std::exchange(there.mesh->is_marked_fully, true)) {
+        !std::exchange(state_of(there).is_marked_fully, true)) {
         there.bits().set_all();
         look_again(*target.owner);
     }
@@ -47,8 +47,8 @@ void mark_all_if_uncovered(peer_volume& there, const report& said) {
 void refuse_if_unfit(peer_volume& there, const report& said) {
     const volume& target = there.own;
     peer& other = there.peer;
-    if (is_primary(other.all) && !other.all.mesh->is_superseded && other.mesh->heard->is_primary &&
-        other.mesh->heard->claim != 0 &&
+    if (is_primary(other.all) && !node_of(other.all).is_superseded &&
+        state_of(other).heard->is_primary && state_of(other).heard->claim != 0 &&
         other.all.resource_options.quorum == options::node_count::off &&
         !(target.has_disk() && has_disk(said))) {
         part(
@@ -57,13 +57,13 @@ void refuse_if_unfit(peer_volume& there, const report& said) {
             parting::refused);
     }
     // A Primary may be adjusted before its peers. Its new disk then waits for their bitmaps.
-    if (has_disk(said) && there.is_client && !other.mesh->heard->is_primary) {
+    if (has_disk(said) && there.is_client && !state_of(other).heard->is_primary) {
         part(other, client_has_disk, parting::refused);
     }
-    if (!target.has_disk() || !has_disk(said) || other.mesh->stands_alone) {
+    if (!target.has_disk() || !has_disk(said) || state_of(other).stands_alone) {
         return;
     }
-    const kinship found = kinship_of(*target.mesh, said);
+    const kinship found = kinship_of(state_of(target), said);
     const bool is_split =
         found == kinship::diverged && target.has_disk(disk::outdated) && is_complete(said);
     if (is_split && demote_for_policy(there)) {
@@ -97,20 +97,20 @@ void distrust_if_restored(peer_volume& there, const report& said) {
         return;
     }
     all.checkpoints.log_histories(there);
-    if ((target.mesh->roster.in_step & bit_of(there)) != 0) {
+    if ((state_of(target).roster.in_step & bit_of(there)) != 0) {
         drop_member(target, own_bit(target));
         leave_roster(target);
     }
-    if (!follows(target) && kinship_of(*target.mesh, said) != kinship::newer) {
-        target.mesh->position = state::lowest_position(all.world.random_number());
+    if (!follows(target) && kinship_of(state_of(target), said) != kinship::newer) {
+        state_of(target).position = state::lowest_position(all.world.random_number());
     }
-    target.mesh->reconciles_to.reset();
+    state_of(target).reconciles_to.reset();
     end_runs(target);
     target.disk->mark_for_all(0, target.size_sectors);
     if (target.move == nullptr) {
         target.disk->store_bitmap([](bool) {});
     }
-    target.mesh->told_is_current = false;
+    state_of(target).told_is_current = false;
     all.checkpoints.note_full_resync(there);
     look_again(all);
 }
@@ -120,7 +120,7 @@ bool sees_all_disks_at_rest(const volume& target) {
     node_mask missing = nodes_with_bitmaps(target);
     each_neighbour(target, [&missing](const peer_volume& there, const report& said) {
         missing &= has_disk(said) && !is_blank(said.lineage) && said.roster == 0 &&
-                           !there.mesh->may_be_dead
+                           !state_of(there).may_be_dead
                        ? ~bit_of(there)
                        : missing;
     });
@@ -130,7 +130,7 @@ bool sees_all_disks_at_rest(const volume& target) {
 // The neighbour has kept the unflushed writes that this disk may have lost in a crash. It is
 // Inconsistent only until it has reconciled with a node that this one cannot reach.
 bool reconciles_elsewhere(const volume& target, const report& said) {
-    return target.mesh->position < state::position_origin &&
+    return state_of(target).position < state::position_origin &&
            said.position >= state::position_origin && (said.source & ~own_bit(target)) != 0 &&
            !any_neighbour(target, [&said](const peer_volume& there, const report&) {
                return bit_of(there) == said.source;
@@ -148,16 +148,16 @@ disk worth_of(const volume& target) {
             may_lack_some |= target.state.disk == disk::consistent;
             return;
         }
-        const kinship found = kinship_of(said, *target.mesh);
+        const kinship found = kinship_of(said, state_of(target));
         is_behind |= found == kinship::newer;
         may_lack_some |= found == kinship::same && reconciles_elsewhere(target, said);
         may_lack_some |=
             found == kinship::diverged && is_complete(said) && victim_of(there) == victim::self;
         if (found == kinship::same && is_complete(said)) {
-            is_vouched_for |=
-                said.roster == 0 && !there.mesh->cannot_vouch && disk_of(said) >= disk::consistent;
-            may_lack_some |= (said.roster != 0 && said.roster != target.mesh->closed_roster) ||
-                             said.position > target.mesh->position;
+            is_vouched_for |= said.roster == 0 && !state_of(there).cannot_vouch &&
+                              disk_of(said) >= disk::consistent;
+            may_lack_some |= (said.roster != 0 && said.roster != state_of(target).closed_roster) ||
+                             said.position > state_of(target).position;
         }
     });
     if (is_behind || !is_vouched_for) {
@@ -168,24 +168,24 @@ disk worth_of(const volume& target) {
 
 // Also to the peer, which judges by the last report that it was sent.
 bool may_look_diverged(const peer_volume& there) {
-    const peer_volume_facts& known = *there.mesh;
+    const peer_volume_facts& known = state_of(there);
     return there.own.has_disk() &&
            (!known.heard || !known.told ||
             kinship_of(*known.told, *known.heard) == kinship::diverged ||
-            kinship_of(there.own.mesh->told, *known.heard) == kinship::diverged);
+            kinship_of(state_of(there.own).told, *known.heard) == kinship::diverged);
 }
 
 void note_newest(volume& target) {
     each_neighbour(target, [&target](const peer_volume&, const report& said) {
-        const kinship found = kinship_of(said, *target.mesh);
+        const kinship found = kinship_of(said, state_of(target));
         const bool is_orphaned =
             found > kinship::newer && is_complete(said) &&
             !any_neighbour(target, [&](const peer_volume&, const report& other) {
-                return has_disk(other) && other.lineage[0] == target.mesh->lineage[0];
+                return has_disk(other) && other.lineage[0] == state_of(target).lineage[0];
             });
         if ((found == kinship::newer && has_disk(said)) || is_orphaned) {
-            target.mesh->lineage = said.lineage;
-            target.mesh->voters = said.voters;
+            state_of(target).lineage = said.lineage;
+            state_of(target).voters = said.voters;
         }
     });
 }
@@ -194,9 +194,9 @@ void note_newest(volume& target) {
 
 bool is_equal(const peer_volume& there) {
     const volume& target = there.own;
-    const auto& said = there.mesh->heard;
+    const auto& said = state_of(there).heard;
     return said && said->roster == 0 && is_complete(*said) && !follows(target) &&
-           target.has_disk(disk::outdated) && have_same_content(*said, *target.mesh);
+           target.has_disk(disk::outdated) && have_same_content(*said, state_of(target));
 }
 
 void judge_standing(volume& target) {
@@ -216,11 +216,11 @@ void judge_standing(volume& target) {
         if (has_disk(said)) {
             note_bases(there, said);
         }
-        if (is_equal(there) && said.to_you.is_equal && target.mesh->told_is_current) {
+        if (is_equal(there) && said.to_you.is_equal && state_of(target).told_is_current) {
             clear_marks(there);
         }
         // The word was for the data that the two have met with.
-        if (!there.peer.any_volume(may_look_diverged) && target.mesh->told_is_current) {
+        if (!there.peer.any_volume(may_look_diverged) && state_of(target).told_is_current) {
             there.peer.handshake.set_discard_my_data(false);
         }
     });
@@ -229,25 +229,25 @@ void judge_standing(volume& target) {
 void declare_good(volume& target) {
     leave_roster(target);
     end_runs(target);
-    target.mesh->lineage =
-        state::continued(target.mesh->lineage, target.owner->world.random_number());
-    target.mesh->position = state::position_origin;
-    target.mesh->voters = {};
+    state_of(target).lineage =
+        state::continued(state_of(target).lineage, target.owner->world.random_number());
+    state_of(target).position = state::position_origin;
+    state_of(target).voters = {};
     set_disk(target, disk::up_to_date);
     look_again(*target.owner);
 }
 
 void adopt_lineage(volume& target, const report& from) {
-    target.mesh->lineage = from.lineage;
-    target.mesh->bases = from.bases;
-    target.mesh->voters = from.voters;
+    state_of(target).lineage = from.lineage;
+    state_of(target).bases = from.bases;
+    state_of(target).voters = from.voters;
     look_again(*target.owner);
 }
 
 void skip_first_sync(peer_volume& there) {
     volume& target = there.own;
-    const report& said = *there.mesh->heard;
-    if (!target.has_disk() || !is_blank(target.mesh->lineage) || said.roster != 0 ||
+    const report& said = *state_of(there).heard;
+    if (!target.has_disk() || !is_blank(state_of(target).lineage) || said.roster != 0 ||
         said.size_sectors != target.size_sectors || target.move != nullptr) {
         return;
     }
@@ -255,7 +255,7 @@ void skip_first_sync(peer_volume& there) {
                       "Accepted new current UUID, preparing to skip initial sync");
     end_runs(target);
     adopt_lineage(target, said);
-    target.mesh->position = said.position;
+    state_of(target).position = said.position;
     clear_marks(there);
     set_disk(target, disk::up_to_date);
 }

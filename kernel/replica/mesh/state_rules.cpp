@@ -1,5 +1,5 @@
 #include "kernel/replica/mesh/mesh.hpp"
-#include "kernel/replica/mesh/plane.hpp"
+#include "kernel/replica/mesh/rules.hpp"
 #include "kernel/replica/mesh/terms.hpp"
 
 namespace lockstep::replica::mesh {
@@ -21,7 +21,7 @@ struct mesh_states final : state_rules {
 
     state::verdict change_all(machinery& all, const state::state_change& wanted,
                               state::change_kind) const override {
-        set_common(all, state::apply(all.common_state(), wanted));
+        set_common(all, state::apply({all.common, {}}, wanted));
         return state::verdict::success;
     }
 

@@ -13,19 +13,24 @@ using wire::command;
 namespace {
 
 bool is_recipient(const volume& target, node_mask node) {
-    return (target.mesh->office.roster.recipients & node) != 0;
+    return (state_of(target).office.roster.recipients & node) != 0;
 }
 
 void send(app_request& write, peer& to) {
     const std::uint64_t before = write.position - write.sectors();
     // DRBD 9 does not count the writes to a disk that it has lost.
     const bool may_be_miscounted =
-        std::exchange(to.mesh->last_volume, write.target->number) != write.target->number &&
+        std::exchange(state_of(to).last_volume, write.target->number) != write.target->number &&
         to.is_numbered();
-    if (std::exchange(to.mesh->sent_through, write.position) != before || may_be_miscounted) {
+    if (std::exchange(state_of(to).sent_through, write.position) != before || may_be_miscounted) {
         to.link.send(channel::data, wire::whole_resource, command::dagtag, wire::dagtag{before});
     }
-    to.link.up ? to.sent.send(write) : to.sent.mark_out_of_sync(write);
+    if (!to.link.up) {
+        to.sent.mark_out_of_sync(write);
+        return;
+    }
+    to.sent.enter_epoch(write);
+    to.sent.send(write, own_disk_is_in_step(*write.target));
 }
 
 // When the own disk goes a generation follows, which a peer stores behind all earlier writes.
@@ -37,8 +42,8 @@ bool has_ended_everywhere(const app_request& write) {
     return write.started && write.local != local_part::pending &&
            std::ranges::all_of(write.target->at, [&write](const peer_volume* each) {
                const peer_half& half = write.at[each->peer.id];
-               return half.net_done || (each->mesh->is_behind && half.lacks_it) ||
-                      (write.position <= each->peer.mesh->stable_through && !half.under_way());
+               return half.net_done || (state_of(*each).is_behind && half.lacks_it) ||
+                      (write.position <= state_of(each->peer).stable_through && !half.under_way());
            });
 }
 
@@ -54,13 +59,13 @@ node_mask holders_of(const app_request& write) {
 void send_peer_ack(machinery& all, const wire::peer_ack& ack) {
     for (peer* each : all.peers) {
         // DRBD 9 drops the connection for a position that it has not had in this one.
-        const bool is_awaited = each->is_numbered()
-                                    ? each->is_connected() &&
-                                          (ack.nodes & mask_of(each->node_ids->peer)) != 0 &&
-                                          ack.position > each->mesh->acknowledged_through
-                                    : each->mesh->sent_through > each->mesh->acknowledged_through;
+        const bool is_awaited =
+            each->is_numbered()
+                ? each->is_connected() && (ack.nodes & mask_of(each->node_ids->peer)) != 0 &&
+                      ack.position > state_of(*each).acknowledged_through
+                : state_of(*each).sent_through > state_of(*each).acknowledged_through;
         if (is_awaited) {
-            each->mesh->acknowledged_through = ack.position;
+            state_of(*each).acknowledged_through = ack.position;
             each->link.send(channel::meta, wire::whole_resource, command::peer_ack, ack);
         }
     }
@@ -68,8 +73,8 @@ void send_peer_ack(machinery& all, const wire::peer_ack& ack) {
 
 // By the channel of PEER_ACK, so that it clears nothing which a later one has marked.
 void tell_in_step(volume& target) {
-    office& ours = target.mesh->office;
-    if (ours.service != service::runs || target.owner->is_mixed() ||
+    office& ours = state_of(target).office;
+    if (ours.service != service::runs || is_mixed(*target.owner) ||
         !std::exchange(ours.may_tell_in_step, false)) {
         return;
     }
@@ -90,15 +95,15 @@ void start_write(app_request& write) {
     drop_congested_peers(target);
     const bool is_local = is_recipient(target, own_bit(target));
     const bool has_room = std::ranges::all_of(target.at, [](peer_volume* each) {
-        return each->mesh->is_behind || each->peer.transfers.make_room();
+        return state_of(*each).is_behind || each->peer.transfers.make_room();
     });
-    if (!has_room || target.mesh->office.service != service::runs) {
+    if (!has_room || state_of(target).office.service != service::runs) {
         all.writes.hold(write);
         return;
     }
-    write.position = all.mesh->stream_position += write.sectors();
-    all.mesh->stream.push_back(write);
-    target.mesh->office.roster.position += write.sectors();
+    write.position = node_of(all).stream_position += write.sectors();
+    node_of(all).stream.push_back(write);
+    state_of(target).office.roster.position += write.sectors();
     target.counters.written_sectors += write.sectors();
     all.writes.assign_block_id(write);
     write.local = is_local ? local_part::pending : local_part::none;
@@ -108,7 +113,7 @@ void start_write(app_request& write) {
             send(write, each->peer);
         } else if (is_local) {
             each->peer.sent.mark_out_of_sync(write);
-            if (each->mesh->mixed.run) {
+            if (state_of(*each).mixed.run) {
                 each->peer.link.send(channel::data, target.number, command::out_of_sync,
                                      wire::block_range{write.sector, write.size, 0});
             }
@@ -116,14 +121,14 @@ void start_write(app_request& write) {
     }
     write.started = true;
     if (is_local) {
-        target.mesh->position += write.sectors();
+        state_of(target).position += write.sectors();
         all.writes.submit_local(write);
     }
 }
 
 void start_flush(app_request& flush) {
     volume& target = *flush.target;
-    flush.position = target.mesh->office.completed_writes;
+    flush.position = state_of(target).office.completed_writes;
     for (peer_volume* each : target.at) {
         if (is_recipient(target, bit_of(*each)) && is_waited_for(*each) &&
             each->peer.transfers.wait_for_all(flush)) {
@@ -143,7 +148,7 @@ void start_flush(app_request& flush) {
 void check_complete(app_request& request) {
     volume& target = *request.target;
     write_path& writes = target.owner->writes;
-    office& ours = target.mesh->office;
+    office& ours = state_of(target).office;
     if (request.completed || !request.started || request.local == local_part::pending ||
         request.at.any([&request](const peer_half& half) { return half.is_awaited(request.op); })) {
         return;
@@ -169,12 +174,12 @@ void check_complete(app_request& request) {
 }
 
 bool own_disk_is_in_step(const volume& target) {
-    const office& ours = target.mesh->office;
+    const office& ours = state_of(target).office;
     return (ours.roster.in_step & ~ours.dropped & own_bit(target)) != 0;
 }
 
 peer_volume* peer_to_read_from(const volume& target) {
-    const office& ours = target.mesh->office;
+    const office& ours = state_of(target).office;
     peer_volume* best = nullptr;
     for (peer_volume* each : target.at) {
         if ((ours.roster.in_step & ~ours.dropped & bit_of(*each)) != 0 && is_waited_for(*each) &&
@@ -187,13 +192,13 @@ peer_volume* peer_to_read_from(const volume& target) {
 }
 
 void acknowledge_stream(machinery& all) {
-    auto& stream = all.mesh->stream;
+    auto& stream = node_of(all).stream;
     std::optional<wire::peer_ack> ack;
     while (!stream.empty() && has_ended_everywhere(*stream.front())) {
         app_request& write = *stream.pop_front();
         const node_mask holders = holders_of(write);
         const auto before = std::exchange(ack, wire::peer_ack{holders, write.position});
-        write.target->mesh->office.may_tell_in_step = true;
+        state_of(*write.target).office.may_tell_in_step = true;
         write.completed ? all.writes.retire(write) : check_complete(write);
         if (before && before->nodes != holders) {
             send_peer_ack(all, *before);

@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "kernel/replica/machinery.hpp"
+#include "kernel/replica/machinery/machinery.hpp"
 
 namespace lockstep::replica::mesh {
 
@@ -32,6 +32,10 @@ inline node_mask own_bit(const volume& target) {
 inline node_mask bit_of(const peer_volume& there) {
     return there.peer.node_ids ? mask_of(there.peer.node_ids->peer) : 0;
 }
+inline const options::disk_options& sync_options(const peer_volume& there) {
+    return there.own_sync_options ? *there.own_sync_options : there.own.options;
+}
+
 inline bool is_primary(const machinery& all) {
     return all.common.role == state::role::primary;
 }
@@ -50,17 +54,17 @@ inline bool is_complete(const report& said) {
 }
 // A node that has had no disk tells its peers the newest generation that it knows of.
 inline bool relays_generation(const volume& target) {
-    return target.is_client || (target.disk == nullptr && target.mesh->capacity_sectors == 0 &&
-                                !target.owner->is_mixed());
+    return target.is_client || (target.disk == nullptr && state_of(target).capacity_sectors == 0 &&
+                                !is_mixed(*target.owner));
 }
 inline bool follows(const volume& target) {
-    return target.mesh->roster.id != 0;
+    return state_of(target).roster.id != 0;
 }
 // The Primary does not wait for this disk: the protocol is A or B, and it has a good one itself.
 inline bool trails(const volume& target) {
-    const peer* const leader = target.owner->mesh->leader;
+    const peer* const leader = node_of(*target.owner).leader;
     return leader != nullptr && leader->handshake.received_protocol() != options::protocol::c &&
-           (target.mesh->roster.in_step & mask_of(leader->node_ids->peer)) != 0;
+           (state_of(target).roster.in_step & mask_of(leader->node_ids->peer)) != 0;
 }
 
 inline bool is_blank(const state::lineage& line) {
@@ -100,16 +104,16 @@ bool is_ahead(const One& one, const Other& other) {
 
 // The peer stands behind the same claim as this node.
 inline bool backs_same(const peer& other) {
-    return other.mesh->heard && other.all.mesh->backed != 0 &&
-           other.mesh->heard->backed == other.all.mesh->backed;
+    return state_of(other).heard && node_of(other.all).backed != 0 &&
+           state_of(other).heard->backed == node_of(other.all).backed;
 }
 
 // The peers that have told of this volume.
 template <class Use>
 void each_neighbour(const volume& target, Use use) {
     for (peer_volume* each : target.at) {
-        if (each->mesh->heard) {
-            use(*each, *each->mesh->heard);
+        if (state_of(*each).heard) {
+            use(*each, *state_of(*each).heard);
         }
     }
 }
@@ -117,7 +121,7 @@ void each_neighbour(const volume& target, Use use) {
 template <class Holds>
 bool any_neighbour(const volume& target, Holds holds) {
     return std::ranges::any_of(target.at, [&](const peer_volume* each) {
-        return each->mesh->heard && holds(*each, *each->mesh->heard);
+        return state_of(*each).heard && holds(*each, *state_of(*each).heard);
     });
 }
 
@@ -135,14 +139,14 @@ inline bool has_readable_peer(const volume& target) {
 
 // This node or a neighbour knows of a later generation.
 inline bool is_overtaken(const volume& target, const report& said) {
-    return kinship_of(*target.mesh, said) == kinship::newer ||
+    return kinship_of(state_of(target), said) == kinship::newer ||
            any_neighbour(target, [&](const peer_volume&, const report& other) {
                return kinship_of(other, said) == kinship::newer;
            });
 }
 
 inline void look_again(machinery& all) {
-    all.mesh->is_due = true;
+    node_of(all).is_due = true;
 }
 
 } // namespace lockstep::replica::mesh

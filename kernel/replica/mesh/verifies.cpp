@@ -12,12 +12,12 @@ namespace lockstep::replica::mesh {
 using state::verdict;
 
 bool can_be_compared(const peer_volume& there) {
-    if (there.peer.all.is_mixed()) {
-        return there.mesh->mixed.is_even && !is_written_by_third(there);
+    if (is_mixed(there.peer.all)) {
+        return state_of(there).mixed.is_even && !is_written_by_third(there);
     }
     const node_mask both = own_bit(there.own) | bit_of(there);
     return is_equal(there) ||
-           ((there.own.mesh->roster.in_step & both) == both && !is_written_by_third(there));
+           ((state_of(there.own).roster.in_step & both) == both && !is_written_by_third(there));
 }
 
 outcome may_verify(const peer_volume& there) {
@@ -40,32 +40,33 @@ outcome may_verify(const peer_volume& there) {
 
 void start_verify(peer_volume& there, const on_outcome& done) {
     // The report that tells of it goes before its first request.
-    there.peer.all.mesh->commands.emplace_back([&other = there.peer, number = there.number, done] {
-        peer_volume* const found = other.find(number);
-        if (found != nullptr && !found->own.mesh->told_is_current) {
-            return false;
-        }
-        const outcome judged = found != nullptr ? may_verify(*found) : no_such_volume();
-        if (found != nullptr && judged.ok && other.all.is_mixed()) {
-            return mixed::propose_verify(*found, done);
-        }
-        if (found != nullptr && judged.ok) {
-            found->mesh->run = random_id(other.all);
-            set_replication(*found, connection::verify_s);
-        }
-        other.all.defer([done, judged] { done(judged); });
-        return true;
-    });
+    node_of(there.peer.all)
+        .commands.emplace_back([&other = there.peer, number = there.number, done] {
+            peer_volume* const found = other.find(number);
+            if (found != nullptr && !state_of(found->own).told_is_current) {
+                return false;
+            }
+            const outcome judged = found != nullptr ? may_verify(*found) : no_such_volume();
+            if (found != nullptr && judged.ok && is_mixed(other.all)) {
+                return mixed::propose_verify(*found, done);
+            }
+            if (found != nullptr && judged.ok) {
+                state_of(*found).run = random_id(other.all);
+                set_replication(*found, connection::verify_s);
+            }
+            other.all.defer([done, judged] { done(judged); });
+            return true;
+        });
     look_again(there.peer.all);
 }
 
 void drive_verifies(volume& target) {
     each_neighbour(target, [](peer_volume& there, const report& said) {
         const auto theirs = static_cast<connection>(said.to_you.replication);
-        const bool is_same_run = said.to_you.run == there.mesh->run;
+        const bool is_same_run = said.to_you.run == state_of(there).run;
         const connection now = there.state.connection;
         if (now == connection::connected && theirs == connection::verify_s && !is_same_run) {
-            there.mesh->run = said.to_you.run;
+            state_of(there).run = said.to_you.run;
             if (can_be_compared(there)) {
                 set_replication(there, connection::verify_t);
             }

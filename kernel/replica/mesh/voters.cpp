@@ -20,7 +20,7 @@ static state::votes count_among(const volume& target, node_mask set, node_mask h
     set = (set & configured.disks) != 0 ? set : configured.all();
     const node_mask clients = configured.tie_breakers & set;
     node_mask voters = configured.disks & set;
-    const node_mask outdated = voters & target.mesh->left_outdated;
+    const node_mask outdated = voters & state_of(target).left_outdated;
     voters &= ~outdated;
     const auto count = [](node_mask nodes) { return static_cast<unsigned>(std::popcount(nodes)); };
     return {count(voters & here & up_to_date),
@@ -59,27 +59,27 @@ bool is_redundant(const volume& target, node_mask here, node_mask up_to_date) {
 // know that, so there it only keeps a quorum that exists.
 bool is_quorum(const volume& target, const state::votes& counted) {
     return state::has_quorum(counted, target.owner->resource_options.quorum,
-                             target.mesh->has_quorum || !target.owner->is_mixed());
+                             state_of(target).has_quorum || !is_mixed(*target.owner));
 }
 
 void note_sole_copy(volume& target) {
     machinery& all = *target.owner;
-    if (all.resource_options.quorum == options::node_count::majority && !all.is_mixed() &&
-        target.mesh->office.roster.recipients == own_bit(target)) {
+    if (all.resource_options.quorum == options::node_count::majority && !is_mixed(all) &&
+        state_of(target).office.roster.recipients == own_bit(target)) {
         const node_mask others = nodes_with_bitmaps(target);
-        all.mesh->is_due |= std::exchange(target.mesh->left_outdated, others) != others;
+        node_of(all).is_due |= std::exchange(state_of(target).left_outdated, others) != others;
     }
 }
 
 // The nodes that could vote for this one, and those of them that are UpToDate.
 static std::pair<node_mask, node_mask> reachable_nodes(const volume& target) {
-    const bool has_vote = (target.has_disk() || target.mesh->is_witness) &&
+    const bool has_vote = (target.has_disk() || state_of(target).is_witness) &&
                           !defers_resync(target) &&
-                          !is_newer_than_office(target, target.mesh->told);
+                          !is_newer_than_office(target, state_of(target).told);
     node_mask here = has_vote ? own_bit(target) : 0;
     node_mask up_to_date = target.has_disk(disk::up_to_date) ? own_bit(target) : 0;
     each_neighbour(target, [&](const peer_volume& there, const report& said) {
-        const bool is_free = there.peer.mesh->heard->backed == 0 || backs_same(there.peer);
+        const bool is_free = state_of(there.peer).heard->backed == 0 || backs_same(there.peer);
         if ((there.is_client ? said.is_witness : has_disk(said) && !said.defers_resync) &&
             (!is_primary(*target.owner) || (is_free && !is_newer_than_office(target, said)))) {
             here |= bit_of(there);
@@ -90,13 +90,13 @@ static std::pair<node_mask, node_mask> reachable_nodes(const volume& target) {
 }
 
 bool may_have_caught_up(const volume& target) {
-    const wire::roster& roster = target.mesh->office.roster;
+    const wire::roster& roster = state_of(target).office.roster;
     if (roster.in_step != 0) {
         node_mask following = follows(target) ? own_bit(target) : 0;
         each_neighbour(target, [&following](const peer_volume& there, const report& said) {
             // An invited sync target has not answered yet, and cannot be a source.
             following |=
-                said.roster != 0 || disk_of(said) == disk::inconsistent || there.peer.all.is_mixed()
+                said.roster != 0 || disk_of(said) == disk::inconsistent || is_mixed(there.peer.all)
                     ? bit_of(there)
                     : 0;
         });
@@ -117,8 +117,8 @@ static void yield_to_newer_data(volume& target, bool can_outvote) {
             supersede(all);
         }
         const bool retries =
-            there.peer.net.rr_conflict == options::rr_conflict::retry_connect && !all.is_mixed();
-        if (all.mesh->is_superseded && (!stays || retries)) {
+            there.peer.net.rr_conflict == options::rr_conflict::retry_connect && !is_mixed(all);
+        if (node_of(all).is_superseded && (!stays || retries)) {
             leave_as_superseded(there);
         }
     });
@@ -126,7 +126,7 @@ static void yield_to_newer_data(volume& target, bool can_outvote) {
 
 void judge_quorum(volume& target) {
     machinery& all = *target.owner;
-    volume_facts& own = *target.mesh;
+    volume_facts& own = state_of(target);
     const options::resource_options& wanted = all.resource_options;
     if (own.left_outdated != 0 && may_have_caught_up(target)) {
         own.left_outdated = 0;
@@ -146,7 +146,7 @@ void judge_quorum(volume& target) {
     }
     const bool has_quorum =
         keeps_quorum_over_restart(target, has_votes) || wanted.quorum == options::node_count::off ||
-        (has_votes && is_redundant(target, here, up_to_date) && !all.mesh->is_superseded);
+        (has_votes && is_redundant(target, here, up_to_date) && !node_of(all).is_superseded);
     if (std::exchange(own.has_quorum, has_quorum) == has_quorum) {
         return;
     }

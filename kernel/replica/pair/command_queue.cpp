@@ -29,7 +29,7 @@ bool names_role(const state::state_change& wanted) {
 }
 
 bool resizes(const volume& target) {
-    return target.resizing || target.at_peer.pair->size_asked;
+    return target.resizing || notes(at_peer(target)).size_asked;
 }
 
 // Its source is still Connected while before-resync-source runs.
@@ -41,12 +41,12 @@ bool sync_of_new_part_is_due(const peer_volume& target) {
 bool disturbs_attach(const volume* target, const state::state_change& wanted) {
     return target != nullptr && target->state.disk == state::disk::negotiating &&
            names_connection(wanted) &&
-           state::apply(target->at_peer.whole_state(), wanted).connection > connection::connected;
+           state::apply(at_peer(*target).whole_state(), wanted).connection > connection::connected;
 }
 
 // Not with DRBD 9, which compares a new disk only after the two have parted.
 bool compares_disk(const machinery& all) {
-    return !all.peer.link.rules.peer_is_drbd_9 &&
+    return !peer_of(all).link.rules.peer_is_drbd_9 &&
            std::ranges::any_of(all.volumes, [](const auto& entry) {
                return entry.second->state.disk == state::disk::negotiating;
            });
@@ -56,8 +56,8 @@ bool compares_disk(const machinery& all) {
 // well, and could become the source. Only with protocol C do we have all that the other has
 // flushed.
 bool overtakes_demotion(const machinery& all, const state::state_change& wanted) {
-    return names_role(wanted) && all.unstored_demotions > 0 &&
-           all.peer.net.protocol != options::protocol::c;
+    return names_role(wanted) && pair_of(all).unstored_demotions > 0 &&
+           peer_of(all).net.protocol != options::protocol::c;
 }
 
 // A Primary would refuse that itself if it had heard already what has become of our disk.
@@ -119,25 +119,26 @@ void command_queue::next() {
 }
 
 bool command_queue::needs_peer(const job& current) const {
-    if (!all_.peer.link.up || !all_.peer.is_connected() || all_.pair->connecting.is_open()) {
+    if (!peer_of(all_).link.up || !peer_of(all_).is_connected() ||
+        pair_of(all_).connecting.is_open()) {
         return false;
     }
     if (!current.whole_resource) {
         const volume* target = all_.find(current.number);
         return target != nullptr &&
                state::needs_cluster_wide(
-                   target->at_peer.whole_state(),
-                   state::apply(target->at_peer.whole_state(), current.wanted));
+                   at_peer(*target).whole_state(),
+                   state::apply(at_peer(*target).whole_state(), current.wanted));
     }
     if (all_.volumes.empty()) {
         return names_connection(current.wanted) &&
                state::disconnect_needs_peer(
                    connection::connected,
-                   state::apply(all_.common_state(), current.wanted).connection);
+                   state::apply(pair_of(all_).common_state(), current.wanted).connection);
     }
     for (const auto& [number, each] : all_.volumes) {
-        if (state::needs_cluster_wide(each->at_peer.whole_state(),
-                                      state::apply(each->at_peer.whole_state(), current.wanted))) {
+        if (state::needs_cluster_wide(at_peer(*each).whole_state(),
+                                      state::apply(at_peer(*each).whole_state(), current.wanted))) {
             return true;
         }
     }
@@ -150,14 +151,14 @@ void command_queue::begin(job& current) {
         finish(verdict::unknown_error);
         return;
     }
-    if (target != nullptr && is_removal(current.wanted) && !target->at_peer.connected()) {
+    if (target != nullptr && is_removal(current.wanted) && !at_peer(*target).connected()) {
         finish(verdict::nothing_to_do); // there is nothing left to leave
         return;
     }
     // What we would refuse ourselves the peer is not bothered with.
     const verdict own = judge(current);
     if (own == verdict::in_transient_state && !std::exchange(current.waited, true)) {
-        all_.pair->handshake.when_over([this] { all_.defer([this] { begin(jobs_.front()); }); });
+        pair_of(all_).handshake.when_over([this] { all_.defer([this] { begin(jobs_.front()); }); });
         return;
     }
     if (own < verdict::success || own == verdict::nothing_to_do) {
@@ -172,42 +173,42 @@ void command_queue::begin(job& current) {
         finish(apply(current));
         return;
     }
-    if (all_.peer.is_numbered()) {
+    if (peer_of(all_).is_numbered()) {
         propose(current);
         return;
     }
     current.sent = true;
     const state::state_change asked =
-        all_.peer.link.rules.peer_is_drbd_9 ? state::to_drbd_9(current.wanted) : current.wanted;
+        peer_of(all_).link.rules.peer_is_drbd_9 ? state::to_drbd_9(current.wanted) : current.wanted;
     const wire::state_request request{asked.mask, asked.value};
     if (!current.whole_resource) {
-        all_.peer.link.send(channel::data, current.number, command::state_chg_req, request);
+        peer_of(all_).link.send(channel::data, current.number, command::state_chg_req, request);
         return;
     }
     // Roles are asked for with the first volume, as the in-kernel DRBD does, that the peer has.
     const bool is_connection = names_connection(current.wanted);
-    if (is_connection && all_.peer.link.rules.has_ack_flags()) {
-        all_.peer.link.send(channel::data, 0, command::conn_st_chg_req, request);
+    if (is_connection && peer_of(all_).link.rules.has_ack_flags()) {
+        peer_of(all_).link.send(channel::data, 0, command::conn_st_chg_req, request);
     } else {
         const auto known = std::ranges::find_if(
-            all_.volumes, [](const auto& entry) { return entry.second->at_peer.connected(); });
-        all_.peer.link.send(channel::data,
-                            known == all_.volumes.end() ? volume_number{0} : known->first,
-                            command::state_chg_req, request);
+            all_.volumes, [](const auto& entry) { return at_peer(*entry.second).connected(); });
+        peer_of(all_).link.send(channel::data,
+                                known == all_.volumes.end() ? volume_number{0} : known->first,
+                                command::state_chg_req, request);
     }
 }
 
 verdict command_queue::judge(const job& current) const {
     if (current.whole_resource) {
-        return all_.pair->states.try_change_all(current.wanted);
+        return pair_of(all_).states.try_change_all(current.wanted);
     }
     const volume* target = all_.find(current.number);
     return target == nullptr ? verdict::unknown_error
-                             : all_.pair->states.try_change(*target, current.wanted);
+                             : pair_of(all_).states.try_change(*target, current.wanted);
 }
 
 void command_queue::propose(job& current) {
-    pair_transactions& commits = all_.pair->commits;
+    pair_transactions& commits = pair_of(all_).commits;
     if (!commits.is_free()) {
         commits.when_free([this] { begin(jobs_.front()); });
         return;
@@ -233,28 +234,29 @@ void command_queue::propose(job& current) {
 // a change of roles, by which both decide who is its source.
 bool command_queue::disturbs_resize(const volume* target, const state::state_change& wanted) const {
     if (names_role(wanted) && std::ranges::any_of(all_.volumes, [](const auto& entry) {
-            return entry.second->at_peer.connected() && resizes(*entry.second);
+            return at_peer(*entry.second).connected() && resizes(*entry.second);
         })) {
         return true;
     }
-    return target != nullptr && (resizes(*target) || sync_of_new_part_is_due(target->at_peer)) &&
+    return target != nullptr && (resizes(*target) || sync_of_new_part_is_due(at_peer(*target))) &&
            names_connection(wanted) &&
-           state::apply(target->at_peer.whole_state(), wanted).connection > connection::connected;
+           state::apply(at_peer(*target).whole_state(), wanted).connection > connection::connected;
 }
 
 verdict command_queue::apply(const job& current) {
     if (current.whole_resource) {
-        return all_.pair->states.change_all(current.wanted, state::change_kind::soft);
+        return pair_of(all_).states.change_all(current.wanted, state::change_kind::soft);
     }
     volume* target = all_.find(current.number);
     return target == nullptr
                ? verdict::unknown_error
-               : all_.pair->states.change(*target, current.wanted, state::change_kind::soft);
+               : pair_of(all_).states.change(*target, current.wanted, state::change_kind::soft);
 }
 
 bool command_queue::leaves_peer(const job& current) const {
     return current.whole_resource && names_connection(current.wanted) &&
-           state::apply(all_.common_state(), current.wanted).connection < connection::connected;
+           state::apply(pair_of(all_).common_state(), current.wanted).connection <
+               connection::connected;
 }
 
 void command_queue::finish(verdict result) {
@@ -312,14 +314,14 @@ bool command_queue::asks_to_part() const {
 
 bool command_queue::asks_to_detach(const volume& target) const {
     return asks_about(target) &&
-           state::apply(target.at_peer.whole_state(), jobs_.front().wanted).disk ==
+           state::apply(at_peer(target).whole_state(), jobs_.front().wanted).disk ==
                state::disk::failed;
 }
 
 void command_queue::reply_received(std::int32_t code) {
     if (!active_ || !jobs_.front().sent) {
-        all_.pair->states.drop_link(connection::protocol_error,
-                                    "the peer sent an unexpected state change reply");
+        pair_of(all_).states.drop_link(connection::protocol_error,
+                                       "the peer sent an unexpected state change reply");
         return;
     }
     job& current = jobs_.front();
@@ -350,16 +352,16 @@ void command_queue::reply_received(std::int32_t code) {
     const verdict own = apply(current);
     if (own < verdict::success && leaves_peer(current)) {
         // The peer waits for the end of this connection: they meet anew.
-        all_.pair->states.drop_link(connection::network_failure,
-                                    "the agreed disconnect is no longer possible");
+        pair_of(all_).states.drop_link(connection::network_failure,
+                                       "the agreed disconnect is no longer possible");
     } else if (own == verdict::no_up_to_date_disk && starts_full_sync(current.wanted)) {
-        all_.pair->states.drop_link(
+        pair_of(all_).states.drop_link(
             connection::network_failure,
             "the peer has agreed to a full sync, whose source has had an error since");
-    } else if (all_.peer.is_numbered() && leaves_peer(current)) {
+    } else if (peer_of(all_).is_numbered() && leaves_peer(current)) {
         current.is_committed = true;
-        all_.pair->commits.await_close(
-            [this] { all_.pair->states.disconnect_at_once({}, parting::by_command); });
+        pair_of(all_).commits.await_close(
+            [this] { pair_of(all_).states.disconnect_at_once({}, parting::by_command); });
         return;
     }
     finish(own);
@@ -385,8 +387,8 @@ void command_queue::link_lost() {
 std::optional<state::state_change>
 command_queue::wish_of_peer(const wire::state_request& request) const {
     const state::state_change asked{request.mask, request.value};
-    return state::to_peer_view(all_.peer.link.rules.peer_is_drbd_9 ? state::from_drbd_9(asked)
-                                                                   : asked);
+    return state::to_peer_view(peer_of(all_).link.rules.peer_is_drbd_9 ? state::from_drbd_9(asked)
+                                                                       : asked);
 }
 
 void command_queue::answer(volume_number number, bool is_connection, verdict result) {
@@ -396,14 +398,14 @@ void command_queue::answer(volume_number number, bool is_connection, verdict res
                                                 "({})",
                                                 state::text(result), static_cast<int>(result)));
     }
-    if (all_.peer.is_numbered()) {
-        all_.pair->commits.answer(vote_of(result));
-    } else if (is_connection && all_.peer.link.rules.has_ack_flags()) {
-        all_.peer.link.send(channel::meta, 0, command::conn_st_chg_reply,
-                            wire::state_reply{static_cast<std::int32_t>(result)});
+    if (peer_of(all_).is_numbered()) {
+        pair_of(all_).commits.answer(vote_of(result));
+    } else if (is_connection && peer_of(all_).link.rules.has_ack_flags()) {
+        peer_of(all_).link.send(channel::meta, 0, command::conn_st_chg_reply,
+                                wire::state_reply{static_cast<std::int32_t>(result)});
     } else {
-        all_.peer.link.send(channel::meta, number, command::state_chg_reply,
-                            wire::state_reply{static_cast<std::int32_t>(result)});
+        peer_of(all_).link.send(channel::meta, number, command::state_chg_reply,
+                                wire::state_reply{static_cast<std::int32_t>(result)});
     }
 }
 
@@ -419,16 +421,16 @@ void command_queue::answer_when_stored(volume_number number, bool is_connection,
         answer(number, is_connection, result);
         return;
     }
-    all_.pair->generations.store_all([this, number, is_connection, result, after_demotion,
-                                      serial = all_.peer.link.serial](bool stored) {
-        if (!all_.peer.link.up || all_.peer.link.serial != serial) {
+    pair_of(all_).generations.store_all([this, number, is_connection, result, after_demotion,
+                                         serial = peer_of(all_).link.serial](bool stored) {
+        if (!peer_of(all_).link.up || peer_of(all_).link.serial != serial) {
             return;
         }
-        if (!stored && all_.peer.common.connection == connection::tear_down) {
+        if (!stored && peer_of(all_).common.connection == connection::tear_down) {
             // For a peer that is lost it asks fence-peer.
-            all_.peer.sent.connect_again("our disk could not store that it is Outdated");
+            peer_of(all_).sent.connect_again("our disk could not store that it is Outdated");
         } else if (!stored && after_demotion) {
-            all_.peer.sent.connect_again("our disk was lost before the peer could be promoted");
+            peer_of(all_).sent.connect_again("our disk was lost before the peer could be promoted");
         } else {
             answer(number, is_connection, result);
         }
@@ -436,7 +438,8 @@ void command_queue::answer_when_stored(volume_number number, bool is_connection,
 }
 
 void command_queue::request_received(volume& target, const wire::state_request& request) {
-    const bool ours_goes_first = active_ && jobs_.front().sent && all_.peer.link.resolve_conflicts;
+    const bool ours_goes_first =
+        active_ && jobs_.front().sent && peer_of(all_).link.resolve_conflicts;
     if (ours_goes_first) {
         answer(target.number, false, verdict::concurrent_change);
         return;
@@ -450,22 +453,22 @@ void command_queue::request_received(volume& target, const wire::state_request& 
         answer(target.number, false, verdict::concurrent_change);
         return;
     }
-    if (peer_gives_up_last_disk(target.at_peer.whole_state(), *wanted)) {
+    if (peer_gives_up_last_disk(at_peer(target).whole_state(), *wanted)) {
         answer(target.number, false, verdict::no_up_to_date_disk);
         return;
     }
     if (peer_removes(target, *wanted)) {
-        all_.pair->handshake.peer_removes(target.at_peer);
+        pair_of(all_).handshake.peer_removes(at_peer(target));
         answer(target.number, false, verdict::success);
         return;
     }
     // Below 100 the connection is asked for this way too.
-    const auto after = state::apply(target.at_peer.whole_state(), *wanted);
+    const auto after = state::apply(at_peer(target).whole_state(), *wanted);
     const bool leaves = after.connection < connection::connected && names_connection(*wanted);
     const bool after_demotion = overtakes_demotion(all_, *wanted);
     const verdict result =
-        leaves ? all_.pair->states.change_all(*wanted, state::change_kind::soft)
-               : all_.pair->states.change(target, *wanted, state::change_kind::soft);
+        leaves ? pair_of(all_).states.change_all(*wanted, state::change_kind::soft)
+               : pair_of(all_).states.change(target, *wanted, state::change_kind::soft);
     answer_when_stored(target.number, false, result, after_demotion);
     if (target.disk != nullptr) {
         target.disk->store_superblock([](bool) {});
@@ -475,8 +478,8 @@ void command_queue::request_received(volume& target, const wire::state_request& 
 // A fact rather than a question: the peer's disk is gone, and it takes its volume away whatever the
 // answer is.
 bool command_queue::peer_removes(const volume& target, const state::state_change& wanted) {
-    return is_removal(wanted) && target.at_peer.connected() &&
-           target.at_peer.state.peer_disk < state::disk::inconsistent;
+    return is_removal(wanted) && at_peer(target).connected() &&
+           at_peer(target).state.peer_disk < state::disk::inconsistent;
 }
 
 // It was asked before the peer heard that the volume is gone. A disk there is no business of ours
@@ -504,30 +507,31 @@ void command_queue::proposal_received(volume_number about, const state::state_ch
     } else {
         const bool after_demotion = overtakes_demotion(all_, *wanted);
         answer_when_stored(about, false, grant_role(*wanted), after_demotion);
-        all_.pair->generations.store_all([](bool) {});
+        pair_of(all_).generations.store_all([](bool) {});
     }
 }
 
 // By force it says UpToDate of all its disks, and means those that need it.
 verdict command_queue::grant_role(const state::state_change& wanted) {
     const auto needs_force = [](const volume& each) {
-        const state::disk there = each.at_peer.state.peer_disk;
+        const state::disk there = at_peer(each).state.peer_disk;
         return there >= state::disk::inconsistent && there < state::disk::up_to_date &&
                each.state.disk < state::disk::up_to_date;
     };
     volume* meant = nullptr;
     for (auto& [number, each] : all_.volumes) {
-        if (each->at_peer.connected() &&
+        if (at_peer(*each).connected() &&
             (meant == nullptr || (!needs_force(*meant) && needs_force(*each)))) {
             meant = each.get();
         }
     }
-    return meant != nullptr ? all_.pair->states.change(*meant, wanted, state::change_kind::soft)
-                            : all_.pair->states.change_all(wanted, state::change_kind::soft);
+    return meant != nullptr ? pair_of(all_).states.change(*meant, wanted, state::change_kind::soft)
+                            : pair_of(all_).states.change_all(wanted, state::change_kind::soft);
 }
 
 void command_queue::connection_request_received(const wire::state_request& request) {
-    const bool ours_goes_first = active_ && jobs_.front().sent && all_.peer.link.resolve_conflicts;
+    const bool ours_goes_first =
+        active_ && jobs_.front().sent && peer_of(all_).link.resolve_conflicts;
     if (ours_goes_first) {
         answer(0, true, verdict::concurrent_change);
         return;
@@ -537,9 +541,9 @@ void command_queue::connection_request_received(const wire::state_request& reque
         answer(0, true, verdict::not_supported);
         return;
     }
-    verdict result = all_.pair->states.change_all(*wanted, state::change_kind::soft);
+    verdict result = pair_of(all_).states.change_all(*wanted, state::change_kind::soft);
     if (all_.volumes.empty() && result >= verdict::success) {
-        all_.peer.common.connection = connection::tear_down;
+        peer_of(all_).common.connection = connection::tear_down;
         result = verdict::success;
     }
     answer_when_stored(0, true, result, false);

@@ -8,8 +8,9 @@
 #include <optional>
 #include <vector>
 
-#include "kernel/replica/resource.hpp"
-#include "kernel/replica/timers.hpp"
+#include "kernel/replica/api/arguments.hpp"
+#include "kernel/replica/api/outcome.hpp"
+#include "kernel/replica/api/timers.hpp"
 #include "kernel/state/transition.hpp"
 #include "kernel/wire/payloads.hpp"
 

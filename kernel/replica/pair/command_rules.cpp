@@ -2,11 +2,11 @@
 #include <algorithm>
 #include <cerrno>
 
+#include "kernel/replica/core/scrub/scrub.hpp"
 #include "kernel/replica/pair/control.hpp"
-#include "kernel/replica/pair/plane.hpp"
 #include "kernel/replica/pair/promotion.hpp"
 #include "kernel/replica/pair/recovery.hpp"
-#include "kernel/replica/scrub/scrub.hpp"
+#include "kernel/replica/pair/rules.hpp"
 
 namespace lockstep::replica::pair {
 
@@ -19,7 +19,7 @@ namespace {
 
 // It is Outdated unless the peer, with which it is being compared, says that it has everything.
 void outdate_negotiating(volume& target, const on_outcome& done) {
-    target.pair->negotiated_disk = std::min(target.pair->negotiated_disk, disk::outdated);
+    notes(target).negotiated_disk = std::min(notes(target).negotiated_disk, disk::outdated);
     target.disk->set_flags(target.disk->super.flags & ~format::md_flag::was_up_to_date);
     target.disk->store_superblock([done](bool stored) {
         done(stored ? outcome{}
@@ -31,7 +31,7 @@ void outdate_negotiating(volume& target, const on_outcome& done) {
 void give_up_waiting(machinery& all) {
     for (auto& [number, each] : all.volumes) {
         if (!each->has_disk(disk::up_to_date) &&
-            !(all.peer.link.up && sends_data(each->at_peer.state))) {
+            !(peer_of(all).link.up && sends_data(at_peer(*each).state))) {
             all.writes.end_waiting(*each, EIO);
             all.writes.end_queued(*each, EIO);
         }
@@ -40,7 +40,7 @@ void give_up_waiting(machinery& all) {
 
 struct pair_commands final : command_rules {
     void after_handshake(machinery& all, std::function<void()> action) const override {
-        all.pair->handshake.when_over(std::move(action));
+        pair_of(all).handshake.when_over(std::move(action));
     }
 
     void promote(machinery& all, bool force, on_outcome done) const override {
@@ -53,25 +53,26 @@ struct pair_commands final : command_rules {
 
     // Lifts any suspension, and answers for the peer and the disk that are absent.
     outcome resume_io(machinery& all) const override {
-        if (all.common.suspended() && all.peer.is_connected() && !all.peer.all_volumes_met()) {
+        if (all.common.suspended() && peer_of(all).is_connected() &&
+            !peer_of(all).all_volumes_met()) {
             // The peer, which lets us wait, goes by the generations that it has been told, and
             // would not hear of one that is made now.
-            all.pair->states.drop_link(connection::network_failure,
-                                       "resume-io does not wait for the end of the handshake");
+            pair_of(all).states.drop_link(connection::network_failure,
+                                          "resume-io does not wait for the end of the handshake");
         }
-        all.pair->generations.make_due();
-        if (all.peer.is_connected()) {
-            all.peer.transfers.send_again();
+        pair_of(all).generations.make_due();
+        if (peer_of(all).is_connected()) {
+            pair_of(all).send_again();
         } else {
-            all.peer.transfers.give_up_peer();
+            peer_of(all).transfers.give_up_peer();
         }
         const bool without_data = all.common.suspended_no_data;
-        all.pair->fencing.overruled();
-        const auto result = all.pair->states.change_all(state::state_change{}
-                                                            .with_suspended_user(false)
-                                                            .with_suspended_no_data(false)
-                                                            .with_suspended_fencing(false),
-                                                        state::change_kind::hard);
+        pair_of(all).fencing.overruled();
+        const auto result = pair_of(all).states.change_all(state::state_change{}
+                                                               .with_suspended_user(false)
+                                                               .with_suspended_no_data(false)
+                                                               .with_suspended_fencing(false),
+                                                           state::change_kind::hard);
         if (without_data) {
             give_up_waiting(all);
         }
@@ -87,22 +88,25 @@ struct pair_commands final : command_rules {
         disconnect_politely(from.all, std::move(done));
     }
 
-    void outdate_peer(peer& other) const override { other.all.pair->fencing.peer_is_excluded(); }
+    void repeat_failed_fencing(machinery& all) const override {
+        pair_of(all).fencing.repeat_failed();
+    }
 
     void outdate(volume& target, const on_outcome& done) const override {
         if (target.state.disk == disk::negotiating) {
             outdate_negotiating(target, done);
         } else {
-            target.owner->pair->commands.change_volume(
-                target, state::state_change{}.with(disk::outdated), done);
+            pair_of(*target.owner)
+                .commands.change_volume(target, state::state_change{}.with(disk::outdated), done);
         }
     }
 
-    void invalidate(volume& target, bool reset_bitmap, const on_outcome& done) const override {
+    void invalidate(volume& target, peer_volume*, bool reset_bitmap,
+                    const on_outcome& done) const override {
         machinery& all = *target.owner;
-        if (!target.at_peer.connected()) {
+        if (!at_peer(target).connected()) {
             // Without a peer it is a mark for later: everything is out of sync.
-            const auto result = all.pair->states.change(
+            const auto result = pair_of(all).states.change(
                 target, state::state_change{}.with(disk::inconsistent), state::change_kind::soft);
             if (result >= verdict::success && target.disk != nullptr && reset_bitmap) {
                 target.disk->bits.set_all();
@@ -113,16 +117,11 @@ struct pair_commands final : command_rules {
             return;
         }
         if (!reset_bitmap) {
-            done(scrub::overwrite_own_marked_blocks(target.at_peer));
+            done(scrub::overwrite_own_marked_blocks(at_peer(target)));
             return;
         }
-        all.pair->commands.change_volume(
+        pair_of(all).commands.change_volume(
             target, state::state_change{}.with(connection::starting_sync_t), done);
-    }
-
-    void invalidate_from(peer_volume& source, bool reset_bitmap,
-                         const on_outcome& done) const override {
-        invalidate(source.own, reset_bitmap, done);
     }
 
     void invalidate_remote(peer_volume& there, bool reset_bitmap,
@@ -146,13 +145,13 @@ struct pair_commands final : command_rules {
             target.disk->bits.set_all();
             target.disk->bits.mark_all_dirty();
             target.disk->store_bitmap([](bool) {});
-            if (there.pair->handshake_sent && !there.lacks_it()) {
+            if (notes(there).handshake_sent && !there.lacks_it()) {
                 there.peer.sent.connect_again("invalidate-remote: the peer has an earlier bitmap");
             }
             done({});
             return;
         }
-        all.pair->commands.change_volume(
+        pair_of(all).commands.change_volume(
             target, state::state_change{}.with(connection::starting_sync_s), done);
     }
 
@@ -160,29 +159,29 @@ struct pair_commands final : command_rules {
                           const on_outcome& done) const override {
         machinery& all = *target.owner;
         local_disk& own = *target.disk;
-        const bool skip = target.at_peer.state.connection == connection::connected &&
-                          all.peer.link.rules.version >= 90 &&
+        const bool skip = at_peer(target).state.connection == connection::connected &&
+                          peer_of(all).link.rules.version >= 90 &&
                           own.super.uuids.current == state::uuid_just_created && clear_bitmap;
-        if (target.at_peer.state.connection != connection::standalone && !skip) {
+        if (at_peer(target).state.connection != connection::standalone && !skip) {
             done(refused(151, "Need to be StandAlone", "disconnect first"));
             return;
         }
         own.set_generation(state::new_current_by_admin(own.generation(), all.world.random_number(),
                                                        target.state.role, skip));
-        target.pair->effective_generation = own.super.uuids.current;
+        notes(target).effective_generation = own.super.uuids.current;
         if (clear_bitmap) {
             own.checkpoint_block.counters = {}; // this disk is about to be cloned
             own.bits.clear_all();
             own.store_bitmap([](bool) {});
         }
         if (skip) {
-            all.pair->states.send_uuids(target.at_peer, wire::uuid_flag::skip_initial_sync);
-            if (target.at_peer.pair->uuids) {
+            pair_of(all).states.send_uuids(at_peer(target), wire::uuid_flag::skip_initial_sync);
+            if (notes(at_peer(target)).uuids) {
                 // It takes the generation over, and does not say so.
-                target.at_peer.pair->uuids->current = own.super.uuids.current;
-                target.at_peer.pair->uuids->bitmap = 0;
+                notes(at_peer(target)).uuids->current = own.super.uuids.current;
+                notes(at_peer(target)).uuids->bitmap = 0;
             }
-            all.pair->states.change(
+            pair_of(all).states.change(
                 target, state::state_change{}.with(disk::up_to_date).with_peer(disk::up_to_date),
                 state::change_kind::hard);
         }
@@ -193,25 +192,31 @@ struct pair_commands final : command_rules {
 
     void resize(volume& target, const disk_properties& properties,
                 const resize_arguments& arguments, const on_outcome& done) const override {
-        target.owner->pair->sizes.resize(target, properties, arguments, done);
+        pair_of(*target.owner).sizes.resize(target, properties, arguments, done);
     }
 
     void volume_added(volume& target) const override {
         machinery& all = *target.owner;
-        if (all.peer.link.up && !all.peer.handshake.before_parameters() &&
-            !target.at_peer.connected()) {
-            all.pair->handshake.send_added(target.at_peer);
+        if (peer_of(all).link.up && !peer_of(all).handshake.before_parameters() &&
+            !at_peer(target).connected()) {
+            pair_of(all).handshake.send_added(at_peer(target));
         }
     }
 
     void prepare_removal(volume& target, const std::function<void()>& then) const override {
-        if (!target.at_peer.connected()) {
+        if (!at_peer(target).connected()) {
             then();
             return;
         }
-        target.owner->pair->commands.change_volume(
-            target, state::state_change{}.with(connection::wf_report_params),
-            [then](const outcome&) { then(); });
+        pair_of(*target.owner)
+            .commands.change_volume(target,
+                                    state::state_change{}.with(connection::wf_report_params),
+                                    [then](const outcome&) { then(); });
+    }
+
+    void volume_removed(volume& target) const override {
+        pair_of(*target.owner).volumes.erase(target);
+        pair_of(*target.owner).peer_volumes.erase(at_peer(target));
     }
 
     std::string_view restart_obstacle(const machinery& all) const override {

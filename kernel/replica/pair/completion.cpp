@@ -16,7 +16,7 @@ bool is_lacked(const peer_half& half) {
 // coming, and its superblock may still call it the source of the last resync, or Primary.
 bool needs_generation(const app_request& write) {
     const volume& target = *write.target;
-    const state::connection now = target.at_peer.state.connection;
+    const state::connection now = at_peer(target).state.connection;
     return write.at[only_peer].net == net_part::failed && write.is_write() &&
            write.local == local_part::done &&
            (now == state::connection::connected || is_verify(now)) &&
@@ -28,7 +28,7 @@ bool needs_generation(const app_request& write) {
 bool is_passed_on(const app_request& flush) {
     const volume& target = *flush.target;
     return target.state.disk == state::disk::inconsistent && !flush.at[only_peer].lacks_it &&
-           target.at_peer.state.peer_disk == state::disk::up_to_date;
+           at_peer(target).state.peer_disk == state::disk::up_to_date;
 }
 
 bool gate_closed(const app_request& request) {
@@ -43,8 +43,8 @@ bool gate_closed(const app_request& request) {
     // What our disk has failed, not before that says that it is Inconsistent: after a crash it
     // would be the source.
     const bool failed_here = !is_read && request.local == local_part::failed && target.has_disk();
-    return ((only_here || failed_here) && target.pair->generation_stores > 0) ||
-           (only_here && target.pair->new_generation_due) ||
+    return ((only_here || failed_here) && notes(target).generation_stores > 0) ||
+           (only_here && notes(target).new_generation_due) ||
            ((peer_lacks || we_lack) && target.state.suspended_fencing);
 }
 
@@ -61,25 +61,25 @@ bool kept_nowhere(const app_request& write) {
     const bool by_target = write.local == local_part::failed &&
                            write.at[only_peer].net != net_part::failed &&
                            write.at[only_peer].may_set_in_sync &&
-                           target.at_peer.state.peer_disk < state::disk::up_to_date;
+                           at_peer(target).state.peer_disk < state::disk::up_to_date;
     const bool on_source =
         write.local == local_part::failed && write.at[only_peer].net != net_part::none &&
         write.at[only_peer].net != net_part::failed && target.has_disk(state::disk::up_to_date) &&
-        (write.is_write() || target.at_peer.state.peer_disk < state::disk::up_to_date);
+        (write.is_write() || at_peer(target).state.peer_disk < state::disk::up_to_date);
     const bool here_only = write.local == local_part::done && write.at[only_peer].lacks_it;
     // Of a disk that has failed since its superblock tells what it was.
     const bool was_target = target.disk != nullptr && target.state.disk == state::disk::failed &&
                             !target.disk->super.has(format::md_flag::was_up_to_date);
     const bool is_target = target.has_disk() && !target.has_disk(state::disk::up_to_date);
     const bool by_own_target = here_only && (is_target || was_target);
-    const bool generation_lacks = write.disk_was_lost || target.pair->unstored.current != 0 ||
-                                  target.pair->new_generation_due;
+    const bool generation_lacks = write.disk_was_lost || notes(target).unstored.current != 0 ||
+                                  notes(target).new_generation_due;
     const bool by_lost_disk =
         here_only && (write.is_write() || generation_lacks) && !target.has_disk();
     const bool there_only =
         write.local != local_part::done && write.at[only_peer].net == net_part::acknowledged;
     const bool not_noted = write.local == local_part::failed && !target.has_disk();
-    const bool by_own_disk = there_only && (all.pair->fencing.unanswered() || not_noted);
+    const bool by_own_disk = there_only && (pair_of(all).fencing.unanswered() || not_noted);
     // It was sent while we had no disk, and the one that was attached since counts without it.
     const bool before_attach =
         there_only && write.local == local_part::none && target.has_disk(state::disk::up_to_date);
@@ -94,19 +94,19 @@ bool flushed_by_peer_only(const app_request& request) {
     const volume& target = *request.target;
     return request.op == io_request::operation::flush && request.local == local_part::failed &&
            request.at[only_peer].net != net_part::failed && !target.has_disk() &&
-           all.peer.link.up && sends_data(target.at_peer.state);
+           peer_of(all).link.up && sends_data(at_peer(target).state);
 }
 
 // Our disk has ceased to count while it flushed, and the peer was not asked.
 void lean_flush_on_peer(app_request& flush) {
     machinery& all = *flush.target->owner;
     const volume& target = *flush.target;
-    const bool reaches_peer = all.peer.link.up && sends_data(target.at_peer.state);
+    const bool reaches_peer = peer_of(all).link.up && sends_data(at_peer(target).state);
     if (!reaches_peer && !target.has_disk(state::disk::up_to_date)) {
         all.writes.begin_again(flush); // what was acknowledged may be gone with both
         return;
     }
-    if (reaches_peer && all.peer.transfers.wait_for_all(flush)) {
+    if (reaches_peer && peer_of(all).transfers.wait_for_all(flush)) {
         flush.at[only_peer].net = net_part::sent;
         all.hurry_peers();
     }
@@ -117,7 +117,7 @@ void lean_flush_on_peer(app_request& flush) {
 
 void local_part_ended(app_request& request) {
     if (request.postponed) {
-        request.target->owner->peer.conflicts.begin_behind(request);
+        peer_of(*request.target->owner).conflicts.begin_behind(request);
         return;
     }
     // Under pass_on a disk stays attached after a failed flush, but no longer counts.
@@ -133,14 +133,14 @@ void local_part_ended(app_request& request) {
 void check_complete(app_request& request) {
     machinery& all = *request.target->owner;
     // Under the protocols A and B it may be complete already.
-    if (needs_generation(request) && !all.pair->fails_all()) {
-        all.pair->generations.make_new(*request.target);
+    if (needs_generation(request) && !pair_of(all).fails_all()) {
+        pair_of(all).generations.make_new(*request.target);
     }
     if (request.completed || request.local == local_part::pending ||
         request.at.any([&](const auto& half) { return half.is_awaited(request.op); })) {
         return;
     }
-    if (all.peer.sent.safe_by_barrier_only(request)) {
+    if (peer_of(all).sent.safe_by_barrier_only(request)) {
         all.hurry_peers();
         return;
     }
@@ -153,7 +153,7 @@ void check_complete(app_request& request) {
         return;
     }
     // Demoted because its data does not count any more: an error says that it is not kept.
-    const bool fails = all.demoting() && all.pair->fencing.superseded();
+    const bool fails = all.demoting() && pair_of(all).fencing.superseded();
     if (!nowhere && gate_closed(request) && !fails) {
         all.writes.park(request); // gate_moved() looks again
         return;
@@ -165,9 +165,9 @@ void check_complete(app_request& request) {
                                     (request.local == local_part::none || is_passed_on(request)) &&
                                     request.at[only_peer].net != net_part::failed));
     // The old data of a disk that comes back would not be what the users have seen.
-    request.target->pair->peer_is_ahead |=
+    notes(*request.target).peer_is_ahead |=
         good && request.is_write() && request.local != local_part::done;
-    request.target->at_peer.pair->lacks_completed |=
+    notes(at_peer(*request.target)).lacks_completed |=
         good && request.is_write() && request.at[only_peer].lacks_it &&
         request.at[only_peer].net != net_part::acknowledged;
     all.writes.complete(request, good && !fails ? 0 : EIO);

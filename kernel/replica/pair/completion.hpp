@@ -1,7 +1,7 @@
 // When a pair completes a write or a flush, and with which result.
 #pragma once
 
-#include "kernel/replica/request.hpp"
+#include "kernel/replica/core/request.hpp"
 
 namespace lockstep::replica::pair {
 

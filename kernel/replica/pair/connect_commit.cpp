@@ -47,17 +47,17 @@ void connect_commit::begin() {
         return;
     }
     await(step::awaits_states, 2 * peer_.handshake.patience());
-    all_.pair->handshake.enter_parameters([this] {
+    pair_of(all_).handshake.enter_parameters([this] {
         const auto wanted =
             state::state_change{}.with(connection::wf_report_params).with(all_.common.role);
-        all_.pair->commits.prepare(wire::whole_resource, wanted,
-                                   [this](vote given, const wire::twopc_reply& reply) {
-                                       vote_of_peer_ = given;
-                                       if (reply.primaries != 0) {
-                                           peer_role_ = role::primary;
-                                       }
-                                       proceed();
-                                   });
+        pair_of(all_).commits.prepare(wire::whole_resource, wanted,
+                                      [this](vote given, const wire::twopc_reply& reply) {
+                                          vote_of_peer_ = given;
+                                          if (reply.primaries != 0) {
+                                              peer_role_ = role::primary;
+                                          }
+                                          proceed();
+                                      });
     });
 }
 
@@ -67,7 +67,7 @@ void connect_commit::proposed(role peer_role) {
         return;
     }
     peer_role_ = peer_role;
-    all_.pair->commits.when_ended([this](const wire::twopc_request* commit) {
+    pair_of(all_).commits.when_ended([this](const wire::twopc_request* commit) {
         if (commit != nullptr && step_ == step::awaits_peer && own_.vote == vote::yes) {
             take_states();
         } else {
@@ -75,7 +75,7 @@ void connect_commit::proposed(role peer_role) {
         }
     });
     await(step::awaits_states, 2 * peer_.handshake.patience());
-    all_.pair->handshake.enter_parameters();
+    pair_of(all_).handshake.enter_parameters();
     proceed();
 }
 
@@ -99,7 +99,7 @@ void connect_commit::proceed() {
         await(step::awaits_peer, time_to_decide);
         if (!is_initiator()) {
             own_ = judge();
-            all_.pair->commits.answer(own_.vote);
+            pair_of(all_).commits.answer(own_.vote);
         }
     }
     if (step_ == step::awaits_peer && vote_of_peer_) {
@@ -135,7 +135,7 @@ connect_commit::judgement connect_commit::judge() const {
     judgement found;
     for (const auto& [number, word] : states_) {
         if (const peer_volume* const each = peer_.find(number)) {
-            if (const vote one = all_.pair->handshake.vote_on(*each, word); one > found.vote) {
+            if (const vote one = pair_of(all_).handshake.vote_on(*each, word); one > found.vote) {
                 found = {one, number};
             }
         }
@@ -148,17 +148,17 @@ void connect_commit::conclude(vote of_peer) {
     // What we amend may be just what it objects to.
     const vote result = own_.vote == vote::retry ? vote::retry : std::max(own_.vote, of_peer);
     if (result == vote::yes) {
-        all_.pair->commits.commit();
+        pair_of(all_).commits.commit();
         take_states();
         return;
     }
     step_ = step::ends;
     deadline_.cancel();
-    all_.pair->commits.abort();
+    pair_of(all_).commits.abort();
     // Who only wanted to know leaves the other one waiting for a connection that is meant.
     if (result == vote::no && !peer_.handshake.is_dry_run()) {
         peer_.link.send_empty(channel::data, wire::whole_resource, wire::command::disconnect);
-        all_.pair->commits.await_close([this] { give_up(vote::no); });
+        pair_of(all_).commits.await_close([this] { give_up(vote::no); });
     } else {
         give_up(result);
     }
@@ -188,11 +188,11 @@ void connect_commit::take_states() {
     for (const auto& [number, word] : states) {
         peer_volume* const each = peer_.find(number);
         if (each != nullptr && peer_.link.up) {
-            all_.pair->handshake.state_received(*each, word);
+            pair_of(all_).handshake.state_received(*each, word);
         }
     }
     if (peer_.any_volume([](const peer_volume& each) { return each.lacks_it(); })) {
-        all_.defer([this] { all_.pair->states.peer_lacks_volumes(); });
+        all_.defer([this] { pair_of(all_).states.peer_lacks_volumes(); });
     }
 }
 
@@ -200,8 +200,8 @@ void connect_commit::give_up(vote how) {
     // The comparison itself says why, calls the handlers, and ends the connection.
     if (peer_volume* const cause = own_.because_of ? peer_.find(*own_.because_of) : nullptr) {
         const wire::state_word word = states_.at(cause->number);
-        if (all_.pair->handshake.vote_on(*cause, word) != vote::yes) {
-            all_.pair->handshake.state_received(*cause, word);
+        if (pair_of(all_).handshake.vote_on(*cause, word) != vote::yes) {
+            pair_of(all_).handshake.state_received(*cause, word);
         }
     }
     if (!peer_.link.up) {

@@ -18,9 +18,9 @@ bool has_disk(const volume& target) {
 }
 
 bool is_in_sync(const volume& target) {
-    return has_disk(target) && target.at_peer.state.connection >= connection::connected &&
+    return has_disk(target) && at_peer(target).state.connection >= connection::connected &&
            target.state.disk == disk::up_to_date &&
-           target.at_peer.state.peer_disk == disk::up_to_date;
+           at_peer(target).state.peer_disk == disk::up_to_date;
 }
 
 // Without the bit of the role. Another disk, or one that was changed meanwhile, has another one.
@@ -40,7 +40,7 @@ void continuity::look() {
     const bool in_sync = everywhere(is_in_sync);
     const bool some_fail = !everywhere(
         [](const volume& each) { return each.state.disk != disk::failed || !each.io_error_seen; });
-    unbroken_ = in_sync ? all_.peer.net.protocol == options::protocol::c
+    unbroken_ = in_sync ? peer_of(all_).net.protocol == options::protocol::c
                         : unbroken_ && everywhere(has_disk);
     if (unbroken_ && in_sync) {
         keep(generations());
@@ -57,7 +57,7 @@ void continuity::disk_attached() {
 
 bool continuity::has_all(const volume& target) const {
     const disk own =
-        target.state.disk == disk::negotiating ? target.pair->negotiated_disk : target.state.disk;
+        target.state.disk == disk::negotiating ? notes(target).negotiated_disk : target.state.disk;
     return own > disk::outdated && ("\n" + kept_).find("\n" + line_of(target)) != std::string::npos;
 }
 

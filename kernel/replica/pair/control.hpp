@@ -1,10 +1,12 @@
 // The state of the pair's control plane: DRBD 8.4's state machine for two nodes.
 #pragma once
 
-#include "kernel/replica/machinery.hpp"
+#include "kernel/replica/core/state_table.hpp"
+#include "kernel/replica/machinery/machinery.hpp"
 #include "kernel/replica/pair/command_queue.hpp"
 #include "kernel/replica/pair/connect_commit.hpp"
 #include "kernel/replica/pair/continuity.hpp"
+#include "kernel/replica/pair/facts.hpp"
 #include "kernel/replica/pair/fencing.hpp"
 #include "kernel/replica/pair/generations.hpp"
 #include "kernel/replica/pair/leased_reads.hpp"
@@ -19,11 +21,6 @@
 
 namespace lockstep::replica {
 
-// None of this node's marks stands for an acknowledged write: replica_record::is_idle.
-inline bool has_no_own_changes(const peer_volume& there) {
-    return there.own.pair->generation_is_idle || there.pair->marked_by_command;
-}
-
 // The nodes are connecting, and the peer's Outdated disk may become UpToDate when it gets our
 // UUIDS.
 inline bool may_catch_up(const peer_volume& there) {
@@ -33,8 +30,31 @@ inline bool may_catch_up(const peer_volume& there) {
                                     there.own.options.fencing);
 }
 
-struct pair_control {
-    explicit pair_control(machinery& resource) : all(resource) {}
+// A pair has one peer.
+inline peer& peer_of(const resource_context& all) {
+    return *all.peers.front();
+}
+
+inline peer_volume& at_peer(const volume& target) {
+    return *target.at.front();
+}
+
+class pair_control final : public control_plane {
+public:
+    // The pair calls `on_mesh_peer` when its peer turns out to belong to a mesh.
+    pair_control(machinery& resource, std::function<outcome()> on_mesh_peer);
+
+    bool begin_round(bool is_first) override;
+    bool end_round() override;
+    bool acts_as_primary() const override { return all.common.role == state::role::primary; }
+    void describe(resource_status& status) const override;
+    const char* broken_invariant() const override;
+
+    // What all volumes share, of this node and of the peer.
+    state::volume_state common_state() const { return {all.common, peer_of(all).common}; }
+    void send(app_request& write);
+    // See transfer_log::send_again().
+    void send_again();
 
     // A Primary with superseded data is being demoted, so its suspended requests will never be
     // written.
@@ -43,29 +63,58 @@ struct pair_control {
     bool awaits_data() const {
         return all.resource_options.on_no_data_accessible == options::on_no_data::suspend_io &&
                std::ranges::any_of(all.volumes, [](const auto& entry) {
-                   return entry.second->at_peer.whole_state().primary_without_data();
+                   return at_peer(*entry.second).whole_state().primary_without_data();
                });
     }
 
     machinery& all;
+    const std::function<outcome()> become_mesh;
+    state_table<pair::volume_facts> volumes;
+    state_table<pair::peer_volume_facts> peer_volumes;
     replica::continuity continuity{all};
     state_changes states{all};
     replica::generations generations{all};
     replica::fencing fencing{all};
     size_changes sizes{all};
     command_queue commands{all};
-    volume_handshake handshake{all.peer};
-    resync_control resyncs{all.peer};
-    leased_reads reads{all.peer};
-    unsigned promotions = 0;                 // under way
-    std::uint64_t first_handler_of_mesh = 0; // after the change to a mesh
-
+    volume_handshake handshake{peer_of(all)};
+    resync_control resyncs{peer_of(all)};
+    leased_reads reads{peer_of(all)};
+    unsigned promotions = 0; // under way
+    // The role is Secondary already, and the superblocks are being written.
+    unsigned unstored_demotions = 0;
+    // Commands that ask a Primary to let this node go as Outdated. While there is one, no disk
+    // stores that it is current: the Primary may have agreed, and write alone.
+    unsigned leaving_outdated = 0;
     // These have work only in the DRBD 9 protocol.
-    pair_transactions commits{all.peer};
-    connect_commit connecting{all.peer};
-    resize_commit resizes{all.peer};
-    numbered_reports reports{all.peer};
-    peer_acks acks{all.peer};
+    pair_transactions commits{peer_of(all)};
+    connect_commit connecting{peer_of(all)};
+    resize_commit resizes{peer_of(all)};
+    numbered_reports reports{peer_of(all)};
+    peer_acks acks{peer_of(all)};
 };
+
+// Also after a mesh has replaced the pair, for the callbacks that the pair has left.
+inline pair_control& pair_of(const resource_context& all) {
+    return static_cast<pair_control&>(*all.first_plane);
+}
+
+inline pair::volume_facts& notes(const volume& target) {
+    return pair_of(target.context).volumes[target];
+}
+
+inline pair::peer_volume_facts& notes(const peer_volume& there) {
+    return pair_of(there.peer.context).peer_volumes[there];
+}
+
+inline pair::run_facts& run_notes(const peer_volume& there) {
+    pair::run_facts& run = notes(there).run;
+    return run.serial == there.run.serial ? run : run = {.serial = there.run.serial};
+}
+
+// None of this node's marks stands for an acknowledged write: replica_record::is_idle.
+inline bool has_no_own_changes(const peer_volume& there) {
+    return notes(there.own).generation_is_idle || notes(there).marked_by_command;
+}
 
 } // namespace lockstep::replica

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <optional>
 
+#include "kernel/replica/pair/generation_probe.hpp"
 #include "kernel/state/generation.hpp"
 #include "kernel/state/numbered_handshake.hpp"
 #include "kernel/state/types.hpp"
@@ -45,17 +46,17 @@ struct volume_facts {
     // Only the peer has some of what was completed, or our disk was lost as its target; not in sync
     // since.
     bool peer_is_ahead = false;
-    bool leaving = false; // a Primary's disk is about to be detached, and no longer counts
     // A write that one of the disks lacks does not complete before these stores have ended.
     std::uint32_t generation_stores = 0;
     // The generation stands for the peer's writes up to this arrival, and is stored after them.
     std::uint64_t generation_covers = 0;
-    // A completed write may be on no disk any more. The next flush reports that.
-    bool writes_lost = false;
+    // The attach under way has taken this stored generation back. If it fails, the next one must.
+    std::uint64_t undone_generation = 0;
 };
 
-// This is reset together with peer_volume::run.
+// These notes hold for one value of sync_run::serial.
 struct run_facts {
+    std::uint64_t serial = 0;
     bool unannounced = false; // the resync follows a growth, so no bitmaps were exchanged
     bool own_error = false;   // a source with pass_on had an error after the target had finished
     bool was_asked = false;   // the target has sent its first request
@@ -82,7 +83,8 @@ struct numbered_facts {
 
 struct peer_volume_facts {
     numbered_facts numbered;
-    run_facts run;
+    run_facts run; // see run_notes()
+    generation_probe probe;
     // What the peer last sent.
     std::optional<wire::uuids> uuids;
     std::optional<wire::sizes> sizes;
@@ -112,9 +114,6 @@ struct peer_volume_facts {
     std::uint64_t last_size_sent = 0;
     bool resize_pending = false;
     bool grow_after_negotiation = false;
-    // The peer's cache may hold writes that no open epoch covers: from an earlier connection, from
-    // the time when our disk counted, or from its own time as Primary.
-    bool may_cache = false;
     bool left_unflushed = false; // the peer was lost before it had flushed all that our disk had
     // The peer was restarted after it had left writes unflushed. Until both are in sync: with our
     // disk gone as well, its data are older than what was read.

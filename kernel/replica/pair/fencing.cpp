@@ -5,7 +5,7 @@
 
 #include <fmt/format.h>
 
-#include "kernel/replica/handler_retry.hpp"
+#include "kernel/replica/machinery/handler_retry.hpp"
 #include "kernel/replica/pair/control.hpp"
 #include "kernel/state/fence_answer.hpp"
 
@@ -27,7 +27,7 @@ std::string_view meaning(int exit_code) {
 }
 
 bool peer_is_good(const volume& target) {
-    return target.at_peer.connected() && target.at_peer.state.peer_disk == disk::up_to_date;
+    return at_peer(target).connected() && at_peer(target).state.peer_disk == disk::up_to_date;
 }
 
 bool own_is_good(const volume& target) {
@@ -58,7 +58,7 @@ bool fencing::usable_disk() const {
 
 bool fencing::peer_is_out() const {
     return std::ranges::all_of(all_.volumes, [](const auto& entry) {
-        return entry.second->at_peer.state.peer_disk <= disk::outdated;
+        return at_peer(*entry.second).state.peer_disk <= disk::outdated;
     });
 }
 
@@ -85,7 +85,7 @@ void fencing::engine_replaced() {
 
 // If a link that is being made comes to nothing, its loss asks.
 void fencing::ask_if_still_lost() {
-    if (all_.common.role == role::primary && !all_.peer.link.up && needs_answer()) {
+    if (all_.common.role == role::primary && !peer_of(all_).link.up && needs_answer()) {
         peer_lost();
     }
 }
@@ -103,7 +103,7 @@ void fencing::peer_lost() {
 }
 
 void fencing::ask(std::function<void(consent)> done) {
-    if (all_.peer.is_connected()) {
+    if (peer_of(all_).is_connected()) {
         done(consent::open);
     } else if (!usable_disk()) {
         not_even_consistent();
@@ -118,7 +118,7 @@ void fencing::ask(std::function<void(consent)> done) {
 bool fencing::has_unconfirmed_disk() const {
     return policy() == options::fencing::resource_and_stonith &&
            std::ranges::any_of(all_.volumes, [](const auto& entry) {
-               return entry.second->pair->is_unconfirmed && entry.second->at_peer.connected();
+               return notes(*entry.second).is_unconfirmed && at_peer(*entry.second).connected();
            });
 }
 
@@ -131,7 +131,7 @@ void fencing::confirm_disks(std::function<void(bool)> done) {
 }
 
 void fencing::peer_is_excluded() {
-    if (!all_.peer.is_connected() && !all_.pair->handshake.state_sent()) {
+    if (!peer_of(all_).is_connected() && !pair_of(all_).handshake.state_sent()) {
         all_.log(log_level::notice, "the cluster manager reports that the peer's disk is Outdated");
         take_peer_for(disk::outdated);
     }
@@ -140,14 +140,14 @@ void fencing::peer_is_excluded() {
 // There is nothing to go on with, so nobody has to be fenced for it.
 void fencing::not_even_consistent() {
     all_.log(log_level::warning, "Not fencing peer, I'm not even Consistent myself.");
-    if (all_.peer.is_connected() || !all_.common.suspended_fencing) {
+    if (peer_of(all_).is_connected() || !all_.common.suspended_fencing) {
         return;
     }
     unanswered_ = true;
-    all_.pair->states.change_all(state::state_change{}.with_suspended_fencing(false),
-                                 state::change_kind::hard);
+    pair_of(all_).states.change_all(state::state_change{}.with_suspended_fencing(false),
+                                    state::change_kind::hard);
     if (!all_.common.suspended()) {
-        all_.peer.transfers.give_up_peer();
+        peer_of(all_).transfers.give_up_peer();
         all_.writes.thawed();
     }
 }
@@ -186,7 +186,7 @@ void fencing::schedule_repeat(const question& failed) {
 void fencing::repeat_failed() {
     for (const subject about : all_subjects) {
         const std::string_view reason = std::exchange(failed_reason(about), {});
-        const bool is_open = about == subject::peer ? !all_.peer.link.up && needs_answer() &&
+        const bool is_open = about == subject::peer ? !peer_of(all_).link.up && needs_answer() &&
                                                           policy() != options::fencing::dont_care
                                                     : of(about) == standing::open;
         if (!reason.empty() && is_open && all_.common.role == role::primary && !superseded_) {
@@ -222,22 +222,22 @@ void fencing::state_moved(volume& target, const state::volume_state& before,
     const bool is_connected = after.connection >= connection::connected;
     // One volume that comes or leaves while the others stay connected says nothing of the peer.
     const bool among_others = std::ranges::any_of(all_.volumes, [&target](const auto& entry) {
-        return entry.second.get() != &target && entry.second->at_peer.connected();
+        return entry.second.get() != &target && at_peer(*entry.second).connected();
     });
     const bool link_changes =
-        was_connected != is_connected && !among_others && !target.at_peer.lacks_it();
+        was_connected != is_connected && !among_others && !at_peer(target).lacks_it();
     const bool demoted = before.role == role::primary && after.role != role::primary;
     if (!was_connected && is_connected) {
         change_condition(subject::peer);
         unanswered_ = false;
     }
     // Another volume may have been refused since this one connected.
-    const bool established = !was_connected && is_connected && all_.peer.all_volumes_met();
+    const bool established = !was_connected && is_connected && peer_of(all_).all_volumes_met();
     if (demoted) {
         if (superseded_) {
             // Nothing was completed since the peer was lost, and nothing will be.
             for (auto& [number, each] : all_.volumes) {
-                each->pair->new_generation_due = false;
+                notes(*each).new_generation_due = false;
             }
         }
         end_superseded();
@@ -267,7 +267,7 @@ void fencing::state_moved(volume& target, const state::volume_state& before,
     if (asks && state::lost_own_disk(before, after)) {
         disk_lost(subject::own_disk, "own-disk");
     }
-    if (all_.demoting() && all_.demotion_is_forced && was_connected && !all_.peer.link.up) {
+    if (all_.demoting() && all_.demotion_is_forced && was_connected && !peer_of(all_).link.up) {
         fail_frozen_requests();
     }
     thaw_if_settled();
@@ -278,19 +278,19 @@ bool fencing::holds_for_disk() const {
 }
 
 bool fencing::holds() const {
-    return holds_for_disk() || (superseded_ && superseded_in_ == all_.peer.link.serial);
+    return holds_for_disk() || (superseded_ && superseded_in_ == peer_of(all_).link.serial);
 }
 
 // What this connection holds for the peer's disk, or ours, it goes on holding.
 void fencing::peer_is_back() {
-    if (superseded_in_ != all_.peer.link.serial && std::exchange(superseded_, false)) {
+    if (superseded_in_ != peer_of(all_).link.serial && std::exchange(superseded_, false)) {
         thaw_if_settled();
     }
 }
 
 void fencing::supersede() {
     superseded_ = true;
-    superseded_in_ = all_.peer.link.serial;
+    superseded_in_ = peer_of(all_).link.serial;
     all_.world.changed(); // no next engine may go on with this data
 }
 
@@ -299,18 +299,18 @@ void fencing::fail_frozen_requests() {
         supersede();
     }
     if (superseded_) {
-        if (all_.peer.is_connected() && !all_.peer.transfers.drained()) {
-            all_.peer.sent.connect_again("writes that the peer may lack were given up");
+        if (peer_of(all_).is_connected() && !peer_of(all_).transfers.drained()) {
+            peer_of(all_).sent.connect_again("writes that the peer may lack were given up");
         }
-        all_.peer.transfers.give_up_peer();
+        peer_of(all_).transfers.give_up_peer();
         all_.writes.thawed();
     }
 }
 
 void fencing::end_superseded() {
     if (std::exchange(superseded_, false)) {
-        all_.pair->states.change_all(state::state_change{}.with_suspended_fencing(false),
-                                     state::change_kind::hard);
+        pair_of(all_).states.change_all(state::state_change{}.with_suspended_fencing(false),
+                                        state::change_kind::hard);
     }
 }
 
@@ -318,7 +318,7 @@ void fencing::write_refused(volume& target) {
     if (all_.common.role != role::primary || !own_is_good(target) || !peer_is_good(target)) {
         return;
     }
-    target.at_peer.pair->has_refused = true;
+    notes(at_peer(target)).has_refused = true;
     if (target.options.fencing != options::fencing::resource_and_stonith) {
         return;
     }
@@ -332,9 +332,9 @@ void fencing::disk_lost(subject about, std::string_view reason) {
     if (of(about) == standing::good) {
         of(about) = standing::open;
         // The loss has frozen it, but the end of a handshake just before it thaws only now.
-        if (all_.common.role == role::primary && all_.peer.link.up) {
-            all_.pair->states.change_all(state::state_change{}.with_suspended_fencing(true),
-                                         state::change_kind::hard);
+        if (all_.common.role == role::primary && peer_of(all_).link.up) {
+            pair_of(all_).states.change_all(state::state_change{}.with_suspended_fencing(true),
+                                            state::change_kind::hard);
         }
         pose(about, reason, {});
     }
@@ -343,20 +343,20 @@ void fencing::disk_lost(subject about, std::string_view reason) {
 void fencing::peer_is_newer() {
     if (all_.common.role != role::primary ||
         (policy() != options::fencing::resource_and_stonith &&
-         all_.peer.net.rr_conflict != options::rr_conflict::violently)) {
+         peer_of(all_).net.rr_conflict != options::rr_conflict::violently)) {
         return;
     }
     supersede();
     change_condition(subject::peer);
-    all_.pair->states.change_all(state::state_change{}.with_suspended_fencing(true),
-                                 state::change_kind::hard);
+    pair_of(all_).states.change_all(state::state_change{}.with_suspended_fencing(true),
+                                    state::change_kind::hard);
     all_.log(log_level::error, "the peer has newer data: I/O stays frozen until this node is "
                                "demoted, and is lost then");
 }
 
 void fencing::overruled() {
     superseded_ = false;
-    if (all_.common.suspended_fencing && !all_.peer.is_connected()) {
+    if (all_.common.suspended_fencing && !peer_of(all_).is_connected()) {
         take_peer_for(disk::outdated); // the answer that nobody else has given
     }
     for (const subject each : all_subjects) {
@@ -373,18 +373,18 @@ void fencing::thaw_if_settled() {
     const auto settled = [this](subject about, bool (*good)(const volume&)) {
         return of(about) == standing::excused ||
                std::ranges::all_of(all_.volumes, [good](const auto& entry) {
-                   return entry.second->at_peer.lacks_it() || good(*entry.second);
+                   return at_peer(*entry.second).lacks_it() || good(*entry.second);
                });
     };
-    if (!all_.common.suspended_fencing || !all_.peer.all_volumes_met() ||
-        all_.pair->awaits_data() || superseded_ || holds() ||
+    if (!all_.common.suspended_fencing || !peer_of(all_).all_volumes_met() ||
+        pair_of(all_).awaits_data() || superseded_ || holds() ||
         !settled(subject::peer_disk, peer_is_good) || !settled(subject::own_disk, own_is_good)) {
         return;
     }
-    all_.pair->generations.make_due();
-    all_.peer.transfers.send_again(); // not yet done if there was no data when they connected
-    all_.pair->states.change_all(state::state_change{}.with_suspended_fencing(false),
-                                 state::change_kind::hard);
+    pair_of(all_).generations.make_due();
+    pair_of(all_).send_again(); // not yet done if there was no data when they connected
+    pair_of(all_).states.change_all(state::state_change{}.with_suspended_fencing(false),
+                                    state::change_kind::hard);
     all_.writes.thawed();
 }
 
@@ -421,7 +421,7 @@ void fencing::answered(std::uint64_t helper, int exit_code) {
         }
     } else if (ended.condition != condition(ended.about) ||
                (ended.about == subject::peer &&
-                (all_.peer.is_connected() || all_.pair->handshake.state_sent()))) {
+                (peer_of(all_).is_connected() || pair_of(all_).handshake.state_sent()))) {
         all_.log(log_level::notice,
                  fmt::format("Ignoring fence-peer exit code {} ({}): things have changed meanwhile",
                              exit_code, said));
@@ -461,13 +461,13 @@ void fencing::take_peer_answer(int exit_code) {
                       ? disk::inconsistent
                       : disk::outdated);
     if (is_no_news && all_.common.suspended_fencing && !superseded_) {
-        all_.pair->states.thaw_alone();
+        pair_of(all_).states.thaw_alone();
     }
 }
 
 void fencing::take_peer_for(disk what) {
-    const auto verdict = all_.pair->states.change_all(state::state_change{}.with_peer(what),
-                                                      state::change_kind::soft);
+    const auto verdict = pair_of(all_).states.change_all(state::state_change{}.with_peer(what),
+                                                         state::change_kind::soft);
     if (verdict < state::verdict::success) {
         all_.log(log_level::error, fmt::format("cannot mark the peer as {}: {}", state::name(what),
                                                state::text(verdict)));
@@ -480,7 +480,7 @@ void fencing::outdate_self() {
         if (each->state.disk <= disk::outdated) {
             continue;
         }
-        const auto verdict = all_.pair->states.change(
+        const auto verdict = pair_of(all_).states.change(
             *each, state::state_change{}.with(disk::outdated), state::change_kind::soft);
         if (verdict < state::verdict::success) {
             all_.log(log_level::error, *each,
@@ -498,9 +498,9 @@ void fencing::outdate_self() {
 // the data, and refusals do not.
 void fencing::go_on_from_refused_writes() {
     for (auto& [number, each] : all_.volumes) {
-        if (each->at_peer.pair->has_refused && own_is_good(*each) &&
+        if (notes(at_peer(*each)).has_refused && own_is_good(*each) &&
             each->disk->generation().bitmap == 0) {
-            all_.pair->generations.make_new(*each);
+            pair_of(all_).generations.make_new(*each);
         }
     }
 }

@@ -48,7 +48,7 @@
 #include <vector>
 
 #include "kernel/options/options.hpp"
-#include "kernel/replica/timers.hpp"
+#include "kernel/replica/api/timers.hpp"
 #include "kernel/state/types.hpp"
 
 namespace lockstep::replica {

@@ -36,35 +36,36 @@ bool peer_keeps_up(const state::volume_state& before, const state::volume_state&
 
 void present_by_peer(volume& target, const state::volume_state& before,
                      const state::volume_state& after) {
-    if (target.at_peer.pair->uuids) {
-        target.pair->effective_generation = state::presented_by_peer(
-            before, after, target.pair->effective_generation, target.at_peer.pair->uuids->current);
+    if (notes(at_peer(target)).uuids) {
+        notes(target).effective_generation =
+            state::presented_by_peer(before, after, notes(target).effective_generation,
+                                     notes(at_peer(target)).uuids->current);
     }
     // With its own disk back as Outdated, and no other, it still completes nothing.
     const bool is_useless = after.disk == disk::outdated && after.peer_disk != disk::up_to_date;
     if (after.role != role::primary || (after.disk >= disk::inconsistent && !is_useless)) {
-        target.pair->presented_before = 0;
+        notes(target).presented_before = 0;
     }
 }
 
 void present_by_disk(volume& target, const state::volume_state& before,
                      const state::volume_state& after) {
     const std::uint64_t own = target.disk->super.uuids.current;
-    target.pair->effective_generation =
-        state::presented_after_change(before, after, target.pair->effective_generation, own);
+    notes(target).effective_generation =
+        state::presented_after_change(before, after, notes(target).effective_generation, own);
     if (!loses_data(before, after)) {
         return;
     }
-    if (target.pair->unstored.current != 0) {
-        target.pair->effective_generation = target.pair->unstored.before.current;
+    if (notes(target).unstored.current != 0) {
+        notes(target).effective_generation = notes(target).unstored.before.current;
     }
     // Our detach may still be on its way through the peer, which has made a generation for us
     // already: what we go on with without our disk.
-    const auto& there = target.at_peer.pair->uuids;
+    const auto& there = notes(at_peer(target)).uuids;
     const std::uint64_t by_peer =
         there ? state::made_upon_ours(after, own, there->current, there->bitmap) : 0;
     if (by_peer != 0) {
-        target.pair->presented_before = std::exchange(target.pair->effective_generation, by_peer);
+        notes(target).presented_before = std::exchange(notes(target).effective_generation, by_peer);
     }
 }
 
@@ -73,9 +74,9 @@ void present_by_disk(volume& target, const state::volume_state& before,
 void generations::at_change(volume& target, const state::volume_state& before,
                             const state::volume_state& after) {
     // Demoted with errors it has told nobody that anything was written.
-    target.pair->generation_is_idle &=
+    notes(target).generation_is_idle &=
         after.role != role::primary || after.suspended_fencing || after.disk < disk::inconsistent;
-    target.pair->new_generation_due &= !peer_keeps_up(before, after);
+    notes(target).new_generation_due &= !peer_keeps_up(before, after);
     present_by_peer(target, before, after);
     if (target.disk == nullptr || after.disk <= disk::attaching) {
         return;
@@ -89,8 +90,8 @@ void generations::at_change(volume& target, const state::volume_state& before,
 void generations::set_flags(volume& target, const state::volume_state& after) const {
     auto flags = state::flags_to_store(after, state::unpack_flags(target.disk->super.flags),
                                        target.crashed_primary, fences_disks(target));
-    flags.was_up_to_date &= all_.leaving_outdated == 0;
-    flags.peer_outdated &= !may_catch_up(target.at_peer);
+    flags.was_up_to_date &= pair_of(all_).leaving_outdated == 0;
+    flags.peer_outdated &= !may_catch_up(at_peer(target));
     const bool may_differ = target.disk->bits.weight() != 0;
     target.disk->set_flags(
         state::pack(flags) |
@@ -102,16 +103,16 @@ void generations::go_on(volume& target, const state::volume_state& before,
                         const state::volume_state& after, bool peer_was_out) {
     state::volume_state known = after;
     // It is not in this volume that it writes; or it makes the generations for that itself.
-    if (target.at_peer.lacks_it() || all_.peer.is_numbered()) {
+    if (at_peer(target).lacks_it() || peer_of(all_).is_numbered()) {
         known.peer_role = role::unknown;
     }
     switch (state::generation_after(before, known, target.disk->generation())) {
     case state::new_generation::now:
         make_new(target);
-        target.pair->generation_is_idle = state::diskless_peer_is_promoted(before, after);
+        notes(target).generation_is_idle = state::diskless_peer_is_promoted(before, after);
         break;
     case state::new_generation::when_resumed:
-        target.pair->new_generation_due = true;
+        notes(target).new_generation_due = true;
         break;
     case state::new_generation::no:
         break;
@@ -129,7 +130,7 @@ void generations::go_on(volume& target, const state::volume_state& before,
     if (state::writes_before_sync(after, target.disk->generation())) {
         target.disk->set_generation(
             state::ahead_of_peer(target.disk->generation(), all_.world.random_number()));
-        target.pair->generation_is_idle = after.suspended_fencing;
+        notes(target).generation_is_idle = after.suspended_fencing;
         store(target, [](bool) {});
     }
 }
@@ -160,9 +161,9 @@ void generations::make_new(volume& target) {
         return;
     }
     // Such a disk completes no write alone, and DRBD 9's rules never make a newer disk the target.
-    const bool was_numbered = all_.peer.link.rules.has_node_ids(); // the last connection
-    if (was_numbered && target.state.disk == disk::inconsistent && !target.at_peer.connected()) {
-        target.pair->new_generation_due = false;
+    const bool was_numbered = peer_of(all_).link.rules.has_node_ids(); // the last connection
+    if (was_numbered && target.state.disk == disk::inconsistent && !at_peer(target).connected()) {
+        notes(target).new_generation_due = false;
         return;
     }
     begin(target, state::new_current(target.disk->generation(), all_.world.random_number(),
@@ -170,18 +171,18 @@ void generations::make_new(volume& target) {
 }
 
 void generations::begin(volume& target, const state::generation& next) {
-    target.pair->new_generation_due = false;
-    target.pair->generation_is_idle = false;
+    notes(target).new_generation_due = false;
+    notes(target).generation_is_idle = false;
     local_disk& own = *target.disk;
-    if (target.pair->unstored.current == 0) {
-        target.pair->unstored.before = own.generation();
+    if (notes(target).unstored.current == 0) {
+        notes(target).unstored.before = own.generation();
     }
     own.set_generation(next);
     own.store_after_peer_writes();
-    target.pair->generation_covers = all_.arrivals;
+    notes(target).generation_covers = all_.arrivals;
     peer_writes::retry_log(target);
-    target.pair->effective_generation = own.super.uuids.current;
-    target.pair->unstored.current = own.super.uuids.current;
+    notes(target).effective_generation = own.super.uuids.current;
+    notes(target).unstored.current = own.super.uuids.current;
     all_.log(log_level::info, target,
              fmt::format("new current UUID {}", state::text(own.generation()).view()));
     store(target, [](bool) {});
@@ -191,34 +192,34 @@ void generations::begin(volume& target, const state::generation& next) {
             found->disk->empty_log_if_unchanged();
         }
     });
-    if (target.at_peer.connected()) {
-        all_.pair->states.send_uuids(target.at_peer);
+    if (at_peer(target).connected()) {
+        pair_of(all_).states.send_uuids(at_peer(target));
     }
 }
 
 void generations::make_due() {
     for (auto& [number, each] : all_.volumes) {
-        if (each->pair->new_generation_due) {
+        if (notes(*each).new_generation_due) {
             make_new(*each);
         }
     }
 }
 
 void generations::store(volume& target, std::function<void(bool)> done) {
-    ++target.pair->generation_stores;
+    ++notes(target).generation_stores;
     const volume_number number = target.number;
     target.disk->store_superblock([this, number, done = std::move(done)](bool stored) {
         if (volume* found = all_.find(number)) {
-            --found->pair->generation_stores;
+            --notes(*found).generation_stores;
             found->retry_overlaps |= !found->peer_waiting_overlap.empty(); // a generation_probe
-            if (stored && found->pair->generation_stores == 0 &&
-                found->pair->unstored.current != 0) {
-                if (state::identity(found->pair->effective_generation) ==
-                    state::identity(found->pair->unstored.before.current)) {
-                    found->pair->effective_generation =
-                        found->pair->unstored.current; // with its last breath
+            if (stored && notes(*found).generation_stores == 0 &&
+                notes(*found).unstored.current != 0) {
+                if (state::identity(notes(*found).effective_generation) ==
+                    state::identity(notes(*found).unstored.before.current)) {
+                    notes(*found).effective_generation =
+                        notes(*found).unstored.current; // with its last breath
                 }
-                found->pair->unstored.current = 0;
+                notes(*found).unstored.current = 0;
             }
             all_.writes.gate_moved();
         }

@@ -4,9 +4,9 @@
 
 #include <fmt/format.h>
 
-#include "kernel/replica/logical_block.hpp"
+#include "kernel/replica/core/disk/logical_block.hpp"
+#include "kernel/replica/core/peer/handshake.hpp"
 #include "kernel/replica/pair/control.hpp"
-#include "kernel/replica/peer/handshake.hpp"
 #include "kernel/state/attach_state.hpp"
 
 namespace lockstep::replica {
@@ -19,10 +19,10 @@ using state::role;
 // is an old one.
 static bool attaches_other_data(const peer_volume& target, const wire::uuids& uuids) {
     const auto is_last = [&target](std::uint64_t uuid) {
-        return state::identity(uuid) == state::identity(target.own.pair->effective_generation);
+        return state::identity(uuid) == state::identity(notes(target.own).effective_generation);
     };
     return target.connected() && target.state.peer_disk < disk::inconsistent &&
-           target.own.pair->effective_generation != 0 && !is_last(uuids.current) &&
+           notes(target.own).effective_generation != 0 && !is_last(uuids.current) &&
            !is_last(uuids.bitmap) && !is_last(uuids.history1) && !is_last(uuids.history2);
 }
 
@@ -33,29 +33,30 @@ static bool is_unusable_for_primary(const peer_volume& target, const wire::uuids
 }
 
 void volume_handshake::uuids_received(peer_volume& target, const wire::uuids& uuids) {
-    target.pair->uuids = uuids;
-    target.pair->uuids_are_old = false;
-    if (target.own.pair->presented_before != 0 &&
-        state::identity(target.own.pair->presented_before) == state::identity(uuids.current)) {
-        target.own.pair->effective_generation = std::exchange(target.own.pair->presented_before, 0);
+    notes(target).uuids = uuids;
+    notes(target).uuids_are_old = false;
+    if (notes(target.own).presented_before != 0 &&
+        state::identity(notes(target.own).presented_before) == state::identity(uuids.current)) {
+        notes(target.own).effective_generation =
+            std::exchange(notes(target.own).presented_before, 0);
     }
-    if (!state::may_connect_generation(target.whole_state(), target.own.pair->effective_generation,
+    if (!state::may_connect_generation(target.whole_state(), notes(target.own).effective_generation,
                                        uuids.current)) {
-        all_.pair->sizes.peer_is_refused(target.own);
+        pair_of(all_).sizes.peer_is_refused(target.own);
         peer_.disconnect_at_once(fmt::format("Can only connect to data with current UUID={:016X}",
-                                             target.own.pair->effective_generation));
+                                             notes(target.own).effective_generation));
         return;
     }
     // One that had made a generation for us when it was lost had flushed what that stands for.
-    if ((target.pair->lost_writes || target.pair->lacks_completed) && uuids.bitmap == 0 &&
+    if ((notes(target).lost_writes || notes(target).lacks_completed) && uuids.bitmap == 0 &&
         state::depends_on_new_peer(target.whole_state())) {
-        all_.pair->sizes.peer_is_refused(target.own);
+        pair_of(all_).sizes.peer_is_refused(target.own);
         peer_.disconnect_at_once("The peer has lost writes that only the detached local disk has: "
                                  "attach that disk first, or demote this node");
         return;
     }
-    if (target.pair->is_out_for_lost_disk && state::depends_on_new_peer(target.whole_state())) {
-        all_.pair->sizes.peer_is_refused(target.own);
+    if (notes(target).is_out_for_lost_disk && state::depends_on_new_peer(target.whole_state())) {
+        pair_of(all_).sizes.peer_is_refused(target.own);
         peer_.disconnect_at_once("The detached local disk records the peer as Outdated: attach "
                                  "that disk first, or demote this node");
         return;
@@ -64,26 +65,26 @@ void volume_handshake::uuids_received(peer_volume& target, const wire::uuids& uu
         skip_initial_sync(target, uuids);
     }
     follow_generation(target, uuids);
-    if (target.pair->hears_first && !peer_.is_numbered() && target.own.disk != nullptr &&
+    if (notes(target).hears_first && !peer_.is_numbered() && target.own.disk != nullptr &&
         target.own.state.disk >= disk::negotiating) {
         take_missed_start(target);
     }
     peer_was_heard(target);
     const std::uint64_t presented =
         attaches_other_data(target, uuids) || is_unusable_for_primary(target, uuids)
-            ? target.own.pair->effective_generation
+            ? notes(target.own).effective_generation
             : state::presented_after_uuids(target.whole_state(),
-                                           target.own.pair->effective_generation, uuids.current);
-    if (presented != target.own.pair->effective_generation) {
+                                           notes(target.own).effective_generation, uuids.current);
+    if (presented != notes(target.own).effective_generation) {
         state::volume_state soon = target.whole_state();
-        if (all_.pair->commands.asks_for_role()) {
+        if (pair_of(all_).commands.asks_for_role()) {
             soon.role = role::primary; // the peer's consent comes by the other channel
         }
-        if (state::made_upon_ours(soon, target.own.pair->effective_generation, uuids.current,
+        if (state::made_upon_ours(soon, notes(target.own).effective_generation, uuids.current,
                                   uuids.bitmap) == presented) {
-            target.own.pair->presented_before = target.own.pair->effective_generation;
+            notes(target.own).presented_before = notes(target.own).effective_generation;
         }
-        target.own.pair->effective_generation = presented;
+        notes(target.own).effective_generation = presented;
         all_.world.changed();
     }
 }
@@ -112,7 +113,7 @@ void volume_handshake::follow_generation(peer_volume& target, const wire::uuids&
 
 // What was sent first by DRBD 9 is known: now ours.
 void volume_handshake::peer_was_heard(peer_volume& target) {
-    if (std::exchange(target.pair->hears_first, false) && !target.pair->handshake_due) {
+    if (std::exchange(notes(target).hears_first, false) && !notes(target).handshake_due) {
         send_generation(target);
     }
 }
@@ -121,7 +122,7 @@ void volume_handshake::peer_was_heard(peer_volume& target) {
 // gone. DRBD 9.3.3 stands still, with its whole node, when it corrects that (by its rule
 // "sync-source-missed-start"): so we are what we would be if the packet had come.
 void volume_handshake::take_missed_start(peer_volume& target) {
-    const wire::uuids& peer = *target.pair->uuids;
+    const wire::uuids& peer = *notes(target).uuids;
     state::handshake_input input;
     input.self.uuids = target.own.disk->generation();
     input.peer.uuids = {peer.current, peer.bitmap, {peer.history1, peer.history2}};
@@ -148,33 +149,33 @@ void volume_handshake::skip_initial_sync(peer_volume& target, const wire::uuids&
         state::accept_skipped_sync(own.generation(), uuids.current, target.own.state.role));
     own.store_bitmap([](bool) {});
     own.store_superblock([](bool) {});
-    all_.pair->states.change(
+    pair_of(all_).states.change(
         target, state::state_change{}.with(disk::up_to_date).with_peer(disk::up_to_date),
         state::change_kind::hard);
     // An older STATE of ours may be on its way to the peer.
-    all_.pair->states.send_state(target);
+    pair_of(all_).states.send_state(target);
 }
 
 bool volume_handshake::peer_was_restarted(const peer_volume& target) const {
-    return target.pair->incarnation != 0 && peer_.handshake.peer_incarnation() != 0 &&
-           target.pair->incarnation != peer_.handshake.peer_incarnation();
+    return notes(target).incarnation != 0 && peer_.handshake.peer_incarnation() != 0 &&
+           notes(target).incarnation != peer_.handshake.peer_incarnation();
 }
 
 // The resync of a new part begins without a word of its target. Until that has taken a block of it,
 // "Connected" is not the end: it was said before the growth was known there.
 static bool is_older_than_resync(const peer_volume& target, const state::peer_state_facts& facts) {
-    return target.pair->run.unannounced && facts.reported.connection == connection::connected &&
+    return run_notes(target).unannounced && facts.reported.connection == connection::connected &&
            facts.reported.disk == disk::up_to_date && target.run.total_bits > 0 &&
            facts.bits_left >= target.run.total_bits && !target.peer.sent.is_settling(target.own);
 }
 
 void volume_handshake::state_received(peer_volume& target, const wire::state_word& word) {
     peer_was_heard(target); // without a disk it has no UUIDS
-    target.pair->owes_comparison = false;
-    ++target.pair->states_received;
+    notes(target).owes_comparison = false;
+    ++notes(target).states_received;
     if (is_sync_source(target.state.connection) &&
         state::unpack(word.bits).connection == connection::ahead) {
-        all_.pair->resyncs.overtaken(target);
+        pair_of(all_).resyncs.overtaken(target);
     }
     state::peer_state_facts facts = facts_of(target, word);
     if (presents_other_data(target, facts.reported)) {
@@ -188,15 +189,15 @@ void volume_handshake::state_received(peer_volume& target, const wire::state_wor
     const bool in_full_sync =
         there == connection::starting_sync_s || there == connection::starting_sync_t ||
         there == connection::sync_source || there == connection::paused_sync_s;
-    if (in_full_sync && all_.pair->commands.asks_for_sync(target.own)) {
+    if (in_full_sync && pair_of(all_).commands.asks_for_sync(target.own)) {
         // The peer has agreed to our wish, and its answer comes by the other channel: this is no
         // sync that we have to compare anything for.
-        all_.pair->commands.when_answered([this, word, number = target.own.number,
-                                           serial = peer_.link.serial,
-                                           count = target.pair->states_received] {
+        pair_of(all_).commands.when_answered([this, word, number = target.own.number,
+                                              serial = peer_.link.serial,
+                                              count = notes(target).states_received] {
             peer_volume* const found = peer_.find(number);
             if (found != nullptr && peer_.link.up && peer_.link.serial == serial &&
-                found->pair->states_received == count) {
+                notes(*found).states_received == count) {
                 state_received(*found, word);
             }
         });
@@ -210,15 +211,15 @@ void volume_handshake::state_received(peer_volume& target, const wire::state_wor
         return;
     }
     note_missing(facts.reported);
-    if (target.pair->run.ended_there && facts.reported.disk == disk::inconsistent) {
+    if (run_notes(target).ended_there && facts.reported.disk == disk::inconsistent) {
         // It has had an error since, and our end of the resync must not call it UpToDate.
-        target.pair->run.ended_there = false;
+        run_notes(target).ended_there = false;
         ++target.run.failed_bits;
         peer_.resync.finish(target);
     }
     if (is_sync_source(target.state.connection) && there == connection::connected &&
         facts.reported.disk == disk::inconsistent) {
-        all_.pair->resyncs.target_gave_up(target);
+        pair_of(all_).resyncs.target_gave_up(target);
     }
     if (is_older_than_resync(target, facts)) {
         facts.reported.connection = connection::wf_sync_uuid;
@@ -228,8 +229,8 @@ void volume_handshake::state_received(peer_volume& target, const wire::state_wor
                       view.meaning == state::peer_state_meaning::verify_ended;
     if (ends) {
         // What else has changed there in the same moment it does not say again.
-        all_.pair->states.change(target, state::role_and_pause_of(facts.reported),
-                                 state::change_kind::hard);
+        pair_of(all_).states.change(target, state::role_and_pause_of(facts.reported),
+                                    state::change_kind::hard);
     }
     switch (view.meaning) {
     case state::peer_state_meaning::closing:
@@ -239,11 +240,11 @@ void volume_handshake::state_received(peer_volume& target, const wire::state_wor
         }
         return;
     case state::peer_state_meaning::resync_ended:
-        target.pair->run.ended_there = true;
+        run_notes(target).ended_there = true;
         if (view.all_synced) {
             peer_.resync.finish(target);
         } else {
-            all_.pair->resyncs.finish_if_settled(target);
+            pair_of(all_).resyncs.finish_if_settled(target);
         }
         return;
     case state::peer_state_meaning::verify_ended:
@@ -258,7 +259,7 @@ void volume_handshake::state_received(peer_volume& target, const wire::state_wor
         }
         finish_state(target, facts, view, view.connection);
         if (peer_.is_numbered()) {
-            all_.pair->reports.follow_resync(target, there);
+            pair_of(all_).reports.follow_resync(target, there);
         }
         return;
     case state::peer_state_meaning::handshake:
@@ -306,7 +307,7 @@ bool volume_handshake::decide(peer_volume& target, const state::peer_state_facts
                          input.self.bits, input.self.discard_my_data ? 1 : 0));
     all_.log(log_level::info, target,
              fmt::format("peer {} bits:{} flags:{}", state::text(input.peer.uuids).view(),
-                         input.peer.bits, target.pair->uuids->flags));
+                         input.peer.bits, notes(target).uuids->flags));
     all_.checkpoints.log_histories(target);
     if (decision.demote_first && !demote_victim()) {
         input.demotion_refused = true;
@@ -318,7 +319,7 @@ bool volume_handshake::decide(peer_volume& target, const state::peer_state_facts
                                                : std::string(decision.rule),
                          decision.text()));
     if (decision.amendment != state::amendment::none) {
-        all_.pair->reports.amend(target, decision.amendment);
+        pair_of(all_).reports.amend(target, decision.amendment);
         peer_.drop_link(connection::network_failure,
                         "the UUIDs do not show which disk is newer: reconnecting");
         return false;
@@ -339,33 +340,33 @@ bool volume_handshake::decide(peer_volume& target, const state::peer_state_facts
         switch (state::on_refusal(facts, is_mutual, peer_.handshake.is_dry_run_of_peer_only())) {
         case state::refusal_consequence::disconnect:
             if (decision.refusal == state::refusal::target_is_primary) {
-                all_.pair->fencing.peer_is_newer();
+                pair_of(all_).fencing.peer_is_newer();
             }
             peer_.disconnect_at_once(fmt::format("{} {}", decision.text(), decision.remedy()),
                                      decision.refusal == state::refusal::split_brain
                                          ? parting::split_brain
-                                     : all_.pair->fencing.superseded() ? parting::superseded
-                                                                       : parting::refused);
+                                     : pair_of(all_).fencing.superseded() ? parting::superseded
+                                                                          : parting::refused);
             return false;
         case state::refusal_consequence::drop:
             peer_.drop_link(connection::broken_pipe, decision.text());
             return false;
         case state::refusal_consequence::fail_own_disk:
             target.own.io_error_seen = false;
-            all_.pair->states.change(target, state::state_change{}.with(disk::failed),
-                                     state::change_kind::hard);
+            pair_of(all_).states.change(target, state::state_change{}.with(disk::failed),
+                                        state::change_kind::hard);
             return false;
         case state::refusal_consequence::peer_attach_aborted:
             // It decides alike, and drops its disk; but first it has to hear of ours.
-            all_.pair->states.send_uuids(target);
-            all_.pair->states.send_state(target);
-            all_.pair->states.change(target, state::state_change{}.with_peer(disk::diskless),
-                                     state::change_kind::hard);
+            pair_of(all_).states.send_uuids(target);
+            pair_of(all_).states.send_state(target);
+            pair_of(all_).states.change(target, state::state_change{}.with_peer(disk::diskless),
+                                        state::change_kind::hard);
             return false;
         }
     }
-    if (state::marks_need_generation(input, decision) && !target.own.pair->peer_is_ahead) {
-        all_.pair->generations.make_new(target.own);
+    if (state::marks_need_generation(input, decision) && !notes(target.own).peer_is_ahead) {
+        pair_of(all_).generations.make_new(target.own);
         peer_.drop_link(
             connection::network_failure,
             "the peer may lack blocks that are marked here: reconnecting to resync them");
@@ -376,12 +377,12 @@ bool volume_handshake::decide(peer_volume& target, const state::peer_state_facts
     }
     own.set_generation(state::corrected_self(own.generation(), decision.compared.correction));
     const auto corrected = state::corrected_peer(input.peer.uuids, decision.compared.correction);
-    target.pair->uuids->current = corrected.current;
-    target.pair->uuids->bitmap = corrected.bitmap;
-    target.pair->uuids->history1 = corrected.history[0];
-    target.pair->uuids->history2 = corrected.history[1];
+    notes(target).uuids->current = corrected.current;
+    notes(target).uuids->bitmap = corrected.bitmap;
+    notes(target).uuids->history1 = corrected.history[0];
+    notes(target).uuids->history2 = corrected.history[1];
     next = decision.next_connection();
-    agree_on_block(target, input.peer.role, next);
+    agree_on_block(target, notes(target).sizes, input.peer.role, next);
     take_over = true;
     if (decision.full) {
         take_over = false;
@@ -399,7 +400,7 @@ void volume_handshake::mark_all(peer_volume& target, const state::peer_state_fac
     all_.log(log_level::notice, target,
              "Writing the whole bitmap, full sync required after drbd_sync_handshake.");
     if (peer_.is_numbered() &&
-        state::identity(target.pair->uuids->current) == state::uuid_just_created) {
+        state::identity(notes(target).uuids->current) == state::uuid_just_created) {
         // The target takes that for its generation.
         own.set_generation(state::ahead_of_peer(state::finish_sync_source(own.generation()),
                                                 all_.world.random_number()));
@@ -440,8 +441,8 @@ void volume_handshake::mark_all(peer_volume& target, const state::peer_state_fac
 // A change of role waits for the end of a handshake, since the peer decides by the role that it was
 // sent. This one follows from the decision, which the peer makes alike; it hears of it afterwards.
 bool volume_handshake::demote_victim() {
-    const auto verdict = all_.pair->states.change_all(state::state_change{}.with(role::secondary),
-                                                      state::change_kind::by_handshake);
+    const auto verdict = pair_of(all_).states.change_all(
+        state::state_change{}.with(role::secondary), state::change_kind::by_handshake);
     if (verdict < state::verdict::success) {
         return false;
     }
@@ -479,12 +480,13 @@ void volume_handshake::call_handlers(peer_volume& target,
 bool volume_handshake::has_all_that_was_sent(const peer_volume& target) const {
     return peer_.handshake.peer_is_lockstep() && target.own.state.suspended_fencing &&
            peer_.transfers.epochs_open() == 0 &&
-           (!target.pair->may_cache || target.own.has_disk(disk::up_to_date));
+           (!target.may_cache_writes || target.own.has_disk(disk::up_to_date));
 }
 
 void volume_handshake::finish_state(peer_volume& target, const state::peer_state_facts& facts,
                                     const state::peer_state_view& view, connection next) {
-    if (state::cannot_thaw(target.whole_state(), view, next, target.own.pair->new_generation_due) &&
+    if (state::cannot_thaw(target.whole_state(), view, next,
+                           notes(target.own).new_generation_due) &&
         !has_all_that_was_sent(target)) {
         all_.log(log_level::error, target,
                  "Aborting Connect, can not thaw IO with an only Consistent peer");
@@ -496,13 +498,13 @@ void volume_handshake::finish_state(peer_volume& target, const state::peer_state
             target.own.disk != nullptr &&
             (target.bits().weight() > 0 || target.own.state.disk == disk::up_to_date);
         if (!marks_tell) {
-            all_.pair->generations.make_new(target.own);
-            target.own.pair->generation_is_idle = target.own.state.suspended_fencing;
+            pair_of(all_).generations.make_new(target.own);
+            notes(target.own).generation_is_idle = target.own.state.suspended_fencing;
         }
-        all_.pair->states.change_all(state::state_change{}.with_suspended_no_data(false),
-                                     state::change_kind::hard);
+        pair_of(all_).states.change_all(state::state_change{}.with_suspended_no_data(false),
+                                        state::change_kind::hard);
         if (!all_.common.suspended()) {
-            all_.pair->generations.make_due(); // the other volumes go on as well
+            pair_of(all_).generations.make_due(); // the other volumes go on as well
         }
         // Frozen for fencing it stays so: nobody has said that the peer is out, and nothing that it
         // lacks is completed before it is back as sync target, or fenced.
@@ -513,41 +515,41 @@ void volume_handshake::finish_state(peer_volume& target, const state::peer_state
         state::restarted_while_frozen(target.whole_state(), view)) {
         peer_.transfers.leave_to_resync(target.own);
     }
-    target.pair->consider_resync = false;
+    notes(target).consider_resync = false;
     if (view.meaning == state::peer_state_meaning::handshake &&
         target.own.has_disk(disk::negotiating)) {
         // Compared anew.
-        target.pair->own_behind = false;
-        target.pair->is_behind = false;
+        notes(target).own_behind = false;
+        notes(target).is_behind = false;
     }
     const bool agrees =
-        target.pair->primary_may_refuse && facts.reported.connection >= connection::connected;
-    target.pair->primary_may_refuse &= !agrees;
-    target.pair->primary_may_refuse |=
+        notes(target).primary_may_refuse && facts.reported.connection >= connection::connected;
+    notes(target).primary_may_refuse &= !agrees;
+    notes(target).primary_may_refuse |=
         state::frozen_primary_connects(target.whole_state(), facts.reported, next);
     // (The in-kernel DRBD says so of a disk that it was about to sync, too.)
     if (peer_.handshake.peer_is_lockstep() && state::goes_on_with_ours(facts.reported)) {
-        target.pair->own_behind = false;
+        notes(target).own_behind = false;
     }
     const state::volume_state before = target.whole_state();
     // While the bitmap was being written something may have happened; the facts of the packet
     // still hold, our own state is taken anew.
     state::peer_state_facts fresh = facts;
     fresh.own = target.whole_state();
-    target.pair->incarnation = peer_.handshake.peer_incarnation();
+    notes(target).incarnation = peer_.handshake.peer_incarnation();
     // A disk that was not compared, since the peer has none, is worth what it would be alone.
     const bool not_compared =
         target.own.state.disk == disk::negotiating && facts.reported.disk < disk::negotiating;
-    disk negotiated = target.own.pair->negotiated_disk;
+    disk negotiated = notes(target.own).negotiated_disk;
     if (not_compared) {
-        const auto alone = all_.pair->states.context(&target.own).negotiating;
+        const auto alone = pair_of(all_).states.context(&target.own).negotiating;
         negotiated = alone ? alone->disk : disk::diskless;
     }
-    if (target.pair->numbered.disk_is_untold) {
+    if (notes(target).numbered.disk_is_untold) {
         negotiated = disk::negotiating; // the peer may have one by the time that it hears of ours
     }
     const auto adoption = state::adopt_peer_state(fresh, view, next, negotiated);
-    const auto verdict = all_.pair->states.change(target, adoption.wanted, adoption.kind);
+    const auto verdict = pair_of(all_).states.change(target, adoption.wanted, adoption.kind);
     if (verdict < state::verdict::success) {
         peer_.disconnect_at_once(
             fmt::format("the peer's state was rejected: {}", state::text(verdict)));
@@ -555,14 +557,14 @@ void volume_handshake::finish_state(peer_volume& target, const state::peer_state
     }
     if (agrees && target.own.disk != nullptr && !peer_.is_numbered() &&
         state::peer_begins_to_write(target.whole_state(), target.own.disk->generation())) {
-        all_.pair->generations.make_new(target.own);
+        pair_of(all_).generations.make_new(target.own);
     }
     if (not_compared && target.own.state.disk == disk::outdated) {
-        all_.pair->states.send_state(target); // the peer takes what is negotiated for good
+        pair_of(all_).states.send_state(target); // the peer takes what is negotiated for good
     }
     if (state::peer_must_hear(before, target.whole_state(), facts.reported)) {
-        all_.pair->states.send_uuids(target);
-        all_.pair->states.send_state(target);
+        pair_of(all_).states.send_uuids(target);
+        pair_of(all_).states.send_state(target);
     }
     if (!comparing()) {
         peer_.handshake.cancel_deadline();

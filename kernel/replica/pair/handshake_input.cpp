@@ -1,7 +1,7 @@
 // What the rules of kernel/state are told about two nodes, and what they say. Nothing is changed
 // here.
+#include "kernel/replica/core/peer/handshake.hpp"
 #include "kernel/replica/pair/control.hpp"
-#include "kernel/replica/peer/handshake.hpp"
 
 namespace lockstep::replica {
 
@@ -29,11 +29,11 @@ state::peer_state_facts volume_handshake::facts_of(const peer_volume& target,
     state::peer_state_facts facts;
     facts.own = target.whole_state();
     facts.reported = state::unpack(word.bits);
-    facts.peer_uuids_known = target.pair->uuids.has_value();
-    facts.peer_uuids_old = target.pair->uuids_are_old;
+    facts.peer_uuids_known = notes(target).uuids.has_value();
+    facts.peer_uuids_old = notes(target).uuids_are_old;
     facts.peer_inconsistent =
-        target.pair->uuids && (target.pair->uuids->flags & wire::uuid_flag::inconsistent) != 0;
-    facts.consider_resync = target.pair->consider_resync;
+        notes(target).uuids && (notes(target).uuids->flags & wire::uuid_flag::inconsistent) != 0;
+    facts.consider_resync = notes(target).consider_resync;
     facts.peer_restarted = peer_was_restarted(target);
     facts.bits_left = target.own.disk != nullptr ? target.bits().weight() : 0;
     facts.bits_failed = target.run.failed_bits;
@@ -47,21 +47,21 @@ state::handshake_input volume_handshake::input_of(const peer_volume& target,
     input.self.uuids = own.generation();
     // Compared as they were sent, so that both nodes see the same numbers.
     const bool peer_attaches = attaches_disk(target);
-    input.self.bits = peer_attaches ? own.bits.weight() : target.pair->last_sent_bits;
+    input.self.bits = peer_attaches ? own.bits.weight() : notes(target).last_sent_bits;
     input.self.sync_is_unbroken =
-        peer_attaches ? tells_of_unbroken_sync(target) : target.pair->last_sent_unbroken;
+        peer_attaches ? tells_of_unbroken_sync(target) : notes(target).last_sent_unbroken;
     input.self.discard_my_data = peer_.handshake.discard_my_data();
     input.self.crashed_primary = target.own.crashed_primary;
-    input.self.disk = target.own.state.disk == disk::negotiating ? target.own.pair->negotiated_disk
+    input.self.disk = target.own.state.disk == disk::negotiating ? notes(target.own).negotiated_disk
                                                                  : target.own.state.disk;
     // As it was sent: a demotion by the policy may have come in between, for another volume.
     input.self.role = demoted_in_link_ == peer_.link.serial ? role::primary : target.own.state.role;
-    input.self.peer_is_out = target.pair->last_sent_peer_disk == disk::outdated;
+    input.self.peer_is_out = notes(target).last_sent_peer_disk == disk::outdated;
     input.self.has_stayed =
         (peer_.handshake.own_rules() & has_stayed) != 0 ||
-        (peer_attaches ? tells_of_staying(target) : target.pair->last_sent_stayed);
+        (peer_attaches ? tells_of_staying(target) : notes(target).last_sent_stayed);
     input.self.is_idle = has_no_own_changes(target);
-    const wire::uuids& peer = *target.pair->uuids;
+    const wire::uuids& peer = *notes(target).uuids;
     input.peer.uuids = {peer.current, peer.bitmap, {peer.history1, peer.history2}};
     input.peer.bits = peer.bits_set;
     input.peer.discard_my_data =
@@ -105,10 +105,10 @@ state::numbered_decision volume_handshake::decision_on(const peer_volume& target
     if (!peer_.is_numbered()) {
         return {state::decide(input), {}};
     }
-    state::numbered_input numbered{all_.pair->reports.own_record(target),
-                                   target.pair->numbered.record, !target.connected()};
+    state::numbered_input numbered{pair_of(all_).reports.own_record(target),
+                                   notes(target).numbered.record, !target.connected()};
     if (!attaches_disk(target)) {
-        numbered.self.claims = target.pair->numbered.claimed;
+        numbered.self.claims = notes(target).numbered.claimed;
     }
     return state::decide_numbered(input, numbered);
 }
@@ -119,16 +119,17 @@ bool volume_handshake::presents_other_data(const peer_volume& target,
     const auto differ = [](std::uint64_t presented, std::uint64_t on_disk) {
         return presented != 0 && state::identity(presented) != state::identity(on_disk);
     };
-    if (!all_.pair->connecting.is_open()) {
+    if (!pair_of(all_).connecting.is_open()) {
         return false;
     }
     if (target.own.has_disk()) {
         return reported.role == role::primary && reported.disk < disk::negotiating &&
-               differ(target.pair->numbered.presented_there, target.own.disk->generation().current);
+               differ(notes(target).numbered.presented_there,
+                      target.own.disk->generation().current);
     }
     return all_.common.role == role::primary && reported.disk >= disk::inconsistent &&
-           target.pair->uuids &&
-           differ(target.pair->numbered.presented, target.pair->uuids->current);
+           notes(target).uuids &&
+           differ(notes(target).numbered.presented, notes(target).uuids->current);
 }
 
 vote volume_handshake::vote_on(const peer_volume& target, const wire::state_word& word) const {
@@ -149,7 +150,7 @@ vote volume_handshake::vote_on(const peer_volume& target, const wire::state_word
         }
         next = decision.next_connection();
     }
-    return state::cannot_thaw(facts.own, view, next, target.own.pair->new_generation_due)
+    return state::cannot_thaw(facts.own, view, next, notes(target.own).new_generation_due)
                ? vote::retry
                : vote::yes;
 }

@@ -1,6 +1,6 @@
 #include "kernel/replica/pair/invariants.hpp"
 
-#include "kernel/replica/machinery.hpp"
+#include "kernel/replica/machinery/machinery.hpp"
 
 namespace lockstep::replica::pair {
 
@@ -62,8 +62,8 @@ const char* broken_volume_invariant(const machinery& resource, const volume& tar
     if (target.state.disk == disk::unknown) {
         return "A node knows the state of its own disk.";
     }
-    const char* const broken = broken_connection_invariant(target.at_peer);
-    return broken != nullptr ? broken : broken_replication_invariant(target.at_peer.whole_state());
+    const char* const broken = broken_connection_invariant(at_peer(target));
+    return broken != nullptr ? broken : broken_replication_invariant(at_peer(target).whole_state());
 }
 
 } // namespace

@@ -13,11 +13,11 @@ bool leased_reads::is_needed() const {
     return peer_.lease.can_be_needed() &&
            (all_.common.suspended_fencing ||
             (peer_.is_connected() &&
-             all_.pair->fencing.policy() == options::fencing::resource_and_stonith));
+             pair_of(all_).fencing.policy() == options::fencing::resource_and_stonith));
 }
 
 std::uint32_t leased_reads::in_force_ms() const {
-    const bool fences = all_.pair->fencing.policy() == options::fencing::resource_and_stonith;
+    const bool fences = pair_of(all_).fencing.policy() == options::fencing::resource_and_stonith;
     return peer_.lease.can_be_needed() && fences ? peer_.lease.offered_ms() : 0;
 }
 
@@ -25,7 +25,7 @@ std::uint32_t leased_reads::in_force_ms() const {
 // would say nothing.
 void leased_reads::ask() {
     if (!is_needed() || !peer_.link.up || !peer_.is_connected() || !peer_.all_volumes_met() ||
-        all_.pair->fencing.superseded()) {
+        pair_of(all_).fencing.superseded()) {
         return;
     }
     peer_.lease.renew_now();
@@ -39,7 +39,8 @@ void leased_reads::read_begins() {
 
 void leased_reads::read_ended(app_request& read) {
     if (peer_.lease.is_held() || !is_needed()) {
-        all_.reads.finish(read, peer_.lease.is_held() || !all_.pair->fencing.undecided() ? 0 : EIO);
+        all_.reads.finish(read,
+                          peer_.lease.is_held() || !pair_of(all_).fencing.undecided() ? 0 : EIO);
         return;
     }
     held_.push_back(read);
@@ -52,7 +53,7 @@ void leased_reads::settle() {
     }
     // Our disk may have gone meanwhile: then nothing is frozen any more, and nobody has answered.
     const bool fails =
-        all_.pair->fails_all() || (!peer_.lease.is_held() && all_.pair->fencing.undecided());
+        pair_of(all_).fails_all() || (!peer_.lease.is_held() && pair_of(all_).fencing.undecided());
     if (!fails && !peer_.lease.is_held() && is_needed()) {
         ask();
         return;
@@ -73,7 +74,7 @@ bool leased_reads::holds(const volume& target) const {
 
 instant leased_reads::left_to_peer() const {
     if (peer_.is_connected() ||
-        all_.pair->fencing.policy() != options::fencing::resource_and_stonith) {
+        pair_of(all_).fencing.policy() != options::fencing::resource_and_stonith) {
         return 0;
     }
     const instant end = peer_.lease.granted_until();

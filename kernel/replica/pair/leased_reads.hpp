@@ -1,7 +1,7 @@
 // Holds the reads of a pair's Primary back while it needs the read lease (peer/read_lease.hpp).
 #pragma once
 
-#include "kernel/replica/request.hpp"
+#include "kernel/replica/core/request.hpp"
 
 namespace lockstep::replica {
 

@@ -1,15 +1,30 @@
 // The connection of a pair, and the packets that only a pair handles.
 #include <fmt/format.h>
 
+#include "kernel/replica/core/peer/arrival.hpp"
+#include "kernel/replica/core/scrub/scrub.hpp"
 #include "kernel/replica/pair/control.hpp"
-#include "kernel/replica/pair/plane.hpp"
-#include "kernel/replica/peer/arrival.hpp"
+#include "kernel/replica/pair/rules.hpp"
 
 namespace lockstep::replica::pair {
 
 using wire::command;
 
 namespace {
+
+bool probe_refused(const arrival& packet) {
+    peer_volume* const there = packet.from.find(packet.head.volume);
+    const auto ack =
+        wire::decode<wire::block_ack>(packet.head.code, packet.payload, packet.from.link.rules);
+    if (there == nullptr || there->lacks_it() || !ack ||
+        ack->block_id != generation_probe::block_id) {
+        return false;
+    }
+    packet.from.keepalive.meta_received();
+    packet.from.conflicts.sequence_seen(*there, ack->sequence);
+    notes(*there).probe.answered(*there, packet.from.all.writes);
+    return true;
+}
 
 bool answer_received(const arrival& packet, pair_control& own) {
     switch (packet.head.code) {
@@ -24,6 +39,18 @@ bool answer_received(const arrival& packet, pair_control& own) {
         packet.from.keepalive.meta_received();
         return packet.as<wire::state_reply>(
             [&](const auto& reply) { own.commands.reply_received(reply.code); });
+    case command::barrier_ack:
+        if (!packet.from.is_numbered()) {
+            return false;
+        }
+        packet.from.keepalive.meta_received();
+        return packet.as<wire::barrier_ack>([&](const auto& ack) {
+            packet.from.transfers.barrier_acknowledged(
+                ack, [&own](const app_request& write) { own.acks.note_stable(write); });
+            own.acks.send_noted();
+        });
+    case command::neg_dreply:
+        return probe_refused(packet);
     default:
         return false;
     }
@@ -99,13 +126,33 @@ bool report_received(const arrival& packet, pair_control& own) {
         return for_own_volume<wire::sync_uuid>(packet, [&](peer_volume& there, const auto& said) {
             own.resyncs.sync_uuid_received(there, said.value);
         });
+    case command::out_of_sync:
+        return for_own_volume<wire::block_range>(
+            packet, [&](peer_volume& there, const auto& range) {
+                there.peer.writes.out_of_sync_received(there, range);
+                if (there.peer.is_numbered()) {
+                    own.reports.were_left_out(there);
+                }
+            });
+    case command::scrub_request:
+        return for_own_volume<wire::scrub_request>(
+            packet, [](peer_volume& there, const auto& said) {
+                said.op == wire::scrub_op::overwrite_sender
+                    ? scrub::overwrite_marked_blocks(there.own, scrub::task::side::peer)
+                    : scrub::request_received(there, said);
+            });
+    case command::data_request:
+        if (const volume* const read = packet.from.all.find(packet.head.volume)) {
+            notes(*read).generation_is_idle = false;
+        }
+        return false;
     default:
         return false;
     }
 }
 
 void join_mesh_of(peer& other) {
-    if (const outcome begun = become_mesh(other.all); !begun.ok) {
+    if (const outcome begun = pair_of(other.all).become_mesh(); !begun.ok) {
         other.disconnect_at_once(fmt::format(
             "the peer has more than one peer, or a quorum, and here {}: {}; then: drbdadm connect.",
             begun.text, begun.remedy));
@@ -114,7 +161,7 @@ void join_mesh_of(peer& other) {
 
 struct pair_links final : link_rules {
     std::uint64_t offered_rules(const peer& to) const override {
-        return to.all.pair->continuity.unbroken() ? has_stayed : 0;
+        return pair_of(to.all).continuity.unbroken() ? has_stayed : 0;
     }
 
     void authenticated(peer& with) const override {
@@ -123,18 +170,16 @@ struct pair_links final : link_rules {
             with.all.defer([&with] { join_mesh_of(with); });
         } else if (with.is_numbered()) {
             with.handshake.enter(handshake_phase::proposal);
-            with.all.pair->connecting.begin();
+            pair_of(with.all).connecting.begin();
         } else {
-            with.all.pair->handshake.enter_parameters();
+            pair_of(with.all).handshake.enter_parameters();
         }
     }
-
-    void handshake_reset(peer_volume& there) const override { there.pair->handshake_sent = false; }
 
     bool packet_received(peer& from, channel which, const wire::header& head,
                          const_byte_span payload) const override {
         const arrival packet{from, head, payload};
-        pair_control& own = *from.all.pair;
+        pair_control& own = pair_of(from.all);
         if (which == channel::meta) {
             return answer_received(packet, own);
         }
@@ -144,8 +189,20 @@ struct pair_links final : link_rules {
         return transaction_received(packet, own) || report_received(packet, own);
     }
 
+    bool data_received(peer_volume& from, command code, const wire::data_header& head,
+                       buffer_ref&) const override {
+        const bool is_probe =
+            code == command::data_reply && head.block_id == generation_probe::block_id;
+        if (is_probe) {
+            notes(from).probe.answered(from, from.peer.all.writes);
+        }
+        return is_probe;
+    }
+
+    std::string log_prefix(const peer&) const override { return {}; }
+
     bool closed_by_peer(peer& other) const override {
-        pair_control& own = *other.all.pair;
+        pair_control& own = pair_of(other.all);
         const bool was_up = other.link.up;
         own.commits.peer_closed();
         own.connecting.peer_closed();
@@ -160,11 +217,11 @@ struct pair_links final : link_rules {
     }
 
     void drop_link(peer& to, state::connection why, std::string_view reason) const override {
-        to.all.pair->states.drop_link(why, reason);
+        pair_of(to.all).states.drop_link(why, reason);
     }
 
     void stand_alone(peer& from, std::string_view reason, parting how) const override {
-        from.all.pair->states.disconnect_at_once(reason, how);
+        pair_of(from.all).states.disconnect_at_once(reason, how);
     }
 };
 

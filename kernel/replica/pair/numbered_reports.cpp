@@ -52,23 +52,23 @@ state::numbered_record numbered_reports::own_record(const peer_volume& target) c
     self.role = own.state.role;
     self.bits = own.disk->bits.weight();
     self.crashed_primary = own.crashed_primary;
-    self.has_stayed = all_.pair->continuity.has_all(own);
-    self.disk = own.state.disk == disk::negotiating ? own.pair->negotiated_disk : own.state.disk;
+    self.has_stayed = pair_of(all_).continuity.has_all(own);
+    self.disk = own.state.disk == disk::negotiating ? notes(own).negotiated_disk : own.state.disk;
     state::numbered_record made;
     // A disk that the peer attaches is compared once only.
     const bool has_marks_for_it =
         target.connected() && own.state.disk == disk::up_to_date && self.bits != 0;
-    made.claims = state::claims_of(self, target.pair->numbered.insists || has_marks_for_it);
+    made.claims = state::claims_of(self, notes(target).numbered.insists || has_marks_for_it);
     made.history = history_of(*own.disk);
     return made;
 }
 
 void numbered_reports::send_uuids(peer_volume& target, const wire::uuids& said) {
-    if (target.pair->numbered.disk_is_untold) {
+    if (notes(target).numbered.disk_is_untold) {
         return;
     }
     const state::numbered_record own = own_record(target);
-    target.pair->numbered.claimed = own.claims;
+    notes(target).numbered.claimed = own.claims;
     wire::uuids110 out;
     out.current = said.current;
     out.bits_set = said.bits_set;
@@ -86,41 +86,41 @@ void numbered_reports::send_uuids(peer_volume& target, const wire::uuids& said) 
 }
 
 void numbered_reports::send_presented(peer_volume& target) {
-    target.pair->numbered.presented = target.own.pair->effective_generation;
+    notes(target).numbered.presented = notes(target.own).effective_generation;
     peer_.link.send(
         channel::data, target.number, command::current_uuid,
-        wire::current_uuid{target.pair->numbered.presented, ~wire::mask_of(peer_.node_ids->peer)});
+        wire::current_uuid{notes(target).numbered.presented, ~wire::mask_of(peer_.node_ids->peer)});
 }
 
 void numbered_reports::at_change(peer_volume& target, const state::volume_state& before,
                                  const state::volume_state& after) {
-    target.pair->numbered.insists &= after.connection < connection::connected;
-    target.pair->numbered.disk_is_untold =
+    notes(target).numbered.insists &= after.connection < connection::connected;
+    notes(target).numbered.disk_is_untold =
         after.disk == disk::negotiating &&
-        (target.pair->numbered.disk_is_untold || before.disk != after.disk);
+        (notes(target).numbered.disk_is_untold || before.disk != after.disk);
     if (before.disk != after.disk || before.peer_disk != after.peer_disk) {
-        target.pair->numbered.is_source_of_new_part
-            .reset(); // a new disk makes it grow without a commit
+        notes(target)
+            .numbered.is_source_of_new_part.reset(); // a new disk makes it grow without a commit
     }
-    if (loses_data(before, after) && !target.connected() && target.pair->handshake_sent &&
+    if (loses_data(before, after) && !target.connected() && notes(target).handshake_sent &&
         target.may_be_answered()) {
         peer_.sent.connect_again("the disk that was being compared is gone");
     }
     if (lives_on_peer(after) && !lives_on_peer(before)) {
         // At once: no write may be sent before it.
         volume& own = target.own;
-        own.pair->presented_before =
-            target.pair->uuids ? target.pair->uuids->current : own.pair->effective_generation;
-        own.pair->effective_generation = all_.world.random_number() | state::uuid_primary_bit;
-        if (target.pair->uuids) {
-            target.pair->uuids->current = own.pair->effective_generation;
+        notes(own).presented_before =
+            notes(target).uuids ? notes(target).uuids->current : notes(own).effective_generation;
+        notes(own).effective_generation = all_.world.random_number() | state::uuid_primary_bit;
+        if (notes(target).uuids) {
+            notes(target).uuids->current = notes(own).effective_generation;
         }
         all_.log(log_level::info, target,
-                 fmt::format("sending new current UUID: {:016X}", own.pair->effective_generation));
+                 fmt::format("sending new current UUID: {:016X}", notes(own).effective_generation));
         // The peer takes a generation only from a Primary. If our disk has failed during the
         // promotion, our last STATE has told the peer that this node is still Secondary.
         if (before.role != role::primary) {
-            all_.pair->states.send_state(target);
+            pair_of(all_).states.send_state(target);
         }
         send_presented(target);
     }
@@ -136,15 +136,16 @@ void numbered_reports::after_change(peer_volume& target, const state::volume_sta
         announce_disk(target.number, peer_.link.serial);
     }
     // Made while we stored the end of the resync.
-    if (is_sync_target(before.connection) && after.disk == disk::up_to_date && target.pair->uuids) {
-        take_generation(target, target.pair->uuids->current, 0);
+    if (is_sync_target(before.connection) && after.disk == disk::up_to_date &&
+        notes(target).uuids) {
+        take_generation(target, notes(target).uuids->current, 0);
     }
     // A target that was just created takes our bitmap identifier when it has our bitmap.
     const bool sends_bitmap =
         after.connection == connection::wf_bitmap_s && before.connection != after.connection;
     if (sends_bitmap ||
         (is_resync_running(before.connection) && !is_resync_running(after.connection))) {
-        all_.pair->states.send_uuids(target);
+        pair_of(all_).states.send_uuids(target);
     }
     // What ends Inconsistent, and a promotion by force, say so themselves: behind their UUIDS110.
     const bool disk_has_changed = was_connected && before.disk != after.disk &&
@@ -152,7 +153,7 @@ void numbered_reports::after_change(peer_volume& target, const state::volume_sta
                                   after.disk >= disk::inconsistent && before.role == after.role;
     if (disk_has_changed ||
         (!is_resync_running(before.connection) && is_resync_running(after.connection))) {
-        all_.pair->states.send_state(target);
+        pair_of(all_).states.send_state(target);
     }
 }
 
@@ -160,7 +161,7 @@ void numbered_reports::announce_disk(volume_number number, std::uint64_t link_se
     const auto still_untold = [this, number, link_serial]() -> peer_volume* {
         peer_volume* const found = peer_.find(number);
         return found != nullptr && found->connected() && peer_.link.serial == link_serial &&
-                       found->pair->numbered.disk_is_untold
+                       notes(*found).numbered.disk_is_untold
                    ? found
                    : nullptr;
     };
@@ -173,7 +174,7 @@ void numbered_reports::announce_disk(volume_number number, std::uint64_t link_se
     // of a volume that was added it does not tell the size.
     const bool peer_writes_on =
         target->state.peer_role == role::primary && target->state.peer_disk >= disk::inconsistent;
-    if (all_.common.role != role::primary && (peer_writes_on || !target->pair->sizes)) {
+    if (all_.common.role != role::primary && (peer_writes_on || !notes(*target).sizes)) {
         all_.defer([this, still_untold] {
             if (still_untold() != nullptr) {
                 meet_again(all_);
@@ -181,30 +182,30 @@ void numbered_reports::announce_disk(volume_number number, std::uint64_t link_se
         });
         return;
     }
-    if (!all_.pair->commits.is_free()) {
-        all_.pair->commits.when_free(again);
+    if (!pair_of(all_).commits.is_free()) {
+        pair_of(all_).commits.when_free(again);
         return;
     }
-    all_.pair->commits.prepare(number, state::state_change{}.with(disk::negotiating),
-                               [this, still_untold, again](vote given, const wire::twopc_reply&) {
-                                   peer_volume* const found = still_untold();
-                                   if (found != nullptr && given == vote::yes) {
-                                       all_.pair->commits.commit();
-                                       found->pair->numbered.disk_is_untold = false;
-                                       all_.pair->states.ask_for_comparison(*found);
-                                       return;
-                                   }
-                                   all_.pair->commits.abort();
-                                   given == vote::no ? peer_.sent.connect_again(
-                                                           "the peer does not compare our new disk")
-                                                     : again();
-                               });
+    pair_of(all_).commits.prepare(
+        number, state::state_change{}.with(disk::negotiating),
+        [this, still_untold, again](vote given, const wire::twopc_reply&) {
+            peer_volume* const found = still_untold();
+            if (found != nullptr && given == vote::yes) {
+                pair_of(all_).commits.commit();
+                notes(*found).numbered.disk_is_untold = false;
+                pair_of(all_).states.ask_for_comparison(*found);
+                return;
+            }
+            pair_of(all_).commits.abort();
+            given == vote::no ? peer_.sent.connect_again("the peer does not compare our new disk")
+                              : again();
+        });
 }
 
 void numbered_reports::store(peer_volume& target, const state::generation& next) {
     if (next != target.own.disk->generation()) {
         target.own.disk->set_generation(next);
-        all_.pair->generations.store(target.own, [](bool) {});
+        pair_of(all_).generations.store(target.own, [](bool) {});
     }
 }
 
@@ -218,20 +219,21 @@ void numbered_reports::amend(peer_volume& target, state::amendment what) {
         store(target, state::finish_sync_source(own));
         // A Primary that is alone has counted on that base.
         if (all_.common.role == role::primary && target.own.state.disk == disk::up_to_date) {
-            all_.pair->generations.make_new(target.own);
+            pair_of(all_).generations.make_new(target.own);
         }
         break;
     case state::amendment::new_generation:
-        all_.pair->generations.make_new(target.own);
+        pair_of(all_).generations.make_new(target.own);
         break;
     case state::amendment::take_its_base:
-        store(target, state::with_role({target.pair->uuids->bitmap,
-                                        0,
-                                        {target.pair->uuids->bitmap, target.pair->uuids->history1}},
-                                       all_.common.role));
+        store(target,
+              state::with_role({notes(target).uuids->bitmap,
+                                0,
+                                {notes(target).uuids->bitmap, notes(target).uuids->history1}},
+                               all_.common.role));
         break;
     case state::amendment::insist:
-        target.pair->numbered.insists = true;
+        notes(target).numbered.insists = true;
         break;
     }
 }
@@ -241,10 +243,10 @@ void numbered_reports::amend(peer_volume& target, state::amendment what) {
 void numbered_reports::uuids_received(peer_volume& target, const wire::uuids110& said) {
     // Sent before it had the generation that we have made for it.
     if (lives_on_peer(target.whole_state()) && target.own.state.disk != disk::negotiating &&
-        identity(said.current) == identity(target.own.pair->presented_before)) {
+        identity(said.current) == identity(notes(target.own).presented_before)) {
         return;
     }
-    state::numbered_record& record = target.pair->numbered.record;
+    state::numbered_record& record = notes(target).numbered.record;
     record.claims = {(said.flags & uuid_flag::crashed_primary) != 0,
                      (said.flags & uuid_flag::reconnect) != 0,
                      (said.flags & uuid_flag::lost_quorum) != 0};
@@ -252,26 +254,26 @@ void numbered_reports::uuids_received(peer_volume& target, const wire::uuids110&
     record.other_bases = said.bitmaps;
     const std::uint64_t base = std::exchange(record.other_bases.at(peer_.node_ids->own), 0);
     // A Primary of DRBD 9 would not wait for us to amend that.
-    if (target.pair->hears_first && target.own.has_disk() && said.bits_set == 0 &&
+    if (notes(target).hears_first && target.own.has_disk() && said.bits_set == 0 &&
         target.bits().weight() == 0 &&
         state::missed_finish(target.own.disk->generation(), {said.current, base})) {
         amend(target, state::amendment::retire_base);
     }
-    all_.pair->handshake.uuids_received(target,
-                                        {said.current, base, said.history[0], said.history[1],
-                                         said.bits_set, said.flags & uuid_flag::of_8_4});
+    pair_of(all_).handshake.uuids_received(target,
+                                           {said.current, base, said.history[0], said.history[1],
+                                            said.bits_set, said.flags & uuid_flag::of_8_4});
     if ((said.flags & uuid_flag::new_generation) != 0) {
         take_generation(target, said.current, said.nodes);
     }
 }
 
 void numbered_reports::current_uuid_received(peer_volume& target, const wire::current_uuid& said) {
-    target.pair->numbered.presented_there = said.value;
-    all_.pair->handshake.peer_was_heard(target);
+    notes(target).numbered.presented_there = said.value;
+    pair_of(all_).handshake.peer_was_heard(target);
     if (target.state.peer_role != role::primary || !target.connected()) {
         return;
     }
-    if (target.pair->own_behind && target.own.has_disk(disk::outdated)) {
+    if (notes(target).own_behind && target.own.has_disk(disk::outdated)) {
         peer_.drop_link(
             connection::network_failure,
             "the Primary has lost its disk, and has outdated information about the local disk");
@@ -285,9 +287,9 @@ void numbered_reports::take_generation(peer_volume& target, std::uint64_t uuid,
                                        wire::node_mask weak) {
     const bool only_here = (weak & wire::mask_of(peer_.node_ids->peer)) != 0;
     const disk worth = only_here && target.own.state.disk == disk::negotiating
-                           ? target.own.pair->negotiated_disk
+                           ? notes(target.own).negotiated_disk
                            : target.own.state.disk;
-    if (!target.connected() || worth < disk::outdated || target.pair->own_behind) {
+    if (!target.connected() || worth < disk::outdated || notes(target).own_behind) {
         return;
     }
     const state::generation own = target.own.disk->generation();
@@ -298,7 +300,7 @@ void numbered_reports::take_generation(peer_volume& target, std::uint64_t uuid,
         were_left_out(target);
         return;
     }
-    all_.pair->generations.begin(
+    pair_of(all_).generations.begin(
         target.own, only_here ? state::for_peer_without_disk(own, uuid, all_.common.role)
                               : state::follow_peer(own, uuid, all_.common.role));
     peer_.handshake.read_on_when_stored(target);
@@ -312,44 +314,44 @@ void numbered_reports::were_left_out(peer_volume& target) {
     peer_.drop_link(connection::network_failure,
                     "the peer has written without this node: reconnecting to resync");
     if (all_.common.role != role::primary) {
-        all_.pair->states.change(target, state::state_change{}.with(disk::outdated),
-                                 state::change_kind::hard);
+        pair_of(all_).states.change(target, state::state_change{}.with(disk::outdated),
+                                    state::change_kind::hard);
     }
 }
 
 void numbered_reports::state_received(peer_volume& target, std::uint32_t bits) {
-    target.pair->numbered.record.has_quorum = (bits & state::quorum_bit) != 0;
+    notes(target).numbered.record.has_quorum = (bits & state::quorum_bit) != 0;
     const wire::state_word word{state::pack(state::unpack_numbered(bits))};
-    all_.pair->handshake.peer_has(target);
-    if (all_.pair->connecting.is_open()) {
-        all_.pair->connecting.state_received(target.number, word);
+    pair_of(all_).handshake.peer_has(target);
+    if (pair_of(all_).connecting.is_open()) {
+        pair_of(all_).connecting.state_received(target.number, word);
     } else if (target.own.has_disk() && target.state.peer_disk == disk::diskless &&
                state::unpack(word.bits).disk > disk::negotiating) {
         peer_.drop_link(
             connection::network_failure,
             "the peer attached its disk before it knew of ours: reconnecting to compare the disks");
     } else {
-        all_.pair->handshake.state_received(target, word);
+        pair_of(all_).handshake.state_received(target, word);
     }
 }
 
 void numbered_reports::role_received(std::uint32_t bits) {
-    if (state::unpack(bits).role == role::secondary && !all_.pair->connecting.is_open()) {
-        all_.pair->states.change_all(state::state_change{}.with_peer(role::secondary),
-                                     state::change_kind::hard);
+    if (state::unpack(bits).role == role::secondary && !pair_of(all_).connecting.is_open()) {
+        pair_of(all_).states.change_all(state::state_change{}.with_peer(role::secondary),
+                                        state::change_kind::hard);
     }
 }
 
 void numbered_reports::follow_resync(peer_volume& target, connection there) {
     const connection here = target.state.connection;
-    if (!target.connected() || !target.own.has_disk() || !target.pair->uuids) {
+    if (!target.connected() || !target.own.has_disk() || !notes(target).uuids) {
         return;
     }
     if (is_sync_source(there) && !is_sync_target(here)) {
-        all_.pair->resyncs.sync_uuid_received(target, target.pair->uuids->bitmap);
+        pair_of(all_).resyncs.sync_uuid_received(target, notes(target).uuids->bitmap);
     } else if (is_sync_target(there) && is_sync_source(here)) {
         store(target, state::as_numbered_source(target.own.disk->generation(),
-                                                target.pair->uuids->current));
+                                                notes(target).uuids->current));
     } else if (there == connection::wf_bitmap_t && here == there) {
         peer_.sent.connect_again("both nodes became sync target");
     }

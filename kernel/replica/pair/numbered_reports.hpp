@@ -8,7 +8,7 @@
 
 #include <cstdint>
 
-#include "kernel/replica/ports.hpp"
+#include "kernel/replica/api/ports.hpp"
 #include "kernel/state/numbered_handshake.hpp"
 #include "kernel/wire/payloads.hpp"
 

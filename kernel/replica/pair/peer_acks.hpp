@@ -8,7 +8,7 @@
 #include <cstdint>
 #include <optional>
 
-#include "kernel/replica/request.hpp"
+#include "kernel/replica/core/request.hpp"
 #include "kernel/wire/payloads.hpp"
 
 namespace lockstep::replica {

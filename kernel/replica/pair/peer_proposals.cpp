@@ -11,13 +11,13 @@ using state::state_change;
 namespace {
 
 void consider_demotion(peer& from) {
-    from.all.pair->commits.when_ended([&from](const wire::twopc_request* commit) {
+    pair_of(from.all).commits.when_ended([&from](const wire::twopc_request* commit) {
         if (commit != nullptr) {
-            from.all.pair->states.change_all(state_change{}.with_peer(state::role::secondary),
-                                             state::change_kind::hard);
+            pair_of(from.all).states.change_all(state_change{}.with_peer(state::role::secondary),
+                                                state::change_kind::hard);
         }
     });
-    from.all.pair->commits.answer(vote::yes);
+    pair_of(from.all).commits.answer(vote::yes);
 }
 
 // `invalidate --reset-bitmap=no`, by which DRBD 9 mends what a verify has found.
@@ -33,32 +33,32 @@ void consider_resync(peer& from, volume_number number, bool as_source) {
                                  source.peer_disk >= disk::inconsistent;
         return is_possible ? found : nullptr;
     };
-    from.all.pair->commits.when_ended(
+    pair_of(from.all).commits.when_ended(
         [&from, as_source, if_possible](const wire::twopc_request* commit) {
             if (commit == nullptr) {
                 return;
             }
             if (peer_volume* const found = if_possible()) {
                 const auto next = as_source ? connection::wf_bitmap_s : connection::wf_bitmap_t;
-                from.all.pair->states.change(*found, state_change{}.with(next),
-                                             state::change_kind::hard);
+                pair_of(from.all).states.change(*found, state_change{}.with(next),
+                                                state::change_kind::hard);
             } else {
                 from.sent.connect_again("the resync that was agreed on is not possible any more");
             }
         });
-    from.all.pair->commits.answer(if_possible() != nullptr ? vote::yes : vote::no);
+    pair_of(from.all).commits.answer(if_possible() != nullptr ? vote::yes : vote::no);
 }
 
 void consider_as_request(peer& from, volume_number about, const state_change& asked) {
-    from.all.pair->commits.when_ended([&from](const wire::twopc_request* commit) {
+    pair_of(from.all).commits.when_ended([&from](const wire::twopc_request* commit) {
         if (from.common.connection == connection::tear_down) {
-            from.all.pair->states.peer_left();
-        } else if (commit == nullptr && !from.all.pair->commits.has_refused()) {
-            from.all.pair->states.drop_link(connection::network_failure,
-                                            "the peer has aborted an agreed state change");
+            pair_of(from.all).states.peer_left();
+        } else if (commit == nullptr && !pair_of(from.all).commits.has_refused()) {
+            pair_of(from.all).states.drop_link(connection::network_failure,
+                                               "the peer has aborted an agreed state change");
         }
     });
-    from.all.pair->commands.proposal_received(about, asked);
+    pair_of(from.all).commands.proposal_received(about, asked);
 }
 
 } // namespace
@@ -70,15 +70,15 @@ void consider_proposal(peer& from, const wire::header& head, const wire::twopc_r
     const bool connects = !resizes && head.volume == wire::whole_resource &&
                           named.connection == connection::wf_report_params;
     if (connects) {
-        from.all.pair->connecting.proposed(named.role);
-    } else if (from.all.pair->connecting.is_open()) {
-        from.all.pair->commits.answer(vote::retry);
+        pair_of(from.all).connecting.proposed(named.role);
+    } else if (pair_of(from.all).connecting.is_open()) {
+        pair_of(from.all).commits.answer(vote::retry);
     } else if (resizes) {
-        from.all.pair->resizes.proposed(head.volume, request);
+        pair_of(from.all).resizes.proposed(head.volume, request);
     } else if (asked == state_change{} || asked == state_change{}.with(disk::negotiating) ||
                (head.volume != wire::whole_resource && from.find(head.volume) == nullptr &&
                 named.connection < connection::connected)) {
-        from.all.pair->commits.answer(vote::yes);
+        pair_of(from.all).commits.answer(vote::yes);
     } else if (asked == state_change{}.with(state::role::secondary)) {
         consider_demotion(from);
     } else if (named.connection == connection::wf_bitmap_s ||

@@ -44,15 +44,16 @@ public:
         wanted_ = wanted_.with(role::primary);
         // A dead peer is found out now, and not by a refusal that it can't give.
         auto self = shared_from_this();
-        all_.peer.keepalive.ping([self](bool) { self->all_.defer([self] { self->attempt(); }); });
+        peer_of(all_).keepalive.ping(
+            [self](bool) { self->all_.defer([self] { self->attempt(); }); });
     }
 
 private:
     // What the former Primary has sent, and told its users to be safe, may still be on its way to
     // the disk, or wait for it: what our users do comes behind that.
     void attempt() {
-        if (all_.peer.common.connection == connection::tear_down) {
-            all_.pair->states.peer_left(); // a write that it has sent would come after ours
+        if (peer_of(all_).common.connection == connection::tear_down) {
+            pair_of(all_).states.peer_left(); // a write that it has sent would come after ours
         }
         auto self = shared_from_this();
         auto left = std::make_shared<std::size_t>(all_.volumes.size());
@@ -71,7 +72,7 @@ private:
     // A former Primary that does not know yet may still complete reads: whatever has decided that
     // it is out, nothing is written here before that has ended.
     bool wait_for_lease() {
-        const instant left = all_.pair->reads.left_to_peer();
+        const instant left = pair_of(all_).reads.left_to_peer();
         if (left == 0 || !is_granted()) {
             return false;
         }
@@ -81,11 +82,11 @@ private:
     }
 
     bool wait_for_confirmation() {
-        if (force_ || !all_.pair->fencing.has_unconfirmed_disk() ||
+        if (force_ || !pair_of(all_).fencing.has_unconfirmed_disk() ||
             std::exchange(confirmed_, true)) {
             return false;
         }
-        all_.pair->fencing.confirm_disks([self = shared_from_this()](bool is_current) {
+        pair_of(all_).fencing.confirm_disks([self = shared_from_this()](bool is_current) {
             if (is_current) {
                 self->attempt();
                 return;
@@ -103,14 +104,14 @@ private:
         const volume* const forced = forced_volume();
         const verdict now =
             forced != nullptr
-                ? all_.pair->states.try_change(*forced, wanted_.with(disk::up_to_date))
-                : all_.pair->states.try_change_all(wanted_);
+                ? pair_of(all_).states.try_change(*forced, wanted_.with(disk::up_to_date))
+                : pair_of(all_).states.try_change_all(wanted_);
         return now >= verdict::success;
     }
 
     bool lost_disk_forbids_it() const {
         if (force_ || std::ranges::none_of(all_.volumes, [](const auto& entry) {
-                return entry.second->at_peer.pair->is_out_for_lost_disk;
+                return notes(at_peer(*entry.second)).is_out_for_lost_disk;
             })) {
             return false;
         }
@@ -129,9 +130,9 @@ private:
         const auto heard = [self](outcome result) { self->judged(std::move(result)); };
         if (volume* target = forced_volume()) {
             forced_.insert(target->number);
-            all_.pair->commands.change_volume(*target, wanted_.with(disk::up_to_date), heard);
+            pair_of(all_).commands.change_volume(*target, wanted_.with(disk::up_to_date), heard);
         } else {
-            all_.pair->commands.change_resource(wanted_, heard);
+            pair_of(all_).commands.change_resource(wanted_, heard);
         }
     }
 
@@ -150,7 +151,7 @@ private:
 
     static bool needs_force(const volume& target) {
         return target.state.disk >= disk::inconsistent && target.state.disk < disk::up_to_date &&
-               target.at_peer.state.peer_disk < disk::up_to_date;
+               at_peer(target).state.peer_disk < disk::up_to_date;
     }
 
     void judged(outcome result) {
@@ -195,7 +196,7 @@ private:
             if (!waited_) {
                 waited_ = true;
                 // The other Primary may be found dead within a ping.
-                attempt_in(deciseconds(all_.peer.net.ping_timeout_ds + 1));
+                attempt_in(deciseconds(peer_of(all_).net.ping_timeout_ds + 1));
                 return;
             }
             break;
@@ -225,9 +226,9 @@ private:
     void ask(outcome refusal, bool for_own_disk) {
         asked_ = true;
         auto self = shared_from_this();
-        all_.pair->fencing.ask([self, refusal, for_own_disk](fencing::consent said) {
+        pair_of(all_).fencing.ask([self, refusal, for_own_disk](fencing::consent said) {
             const bool peer_is_out = said == fencing::consent::given;
-            const bool peer_is_back = !peer_is_out && self->all_.peer.is_connected();
+            const bool peer_is_back = !peer_is_out && peer_of(self->all_).is_connected();
             // One that has come back can be asked itself; but not whether this node counts.
             if (!self->force_ &&
                 (said == fencing::consent::refused || (!peer_is_out && !peer_is_back))) {
@@ -262,7 +263,7 @@ private:
     }
 
     void promoted() {
-        all_.peer.handshake.set_discard_my_data(false);
+        peer_of(all_).handshake.set_discard_my_data(false);
         if (forcing_) {
             all_.log(log_level::warning, "Forced to consider local data as UpToDate!");
         }
@@ -273,35 +274,37 @@ private:
             }
             if (each->disk == nullptr || each->state.disk < disk::inconsistent) {
                 // A word of the lost disk may have been on its way, from before.
-                all_.pair->states.send_state(each->at_peer);
+                pair_of(all_).states.send_state(at_peer(*each));
                 continue;
             }
             local_disk& own = *each->disk;
             // A volume that is in sync stays of one generation with its peer.
             const bool by_force =
-                forcing_ && (forced_.count(number) != 0 || !each->at_peer.connected());
-            const bool new_one = state::promotion_makes_generation(each->at_peer.whole_state(),
+                forcing_ && (forced_.count(number) != 0 || !at_peer(*each).connected());
+            const bool new_one = state::promotion_makes_generation(at_peer(*each).whole_state(),
                                                                    own.generation(), by_force);
             // The link was lost while it was promoted, and nothing has been written: whether the
             // two go apart is open until somebody has answered.
-            const bool is_open = !forcing_ && !each->at_peer.connected() && each->state.suspended();
+            const bool is_open =
+                !forcing_ && !at_peer(*each).connected() && each->state.suspended();
             if (new_one && !is_open) {
-                all_.pair->generations.make_new(*each);
+                pair_of(all_).generations.make_new(*each);
                 // The disk that the peer has yet to attach may be the newer one.
-                each->pair->generation_is_idle = !forcing_ && each->state.suspended_fencing &&
-                                                 !all_.peer.net.allow_two_primaries;
+                notes(*each).generation_is_idle = !forcing_ && each->state.suspended_fencing &&
+                                                  !peer_of(all_).net.allow_two_primaries;
             } else {
-                each->pair->new_generation_due |= new_one;
+                notes(*each).new_generation_due |= new_one;
                 own.set_generation(state::with_role(own.generation(), role::primary));
-                each->pair->effective_generation = own.super.uuids.current;
+                notes(*each).effective_generation = own.super.uuids.current;
             }
-            if (forcing_ && each->at_peer.connected()) {
-                all_.pair->states.send_uuids(each->at_peer);
+            if (forcing_ && at_peer(*each).connected()) {
+                pair_of(all_).states.send_uuids(at_peer(*each));
             }
-            all_.pair->states.send_state(each->at_peer);
-            if (was_primary_ && all_.peer.is_numbered()) {
-                all_.peer.sent.connect_again("DRBD 9 syncs from a disk that was forced to UpToDate "
-                                             "only at a promotion, or when it connects");
+            pair_of(all_).states.send_state(at_peer(*each));
+            if (was_primary_ && peer_of(all_).is_numbered()) {
+                peer_of(all_).sent.connect_again(
+                    "DRBD 9 syncs from a disk that was forced to UpToDate "
+                    "only at a promotion, or when it connects");
             }
         }
         store_all(all_, done_);
@@ -310,7 +313,8 @@ private:
 public:
     // Reports success when every volume's superblock is durable.
     static void store_all(machinery& all, const on_outcome& done) {
-        all.pair->generations.store_all([done](bool stored) { done(outcome_of_storing(stored)); });
+        pair_of(all).generations.store_all(
+            [done](bool stored) { done(outcome_of_storing(stored)); });
     }
 
 private:
@@ -331,9 +335,9 @@ private:
 } // namespace
 
 void promote(machinery& all, bool force, on_outcome done) {
-    ++all.pair->promotions;
+    ++pair_of(all).promotions;
     const auto ended = [&all, done = std::move(done)](outcome result) {
-        --all.pair->promotions;
+        --pair_of(all).promotions;
         done(std::move(result));
     };
     std::make_shared<promotion>(all, force, ended)->begin();
@@ -342,24 +346,24 @@ void promote(machinery& all, bool force, on_outcome done) {
 // A peer that was fenced may have crashed as Primary, and lost its cache. Within one generation the
 // in-kernel DRBD is the source then, whatever we know of it.
 static bool peer_may_lack_writes(const machinery& all, const volume& target) {
-    const bool replaces_it =
-        target.at_peer.state.peer_disk == disk::outdated && !all.peer.lease.peer_was_lockstep();
+    const bool replaces_it = at_peer(target).state.peer_disk == disk::outdated &&
+                             !peer_of(all).lease.peer_was_lockstep();
     return replaces_it || target.disk->bits.weight() > 0;
 }
 
 // The peer was lost while I/O was suspended, and with it what it had not got of the writes that
 // were completed. I/O is not going to be resumed, and the peer may be promoted.
 static bool keeps_more_than_peer(const machinery& all, const volume& target) {
-    return target.pair->new_generation_due && !all.pair->fencing.superseded() &&
-           !target.at_peer.connected() && peer_may_lack_writes(all, target);
+    return notes(target).new_generation_due && !pair_of(all).fencing.superseded() &&
+           !at_peer(target).connected() && peer_may_lack_writes(all, target);
 }
 
 // Frozen under protocol C it has completed nothing without the peer, and a generation would look
 // like changes if that one is promoted. What is marked is synced without one: after a crash by
 // every peer, else by one of ours.
 static bool marks_say_enough(const machinery& all, const volume& target) {
-    return all.common.suspended_fencing && all.peer.net.protocol == options::protocol::c &&
-           (target.crashed_primary || all.peer.lease.peer_was_lockstep());
+    return all.common.suspended_fencing && peer_of(all).net.protocol == options::protocol::c &&
+           (target.crashed_primary || peer_of(all).lease.peer_was_lockstep());
 }
 
 // Suspended by hand it has marked what the peer lacks when that was lost.
@@ -372,18 +376,18 @@ static bool peer_lacks_nothing(const machinery& all, const volume& target) {
 // both. The peer needs a generation of its own then, so it must know of that loss before it is
 // promoted; but our consent would overtake our STATE, which goes by the other channel.
 static void store_demotion(machinery& all, const on_outcome& done) {
-    ++all.unstored_demotions;
-    all.pair->generations.store_all([&all, done](bool stored) {
-        --all.unstored_demotions;
-        if (!stored && all.peer.net.protocol != options::protocol::c) {
-            all.peer.sent.connect_again("our disk could not store that this node is Secondary");
+    ++pair_of(all).unstored_demotions;
+    pair_of(all).generations.store_all([&all, done](bool stored) {
+        --pair_of(all).unstored_demotions;
+        if (!stored && peer_of(all).net.protocol != options::protocol::c) {
+            peer_of(all).sent.connect_again("our disk could not store that this node is Secondary");
         }
         done(outcome_of_storing(stored));
     });
 }
 
 static void become_secondary(machinery& all, const on_outcome& done) {
-    all.pair->commands.change_resource(
+    pair_of(all).commands.change_resource(
         state::state_change{}.with(role::secondary), [&all, done](outcome result) {
             --all.demotions;
             if (!result.ok) {
@@ -392,16 +396,16 @@ static void become_secondary(machinery& all, const on_outcome& done) {
             }
             for (auto& [number, each] : all.volumes) {
                 if (each->disk != nullptr && each->state.disk >= disk::inconsistent) {
-                    each->pair->new_generation_due &=
+                    notes(*each).new_generation_due &=
                         !marks_say_enough(all, *each) && !peer_lacks_nothing(all, *each);
                     if (keeps_more_than_peer(all, *each)) {
-                        all.pair->generations.make_new(*each);
+                        pair_of(all).generations.make_new(*each);
                     }
                     each->disk->set_generation(
                         state::with_role(each->disk->generation(), role::secondary));
                 }
                 // The peer was not asked, so it has to be told.
-                all.pair->states.send_state(each->at_peer);
+                pair_of(all).states.send_state(at_peer(*each));
             }
             store_demotion(all, done);
         });
@@ -413,7 +417,7 @@ void demote(machinery& all, bool force, on_outcome done) {
         return;
     }
     const auto refused =
-        all.pair->states.try_change_all(state::state_change{}.with(role::secondary));
+        pair_of(all).states.try_change_all(state::state_change{}.with(role::secondary));
     if (refused < verdict::success) {
         done(outcome_of(refused));
         return;
@@ -422,8 +426,9 @@ void demote(machinery& all, bool force, on_outcome done) {
     // way any more when the metadata stops saying Primary, and with it, that the log counts.
     ++all.demotions;
     all.demotion_is_forced = force;
-    all.pair->fencing.fail_frozen_requests();
-    all.wait_idle([&all, done](bool idle) {
+    pair_of(all).fencing.fail_frozen_requests();
+    const bool may_wait = !all.common.suspended() || pair_of(all).fencing.superseded();
+    all.wait_idle(may_wait, [&all, done](bool idle) {
         if (!idle) {
             --all.demotions;
             outcome busy = outcome_of(verdict::device_in_use);
@@ -437,7 +442,7 @@ void demote(machinery& all, bool force, on_outcome done) {
 
 // The next change of a state would say the same to the superblocks, but it may never come.
 static void note_behind(machinery& all) {
-    const bool is_behind = all.leaving_outdated > 0;
+    const bool is_behind = pair_of(all).leaving_outdated > 0;
     for (auto& [number, each] : all.volumes) {
         if (each->disk == nullptr || each->state.disk <= disk::outdated) {
             continue;
@@ -451,16 +456,16 @@ static void note_behind(machinery& all) {
 // The peer is a Primary that lets only an Outdated disk go. It writes alone as soon as it has
 // agreed, so our disk says before that what it will be then.
 static void leave_outdated(machinery& all, const on_outcome& done) {
-    ++all.leaving_outdated;
+    ++pair_of(all).leaving_outdated;
     note_behind(all);
     promotion::store_all(all, [&all, done](const outcome&) {
         const auto leave = state::state_change{}.with(connection::disconnecting);
-        all.pair->commands.change_resource(
+        pair_of(all).commands.change_resource(
             leave.with(disk::outdated), [&all, done](outcome result) {
                 const auto code = static_cast<verdict>(result.code);
                 const bool has_none =
                     code == verdict::is_diskless || code == verdict::lower_than_outdated;
-                --all.leaving_outdated;
+                --pair_of(all).leaving_outdated;
                 if (!result.ok && !has_none) {
                     note_behind(all);
                     promotion::store_all(all, [](const outcome&) {});
@@ -471,25 +476,25 @@ static void leave_outdated(machinery& all, const on_outcome& done) {
 }
 
 void disconnect_politely(machinery& all, on_outcome done) {
-    if (all.peer.common.connection == connection::standalone) {
+    if (peer_of(all).common.connection == connection::standalone) {
         done(outcome_of(verdict::nothing_to_do));
         return;
     }
     const auto leave = state::state_change{}.with(connection::disconnecting);
     const auto close = [&all, done](const outcome& result) {
         if (result.ok) {
-            all.pair->states.disconnect_at_once({}, parting::by_command);
+            pair_of(all).states.disconnect_at_once({}, parting::by_command);
         }
         done(result.ok ? outcome{} : result);
     };
-    all.pair->commands.change_resource(leave, [&all, leave, close](outcome result) {
+    pair_of(all).commands.change_resource(leave, [&all, leave, close](outcome result) {
         switch (static_cast<verdict>(result.code)) {
         case verdict::primary_needs_peer:
             // A Primary with fencing leaves only a peer that knows that it is Outdated.
-            all.pair->commands.change_resource(
+            pair_of(all).commands.change_resource(
                 leave.with_peer(disk::outdated), [&all, leave, close](outcome second) {
                     if (static_cast<verdict>(second.code) == verdict::outdate_without_connection) {
-                        all.pair->commands.change_resource(leave, close);
+                        pair_of(all).commands.change_resource(leave, close);
                     } else {
                         close(second);
                     }
@@ -506,18 +511,18 @@ void disconnect_politely(machinery& all, on_outcome done) {
 }
 
 outcome begin_connecting(machinery& all, const options::net_options& net) {
-    all.peer.net = net;
-    all.peer.has_net = true;
-    const auto verdict = all.pair->states.change_all(
+    peer_of(all).net = net;
+    peer_of(all).has_net = true;
+    const auto verdict = pair_of(all).states.change_all(
         state::state_change{}.with(connection::unconnected), state::change_kind::soft);
     if (verdict < verdict::success) {
-        all.peer.has_net = false;
+        peer_of(all).has_net = false;
         return outcome_of(verdict);
     }
     if (all.volumes.empty()) {
-        all.peer.common.connection = connection::unconnected;
+        peer_of(all).common.connection = connection::unconnected;
     }
-    all.pair->states.start_connecting();
+    pair_of(all).states.start_connecting();
     return {};
 }
 
@@ -538,7 +543,7 @@ void meet_again(machinery& all) {
         return;
     }
     all.log(log_level::notice, "reconnecting: DRBD 9 compares disks only when it connects");
-    disconnect_politely(all, [&all, net = all.peer.net, failed](const outcome& left) {
+    disconnect_politely(all, [&all, net = peer_of(all).net, failed](const outcome& left) {
         // At once: whoever has asked for a disconnect meanwhile comes behind this, and gets it.
         const outcome begun = left.ok ? begin_connecting(all, net) : left;
         if (!begun.ok) {

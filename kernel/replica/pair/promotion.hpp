@@ -2,7 +2,8 @@
 // consent, the fence-peer handler, or both.
 #pragma once
 
-#include "kernel/replica/resource.hpp"
+#include "kernel/replica/api/arguments.hpp"
+#include "kernel/replica/api/outcome.hpp"
 
 namespace lockstep::replica {
 

@@ -26,50 +26,50 @@ void restore_volume(machinery& all, volume& target, const state::volume_state& b
                             .with_peer(peer_disk_after(before))
                             .with_paused_user(before.sync_paused_user)
                             .with_suspended_user(before.suspended_user);
-    all.pair->states.change(target, wanted, state::change_kind::hard);
+    pair_of(all).states.change(target, wanted, state::change_kind::hard);
 }
 
 // As at the loss of a link: while I/O is frozen it is open whether the two go apart.
 void restore_generation(machinery& all, volume& target) {
     local_disk& own = *target.disk;
     own.set_generation(state::with_role(own.generation(), role::primary));
-    target.pair->effective_generation = own.super.uuids.current;
-    target.pair->new_generation_due = own.generation().bitmap == 0;
-    if (target.pair->new_generation_due && !all.common.suspended()) {
-        all.pair->generations.make_new(target);
+    notes(target).effective_generation = own.super.uuids.current;
+    notes(target).new_generation_due = own.generation().bitmap == 0;
+    if (notes(target).new_generation_due && !all.common.suspended()) {
+        pair_of(all).generations.make_new(target);
     }
 }
 
 } // namespace
 
 std::string_view recovery_obstacle(const machinery& all) {
-    if (all.pair->fencing.superseded()) {
+    if (pair_of(all).fencing.superseded()) {
         return "the peer has newer data";
     }
-    if (all.peer.net.allow_two_primaries) {
+    if (peer_of(all).net.allow_two_primaries) {
         return "the other node may be Primary as well";
     }
     // What only the peer's cache has is kept in the memory of this engine.
     const bool has_all = std::ranges::all_of(all.volumes, [](const auto& entry) {
-        return entry.second->has_disk(disk::up_to_date) && !entry.second->pair->writes_lost;
+        return entry.second->has_disk(disk::up_to_date) && !entry.second->has_lost_writes;
     });
     return has_all && !all.common.suspended_no_data ? "" : "a local disk is not UpToDate";
 }
 
 void recover_primary(machinery& all, const per_peer<recovery_facts>& peers) {
     const recovery_facts& before = peers[only_peer];
-    all.peer.link.serial = before.link;
-    all.peer.parted = before.parted;
+    peer_of(all).link.serial = before.link;
+    peer_of(all).parted = before.parted;
     for (auto& [number, each] : all.volumes) {
         restore_volume(all, *each, before.states.at(number));
     }
-    all.pair->states.change_all(state::state_change{}.with(role::primary),
-                                state::change_kind::hard);
+    pair_of(all).states.change_all(state::state_change{}.with(role::primary),
+                                   state::change_kind::hard);
     for (auto& [number, each] : all.volumes) {
         restore_generation(all, *each);
     }
-    all.pair->generations.store_all([](bool) {});
-    all.pair->fencing.engine_replaced();
+    pair_of(all).generations.store_all([](bool) {});
+    pair_of(all).fencing.engine_replaced();
 }
 
 } // namespace lockstep::replica

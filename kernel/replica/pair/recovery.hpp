@@ -10,7 +10,8 @@
 
 #include <string_view>
 
-#include "kernel/replica/resource.hpp"
+#include "kernel/replica/api/arguments.hpp"
+#include "kernel/replica/api/outcome.hpp"
 
 namespace lockstep::replica {
 

@@ -3,7 +3,7 @@
 #include <bit>
 #include <utility>
 
-#include "kernel/replica/disk/volume_size.hpp"
+#include "kernel/replica/core/disk/volume_size.hpp"
 #include "kernel/replica/pair/control.hpp"
 
 namespace lockstep::replica {
@@ -34,21 +34,21 @@ void resize_commit::ask(volume_number about, std::uint64_t sectors, std::uint16_
         then(false);
         return;
     }
-    if (!all_.pair->commits.is_free()) {
-        all_.pair->commits.when_free(again);
+    if (!pair_of(all_).commits.is_free()) {
+        pair_of(all_).commits.when_free(again);
         return;
     }
     asking_ = then;
-    all_.pair->commits.prepare_resize(
+    pair_of(all_).commits.prepare_resize(
         about, sectors, flags, [this, about, again](vote given, const wire::twopc_reply& reply) {
             const auto asker = std::exchange(asking_, nullptr);
             peer_volume* const found = peer_.find(about);
-            if (given != vote::yes || found == nullptr || !found->pair->sizes) {
-                all_.pair->commits.abort();
+            if (given != vote::yes || found == nullptr || !notes(*found).sizes) {
+                pair_of(all_).commits.abort();
                 given == vote::retry ? again() : asker(false);
                 return;
             }
-            found->pair->sizes->disk = reply.third < no_limit ? reply.third : 0;
+            notes(*found).sizes->disk = reply.third < no_limit ? reply.third : 0;
             agreed_ = about;
             primaries_ = reply.primaries;
             asker(true);
@@ -63,15 +63,15 @@ bool resize_commit::commit(peer_volume& target) {
     if (all_.common.role == state::role::primary) {
         primaries_ |= wire::mask_of(peer_.node_ids->own);
     }
-    target.pair->numbered.is_source_of_new_part = is_source(primaries_, true);
-    all_.pair->commits.commit_resize(primaries_, target.own.size_sectors);
+    notes(target).numbered.is_source_of_new_part = is_source(primaries_, true);
+    pair_of(all_).commits.commit_resize(primaries_, target.own.size_sectors);
     return true;
 }
 
 void resize_commit::end(volume_number about) {
     if (agreed_ == about) {
         agreed_.reset();
-        all_.pair->commits.abort();
+        pair_of(all_).commits.abort();
     }
 }
 
@@ -80,31 +80,32 @@ void resize_commit::proposed(volume_number about, const wire::twopc_request& req
     if (target == nullptr || target->state.connection != state::connection::connected ||
         target->run.helper_running || target->own.move != nullptr ||
         request.first >= wire::sectors_max) {
-        all_.pair->commits.answer_resize(vote::no, 0, false);
+        pair_of(all_).commits.answer_resize(vote::no, 0, false);
         return;
     }
     const bool has_disk = target->own.has_disk(state::disk::negotiating);
     const std::uint64_t most = has_disk ? capacity_now(target->own) : no_limit;
-    all_.pair->commits.when_ended([this, about, request, most](const wire::twopc_request* commit) {
-        peer_volume* const found = peer_.find(about);
-        if (commit == nullptr || found == nullptr) {
-            return;
-        }
-        if (commit->second == 0 || commit->second > most) {
-            peer_.drop_link(state::connection::protocol_error,
-                            "TWOPC_COMMIT of a size that exceeds the local disk");
-            return;
-        }
-        wire::sizes agreed = found->pair->sizes.value_or(wire::sizes{});
-        agreed.disk = agreed.current = commit->second;
-        agreed.user = request.first;
-        agreed.flags =
-            static_cast<std::uint16_t>(request.second >> 48U) & wire::size_flag::no_resync;
-        found->pair->numbered.is_source_of_new_part = is_source(commit->first, false);
-        all_.pair->sizes.received(*found, agreed);
-    });
-    all_.pair->commits.answer_resize(vote::yes, most,
-                                     has_disk && all_.common.role == state::role::primary);
+    pair_of(all_).commits.when_ended(
+        [this, about, request, most](const wire::twopc_request* commit) {
+            peer_volume* const found = peer_.find(about);
+            if (commit == nullptr || found == nullptr) {
+                return;
+            }
+            if (commit->second == 0 || commit->second > most) {
+                peer_.drop_link(state::connection::protocol_error,
+                                "TWOPC_COMMIT of a size that exceeds the local disk");
+                return;
+            }
+            wire::sizes agreed = notes(*found).sizes.value_or(wire::sizes{});
+            agreed.disk = agreed.current = commit->second;
+            agreed.user = request.first;
+            agreed.flags =
+                static_cast<std::uint16_t>(request.second >> 48U) & wire::size_flag::no_resync;
+            notes(*found).numbered.is_source_of_new_part = is_source(commit->first, false);
+            pair_of(all_).sizes.received(*found, agreed);
+        });
+    pair_of(all_).commits.answer_resize(vote::yes, most,
+                                        has_disk && all_.common.role == state::role::primary);
 }
 
 } // namespace lockstep::replica

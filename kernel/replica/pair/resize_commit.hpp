@@ -6,7 +6,7 @@
 #include <functional>
 #include <optional>
 
-#include "kernel/replica/ports.hpp"
+#include "kernel/replica/api/ports.hpp"
 #include "kernel/wire/payloads.hpp"
 
 namespace lockstep::replica {

@@ -29,7 +29,7 @@ resync_control::resync_control(peer& with) : peer_(with), all_(with.all) {}
 // A target of DRBD 9 does not wait for its source: it could have ended before we have begun.
 void resync_control::hold_requests(peer_volume& target, bool holds) {
     holds &= peer_.is_numbered();
-    if (std::exchange(target.pair->numbered.holds_data, holds) != holds) {
+    if (std::exchange(notes(target).numbered.holds_data, holds) != holds) {
         holds ? peer_.link.hold_data() : peer_.link.release_data();
     }
 }
@@ -39,8 +39,8 @@ void resync_control::prepare_full_sync(peer_volume& target, bool as_source) {
         return;
     }
     local_disk& own = *target.own.disk;
-    target.pair->marked_by_command = as_source && target.own.state.role != state::role::primary &&
-                                     own.generation().bitmap == 0 && own.bits.weight() == 0;
+    notes(target).marked_by_command = as_source && target.own.state.role != state::role::primary &&
+                                      own.generation().bitmap == 0 && own.bits.weight() == 0;
     own.set_flags(own.super.flags | format::md_flag::full_sync);
     own.bits.set_all();
     own.bits.mark_all_dirty();
@@ -62,9 +62,9 @@ void resync_control::prepare_full_sync(peer_volume& target, bool as_source) {
             if (as_source && again->state.connection == connection::starting_sync_s) {
                 start_source(*again);
             } else if (!as_source && again->state.connection == connection::starting_sync_t) {
-                all_.pair->states.change(*again,
-                                         state::state_change{}.with(connection::wf_sync_uuid),
-                                         state::change_kind::hard);
+                pair_of(all_).states.change(*again,
+                                            state::state_change{}.with(connection::wf_sync_uuid),
+                                            state::change_kind::hard);
             }
         });
     });
@@ -79,7 +79,7 @@ void resync_control::start_source(peer_volume& target) {
     const run_id run = peer_.resync.this_run(target);
     hold_requests(target, target.state.connection != connection::ahead);
     all_.helpers.call_for_volume("before-resync-source", target.own, [this, run](int code) {
-        all_.pair->commands.when_answered([this, run, code] { begin_source(run, code); });
+        pair_of(all_).commands.when_answered([this, run, code] { begin_source(run, code); });
     });
 }
 
@@ -90,10 +90,11 @@ void resync_control::begin_source(const run_id& run, int code) {
     }
     // The target takes our generation. If we lost that, its Inconsistent disk would be the newer
     // one.
-    if (peer_.is_numbered() && found->own.pair->unstored.current != 0) {
-        all_.pair->generations.store(found->own, [this, run, code](bool stored) {
+    if (peer_.is_numbered() && notes(found->own).unstored.current != 0) {
+        pair_of(all_).generations.store(found->own, [this, run, code](bool stored) {
             if (stored) {
-                all_.pair->commands.when_answered([this, run, code] { begin_source(run, code); });
+                pair_of(all_).commands.when_answered(
+                    [this, run, code] { begin_source(run, code); });
             }
         });
         return;
@@ -118,7 +119,7 @@ void resync_control::begin_source(const run_id& run, int code) {
             "the peer has missed writes since the device grew: reconnecting to compare the disks");
         return;
     }
-    const auto verdict = all_.pair->states.change(
+    const auto verdict = pair_of(all_).states.change(
         *found, state::state_change{}.with(connection::sync_source).with_peer(disk::inconsistent),
         state::change_kind::soft);
     if (verdict < state::verdict::success) {
@@ -127,13 +128,13 @@ void resync_control::begin_source(const run_id& run, int code) {
     }
     all_.checkpoints.note_full_resync(*found);
     peer_.resync.started(*found);
-    found->pair->run.unannounced = unannounced;
+    run_notes(*found).unannounced = unannounced;
     // Our STATE makes the peer Inconsistent, even if our disk fails before the peer has read it.
-    found->pair->is_behind |= unannounced && peer_.is_numbered();
+    notes(*found).is_behind |= unannounced && peer_.is_numbered();
     hold_requests(*found, false);
     if (local_disk& own = *found->own.disk; peer_.is_numbered() && own.generation().bitmap == 0) {
         own.set_generation(state::ahead_of_peer(own.generation(), all_.world.random_number()));
-        all_.pair->generations.store(found->own, [](bool) {});
+        pair_of(all_).generations.store(found->own, [](bool) {});
     }
     if (peer_.link.rules.version < 96) {
         send_sync_uuid(*found);
@@ -146,17 +147,17 @@ void resync_control::send_sync_uuid(peer_volume& target) {
     }
     const state::generation before = target.own.disk->generation();
     auto start = state::start_sync_source(before, all_.world.random_number());
-    if (target.pair->uuids) {
+    if (notes(target).uuids) {
         start.own = state::remembering_target(
-            before, start.own, target.pair->uuids->current,
-            (target.pair->uuids->flags & wire::uuid_flag::inconsistent) != 0);
+            before, start.own, notes(target).uuids->current,
+            (notes(target).uuids->flags & wire::uuid_flag::inconsistent) != 0);
     }
     target.own.disk->set_generation(start.own);
     target.own.disk->set_sync_unbroken(is_sync_source(target.state.connection));
     all_.log(log_level::info, target,
              fmt::format("updated sync UUID {}", state::text(start.own).view()));
     const run_id run = peer_.resync.this_run(target);
-    all_.pair->generations.store(target.own, [this, run, uuid = start.sync_uuid](bool stored) {
+    pair_of(all_).generations.store(target.own, [this, run, uuid = start.sync_uuid](bool stored) {
         if (stored && peer_.resync.still(run) != nullptr) {
             peer_.link.send(channel::data, run.number, wire::command::sync_uuid,
                             wire::sync_uuid{uuid});
@@ -166,7 +167,7 @@ void resync_control::send_sync_uuid(peer_volume& target) {
 
 void resync_control::sync_uuid_received(peer_volume& target, std::uint64_t sync_uuid) {
     // It may come in one piece with the STATE that has ended the negotiation.
-    all_.pair->sizes.resync_after_negotiation(target, target.whole_state());
+    pair_of(all_).sizes.resync_after_negotiation(target, target.whole_state());
     const bool source_too = target.state.connection == connection::wf_bitmap_s ||
                             is_sync_source(target.state.connection);
     if (source_too) {
@@ -175,16 +176,17 @@ void resync_control::sync_uuid_received(peer_volume& target, std::uint64_t sync_
         return;
     }
     if (target.state.connection == connection::starting_sync_t) {
-        target.pair->early_sync_uuid = sync_uuid; // at_change() takes it up
+        notes(target).early_sync_uuid = sync_uuid; // at_change() takes it up
         return;
     }
-    if (all_.pair->commands.asks_for_sync(target.own)) {
+    if (pair_of(all_).commands.asks_for_sync(target.own)) {
         // The peer has agreed already: its answer comes by the other channel.
-        all_.pair->commands.when_answered([this, run = peer_.resync.this_run(target), sync_uuid] {
-            if (peer_volume* found = peer_.resync.still(run)) {
-                sync_uuid_received(*found, sync_uuid);
-            }
-        });
+        pair_of(all_).commands.when_answered(
+            [this, run = peer_.resync.this_run(target), sync_uuid] {
+                if (peer_volume* found = peer_.resync.still(run)) {
+                    sync_uuid_received(*found, sync_uuid);
+                }
+            });
         return;
     }
     const bool waited_for = target.state.connection == connection::wf_sync_uuid ||
@@ -230,7 +232,7 @@ void resync_control::start_target(peer_volume& target, std::uint64_t sync_uuid) 
     target.own.disk->set_generation(
         as_target(target.own.disk->generation(), sync_uuid, target.own.state.role));
     // Only Inconsistent may be found after a crash from here on, so that is stored first.
-    const auto verdict = all_.pair->states.change(
+    const auto verdict = pair_of(all_).states.change(
         target, state::state_change{}.with(connection::sync_target).with(disk::inconsistent),
         state::change_kind::soft);
     if (verdict < state::verdict::success) {
@@ -258,20 +260,20 @@ void resync_control::start_target(peer_volume& target, std::uint64_t sync_uuid) 
 
 // It has said that it has all, and says it no second time; our disk is lost before our own end.
 void resync_control::believe_target(peer_volume& target) {
-    if (target.pair->uuids && target.own.disk != nullptr &&
+    if (notes(target).uuids && target.own.disk != nullptr &&
         target.own.state.role != state::role::primary &&
-        goes_on_from(*target.pair->uuids,
+        goes_on_from(*notes(target).uuids,
                      state::finish_sync_source(target.own.disk->generation()))) {
-        target.own.pair->effective_generation = target.pair->uuids->current;
+        notes(target.own).effective_generation = notes(target).uuids->current;
     }
     all_.defer([this, number = target.number, serial = peer_.link.serial] {
         peer_volume* found = peer_.find(number);
         if (found != nullptr && peer_.link.serial == serial &&
             found->state.connection == connection::connected &&
             found->state.peer_disk == disk::inconsistent) {
-            found->pair->is_behind = false;
-            all_.pair->states.change(*found, state::state_change{}.with_peer(disk::up_to_date),
-                                     state::change_kind::hard);
+            notes(*found).is_behind = false;
+            pair_of(all_).states.change(*found, state::state_change{}.with_peer(disk::up_to_date),
+                                        state::change_kind::hard);
         }
     });
 }
@@ -280,7 +282,7 @@ void resync_control::believe_target(peer_volume& target) {
 // before it had its disk, and we heard of that when the bitmaps were exchanged. The next handshake
 // finds it.
 void resync_control::finish_if_settled(peer_volume& target) {
-    if (!target.pair->run.ended_there || target.own.disk == nullptr) {
+    if (!run_notes(target).ended_there || target.own.disk == nullptr) {
         return;
     }
     if (target.bits().weight() <= target.run.failed_bits) {
@@ -290,7 +292,7 @@ void resync_control::finish_if_settled(peer_volume& target) {
     if (!peer_.sent.is_settling(target.own)) {
         // The marks of a part that was added since are no changes of ours.
         if (target.bits().any_in(0, target.run.device_bits * bitmap::sectors_per_bit)) {
-            all_.pair->generations.note_broken_sync(target.own);
+            pair_of(all_).generations.note_broken_sync(target.own);
         }
         connect_anew(target);
     }
@@ -301,7 +303,7 @@ void resync_control::finish_if_settled(peer_volume& target) {
 void resync_control::target_gave_up(peer_volume& target) {
     if (target.run.failed_bits > 0) {
         peer_.resync.finish(target); // it has all the blocks that could be copied
-    } else if (target.pair->run.was_asked) {
+    } else if (run_notes(target).was_asked) {
         connect_anew(target);
     }
 }
@@ -325,12 +327,12 @@ void resync_control::finished(peer_volume& target) {
     if (target.own.disk == nullptr) {
         return;
     }
-    if (target.pair->run.ended_there && target.bits().weight() == 0) {
+    if (run_notes(target).ended_there && target.bits().weight() == 0) {
         // Both have all: a refusal that came late was of the disk that the peer had before.
         target.run.failed_bits = 0;
     }
     local_disk& own = *target.own.disk;
-    if (target.pair->run.ended_there && own.bits.bits() > target.run.device_bits &&
+    if (run_notes(target).ended_there && own.bits.bits() > target.run.device_bits &&
         own.bits.weight() > target.run.failed_bits) {
         finish_if_settled(target); // the device has grown since, and the peer waits for that part
         return;
@@ -339,15 +341,15 @@ void resync_control::finished(peer_volume& target) {
         peer_.resync.tick(target); // a write has failed here meanwhile: its blocks are fetched, too
         return;
     }
-    const auto go_on = [this, ours = own.generation(), theirs = target.pair->uuids,
-                        so_far = target.run, pair_so_far = target.pair->run](peer_volume& again) {
+    const auto go_on = [this, ours = own.generation(), theirs = notes(target).uuids,
+                        so_far = target.run, pair_so_far = run_notes(target)](peer_volume& again) {
         again.own.disk->set_generation(ours);
         again.own.disk->set_flags(
             (again.own.disk->super.flags & ~flags_of_good_disk) |
             (again.own.crashed_primary ? format::md_flag::crashed_primary : 0));
-        again.pair->uuids = theirs;
+        notes(again).uuids = theirs;
         again.run = so_far;
-        again.pair->run = pair_so_far;
+        run_notes(again) = pair_so_far;
         peer_.resync.tick(again);
     };
     peer_.resync.log_end(target);
@@ -359,27 +361,27 @@ void resync_control::finished(peer_volume& target) {
                             : wanted.with(disk::up_to_date).with_peer(disk::inconsistent);
     } else {
         wanted = wanted.with(disk::up_to_date).with_peer(disk::up_to_date);
-        if (was_target && target.pair->uuids) {
-            const wire::uuids& peer = *target.pair->uuids;
+        if (was_target && notes(target).uuids) {
+            const wire::uuids& peer = *notes(target).uuids;
             own.set_generation(state::finish_sync_target(
                 own.generation(), {peer.current, peer.bitmap, {peer.history1, peer.history2}},
                 target.own.state.role));
         } else if (!was_target) {
             own.set_generation(state::finish_sync_source(own.generation()));
         }
-        if (target.pair->uuids && !goes_on_from(*target.pair->uuids, own.generation())) {
+        if (notes(target).uuids && !goes_on_from(*notes(target).uuids, own.generation())) {
             const auto now_equal = own.generation();
-            target.pair->uuids->current = now_equal.current;
-            target.pair->uuids->bitmap = now_equal.bitmap;
-            target.pair->uuids->history1 = now_equal.history[0];
-            target.pair->uuids->history2 = now_equal.history[1];
+            notes(target).uuids->current = now_equal.current;
+            notes(target).uuids->bitmap = now_equal.bitmap;
+            notes(target).uuids->history1 = now_equal.history[0];
+            notes(target).uuids->history2 = now_equal.history[1];
         }
         all_.log(log_level::info, target,
                  fmt::format("updated UUIDs {}", state::text(own.generation()).view()));
     }
     const bool complete = target.run.failed_bits == 0;
     // As a source it has stayed UpToDate; now another disk has all.
-    const bool is_spoiled = complete && target.pair->run.own_error && own.bits.weight() > 0;
+    const bool is_spoiled = complete && run_notes(target).own_error && own.bits.weight() > 0;
     target.reset_run();
     target.run.finishing = was_target; // until it is stored
     const run_id run = peer_.resync.this_run(target);
@@ -393,14 +395,14 @@ void resync_control::finished(peer_volume& target) {
             return;
         }
         found->reset_run();
-        all_.pair->states.change(*found, wanted, state::change_kind::hard);
+        pair_of(all_).states.change(*found, wanted, state::change_kind::hard);
         if (was_target) {
             all_.helpers.call_for_volume("after-resync-target", found->own, {});
         } else if (is_spoiled) {
-            all_.pair->states.change(*found, state::state_change{}.with(disk::inconsistent),
-                                     state::change_kind::hard);
+            pair_of(all_).states.change(*found, state::state_change{}.with(disk::inconsistent),
+                                        state::change_kind::hard);
         } else if (complete) {
-            all_.pair->fencing.resync_finished();
+            pair_of(all_).fencing.resync_finished();
         }
     };
     if (!was_target) {
@@ -444,19 +446,19 @@ void resync_control::all_copied(peer_volume& target) {
 void resync_control::at_change(peer_volume& target, const state::volume_state& before,
                                const state::volume_state& after) {
     const bool ends = is_syncing(before.connection) && !is_syncing(after.connection);
-    if (ends && target.pair->run.ended_there && after.disk < disk::inconsistent) {
+    if (ends && run_notes(target).ended_there && after.disk < disk::inconsistent) {
         believe_target(target);
     }
     peer_.resync.at_change(target, before, after);
     if (after.connection == connection::starting_sync_s) {
         hold_requests(target, true);
     }
-    if (after.connection == connection::wf_sync_uuid && target.pair->early_sync_uuid) {
+    if (after.connection == connection::wf_sync_uuid && notes(target).early_sync_uuid) {
         all_.defer([this, number = target.number] {
             peer_volume* found = peer_.find(number);
-            if (found != nullptr && found->pair->early_sync_uuid) {
+            if (found != nullptr && notes(*found).early_sync_uuid) {
                 sync_uuid_received(*found,
-                                   *std::exchange(found->pair->early_sync_uuid, std::nullopt));
+                                   *std::exchange(notes(*found).early_sync_uuid, std::nullopt));
             }
         });
     }

@@ -9,7 +9,7 @@
 // Among nodes with numbers the source's STATE stands for SYNC_UUID.
 #pragma once
 
-#include "kernel/replica/peer/resync.hpp"
+#include "kernel/replica/core/peer/resync.hpp"
 
 namespace lockstep::replica {
 

@@ -6,8 +6,8 @@
 
 #include <fmt/format.h>
 
-#include "kernel/replica/disk/volume_size.hpp"
-#include "kernel/replica/logical_block.hpp"
+#include "kernel/replica/core/disk/logical_block.hpp"
+#include "kernel/replica/core/disk/volume_size.hpp"
 #include "kernel/replica/pair/control.hpp"
 
 namespace lockstep::replica {
@@ -38,7 +38,7 @@ state::size_facts facts_of(const peer_volume& target) {
         facts.own_disk = is_held(target) ? target.own.size_sectors : own.layout.data_sectors_max;
         facts.last_agreed = own.super.la_size_sectors;
     }
-    facts.peer_disk = target.pair->sizes ? target.pair->sizes->disk : 0;
+    facts.peer_disk = notes(target).sizes ? notes(target).sizes->disk : 0;
     facts.user = target.own.options.size_sectors;
     return facts;
 }
@@ -54,10 +54,10 @@ state::sizes_decision decision_on(const peer_volume& target, const wire::sizes& 
     at.own = facts_of(target);
     at.device = target.own.size_sectors;
     at.backing_changed = backing_changed;
-    at.resize_pending = target.pair->resize_pending;
-    at.has_asked = target.pair->size_asked;
-    at.last_sent = target.pair->last_size_sent;
-    at.last_received = target.pair->sizes ? target.pair->sizes->current : 0;
+    at.resize_pending = notes(target).resize_pending;
+    at.has_asked = notes(target).size_asked;
+    at.last_sent = notes(target).last_size_sent;
+    at.last_received = notes(target).sizes ? notes(target).sizes->current : 0;
     state::sizes_report report;
     report.disk = sizes.disk;
     report.user = sizes.user;
@@ -71,11 +71,11 @@ state::sizes_decision decision_on(const peer_volume& target, const wire::sizes& 
 // could wait for the other.
 bool is_source_of_new_part(const peer_volume& target) {
     if (target.peer.is_numbered()) {
-        return target.pair->numbered.is_source_of_new_part.value_or(state::is_source_after_grow(
-            target.whole_state(), target.peer.all.pair->connecting.is_initiator()));
+        return notes(target).numbered.is_source_of_new_part.value_or(state::is_source_after_grow(
+            target.whole_state(), pair_of(target.peer.all).connecting.is_initiator()));
     }
-    return (target.pair->sizes &&
-            (target.pair->sizes->flags & wire::size_flag::awaits_resync) != 0) ||
+    return (notes(target).sizes &&
+            (notes(target).sizes->flags & wire::size_flag::awaits_resync) != 0) ||
            state::is_source_after_grow(target.whole_state(), target.peer.link.resolve_conflicts);
 }
 
@@ -95,7 +95,7 @@ void size_changes::send(peer_volume& target, std::uint64_t current_sectors, std:
     wire::sizes out;
     const auto facts = facts_of(target);
     out.disk = facts.own_disk == 0 || is_held(target) ? facts.own_disk : capacity_now(target.own);
-    target.pair->capacity_sent = out.disk;
+    notes(target).capacity_sent = out.disk;
     out.user = facts.own_disk != 0 ? target.own.options.size_sectors : 0;
     out.current = current_sectors;
     out.max_request_bytes = target.peer.link.rules.data_bytes();
@@ -106,14 +106,14 @@ void size_changes::send(peer_volume& target, std::uint64_t current_sectors, std:
     out.limits.io_min = block;
     out.limits.discard_enabled =
         target.own.disk != nullptr && target.own.disk->frees_space() ? 1 : 0;
-    target.pair->last_size_sent = current_sectors;
+    notes(target).last_size_sent = current_sectors;
     target.peer.link.send(channel::data, target.number, wire::command::sizes, out);
 }
 
 void size_changes::thawed(peer_volume& target) {
     if (target.connected() && target.state.peer_disk < disk::negotiating &&
         has_sized_disk(target.own) && target.own.move == nullptr &&
-        capacity_now(target.own) > target.pair->capacity_sent) {
+        capacity_now(target.own) > notes(target).capacity_sent) {
         send(target, target.own.size_sectors, 0);
     }
 }
@@ -127,14 +127,21 @@ bool size_changes::may_grow(const peer_volume& target) const {
 // What a resize or a new SIZES starts from: the devices as they are now.
 void size_changes::received(peer_volume& target, const wire::sizes& sizes) {
     if (target.own.move != nullptr) {
-        target.own.move->late_sizes = sizes;
+        target.own.move->afterwards = [this, sizes, number = target.number,
+                                       serial = peer_of(all_).link.serial] {
+            volume* const found = all_.find(number);
+            if (found != nullptr && peer_of(all_).link.up && peer_of(all_).link.serial == serial) {
+                received(at_peer(*found), sizes);
+            }
+        };
         all_.moves.stop_reading(target.own);
         return;
     }
     if ((sizes.flags & wire::size_flag::awaits_resync) != 0 &&
         target.state.connection == connection::wf_sync_uuid) {
         // Two resizes have crossed, and a node was demoted between the two decisions.
-        all_.pair->states.drop_link(connection::network_failure, "both nodes became sync target");
+        pair_of(all_).states.drop_link(connection::network_failure,
+                                       "both nodes became sync target");
         return;
     }
     const auto measured = has_sized_disk(target.own) ? all_.world.measure_disk(target.number)
@@ -152,7 +159,7 @@ void size_changes::received(peer_volume& target, const wire::sizes& sizes) {
     // A disk that was attached since tells its size when it is compared.
     const bool told = target.state.connection == connection::wf_report_params &&
                       target.own.state.disk > disk::negotiating;
-    if (told && is_held(target) && target.pair->capacity_sent == target.own.size_sectors &&
+    if (told && is_held(target) && notes(target).capacity_sent == target.own.size_sectors &&
         decision_on(target, sizes, false).device == target.own.size_sectors) {
         if (layout->data_sectors_max > target.own.size_sectors) {
             all_.log(log_level::notice, target,
@@ -161,8 +168,8 @@ void size_changes::received(peer_volume& target, const wire::sizes& sizes) {
         agree_with_peer(target, sizes, false);
         return;
     }
-    if (told && layout->data_sectors_max > target.pair->capacity_sent) {
-        all_.pair->states.drop_link(connection::network_failure, "our disk has grown meanwhile");
+    if (told && layout->data_sectors_max > notes(target).capacity_sent) {
+        pair_of(all_).states.drop_link(connection::network_failure, "our disk has grown meanwhile");
         return;
     }
     const bool grown = measured->data_sectors != target.own.disk->properties.data_sectors;
@@ -183,9 +190,9 @@ void size_changes::received(peer_volume& target, const wire::sizes& sizes) {
                          }
                          if (!moved) {
                              all_.moves.end(found.own);
-                             all_.pair->states.drop_link(connection::network_failure,
-                                                         "the size could not be agreed upon: " +
-                                                             moved.error().what);
+                             pair_of(all_).states.drop_link(connection::network_failure,
+                                                            "the size could not be agreed upon: " +
+                                                                moved.error().what);
                              return;
                          }
                          agree_with_peer(found, sizes, grown);
@@ -198,7 +205,7 @@ void size_changes::agree_with_peer(peer_volume& target, const wire::sizes& sizes
                                    bool grown_backing) {
     const auto decision = decision_on(target, sizes, grown_backing);
     const bool no_resync = (sizes.flags & wire::size_flag::no_resync) != 0;
-    target.pair->sizes = sizes;
+    notes(target).sizes = sizes;
     const auto end_move = [this](volume& of) {
         if (of.move != nullptr) {
             all_.moves.end(of);
@@ -206,15 +213,15 @@ void size_changes::agree_with_peer(peer_volume& target, const wire::sizes& sizes
     };
     if (decision.refusal != state::sizes_refusal::none) {
         end_move(target.own);
-        all_.pair->states.disconnect_at_once(
+        pair_of(all_).states.disconnect_at_once(
             fmt::format("{} {}", state::text(decision.refusal), state::remedy(decision.refusal)));
         return;
     }
     if (target.own.disk == nullptr) {
-        agree_on_block(target, role::primary, target.state.connection);
+        agree_on_block(target, notes(target).sizes, role::primary, target.state.connection);
     }
-    target.own.pair->before_peer = {has_sized_disk(target.own) ? 0 : target.own.size_sectors,
-                                    target.own.options.size_sectors};
+    notes(target.own).before_peer = {has_sized_disk(target.own) ? 0 : target.own.size_sectors,
+                                     target.own.options.size_sectors};
     target.own.options.size_sectors = decision.user;
     if (decision.device == target.own.size_sectors) {
         answer_peer(target, decision, no_resync);
@@ -223,24 +230,27 @@ void size_changes::agree_with_peer(peer_volume& target, const wire::sizes& sizes
     }
     if (exchanges_bitmaps(target.state.connection)) {
         end_move(target.own);
-        all_.pair->states.drop_link(connection::network_failure,
-                                    "the size changes while bitmaps of the old one are exchanged");
+        pair_of(all_).states.drop_link(
+            connection::network_failure,
+            "the size changes while bitmaps of the old one are exchanged");
         return;
     }
     // The target may have ended this resync already, and would wait for one of the new part.
     // With DRBD 9's protocol it may also end the resync while it grows, and become a source too.
     if (is_sync_source(target.state.connection) &&
-        (target.pair->run.was_asked || target.peer.is_numbered()) &&
+        (run_notes(target).was_asked || target.peer.is_numbered()) &&
         target.state.peer_role != role::primary) {
         end_move(target.own);
-        all_.pair->states.drop_link(connection::network_failure,
-                                    "the size changes during a resync: reconnecting to restart it");
+        pair_of(all_).states.drop_link(
+            connection::network_failure,
+            "the size changes during a resync: reconnecting to restart it");
         return;
     }
     if (state::is_verify(target.state.connection)) {
         end_move(target.own);
-        all_.pair->states.drop_link(connection::network_failure,
-                                    "the size changes during a verify, where no resync can begin");
+        pair_of(all_).states.drop_link(
+            connection::network_failure,
+            "the size changes during a verify, where no resync can begin");
         return;
     }
     const std::uint64_t serial = target.peer.link.serial;
@@ -250,8 +260,8 @@ void size_changes::agree_with_peer(peer_volume& target, const wire::sizes& sizes
                  peer_volume& found = *peer.find(number);
                  if (peer.link.up && peer.link.serial == serial) {
                      if (!stored) {
-                         all_.pair->states.drop_link(connection::network_failure,
-                                                     "the new size could not be stored");
+                         pair_of(all_).states.drop_link(connection::network_failure,
+                                                        "the new size could not be stored");
                      } else {
                          answer_peer(found, decision, no_resync);
                      }
@@ -261,19 +271,19 @@ void size_changes::agree_with_peer(peer_volume& target, const wire::sizes& sizes
 }
 
 void size_changes::peer_is_refused(volume& target) {
-    if (has_sized_disk(target) || target.pair->before_peer.device == 0) {
+    if (has_sized_disk(target) || notes(target).before_peer.device == 0) {
         return;
     }
-    target.options.size_sectors = target.pair->before_peer.asked;
-    if (target.size_sectors != target.pair->before_peer.device) {
-        announce_size(target, target.pair->before_peer.device);
+    target.options.size_sectors = notes(target).before_peer.asked;
+    if (target.size_sectors != notes(target).before_peer.device) {
+        announce_size(target, notes(target).before_peer.device);
     }
 }
 
 void size_changes::answer_peer(peer_volume& target, const state::sizes_decision& decision,
                                bool no_resync) {
-    target.pair->resize_pending = false;
-    if (std::exchange(target.pair->size_asked, false)) {
+    notes(target).resize_pending = false;
+    if (std::exchange(notes(target).size_asked, false)) {
         all_.writes.state_moved(target.own);
     }
     if (decision.reply) {
@@ -286,9 +296,9 @@ void size_changes::answer_peer(peer_volume& target, const state::sizes_decision&
     if (decision.resync_new_part) {
         resync_new_part(target);
     }
-    target.pair->grow_after_negotiation |= decision.resync_later;
-    if (target.pair->handshake_due) {
-        target.peer.all.pair->handshake.send_generation(target);
+    notes(target).grow_after_negotiation |= decision.resync_later;
+    if (notes(target).handshake_due) {
+        pair_of(target.peer.all).handshake.send_generation(target);
     }
 }
 
@@ -297,21 +307,21 @@ void size_changes::resync_what_is_behind(peer_volume& target) {
     const bool has_errors =
         std::min(target.own.state.disk, target.state.peer_disk) == disk::inconsistent;
     if (!has_errors || !target.peer.handshake.peer_is_lockstep()) {
-        all_.pair->states.drop_link(
+        pair_of(all_).states.drop_link(
             connection::network_failure,
             "the device has grown while a disk is out of sync: reconnecting to compare the disks");
     } else if (target.own.state.disk == disk::up_to_date) {
-        all_.pair->states.change(target, state::state_change{}.with(connection::wf_bitmap_s),
-                                 state::change_kind::hard);
+        pair_of(all_).states.change(target, state::state_change{}.with(connection::wf_bitmap_s),
+                                    state::change_kind::hard);
         // By these the peer finds that it is the target.
-        all_.pair->states.send_uuids(target);
-        all_.pair->states.send_state(target);
+        pair_of(all_).states.send_uuids(target);
+        pair_of(all_).states.send_state(target);
     }
 }
 
 void size_changes::resync_after_negotiation(peer_volume& target, const state::volume_state& now) {
     const bool both_there = now.disk > disk::negotiating && now.peer_disk > disk::negotiating;
-    if (both_there && std::exchange(target.pair->grow_after_negotiation, false) &&
+    if (both_there && std::exchange(notes(target).grow_after_negotiation, false) &&
         now.connection == connection::connected) {
         resync_new_part(target);
     }
@@ -326,10 +336,10 @@ void size_changes::resync_new_part(peer_volume& target) {
         return;
     }
     if (is_source_of_new_part(target)) {
-        target.peer.all.pair->resyncs.start_source(target);
+        pair_of(target.peer.all).resyncs.start_source(target);
     } else {
-        all_.pair->states.change(target, state::state_change{}.with(connection::wf_sync_uuid),
-                                 state::change_kind::hard);
+        pair_of(all_).states.change(target, state::state_change{}.with(connection::wf_sync_uuid),
+                                    state::change_kind::hard);
     }
 }
 
@@ -342,7 +352,7 @@ void size_changes::resize(volume& target, const disk_properties& properties,
         done(refused(busy, "another resize is under way", "wait until it has ended"));
         return;
     }
-    if (all_.pair->commands.asks_for_role()) {
+    if (pair_of(all_).commands.asks_for_role()) {
         done(refused(busy, "a change of roles is under way", "wait until it has ended"));
         return;
     }
@@ -351,10 +361,10 @@ void size_changes::resize(volume& target, const disk_properties& properties,
         if (volume* found = all_.find(number)) {
             found->resizing = false;
         }
-        all_.pair->resizes.end(number);
+        pair_of(all_).resizes.end(number);
         done(std::move(result));
     };
-    if (!target.at_peer.connected()) {
+    if (!at_peer(target).connected()) {
         resize_now(target, properties, arguments, ended);
         return;
     }
@@ -369,21 +379,21 @@ void size_changes::resize(volume& target, const disk_properties& properties,
             }
         });
     };
-    if (!all_.peer.is_numbered()) {
-        all_.peer.keepalive.ping([go_on](bool) { go_on(); });
+    if (!peer_of(all_).is_numbered()) {
+        peer_of(all_).keepalive.ping([go_on](bool) { go_on(); });
         return;
     }
-    all_.pair->resizes.ask(target.number, arguments.size_sectors, flags_of(arguments),
-                           [this, go_on, ended](bool agreed) {
-                               if (agreed) {
-                                   go_on();
-                                   return;
-                               }
-                               all_.defer([ended] {
-                                   ended(refused(busy, "the peer has not agreed to a resize",
-                                                 "wait until both are connected and in sync"));
-                               });
-                           });
+    pair_of(all_).resizes.ask(target.number, arguments.size_sectors, flags_of(arguments),
+                              [this, go_on, ended](bool agreed) {
+                                  if (agreed) {
+                                      go_on();
+                                      return;
+                                  }
+                                  all_.defer([ended] {
+                                      ended(refused(busy, "the peer has not agreed to a resize",
+                                                    "wait until both are connected and in sync"));
+                                  });
+                              });
 }
 
 void size_changes::resize_now(volume& target, const disk_properties& properties,
@@ -402,21 +412,21 @@ void size_changes::resize_now(volume& target, const disk_properties& properties,
         done(refused(layout.error().code, layout.error().what, layout.error().remedy));
         return;
     }
-    auto facts = facts_of(target.at_peer);
+    auto facts = facts_of(at_peer(target));
     facts.own_disk = layout->data_sectors_max;
     facts.user = arguments.size_sectors;
     facts.assume_peer_has_space = arguments.assume_peer_has_space;
     state::resize_request request;
     request.assume_clean = arguments.assume_clean;
-    auto problem = state::check_resize(target.at_peer.whole_state(), facts, request,
-                                       all_.peer.link.rules.version);
+    auto problem = state::check_resize(at_peer(target).whole_state(), facts, request,
+                                       peer_of(all_).link.rules.version);
     // Without another size nothing would tell that the disk has become too small.
     const bool truncates = layout->data_sectors_max < target.disk->super.la_size_sectors &&
                            state::agreed_size(facts) > layout->data_sectors_max;
     if (problem == state::size_error::none && truncates) {
         problem = state::size_error::disk_too_small;
     }
-    if (problem == state::size_error::none && all_.pair->commands.asks_for_sync(target)) {
+    if (problem == state::size_error::none && pair_of(all_).commands.asks_for_sync(target)) {
         problem = state::size_error::resize_during_resync;
     }
     if (problem != state::size_error::none) {
@@ -427,7 +437,7 @@ void size_changes::resize_now(volume& target, const disk_properties& properties,
     if (*layout == target.disk->layout && state::agreed_size(facts) == target.size_sectors) {
         target.disk->properties = properties;
         target.options.size_sectors = arguments.size_sectors;
-        tell_peer(target.at_peer, arguments, false);
+        tell_peer(at_peer(target), arguments, false);
         done({});
         return;
     }
@@ -447,7 +457,7 @@ void size_changes::resize_now(volume& target, const disk_properties& properties,
 
 // The metadata is where it belongs, and nothing is in flight.
 void size_changes::resize_held(volume& target, const resize_arguments& arguments, on_outcome done) {
-    if (target.at_peer.state.connection > connection::connected) {
+    if (at_peer(target).state.connection > connection::connected) {
         // Begun while it drained.
         all_.moves.end(target);
         constexpr auto why = state::size_error::resize_during_resync;
@@ -456,11 +466,11 @@ void size_changes::resize_held(volume& target, const resize_arguments& arguments
         return;
     }
     target.options.size_sectors = arguments.size_sectors;
-    auto facts = facts_of(target.at_peer);
+    auto facts = facts_of(at_peer(target));
     facts.assume_peer_has_space = arguments.assume_peer_has_space;
     const std::uint64_t wanted = state::agreed_size(facts);
     if (wanted == target.size_sectors) {
-        tell_peer(target.at_peer, arguments, false);
+        tell_peer(at_peer(target), arguments, false);
         all_.moves.end(target);
         done({});
         return;
@@ -470,7 +480,7 @@ void size_changes::resize_held(volume& target, const resize_arguments& arguments
              [this, number = target.number, arguments, grew, done = std::move(done)](bool stored) {
                  volume& found = *all_.find(number);
                  if (stored) {
-                     tell_peer(found.at_peer, arguments, grew);
+                     tell_peer(at_peer(found), arguments, grew);
                  }
                  all_.moves.end(found);
                  done(stored ? outcome{}
@@ -489,7 +499,7 @@ void size_changes::tell_peer(peer_volume& target, const resize_arguments& argume
         return;
     }
     if (target.peer.is_numbered()) {
-        if (!target.peer.all.pair->resizes.commit(target)) {
+        if (!pair_of(target.peer.all).resizes.commit(target)) {
             target.peer.sent.connect_again("the size changed during the handshake");
         } else if (grew && !arguments.assume_clean &&
                    target.state.peer_disk >= disk::inconsistent) {
@@ -497,8 +507,8 @@ void size_changes::tell_peer(peer_volume& target, const resize_arguments& argume
         }
         return;
     }
-    target.pair->resize_pending |= grew; // or by one before, which is not answered yet
-    target.pair->size_asked = true;
+    notes(target).resize_pending |= grew; // or by one before, which is not answered yet
+    notes(target).size_asked = true;
     send(target, 0, flags_of(arguments));
 }
 

@@ -11,7 +11,8 @@
 #include <cstdint>
 #include <functional>
 
-#include "kernel/replica/resource.hpp"
+#include "kernel/replica/api/arguments.hpp"
+#include "kernel/replica/api/outcome.hpp"
 #include "kernel/state/size_agreement.hpp"
 #include "kernel/state/types.hpp"
 #include "kernel/wire/payloads.hpp"

@@ -7,10 +7,9 @@
 #include <fmt/compile.h>
 #include <fmt/format.h>
 
+#include "kernel/replica/machinery/state_log.hpp"
 #include "kernel/replica/pair/change_notes.hpp"
 #include "kernel/replica/pair/control.hpp"
-#include "kernel/replica/pair/plane.hpp"
-#include "kernel/replica/state_log.hpp"
 #include "kernel/state/attach_state.hpp"
 
 namespace lockstep::replica {
@@ -28,34 +27,34 @@ state_changes::without_peer(const volume& target) {
         return std::nullopt;
     }
     const std::uint64_t own = target.disk->super.uuids.current;
-    state::volume_state alone = target.at_peer.whole_state();
+    state::volume_state alone = at_peer(target).whole_state();
     alone.peer_disk = disk::unknown;
     if (target.state.role == role::primary &&
-        (target.pair->peer_is_ahead ||
-         !state::may_attach_generation(alone, target.pair->effective_generation, own))) {
+        (notes(target).peer_is_ahead ||
+         !state::may_attach_generation(alone, notes(target).effective_generation, own))) {
         return std::nullopt;
     }
     const disk worth =
-        state::worth_alone(target.pair->negotiated_disk, target.pair->effective_generation, own);
-    alone.peer_disk = target.at_peer.pair->negotiated_peer_disk;
+        state::worth_alone(notes(target).negotiated_disk, notes(target).effective_generation, own);
+    alone.peer_disk = notes(at_peer(target)).negotiated_peer_disk;
     const bool may_have_caught_up =
         state::peer_may_catch_up(alone, target.disk->generation(), target.options.fencing);
     return state::transition_context::negotiated_disks{
-        target.pair->peer_is_ahead ? std::min(worth, disk::outdated) : worth,
+        notes(target).peer_is_ahead ? std::min(worth, disk::outdated) : worth,
         may_have_caught_up ? disk::unknown : alone.peer_disk};
 }
 
 state::transition_context state_changes::context(const volume* about) const {
     state::transition_context facts;
-    facts.net_configured = all_.peer.has_net;
-    facts.allow_two_primaries = all_.peer.net.allow_two_primaries;
-    facts.verify_algorithm_set = !all_.peer.net.verify_alg.empty();
-    facts.protocol_version = all_.peer.link.rules.version >= wire::version_min
-                                 ? all_.peer.link.rules.version
+    facts.net_configured = peer_of(all_).has_net;
+    facts.allow_two_primaries = peer_of(all_).net.allow_two_primaries;
+    facts.verify_algorithm_set = !peer_of(all_).net.verify_alg.empty();
+    facts.protocol_version = peer_of(all_).link.rules.version >= wire::version_min
+                                 ? peer_of(all_).link.rules.version
                                  : wire::version_max;
     facts.suspend_without_data =
         all_.resource_options.on_no_data_accessible == options::on_no_data::suspend_io;
-    facts.handshake_state_sent = all_.pair->handshake.state_sent();
+    facts.handshake_state_sent = pair_of(all_).handshake.state_sent();
     if (about != nullptr) {
         facts.fencing = about->disk != nullptr && about->state.disk > disk::diskless
                             ? about->options.fencing
@@ -64,19 +63,19 @@ state::transition_context state_changes::context(const volume* about) const {
         facts.device_in_use = all_.access.in_use(*about);
         facts.negotiating = without_peer(*about);
         facts.negotiates_when_connected =
-            about->at_peer.pair->handshake_sent && !about->at_peer.lacks_it();
-        facts.peer_lacks_volume = about->at_peer.presence == peer_presence::missing;
-        facts.primary_may_refuse = about->at_peer.pair->primary_may_refuse;
-        facts.own_behind = about->at_peer.pair->own_behind;
-        facts.peer_behind = about->at_peer.pair->is_behind;
-        facts.was_only_consistent = about->pair->was_only_consistent;
+            notes(at_peer(*about)).handshake_sent && !at_peer(*about).lacks_it();
+        facts.peer_lacks_volume = at_peer(*about).presence == peer_presence::missing;
+        facts.primary_may_refuse = notes(at_peer(*about)).primary_may_refuse;
+        facts.own_behind = notes(at_peer(*about)).own_behind;
+        facts.peer_behind = notes(at_peer(*about)).is_behind;
+        facts.was_only_consistent = notes(*about).was_only_consistent;
         facts.peer_may_have_caught_up =
-            about->at_peer.pair->handshake_sent && may_catch_up(about->at_peer);
-        facts.target_has_all = is_sync_source(about->at_peer.state.connection) &&
+            notes(at_peer(*about)).handshake_sent && may_catch_up(at_peer(*about));
+        facts.target_has_all = is_sync_source(at_peer(*about).state.connection) &&
                                about->disk != nullptr && about->disk->bits.weight() == 0;
     }
     for (const auto& [number, other] : all_.volumes) {
-        if (other.get() != about && other->at_peer.state.peer_role == role::primary) {
+        if (other.get() != about && at_peer(*other).state.peer_role == role::primary) {
             facts.other_volume_peer_primary = true;
         }
     }
@@ -85,7 +84,7 @@ state::transition_context state_changes::context(const volume* about) const {
 
 verdict state_changes::try_change(const volume& target, const state::state_change& wanted,
                                   state::change_kind kind) const {
-    return state::change(target.at_peer.whole_state(), wanted, kind, context(&target)).code;
+    return state::change(at_peer(target).whole_state(), wanted, kind, context(&target)).code;
 }
 
 // Who is promoted without its peer declares all disks UpToDate that are Consistent. While it waited
@@ -93,12 +92,13 @@ verdict state_changes::try_change(const volume& target, const state::state_chang
 static bool declares_old_data_good(const volume& target, const state::state_change& wanted) {
     const disk now = target.state.disk;
     return (now == disk::negotiating || now == disk::inconsistent || now == disk::outdated) &&
-           state::apply(target.at_peer.whole_state(), wanted).disk == disk::up_to_date;
+           state::apply(at_peer(target).whole_state(), wanted).disk == disk::up_to_date;
 }
 
 verdict state_changes::try_change_all(const state::state_change& wanted,
                                       state::change_kind kind) const {
-    verdict result = state::change(all_.common_state(), wanted, kind, context(nullptr)).code;
+    verdict result =
+        state::change(pair_of(all_).common_state(), wanted, kind, context(nullptr)).code;
     if (all_.volumes.empty()) {
         return result;
     }
@@ -120,7 +120,7 @@ verdict state_changes::try_change_all(const state::state_change& wanted,
 
 // A handler or a store that the pair began may end after it has become a mesh.
 static bool is_retired(const machinery& all) {
-    return all.plane != &pair::plane();
+    return all.plane != all.first_plane;
 }
 
 verdict state_changes::change(volume& target, const state::state_change& wanted,
@@ -129,7 +129,7 @@ verdict state_changes::change(volume& target, const state::state_change& wanted,
         return all_.plane->states.change(target, wanted, kind);
     }
     const auto changed =
-        state::change(target.at_peer.whole_state(), wanted, kind, context(&target));
+        state::change(at_peer(target).whole_state(), wanted, kind, context(&target));
     if (changed.accepted() && changed.code != verdict::nothing_to_do) {
         apply(target, changed);
     }
@@ -155,10 +155,11 @@ verdict state_changes::change_all(const state::state_change& wanted, state::chan
         }
     }
     if (all_.volumes.empty()) {
-        const auto changed = state::change(all_.common_state(), wanted, kind, context(nullptr));
+        const auto changed =
+            state::change(pair_of(all_).common_state(), wanted, kind, context(nullptr));
         if (changed.accepted() && changed.code != verdict::nothing_to_do) {
             all_.common = changed.state.own();
-            all_.peer.common = changed.state.towards_peer();
+            peer_of(all_).common = changed.state.towards_peer();
             all_.world.changed();
         }
         return changed.code;
@@ -168,10 +169,10 @@ verdict state_changes::change_all(const state::state_change& wanted, state::chan
     std::vector<moved> together;
     for (auto& [number, each] : all_.volumes) {
         const auto changed =
-            state::change(each->at_peer.whole_state(), wanted, kind, context(each.get()));
+            state::change(at_peer(*each).whole_state(), wanted, kind, context(each.get()));
         const bool moves = changed.accepted() && changed.code != verdict::nothing_to_do;
-        together.push_back({each.get(), each->at_peer.whole_state(),
-                            moves ? changed.state : each->at_peer.whole_state()});
+        together.push_back({each.get(), at_peer(*each).whole_state(),
+                            moves ? changed.state : at_peer(*each).whole_state()});
         if (changed.code != verdict::nothing_to_do) {
             result = changed.code;
         }
@@ -213,16 +214,16 @@ void state_changes::share(std::vector<moved>& together) {
         each.after.peer_role = shared.peer_role;
     }
     copy_own(all_.common);
-    all_.peer.common.peer_role = shared.peer_role;
+    peer_of(all_).common.peer_role = shared.peer_role;
 }
 
 void state_changes::apply(volume& target, const state::change_result& changed) {
     std::vector<moved> together;
-    together.push_back({&target, target.at_peer.whole_state(), changed.state});
+    together.push_back({&target, at_peer(target).whole_state(), changed.state});
     for (auto& [number, other] : all_.volumes) {
         if (other.get() != &target) {
             together.push_back(
-                {other.get(), other->at_peer.whole_state(), other->at_peer.whole_state()});
+                {other.get(), at_peer(*other).whole_state(), at_peer(*other).whole_state()});
         }
     }
     apply(together);
@@ -233,20 +234,21 @@ void state_changes::apply(std::vector<moved>& together) {
     share(together);
     // The first is the one that was asked for; below Connected all have the same.
     const connection now = together.front().after.connection;
-    all_.peer.common.connection = now < connection::connected ? now : connection::wf_report_params;
+    peer_of(all_).common.connection =
+        now < connection::connected ? now : connection::wf_report_params;
     for (const moved& each : together) {
         each.target->state = each.after.own();
-        each.target->at_peer.state = each.after.towards_peer();
+        at_peer(*each.target).state = each.after.towards_peer();
     }
     if (role_before != all_.common.role) {
         all_.world.role_changed(all_.common.role);
     }
-    all_.pair->continuity.look();
+    pair_of(all_).continuity.look();
     for (const moved& each : together) {
         if (each.before == each.after) {
             continue;
         }
-        log_change(each.target->at_peer, each.before, each.after);
+        log_change(at_peer(*each.target), each.before, each.after);
         at_change(*each.target, each.before, each.after);
         const volume_number number = each.target->number;
         all_.defer([this, number, before = each.before, after = each.after] {
@@ -262,22 +264,22 @@ void state_changes::at_change(volume& target, const state::volume_state& before,
                               const state::volume_state& after) {
     if (sends_data(before) != sends_data(after) ||
         sends_out_of_sync(before) != sends_out_of_sync(after)) {
-        all_.peer.transfers.close_current();
-        all_.pair->acks.lose_count();
+        peer_of(all_).transfers.close_current();
+        pair_of(all_).acks.lose_count();
     }
     note_change(target, before, after);
-    all_.pair->generations.at_change(target, before, after);
-    target.at_peer.probe.at_change(before, after);
-    all_.pair->resyncs.at_change(target.at_peer, before, after);
-    all_.peer.verify.at_change(target.at_peer, before, after);
-    if (all_.peer.is_numbered()) {
-        all_.pair->reports.at_change(target.at_peer, before, after);
+    pair_of(all_).generations.at_change(target, before, after);
+    notes(at_peer(target)).probe.at_change(before, after);
+    pair_of(all_).resyncs.at_change(at_peer(target), before, after);
+    peer_of(all_).verify.at_change(at_peer(target), before, after);
+    if (peer_of(all_).is_numbered()) {
+        pair_of(all_).reports.at_change(at_peer(target), before, after);
     }
 }
 
 void state_changes::ask_for_comparison(peer_volume& target) {
-    target.pair->owes_comparison = true;
-    all_.pair->sizes.send(target, 0, 0);
+    notes(target).owes_comparison = true;
+    pair_of(all_).sizes.send(target, 0, 0);
     send_uuids(target);
     send_state(target);
 }
@@ -286,13 +288,13 @@ void state_changes::ask_for_comparison(peer_volume& target) {
 // appears, and not once more when it can be compared.
 void state_changes::send_state(peer_volume& target) {
     // Without our UUIDS the peer would connect and compare nothing.
-    const bool follows_uuids = target.pair->handshake_due || target.pair->hears_first;
+    const bool follows_uuids = notes(target).handshake_due || notes(target).hears_first;
     if (target.peer.link.up && !target.peer.handshake.before_parameters() && !follows_uuids) {
         state::volume_state told = target.whole_state();
-        if (told.disk == disk::attaching || target.pair->numbered.disk_is_untold) {
+        if (told.disk == disk::attaching || notes(target).numbered.disk_is_untold) {
             told.disk = disk::diskless;
         }
-        target.pair->last_sent_peer_disk = told.peer_disk;
+        notes(target).last_sent_peer_disk = told.peer_disk;
         target.peer.link.send(channel::data, target.number, wire::command::state,
                               wire::state_word{target.peer.is_numbered()
                                                    ? state::pack_numbered(told)
@@ -312,8 +314,8 @@ void state_changes::send_uuids(peer_volume& target, std::uint64_t extra_flags) {
     out.bitmap = generation.bitmap;
     out.history1 = generation.history[0];
     out.history2 = generation.history[1];
-    target.pair->last_sent_bits = target.own.disk->bits.weight();
-    out.bits_set = target.pair->last_sent_bits;
+    notes(target).last_sent_bits = target.own.disk->bits.weight();
+    out.bits_set = notes(target).last_sent_bits;
     out.flags = extra_flags;
     if (target.peer.handshake.discard_my_data()) {
         out.flags |= wire::uuid_flag::discard_my_data;
@@ -324,26 +326,26 @@ void state_changes::send_uuids(peer_volume& target, std::uint64_t extra_flags) {
     if (has_no_own_changes(target) && target.peer.handshake.peer_is_lockstep()) {
         out.flags |= wire::uuid_flag::idle;
     }
-    target.pair->last_sent_unbroken =
-        target.peer.all.pair->handshake.tells_of_unbroken_sync(target);
-    if (target.pair->last_sent_unbroken) {
+    notes(target).last_sent_unbroken =
+        pair_of(target.peer.all).handshake.tells_of_unbroken_sync(target);
+    if (notes(target).last_sent_unbroken) {
         out.flags |= wire::uuid_flag::unbroken_sync;
     }
     if (target.peer.link.rules.checks_integrity &&
         target.own.disk->super.has(format::md_flag::has_differences)) {
         out.flags |= wire::uuid_flag::has_differences;
     }
-    target.pair->last_sent_stayed = target.peer.all.pair->handshake.tells_of_staying(target);
-    if (target.pair->last_sent_stayed) {
+    notes(target).last_sent_stayed = pair_of(target.peer.all).handshake.tells_of_staying(target);
+    if (notes(target).last_sent_stayed) {
         out.flags |= wire::uuid_flag::stayed;
     }
     if (target.own.state.disk == disk::negotiating
-            ? target.own.pair->negotiated_disk == disk::inconsistent
+            ? notes(target.own).negotiated_disk == disk::inconsistent
             : target.own.state.disk == disk::inconsistent) {
         out.flags |= wire::uuid_flag::inconsistent;
     }
     if (target.peer.is_numbered()) {
-        target.peer.all.pair->reports.send_uuids(target, out);
+        pair_of(target.peer.all).reports.send_uuids(target, out);
     } else {
         target.peer.link.send(channel::data, target.number, wire::command::uuids, out);
     }

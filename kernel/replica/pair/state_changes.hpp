@@ -6,8 +6,8 @@
 #include <string_view>
 #include <vector>
 
-#include "kernel/replica/ports.hpp"
-#include "kernel/replica/status.hpp"
+#include "kernel/replica/api/ports.hpp"
+#include "kernel/replica/api/status.hpp"
 #include "kernel/state/transition.hpp"
 #include "kernel/state/types.hpp"
 

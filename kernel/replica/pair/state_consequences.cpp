@@ -33,11 +33,11 @@ void state_changes::after_change(volume& target, const state::volume_state& befo
         all_.helpers.call_for_volume("pri-on-incon-degr", target, {});
     }
     after_thaw(before, after);
-    all_.pair->fencing.state_moved(target, before, after);
+    pair_of(all_).fencing.state_moved(target, before, after);
     after_connection(target, before, after);
     // It has heard that we take its disk: it takes writes now. (The in-kernel DRBD waits for
     // resume-io here.)
-    if (peer_disk_back(before, after) && all_.peer.all_volumes_met()) {
+    if (peer_disk_back(before, after) && peer_of(all_).all_volumes_met()) {
         thaw_with_data(after);
     }
     after_disk(target, before, after);
@@ -51,7 +51,7 @@ void state_changes::after_thaw(const state::volume_state& before,
     const bool connects =
         before.connection < connection::connected && after.connection >= connection::connected;
     // What is frozen is so in all volumes, so all have to be back.
-    if (connects && all_.peer.all_volumes_met()) {
+    if (connects && peer_of(all_).all_volumes_met()) {
         const bool on_one_disk = after.role == role::primary &&
                                  (lost_peer_disk(before, after) || lost_own_disk(before, after));
         thaw_with_peer(after, on_one_disk);
@@ -61,22 +61,22 @@ void state_changes::after_thaw(const state::volume_state& before,
             after.disk == disk::up_to_date;
         const bool parts = before.connection >= connection::wf_report_params &&
                            after.connection < connection::wf_report_params;
-        if (own_back && all_.peer.is_connected()) {
+        if (own_back && peer_of(all_).is_connected()) {
             // What was kept for the peer it gets now. If some volume is still to be compared, the
             // end of that comes back here, or the end of the connection.
-            if (all_.peer.all_volumes_met()) {
+            if (peer_of(all_).all_volumes_met()) {
                 thaw_with_data(after);
             }
-        } else if (own_back || (parts && !all_.pair->awaits_data())) {
+        } else if (own_back || (parts && !pair_of(all_).awaits_data())) {
             change_all(state::state_change{}.with_suspended_no_data(false),
                        state::change_kind::hard);
             // The own disk is enough to go on, with a generation of its own.
             if (!all_.common.suspended()) {
-                all_.pair->generations.make_due();
+                pair_of(all_).generations.make_due();
             }
             // Suspended by hand as well, no more is kept for the peer: see clean_up_link().
             if (!all_.common.suspended_fencing && !all_.common.suspended_no_data) {
-                all_.peer.transfers.give_up_peer();
+                peer_of(all_).transfers.give_up_peer();
             }
             all_.writes.thawed();
         }
@@ -89,7 +89,7 @@ void state_changes::after_thaw(const state::volume_state& before,
             after.connection < connection::connected && before.peer_disk > disk::outdated &&
             after.peer_disk <= disk::outdated &&
             std::ranges::all_of(all_.volumes, [](const auto& entry) {
-                return entry.second->at_peer.state.peer_disk <= disk::outdated;
+                return at_peer(*entry.second).state.peer_disk <= disk::outdated;
             });
         if (peer_settled) {
             thaw_alone();
@@ -101,8 +101,8 @@ void state_changes::after_thaw(const state::volume_state& before,
 }
 
 void state_changes::thaw_alone() {
-    all_.pair->generations.make_due();
-    all_.peer.transfers.give_up_peer();
+    pair_of(all_).generations.make_due();
+    peer_of(all_).transfers.give_up_peer();
     change_all(state::state_change{}.with_suspended_fencing(false), state::change_kind::hard);
     all_.writes.thawed();
 }
@@ -112,10 +112,10 @@ void state_changes::thaw_alone() {
 // the change from which this follows; a consequence of another one may have lifted it since, but
 // nothing has been sent again.
 void state_changes::thaw_with_data(const state::volume_state& frozen) {
-    if (frozen.suspended_no_data && !all_.pair->awaits_data()) {
-        all_.pair->generations.make_due();
+    if (frozen.suspended_no_data && !pair_of(all_).awaits_data()) {
+        pair_of(all_).generations.make_due();
         change_all(state::state_change{}.with_suspended_no_data(false), state::change_kind::hard);
-        all_.peer.transfers.send_again();
+        pair_of(all_).send_again();
         all_.writes.thawed();
     }
 }
@@ -124,12 +124,12 @@ void state_changes::thaw_with_data(const state::volume_state& frozen) {
 // has missed, and nothing that one of the two lacks is completed before the answer.
 void state_changes::thaw_with_peer(const state::volume_state& frozen, bool on_one_disk) {
     thaw_with_data(frozen);
-    if (frozen.suspended_fencing && (on_one_disk || all_.pair->fencing.holds_for_disk())) {
-        all_.peer.transfers.send_again();
-    } else if (frozen.suspended_fencing && !all_.pair->awaits_data() &&
-               !all_.pair->fencing.holds()) {
-        all_.pair->generations.make_due();
-        all_.peer.transfers.send_again();
+    if (frozen.suspended_fencing && (on_one_disk || pair_of(all_).fencing.holds_for_disk())) {
+        pair_of(all_).send_again();
+    } else if (frozen.suspended_fencing && !pair_of(all_).awaits_data() &&
+               !pair_of(all_).fencing.holds()) {
+        pair_of(all_).generations.make_due();
+        pair_of(all_).send_again();
         change_all(state::state_change{}.with_suspended_fencing(false), state::change_kind::hard);
         all_.writes.thawed();
     }
@@ -137,46 +137,46 @@ void state_changes::thaw_with_peer(const state::volume_state& frozen, bool on_on
 
 void state_changes::peer_lacks_volumes() {
     for (auto& [number, each] : all_.volumes) {
-        if (each->at_peer.lacks_it()) {
+        if (at_peer(*each).lacks_it()) {
             change(*each, {}, state::change_kind::hard); // nobody negotiates about its disk
             all_.writes.state_moved(*each);
         }
     }
-    if (all_.peer.link.up && all_.peer.all_volumes_met()) {
+    if (peer_of(all_).link.up && peer_of(all_).all_volumes_met()) {
         state::volume_state frozen; // whatever it was frozen for when they connected
         frozen.suspended_no_data = true;
         frozen.suspended_fencing = true;
         thaw_with_peer(frozen, false);
-        all_.pair->fencing.peer_is_back();
+        pair_of(all_).fencing.peer_is_back();
     }
 }
 
 void state_changes::after_connection(volume& target, const state::volume_state& before,
                                      const state::volume_state& after) {
-    if (all_.peer.is_numbered()) {
-        all_.pair->reports.after_change(target.at_peer, before, after);
+    if (peer_of(all_).is_numbered()) {
+        pair_of(all_).reports.after_change(at_peer(target), before, after);
     }
     // The sync UUID goes out before any STATE of the sync.
     if (!is_sync_source(before.connection) && is_sync_source(after.connection) &&
-        all_.peer.link.rules.version >= 96 && !all_.peer.link.rules.has_node_ids()) {
-        all_.pair->resyncs.send_sync_uuid(target.at_peer);
+        peer_of(all_).link.rules.version >= 96 && !peer_of(all_).link.rules.has_node_ids()) {
+        pair_of(all_).resyncs.send_sync_uuid(at_peer(target));
     }
     // The peer has attached a disk: it compares its generation with ours, which it has not heard
     // since. While it is only Attaching it can't.
     if (before.peer_disk < disk::negotiating && after.peer_disk >= disk::negotiating &&
         after.peer_disk != disk::unknown) {
-        send_uuids(target.at_peer);
-        send_state(target.at_peer);
+        send_uuids(at_peer(target));
+        send_state(at_peer(target));
     }
     if (before.connection != connection::wf_bitmap_s &&
         after.connection == connection::wf_bitmap_s) {
-        all_.peer.exchange.start_sending(target.at_peer);
+        peer_of(all_).exchange.start_sending(at_peer(target));
     }
     const bool diskless_peer_demoted = after.peer_disk < disk::inconsistent &&
                                        before.peer_role == role::primary &&
                                        after.peer_role == role::secondary;
     const bool demoted = before.role == role::primary && after.role == role::secondary &&
-                         target.at_peer.state.connection <= connection::connected;
+                         at_peer(target).state.connection <= connection::connected;
     // Of a disk that is being attached the bitmap is still read.
     if (target.disk != nullptr && target.attaching == nullptr &&
         (diskless_peer_demoted || demoted)) {
@@ -187,25 +187,25 @@ void state_changes::after_connection(volume& target, const state::volume_state& 
         (before.disk == disk::attaching || before.connection < connection::connected);
     // DRBD 9 hears of the disk when we connect anew (meet_again), or by a transaction.
     const bool is_told_later =
-        all_.peer.is_numbered() ||
-        (all_.peer.link.rules.peer_is_drbd_9 && before.connection >= connection::connected);
+        peer_of(all_).is_numbered() ||
+        (peer_of(all_).link.rules.peer_is_drbd_9 && before.connection >= connection::connected);
     if (begins_negotiation && !is_told_later) {
-        ask_for_comparison(target.at_peer);
+        ask_for_comparison(at_peer(target));
     }
     const bool pause_changed = before.sync_paused_after != after.sync_paused_after ||
                                before.sync_paused_user != after.sync_paused_user;
     const bool handshake_done = before.connection == connection::wf_report_params &&
                                 after.connection >= connection::connected && !begins_negotiation;
     if ((after.connection >= connection::connected && pause_changed) || handshake_done) {
-        send_state(target.at_peer);
+        send_state(at_peer(target));
     }
     if (before.connection != connection::starting_sync_t &&
         after.connection == connection::starting_sync_t) {
-        all_.pair->resyncs.prepare_full_sync(target.at_peer, false);
+        pair_of(all_).resyncs.prepare_full_sync(at_peer(target), false);
     }
     if (before.connection != connection::starting_sync_s &&
         after.connection == connection::starting_sync_s) {
-        all_.pair->resyncs.prepare_full_sync(target.at_peer, true);
+        pair_of(all_).resyncs.prepare_full_sync(at_peer(target), true);
     }
 }
 
@@ -222,18 +222,18 @@ void state_changes::after_disk(volume& target, const state::volume_state& before
             }
             all_.bury(std::move(target.disk));
         }
-        send_state(target.at_peer);
+        send_state(at_peer(target));
         all_.world.release_disk(target.number);
-        all_.peer.link.end_pause(target.number); // what it waits for does not come any more
+        peer_of(all_).link.end_pause(target.number); // what it waits for does not come any more
     }
     // The peer learns of an error that did not cost us the disk.
     if (before.disk == disk::up_to_date && after.disk == disk::inconsistent &&
         after.connection >= connection::connected) {
-        send_state(target.at_peer);
+        send_state(at_peer(target));
     }
-    all_.pair->sizes.resync_after_negotiation(target.at_peer, after);
+    pair_of(all_).sizes.resync_after_negotiation(at_peer(target), after);
     if (before.suspended() && !after.suspended()) {
-        all_.pair->sizes.thawed(target.at_peer);
+        pair_of(all_).sizes.thawed(at_peer(target));
     }
     all_.disks.maybe_release(target);
 }
@@ -243,11 +243,11 @@ void state_changes::after_sync(volume& target, const state::volume_state& before
     // Done with being a target: said explicitly, though the peer should know.
     if (before.disk < disk::up_to_date && before.connection >= connection::sync_source &&
         after.connection == connection::connected) {
-        send_state(target.at_peer);
+        send_state(at_peer(target));
     }
     if (before.connection == connection::verify_s && after.connection == connection::connected &&
-        all_.peer.link.rules.has_verify_stop_sector()) {
-        send_state(target.at_peer);
+        peer_of(all_).link.rules.has_verify_stop_sector()) {
+        send_state(at_peer(target));
     }
     if (is_syncing(before.connection) && !is_syncing(after.connection) && target.disk != nullptr) {
         target.disk->store_bitmap([](bool) {});
@@ -256,8 +256,8 @@ void state_changes::after_sync(volume& target, const state::volume_state& before
 
 void state_changes::set_connection(connection value) {
     change_all(state::state_change{}.with(value), state::change_kind::hard);
-    if (all_.volumes.empty() && all_.peer.common.connection != value) {
-        all_.peer.common.connection = value;
+    if (all_.volumes.empty() && peer_of(all_).common.connection != value) {
+        peer_of(all_).common.connection = value;
         all_.world.changed();
     }
 }
@@ -265,38 +265,42 @@ void state_changes::set_connection(connection value) {
 void state_changes::forget_peer_of(peer_volume& target) {
     target.peer.resync.abandon(target);
     target.peer.verify.link_lost(target);
-    target.pair->sizes.reset();
-    target.pair->resize_pending = false;
-    target.pair->size_asked = false;
-    target.pair->owes_comparison = false;
-    target.pair->numbered.forget_connection();
+    notes(target).sizes.reset();
+    notes(target).resize_pending = false;
+    notes(target).size_asked = false;
+    notes(target).owes_comparison = false;
+    notes(target).numbered.forget_connection();
     if (!target.own.state.suspended()) {
-        target.pair->uuids.reset();
+        notes(target).uuids.reset();
     }
 }
 
 void state_changes::clean_up_link() {
-    all_.peer.link.stop();
-    all_.peer.sockets.close_link();
-    all_.peer.keepalive.stop();
-    all_.peer.receiver.stop();
-    all_.peer.handshake.stop();
-    all_.pair->commits.link_lost();
-    all_.pair->connecting.link_lost();
-    all_.pair->resizes.link_lost();
-    all_.pair->acks.link_lost();
-    all_.pair->commands.link_lost();
-    all_.peer.transfers.link_lost();
-    all_.peer.writes.link_lost();
-    all_.peer.each_volume([this](peer_volume& each) { all_.reads.peer_lost(each); });
-    all_.peer.lease.link_lost();
+    peer_of(all_).link.stop();
+    peer_of(all_).sockets.close_link();
+    peer_of(all_).keepalive.stop();
+    peer_of(all_).receiver.stop();
+    peer_of(all_).handshake.stop();
+    peer_of(all_).each_volume([](peer_volume& each) { notes(each).handshake_sent = false; });
+    pair_of(all_).commits.link_lost();
+    pair_of(all_).connecting.link_lost();
+    pair_of(all_).resizes.link_lost();
+    pair_of(all_).acks.link_lost();
+    pair_of(all_).commands.link_lost();
+    peer_of(all_).transfers.link_lost();
+    peer_of(all_).each_volume([](peer_volume& each) {
+        notes(each).left_unflushed |= each.peer.transfers.has_unflushed_writes(each.own);
+    });
+    peer_of(all_).writes.link_lost();
+    peer_of(all_).each_volume([this](peer_volume& each) { all_.reads.peer_lost(each); });
+    peer_of(all_).lease.link_lost();
     for (auto& [number, each] : all_.volumes) {
-        forget_peer_of(each->at_peer);
+        forget_peer_of(at_peer(*each));
     }
     // Frozen for want of the peer, the log is kept: it may come back and get it again. Suspended by
     // hand nothing waits for the peer: what it lacks is marked now, for the handshake to see.
     if (!all_.common.suspended_fencing && !all_.common.suspended_no_data) {
-        all_.peer.transfers.give_up_peer();
+        peer_of(all_).transfers.give_up_peer();
     }
     for (auto& [number, each] : all_.volumes) {
         if (each->disk != nullptr && each->state.disk >= disk::inconsistent) {
@@ -307,7 +311,7 @@ void state_changes::clean_up_link() {
 }
 
 void state_changes::drop_link(connection why, std::string_view reason) {
-    if (cleaning_up_ || all_.peer.common.connection <= connection::unconnected) {
+    if (cleaning_up_ || peer_of(all_).common.connection <= connection::unconnected) {
         return;
     }
     cleaning_up_ = true;
@@ -316,14 +320,14 @@ void state_changes::drop_link(connection why, std::string_view reason) {
     }
     const bool was_primary = all_.common.role == role::primary;
     // TearDown keeps its name: the end was agreed.
-    if (all_.peer.common.connection != connection::tear_down) {
+    if (peer_of(all_).common.connection != connection::tear_down) {
         set_connection(why);
     }
     clean_up_link();
-    const bool asks = was_primary && all_.pair->fencing.needs_answer();
+    const bool asks = was_primary && pair_of(all_).fencing.needs_answer();
     set_connection(connection::unconnected);
     if (asks) {
-        all_.pair->fencing.peer_lost();
+        pair_of(all_).fencing.peer_lost();
     }
     cleaning_up_ = false;
     start_connecting();
@@ -334,24 +338,24 @@ void state_changes::peer_left() {
 }
 
 void state_changes::disconnect_at_once(std::string_view reason, parting how) {
-    if (cleaning_up_ || all_.peer.common.connection == connection::standalone) {
+    if (cleaning_up_ || peer_of(all_).common.connection == connection::standalone) {
         return;
     }
     cleaning_up_ = true;
-    all_.peer.parted = how;
+    peer_of(all_).parted = how;
     if (!reason.empty()) {
         all_.log(log_level::error, fmt::format("giving up the connection: {}", reason));
     }
     const bool was_primary = all_.common.role == role::primary;
-    if (all_.peer.common.connection != connection::disconnecting) {
+    if (peer_of(all_).common.connection != connection::disconnecting) {
         set_connection(connection::disconnecting);
     }
     clean_up_link();
-    if (was_primary && all_.pair->fencing.needs_answer()) {
-        all_.pair->fencing.peer_lost();
+    if (was_primary && pair_of(all_).fencing.needs_answer()) {
+        pair_of(all_).fencing.peer_lost();
     }
     set_connection(connection::standalone);
-    all_.peer.has_net = false;
+    peer_of(all_).has_net = false;
     cleaning_up_ = false;
 }
 
@@ -359,7 +363,7 @@ static bool has_overdue_peer_write(const machinery& all, const volume& target) {
     const auto& requests = target.peer_requests;
     for (peer_request* each = requests.front(); each != nullptr; each = requests.after(*each)) {
         if (each->what == peer_request::kind::write) {
-            return all.now() >= each->begun + deciseconds(all.peer.net.timeout_ds);
+            return all.now() >= each->begun + deciseconds(peer_of(all).net.timeout_ds);
         }
     }
     return false;
@@ -374,9 +378,9 @@ static void open_link_when_disks_answer(machinery& all) {
                     "when it has, or after drbdadm detach --force");
             peer_writes::when_written(*each, [&all] {
                 all.defer([&all] {
-                    if (all.peer.common.connection == connection::wf_connection &&
-                        !all.peer.link.up) {
-                        all.peer.sockets.close_link(); // a connect may have come in between
+                    if (peer_of(all).common.connection == connection::wf_connection &&
+                        !peer_of(all).link.up) {
+                        peer_of(all).sockets.close_link(); // a connect may have come in between
                         open_link_when_disks_answer(all);
                     }
                 });
@@ -384,11 +388,11 @@ static void open_link_when_disks_answer(machinery& all) {
             return;
         }
     }
-    all.peer.sockets.open_link(all.peer.net);
+    peer_of(all).sockets.open_link(peer_of(all).net);
 }
 
 void state_changes::start_connecting() {
-    if (all_.peer.common.connection == connection::unconnected) {
+    if (peer_of(all_).common.connection == connection::unconnected) {
         set_connection(connection::wf_connection);
         open_link_when_disks_answer(all_);
     }

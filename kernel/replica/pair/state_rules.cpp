@@ -1,5 +1,5 @@
 #include "kernel/replica/pair/control.hpp"
-#include "kernel/replica/pair/plane.hpp"
+#include "kernel/replica/pair/rules.hpp"
 
 namespace lockstep::replica::pair {
 
@@ -8,17 +8,17 @@ namespace {
 struct pair_states final : state_rules {
     state::verdict change(volume& target, const state::state_change& wanted,
                           state::change_kind kind) const override {
-        return target.owner->pair->states.change(target, wanted, kind);
+        return pair_of(*target.owner).states.change(target, wanted, kind);
     }
 
     state::verdict change(peer_volume& there, const state::state_change& wanted,
                           state::change_kind kind) const override {
-        return there.peer.all.pair->states.change(there, wanted, kind);
+        return pair_of(there.peer.all).states.change(there, wanted, kind);
     }
 
     state::verdict change_all(machinery& all, const state::state_change& wanted,
                               state::change_kind kind) const override {
-        return all.pair->states.change_all(wanted, kind);
+        return pair_of(all).states.change_all(wanted, kind);
     }
 };
 

@@ -1,18 +1,24 @@
 #include "kernel/replica/pair/control.hpp"
-#include "kernel/replica/pair/plane.hpp"
+#include "kernel/replica/pair/rules.hpp"
 
 namespace lockstep::replica::pair {
 
 namespace {
 
 struct pair_syncs final : sync_rules {
+    // The options belong to the volume, and the peer may change them.
+    const options::disk_options& options_for(const peer_volume& there) const override {
+        return there.own.options;
+    }
+
     void start_source(peer_volume& there) const override {
-        there.peer.all.pair->resyncs.start_source(there);
+        pair_of(there.peer.all).resyncs.start_source(there);
     }
 
     void start_verify(peer_volume& there, const on_outcome& done) const override {
-        there.peer.all.pair->commands.change_volume(
-            there.own, state::state_change{}.with(state::connection::verify_s), done);
+        pair_of(there.peer.all)
+            .commands.change_volume(there.own,
+                                    state::state_change{}.with(state::connection::verify_s), done);
     }
 
     bool may_request(const peer_volume&, std::uint64_t, std::uint64_t) const override {
@@ -21,27 +27,28 @@ struct pair_syncs final : sync_rules {
 
     // The target has stored the generation of this resync, and has sent its last report of the old
     // data. If it now reports a good disk, the resync has ended.
-    void block_requested(peer_volume& there) const override {
-        there.pair->lacks_completed = false;
-        there.pair->run.was_asked = true;
-        there.pair->is_behind &= !is_sync_source(there.state.connection);
+    bool accept_request(peer_volume& there) const override {
+        notes(there).lacks_completed = false;
+        run_notes(there).was_asked = true;
+        notes(there).is_behind &= !is_sync_source(there.state.connection);
+        return true;
     }
 
     void write_settled(peer_volume& there) const override {
-        there.peer.all.pair->resyncs.finish_if_settled(there);
+        pair_of(there.peer.all).resyncs.finish_if_settled(there);
     }
 
     void all_copied(peer_volume& there) const override {
-        there.peer.all.pair->resyncs.all_copied(there);
+        pair_of(there.peer.all).resyncs.all_copied(there);
     }
 
     void run_abandoned(peer_volume& there) const override {
-        there.peer.all.pair->resyncs.hold_requests(there, false);
-        there.pair->early_sync_uuid.reset();
+        pair_of(there.peer.all).resyncs.hold_requests(there, false);
+        notes(there).early_sync_uuid.reset();
     }
+};
 
-    void run_reset(peer_volume& there) const override { there.pair->run = {}; }
-
+struct pair_scrubs final : scrub_rules {
     void difference_found(peer_volume& there) const override {
         local_disk& own = *there.own.disk;
         if (!own.super.has(format::md_flag::has_differences)) {
@@ -56,22 +63,27 @@ struct pair_syncs final : sync_rules {
         return there.connected() && there.state.peer_disk == state::disk::up_to_date;
     }
 
-    bool may_lead_scrub(const peer_volume& there) const override {
+    bool may_lead(const peer_volume& there) const override {
         return there.peer.all.common.role != state::role::primary && scrub::is_in_sync(there);
     }
 
-    std::optional<scrub::participants> own_part_in_scrub(const volume& target) const override {
-        return scrub::participants{.has_own_disk = target.has_disk(state::disk::up_to_date)};
+    std::optional<scrub::participants> candidates(const volume& target) const override {
+        return scrub::participants{
+            .has_own_disk = target.has_disk(state::disk::up_to_date),
+            .peers = scrub::is_in_sync(at_peer(target)) ? scrub::bit_of(only_peer) : 0};
     }
 
-    bool takes_part_in_scrub(const peer_volume& there) const override {
-        return scrub::is_in_sync(there);
+    peer_volume* find_peer(const volume& target, std::uint32_t) const override {
+        return &at_peer(target);
     }
-
-    bool repairs_by_scrub() const override { return true; }
 };
 
 } // namespace
+
+const scrub_rules& rules_for_scrubs() {
+    static const pair_scrubs rules;
+    return rules;
+}
 
 const sync_rules& rules_for_syncs() {
     static const pair_syncs rules;

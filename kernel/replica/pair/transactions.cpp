@@ -72,7 +72,8 @@ void pair_transactions::link_lost() {
 void pair_transactions::prepare(volume_number about, const state::state_change& wanted,
                                 on_vote heard) {
     const state::state_change asked = state::to_drbd_9(wanted);
-    const bool is_primary = state::apply(all_.common_state(), wanted).role == state::role::primary;
+    const bool is_primary =
+        state::apply(pair_of(all_).common_state(), wanted).role == state::role::primary;
     own_transaction made;
     made.about = about;
     made.request.flags = wire::twopc_flag::has_reachable;

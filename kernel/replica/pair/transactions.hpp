@@ -8,9 +8,9 @@
 #include <optional>
 #include <vector>
 
-#include "kernel/replica/peer/two_phase_commit.hpp"
-#include "kernel/replica/ports.hpp"
-#include "kernel/replica/timers.hpp"
+#include "kernel/replica/api/ports.hpp"
+#include "kernel/replica/api/timers.hpp"
+#include "kernel/replica/core/peer/two_phase_commit.hpp"
 #include "kernel/state/transition.hpp"
 #include "kernel/wire/payloads.hpp"
 

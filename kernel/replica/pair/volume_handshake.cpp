@@ -36,7 +36,7 @@ void volume_handshake::let_waiting_go() {
 void volume_handshake::enter_parameters(const std::function<void()>& before_volumes) {
     peer_.handshake.enter(handshake_phase::parameters);
     peer_.link.resume_receiving();
-    const auto verdict = all_.pair->states.change_all(
+    const auto verdict = pair_of(all_).states.change_all(
         state::state_change{}.with(state::connection::wf_report_params), state::change_kind::hard);
     if (verdict < state::verdict::success) {
         peer_.drop_link(state::connection::network_failure, state::text(verdict));
@@ -59,10 +59,10 @@ void volume_handshake::enter_parameters(const std::function<void()>& before_volu
         // DRBD does not tell of a restart. Under protocol B that could cost flushed writes.
         const bool may_hide_restart =
             peer_.net.protocol == options::protocol::b && !peer_.handshake.peer_is_lockstep();
-        each.pair->lost_writes |=
-            each.pair->left_unflushed && (peer_was_restarted(each) || may_hide_restart);
+        notes(each).lost_writes |=
+            notes(each).left_unflushed && (peer_was_restarted(each) || may_hide_restart);
         if (needs_generation_for_marks(each)) {
-            all_.pair->generations.make_new(each.own);
+            pair_of(all_).generations.make_new(each.own);
         }
         send_volume(each);
     });
@@ -73,32 +73,32 @@ void volume_handshake::enter_parameters(const std::function<void()>& before_volu
 bool volume_handshake::needs_generation_for_marks(const peer_volume& target) const {
     const volume& own = target.own;
     const bool keeps_writes = all_.common.suspended_fencing || all_.common.suspended_no_data;
-    return !peer_.handshake.peer_is_lockstep() && own.pair->new_generation_due && !keeps_writes &&
+    return !peer_.handshake.peer_is_lockstep() && notes(own).new_generation_due && !keeps_writes &&
            own.has_disk(state::disk::up_to_date) &&
-           (own.disk->bits.weight() > 0 || all_.pair->sizes.may_grow(target));
+           (own.disk->bits.weight() > 0 || pair_of(all_).sizes.may_grow(target));
 }
 
 void volume_handshake::send_volume(peer_volume& target) {
     target.sequence = 0;
     target.peer_sequence = 0;
     peer_.handshake.send_sync_settings(target);
-    all_.pair->sizes.send(target, target.own.size_sectors, 0);
+    pair_of(all_).sizes.send(target, target.own.size_sectors, 0);
     // Blocks that are marked because the device grows now are to be in our UUIDS.
-    target.pair->handshake_due = all_.pair->sizes.may_grow(target) && !target.pair->sizes;
-    target.pair->hears_first = peer_.is_numbered() ? all_.pair->connecting.is_open() &&
-                                                         !all_.pair->connecting.is_initiator()
-                                                   : peer_.link.rules.peer_is_drbd_9;
+    notes(target).handshake_due = pair_of(all_).sizes.may_grow(target) && !notes(target).sizes;
+    notes(target).hears_first = peer_.is_numbered() ? pair_of(all_).connecting.is_open() &&
+                                                          !pair_of(all_).connecting.is_initiator()
+                                                    : peer_.link.rules.peer_is_drbd_9;
     if (may_catch_up(target)) {
         store_before_generation(target);
     }
-    if (!target.pair->handshake_due) {
+    if (!notes(target).handshake_due) {
         send_generation(target);
     }
 }
 
 // Our UUIDS follow the peer's SIZES, which are read when the superblock is stored.
 void volume_handshake::store_before_generation(peer_volume& target) {
-    target.pair->handshake_due = true;
+    notes(target).handshake_due = true;
     peer_.handshake.read_on_when_stored(target);
 }
 
@@ -112,13 +112,13 @@ void volume_handshake::peer_has(peer_volume& target) {
     const bool was_missing =
         target.presence == peer_presence::missing || target.presence == peer_presence::silent;
     target.presence = peer_presence::there;
-    if (was_missing && target.pair->handshake_sent &&
+    if (was_missing && notes(target).handshake_sent &&
         target.state.connection == state::connection::wf_report_params) {
         target.sequence = 0;
         target.peer_sequence = 0;
         peer_.handshake.send_sync_settings(target);
-        all_.pair->sizes.send(target, target.own.size_sectors, 0);
-        all_.pair->states.send_uuids(target);
+        pair_of(all_).sizes.send(target, target.own.size_sectors, 0);
+        pair_of(all_).states.send_uuids(target);
     }
 }
 
@@ -127,13 +127,13 @@ void volume_handshake::peer_has(peer_volume& target) {
 void volume_handshake::peer_removes(peer_volume& target) {
     all_.log(log_level::info, target, "the peer has removed its volume");
     target.presence = peer_presence::missing;
-    target.pair->handshake_due = target.pair->hears_first = false;
-    target.pair->handshake_sent = true;
-    all_.pair->states.change(target,
-                             state::state_change{}.with(state::connection::wf_report_params),
-                             state::change_kind::hard);
-    all_.defer([this] { all_.pair->states.peer_lacks_volumes(); });
-    all_.pair->states.forget_peer_of(target);
+    notes(target).handshake_due = notes(target).hears_first = false;
+    notes(target).handshake_sent = true;
+    pair_of(all_).states.change(target,
+                                state::state_change{}.with(state::connection::wf_report_params),
+                                state::change_kind::hard);
+    all_.defer([this] { pair_of(all_).states.peer_lacks_volumes(); });
+    pair_of(all_).states.forget_peer_of(target);
     all_.reads.peer_lost(target);
     peer_.transfers.give_up_peer_of(target.own);
     if (target.own.disk != nullptr && target.own.state.disk >= state::disk::inconsistent) {
@@ -155,21 +155,21 @@ void volume_handshake::note_missing(const state::volume_state& reported) {
         }
     });
     if (some_missing) {
-        all_.defer([this] { all_.pair->states.peer_lacks_volumes(); });
+        all_.defer([this] { pair_of(all_).states.peer_lacks_volumes(); });
     }
 }
 
 void volume_handshake::send_generation(peer_volume& target) {
-    target.pair->handshake_due = false;
-    if (target.pair->hears_first) {
+    notes(target).handshake_due = false;
+    if (notes(target).hears_first) {
         return;
     }
     if (peer_.is_numbered() && !target.own.has_disk()) {
-        all_.pair->reports.send_presented(target);
+        pair_of(all_).reports.send_presented(target);
     }
-    all_.pair->states.send_uuids(target);
-    target.pair->handshake_sent = true;
-    all_.pair->states.send_state(target);
+    pair_of(all_).states.send_uuids(target);
+    notes(target).handshake_sent = true;
+    pair_of(all_).states.send_state(target);
     // The peer's UUIDS may be here already. If we refused them and closed before ours had left, the
     // peer would never learn of the split brain.
     if (!peer_.is_numbered() &&
@@ -185,19 +185,19 @@ bool volume_handshake::tells_of_unbroken_sync(const peer_volume& target) const {
 
 bool volume_handshake::tells_of_staying(const peer_volume& target) const {
     return (peer_.handshake.peer_rules() & rule_stayed_disk) != 0 &&
-           all_.pair->continuity.has_all(target.own);
+           pair_of(all_).continuity.has_all(target.own);
 }
 
 bool volume_handshake::state_sent() const {
     return peer_.any_volume([](const peer_volume& each) {
-        return each.pair->handshake_sent && each.may_be_answered() &&
+        return notes(each).handshake_sent && each.may_be_answered() &&
                each.state.connection == state::connection::wf_report_params;
     });
 }
 
 bool volume_handshake::comparing() const {
     return state_sent() || peer_.any_volume([](const peer_volume& each) {
-        return (each.pair->handshake_due || each.pair->hears_first) && each.may_be_answered() &&
+        return (notes(each).handshake_due || notes(each).hears_first) && each.may_be_answered() &&
                each.state.connection == state::connection::wf_report_params;
     });
 }

@@ -5,8 +5,8 @@
 #include <functional>
 #include <vector>
 
-#include "kernel/replica/timers.hpp"
-#include "kernel/replica/vote.hpp"
+#include "kernel/replica/api/timers.hpp"
+#include "kernel/replica/core/peer/vote.hpp"
 #include "kernel/state/handshake.hpp"
 #include "kernel/state/numbered_handshake.hpp"
 #include "kernel/state/peer_state.hpp"

@@ -4,7 +4,7 @@
 
 #include "kernel/replica/pair/completion.hpp"
 #include "kernel/replica/pair/control.hpp"
-#include "kernel/replica/pair/plane.hpp"
+#include "kernel/replica/pair/rules.hpp"
 
 namespace lockstep::replica::pair {
 
@@ -33,36 +33,50 @@ void tell_what_was_refused(const app_request& write, peer& other) {
 void check_congestion(peer_volume& target) {
     machinery& all = *target.own.owner;
     // Without good data of our own, on a disk that stays, there is nothing to be ahead with.
-    if (all.peer.net.on_congestion == options::on_congestion::block ||
-        !all.peer.link.rules.has_ahead_behind() ||
+    if (peer_of(all).net.on_congestion == options::on_congestion::block ||
+        !peer_of(all).link.rules.has_ahead_behind() ||
         target.state.connection != connection::connected || !target.own.counts_here()) {
         return;
     }
-    const std::string why = threshold_reached(target, all.peer.net);
+    const std::string why = threshold_reached(target, peer_of(all).net);
     if (why.empty()) {
         return;
     }
-    if (all.peer.net.on_congestion == options::on_congestion::disconnect) {
-        all.peer.disconnect_at_once("congestion: " + why);
+    if (peer_of(all).net.on_congestion == options::on_congestion::disconnect) {
+        peer_of(all).disconnect_at_once("congestion: " + why);
         return;
     }
     all.log(log_level::info, target, "congestion: " + why);
-    all.pair->states.change(target, state::state_change{}.with(connection::ahead),
-                            state::change_kind::hard);
+    pair_of(all).states.change(target, state::state_change{}.with(connection::ahead),
+                               state::change_kind::hard);
     if (target.state.connection == connection::ahead) {
         // Before the first OUT_OF_SYNC, which the peer expects only when it is Behind.
-        all.pair->states.send_state(target);
+        pair_of(all).states.send_state(target);
         target.resync_timer.arm(all.now() + ahead_time);
     }
 }
 
+bool is_for_diskless_primary(const peer_volume& target) {
+    return target.own.disk != nullptr && target.state.peer_role == state::role::primary &&
+           target.state.peer_disk < disk::inconsistent;
+}
+
+// This node records for the Primary what its disk will lack.
+void mark_for_diskless_primary(peer_request& write) {
+    write.target->own.disk->bits.set(write.sector, write.sectors());
+    write.flags &= ~wire::data_flag::may_set_in_sync;
+    write.mark = std::max(write.mark, peer_request::own_mark::in_memory);
+}
+
 struct pair_writes final : write_rules {
-    bool fails_all(const volume& target) const override { return target.owner->pair->fails_all(); }
+    bool fails_all(const volume& target) const override {
+        return pair_of(*target.owner).fails_all();
+    }
 
     bool takes_requests(const volume& target) const override {
-        switch (target.at_peer.state.connection) {
+        switch (at_peer(target).state.connection) {
         case connection::wf_report_params:
-            if (!target.at_peer.lacks_it()) {
+            if (!at_peer(target).lacks_it()) {
                 return false;
             }
             break;
@@ -72,7 +86,7 @@ struct pair_writes final : write_rules {
         case connection::wf_sync_uuid:
             return false;
         case connection::wf_bitmap_s:
-            if (target.owner->peer.link.rules.version < 96) {
+            if (peer_of(*target.owner).link.rules.version < 96) {
                 return false;
             }
             break;
@@ -86,19 +100,19 @@ struct pair_writes final : write_rules {
     // The other Primary continues without a disk that is about to be detached. Our reads must not
     // miss its writes.
     bool takes_new_requests(const volume& target) const override {
-        return !target.owner->pair->commands.asks_to_detach(target) && takes_requests(target);
+        return !pair_of(*target.owner).commands.asks_to_detach(target) && takes_requests(target);
     }
 
     // If the other Primary has also begun a resize, each would wait for the other to read on.
     bool awaits_size(const volume& target) const override {
-        return target.at_peer.pair->size_asked &&
-               target.at_peer.state.peer_role == state::role::primary;
+        return notes(at_peer(target)).size_asked &&
+               at_peer(target).state.peer_role == state::role::primary;
     }
 
     bool is_halted(const volume& target) const override { return target.state.suspended(); }
 
     std::uint32_t part_bytes_max(const volume& target, io_request::operation op) const override {
-        const peer& other = target.owner->peer;
+        const peer& other = peer_of(*target.owner);
         const bool has_data = op == io_request::operation::read ||
                               op == io_request::operation::write ||
                               (op == io_request::operation::write_zeroes && other.link.up &&
@@ -113,23 +127,21 @@ struct pair_writes final : write_rules {
         return other.has_net ? std::min(max_io_bytes, other.link.last_data_bytes) : max_io_bytes;
     }
 
-    bool own_disk_counts(const volume& target) const override { return target.counts_here(); }
-
     void start_flush(app_request& flush) const override {
         machinery& all = *flush.target->owner;
         volume& target = *flush.target;
-        if (target.failing_handler || target.at_peer.probe.holds_up(target.at_peer)) {
+        if (target.failing_handler || notes(at_peer(target)).probe.holds_up(at_peer(target))) {
             target.waiting_data.push_back(flush); // the peer does not know yet that it alone counts
             return;
         }
-        if (!sends_data(target.at_peer.state) && !target.has_disk(disk::up_to_date)) {
+        if (!sends_data(at_peer(target).state) && !target.has_disk(disk::up_to_date)) {
             // What was acknowledged before may be gone with the peer, so nothing is durable.
             target.waiting_data.push_back(flush);
             all.writes.fail_waiting(target, EIO);
             return;
         }
         flush.started = true;
-        if (std::exchange(target.pair->writes_lost, false)) {
+        if (std::exchange(target.has_lost_writes, false)) {
             all.writes.complete(flush, EIO);
             all.writes.retire(flush);
             return;
@@ -139,20 +151,20 @@ struct pair_writes final : write_rules {
         // is all that counts, whatever the protocol.
         const bool has_disk = target.has_disk();
         // Alone it promises something once our generation says that we went on alone.
-        flush.at[only_peer].lacks_it = !all.peer.link.up || !sends_data(target.at_peer.state);
-        const bool ask_peer = sends_data(target.at_peer.state) && all.peer.link.up &&
-                              all.peer.sent.needs_peer_flush(target);
+        flush.at[only_peer].lacks_it = !peer_of(all).link.up || !sends_data(at_peer(target).state);
+        const bool ask_peer = sends_data(at_peer(target).state) && peer_of(all).link.up &&
+                              peer_of(all).sent.needs_peer_flush(target);
         // Either can end at once; the count keeps the request alive until both were begun.
         flush.local = has_disk ? local_part::pending : local_part::none;
         flush.at[only_peer].net = net_part::none;
         if (ask_peer) {
-            all.peer.transfers.send_empty_writes();
+            peer_of(all).transfers.send_empty_writes();
         }
-        if (ask_peer && all.peer.transfers.wait_for_all(flush)) {
+        if (ask_peer && peer_of(all).transfers.wait_for_all(flush)) {
             flush.at[only_peer].net = net_part::sent;
             all.hurry_peers();
         } else {
-            all.peer.transfers.close_current();
+            peer_of(all).transfers.close_current();
         }
         if (has_disk) {
             all.writes.submit_local(flush);
@@ -165,7 +177,7 @@ struct pair_writes final : write_rules {
         volume& target = *write.target;
         machinery& all = *target.owner;
         if (target.failing_handler ||
-            (write.fua && target.at_peer.probe.holds_up(target.at_peer))) {
+            (write.fua && notes(at_peer(target)).probe.holds_up(at_peer(target)))) {
             all.writes.hold(
                 write); // the peer does not know yet that it has to note what our disk lacks
             return;
@@ -175,19 +187,19 @@ struct pair_writes final : write_rules {
             all.writes.hold(write); // the promotion is being stored
             return;
         }
-        if (!local && all.pair->commands.asks_to_part()) {
+        if (!local && pair_of(all).commands.asks_to_part()) {
             all.writes.hold(write); // a peer that has agreed hears no more that it has to note what
                                     // our disk lacks
             return;
         }
-        if (all.peer.link.up && sends_data(target.at_peer.state)) {
-            check_congestion(target.at_peer);
+        if (peer_of(all).link.up && sends_data(at_peer(target).state)) {
+            check_congestion(at_peer(target));
         }
-        const bool reaches_peer = all.peer.sent.peer_gets_writes(target);
-        const bool remote = reaches_peer && all.peer.sent.fits_link(write);
+        const bool reaches_peer = peer_of(all).sent.peer_gets_writes(target);
+        const bool remote = reaches_peer && peer_of(all).sent.fits_link(write);
         // What only a disk that is not UpToDate has would be lost in the next resync.
         const bool kept = (local && target.state.disk == disk::up_to_date) ||
-                          (remote && target.at_peer.state.peer_disk == disk::up_to_date);
+                          (remote && at_peer(target).state.peer_disk == disk::up_to_date);
         if (!kept && reaches_peer && !remote) {
             all.writes.complete(write, EIO);
             all.writes.retire(write);
@@ -198,18 +210,18 @@ struct pair_writes final : write_rules {
             all.writes.fail_waiting(target, EIO);
             return;
         }
-        if (all.peer.conflicts.writes_over(write)) {
+        if (peer_of(all).conflicts.writes_over(write)) {
             // The other Primary's write came while ours waited: it goes first.
             target.in_flight.erase(write.interval);
             target.waiting_overlap.push_front(write);
             return;
         }
-        if (remote && !all.peer.transfers.make_room()) {
+        if (remote && !peer_of(all).transfers.make_room()) {
             all.writes.hold(write);
             return;
         }
         if (reaches_peer && !remote) {
-            all.peer.sent.connect_again(sent_writes::does_not_fit);
+            peer_of(all).sent.connect_again(sent_writes::does_not_fit);
         }
         write.started = true;
         write.on_disk_only = false;
@@ -219,20 +231,13 @@ struct pair_writes final : write_rules {
             write.disk_is_gone = false;
         }
         if (remote) {
-            all.peer.sent.send(write);
+            pair_of(all).send(write);
         } else {
-            all.peer.sent.mark_out_of_sync(write);
-            all.peer.sent.tell_out_of_sync(write);
+            peer_of(all).sent.mark_out_of_sync(write);
+            peer_of(all).sent.tell_out_of_sync(write);
         }
         if (local) {
             all.writes.submit_local(write);
-        }
-    }
-
-    void before_send(app_request& write, peer& to) const override {
-        to.all.pair->acks.count(write);
-        if (to.link.up) {
-            to.all.writes.assign_block_id(write);
         }
     }
 
@@ -245,72 +250,71 @@ struct pair_writes final : write_rules {
     bool keeps_data(const app_request& write) const override {
         return write.at[only_peer].of != nullptr && write.is_write() &&
                write.at[only_peer].net != net_part::failed && !write.target->counts_here() &&
-               !write.target->owner->peer.net.allow_two_primaries;
+               !peer_of(*write.target->owner).net.allow_two_primaries;
     }
 
     void peer_missed_write(peer_volume& there) const override {
         if (is_sync_source(there.state.connection)) {
-            there.peer.all.pair->generations.note_broken_sync(
-                there.own); // the target may have finished
+            pair_of(there.peer.all)
+                .generations.note_broken_sync(there.own); // the target may have finished
         }
     }
 
-    void peer_refused(const app_request& write, peer_volume& there,
-                      bool is_first_answer) const override {
-        tell_what_was_refused(write, there.peer);
-        if (is_first_answer) {
-            there.peer.all.pair->fencing.write_refused(there.own);
+    void peer_answered(const app_request& write, peer_volume& there,
+                       write_answer answer) const override {
+        if (answer != write_answer::acknowledged) {
+            tell_what_was_refused(write, there.peer);
+        } else if (write.local == local_part::none) {
+            // The acknowledgement shows that the peer has stored its new generation.
+            notes(there.own).presented_before = 0;
+        }
+        if (answer == write_answer::refused) {
+            pair_of(there.peer.all).fencing.write_refused(there.own);
         }
     }
-
-    // The acknowledgement shows that the peer has stored its new generation.
-    void written_without_own_disk(volume& target) const override {
-        target.pair->presented_before = 0;
-    }
-
-    void covered_by_barrier(const app_request& write, peer& by) const override {
-        by.all.pair->acks.note_stable(write);
-    }
-
-    void epoch_acknowledged(peer& by) const override { by.all.pair->acks.send_noted(); }
 
     void confirmed_stable(const app_request& youngest, peer& by) const override {
-        by.all.pair->acks.note_stable(youngest);
-        by.all.pair->acks.send_noted();
+        pair_of(by.all).acks.note_stable(youngest);
+        pair_of(by.all).acks.send_noted();
     }
 
-    void left_unflushed(peer_volume& there) const override { there.pair->left_unflushed = true; }
-
-    void completed_write_lost(volume& target) const override { target.pair->writes_lost = true; }
-
-    void flush_reports_loss(volume& target) const override { target.pair->writes_lost = false; }
-
-    void note_cached_writes(peer_volume& there) const override { there.pair->may_cache = true; }
-
-    bool take_cached_writes(peer_volume& there) const override {
-        return std::exchange(there.pair->may_cache, false);
+    bool accept(peer_request& write) const override {
+        const peer_volume& there = *write.target;
+        notes(there.own).generation_is_idle = false;
+        // A peer that has left may lose its disk before that says what we got, and we would not
+        // hear of it. The mark is set at the arrival: the write may wait here until the Primary has
+        // a disk again, and what that disk lacks is compared before.
+        if ((there.own.disk != nullptr && there.state.connection == connection::tear_down) ||
+            is_for_diskless_primary(there)) {
+            mark_for_diskless_primary(write);
+        }
+        return true;
     }
 
-    bool generation_covers(const peer_request& write) const override {
-        return write.arrival <= write.target->own.pair->generation_covers;
+    write_protection protection_of(peer_request& write) const override {
+        const volume& target = write.target->own;
+        if (!is_for_diskless_primary(*write.target)) {
+            return write_protection::own_mark; // the Primary may have got its disk back meanwhile
+        }
+        if (write.size != 0) {
+            mark_for_diskless_primary(write);
+        }
+        // The store of a new generation waits for this write, so the write must not wait for it.
+        if (write.arrival <= notes(target).generation_covers) {
+            return write_protection::own_mark;
+        }
+        // After a crash nobody would ask the log, or know of the generation.
+        return !target.disk->says_primary() || notes(target).generation_stores > 0
+                   ? write_protection::not_ready
+                   : write_protection::activity_log;
     }
-
-    bool accept(peer_request&) const override { return true; }
 
     // A Primary without fencing may complete the write before it announces a new generation.
     void peer_write_failed(peer_volume& there) const override {
-        there.own.pair->peer_is_ahead |=
+        notes(there.own).peer_is_ahead |=
             there.own.state.role != state::role::primary &&
             there.state.peer_disk == disk::up_to_date &&
             there.own.options.fencing != options::fencing::resource_and_stonith;
-    }
-
-    void used_by_peer(volume& target) const override { target.pair->generation_is_idle = false; }
-
-    void peer_wrote_alone(peer_volume& there) const override {
-        if (there.peer.is_numbered()) {
-            there.peer.all.pair->reports.were_left_out(there);
-        }
     }
 };
 

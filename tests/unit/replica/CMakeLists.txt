@@ -10,7 +10,7 @@ lockstep_test(replica_digests SOURCES digests_test.cpp DEPENDS kernel/replica ke
 foreach(mechanism IN ITEMS peer/keepalive peer/read_lease peer/transfer_log)
   get_filename_component(name ${mechanism} NAME)
   lockstep_test(replica_${name} DEPENDS kernel/replica
-    SOURCES ${name}_test.cpp ${CMAKE_SOURCE_DIR}/kernel/replica/${mechanism}.cpp)
+    SOURCES ${name}_test.cpp ${CMAKE_SOURCE_DIR}/kernel/replica/core/${mechanism}.cpp)
   target_link_options(replica_${name} PRIVATE LINKER:--allow-multiple-definition)
 endforeach()
 target_sources(replica_read_lease PRIVATE ${CMAKE_SOURCE_DIR}/kernel/replica/pair/leased_reads.cpp)

@@ -1,6 +1,6 @@
 // The activity log against a naive model, and its transactions against the replay that runs after
 // a crash: at every moment the disk must name every extent that has a write in flight.
-#include "kernel/replica/disk/activity_log.hpp"
+#include "kernel/replica/core/disk/activity_log.hpp"
 
 #include <algorithm>
 #include <array>

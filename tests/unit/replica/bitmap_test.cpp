@@ -1,5 +1,5 @@
 // The bitmap against the simplest thing that could be right: a vector of bools.
-#include "kernel/replica/disk/bitmap.hpp"
+#include "kernel/replica/core/disk/bitmap.hpp"
 
 #include <algorithm>
 #include <array>

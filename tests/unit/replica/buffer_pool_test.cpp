@@ -1,5 +1,5 @@
 // Buffers from a fixed arena: whole, disjoint, aligned, and all there again in the end.
-#include "kernel/replica/buffer_pool.hpp"
+#include "kernel/replica/containers/buffer_pool.hpp"
 
 #include <algorithm>
 #include <cstdlib>

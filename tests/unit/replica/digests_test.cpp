@@ -4,7 +4,7 @@
 #include <string>
 
 #include "kernel/options/digests.hpp"
-#include "kernel/replica/digests.hpp"
+#include "kernel/replica/core/integrity/digests.hpp"
 #include "unit/cmocka.hpp"
 
 namespace {

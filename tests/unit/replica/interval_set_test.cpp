@@ -1,5 +1,5 @@
 // The interval set against a plain list that is searched from end to end.
-#include "kernel/replica/interval_set.hpp"
+#include "kernel/replica/containers/interval_set.hpp"
 
 #include <algorithm>
 #include <chrono>

@@ -30,12 +30,12 @@ namespace {
 struct watching : lone_mechanism {
     explicit watching(std::uint32_t ping_int_s) {
         neighbours = {};
-        all.peer.net.ping_int_s = ping_int_s;
-        all.peer.net.ping_timeout_ds = 5;
-        all.peer.net.timeout_ds = 60;
-        all.peer.net.ko_count = 3;
-        all.peer.link.last_received = {world.time, world.time};
-        all.peer.keepalive.start();
+        peer.net.ping_int_s = ping_int_s;
+        peer.net.ping_timeout_ds = 5;
+        peer.net.timeout_ds = 60;
+        peer.net.ko_count = 3;
+        peer.link.last_received = {world.time, world.time};
+        peer.keepalive.start();
     }
 };
 
@@ -51,7 +51,7 @@ void a_silent_peer_is_lost_after_ping_int_and_ping_timeout(void**) {
 void who_sends_data_in_place_of_an_answer_is_asked_again(void**) {
     watching it(10);
     it.pass(milliseconds(10'200));
-    it.all.peer.link.last_received[0] = it.world.time;
+    it.peer.link.last_received[0] = it.world.time;
     it.pass(milliseconds(400));
     assert_int_equal(neighbours.pings, 2);
     assert_false(neighbours.dropped.has_value());
@@ -77,8 +77,8 @@ void an_unanswered_write_is_waited_for_ko_count_times(void**) {
     for (unsigned pings = 1; pings <= 2; ++pings) {
         it.pass(seconds(6));
         assert_int_equal(neighbours.pings, pings);
-        it.all.peer.link.last_received[1] = it.world.time;
-        it.all.peer.keepalive.ping_answered();
+        it.peer.link.last_received[1] = it.world.time;
+        it.peer.keepalive.ping_answered();
     }
     it.pass(seconds(6) - 1);
     assert_false(neighbours.dropped.has_value());
@@ -89,11 +89,11 @@ void an_unanswered_write_is_waited_for_ko_count_times(void**) {
 void the_answer_to_an_earlier_ping_does_not_count(void**) {
     watching it(10);
     bool answered = false;
-    it.all.peer.keepalive.ask();
-    it.all.peer.keepalive.ping([&](bool good) { answered = good; });
-    it.all.peer.keepalive.ping_answered();
+    it.peer.keepalive.ask();
+    it.peer.keepalive.ping([&](bool good) { answered = good; });
+    it.peer.keepalive.ping_answered();
     assert_false(answered);
-    it.all.peer.keepalive.ping_answered();
+    it.peer.keepalive.ping_answered();
     assert_true(answered);
 }
 

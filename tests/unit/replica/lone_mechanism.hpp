@@ -10,7 +10,7 @@
 // stays.
 #pragma once
 
-#include "kernel/replica/machinery.hpp"
+#include "kernel/replica/assembly.hpp"
 
 namespace lockstep::replica {
 
@@ -53,9 +53,9 @@ struct lone_mechanism {
     static constexpr std::uint32_t read_lease_ms = 800;
 
     lone_mechanism() {
-        all.peer.link.up = true;
-        all.peer.link.rules.version = wire::version_max;
-        all.peer.common.connection = state::connection::wf_report_params;
+        peer.link.up = true;
+        peer.link.rules.version = wire::version_max;
+        peer.common.connection = state::connection::wf_report_params;
     }
 
     // Each timer runs at its own instant.
@@ -71,7 +71,8 @@ struct lone_mechanism {
     alignas(buffer_pool::smallest) std::array<std::byte, buffer_pool::smallest> arena{};
     buffer_pool buffers{arena};
     empty_world world;
-    machinery all{"r0", world, {buffers, 8, 8}, {}, read_lease_ms};
+    assembly all{"r0", world, {buffers, 8, 8}, {}, read_lease_ms};
+    replica::peer& peer = *all.peers.front();
 };
 
 } // namespace lockstep::replica

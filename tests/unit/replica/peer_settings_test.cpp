@@ -1,5 +1,5 @@
 // What a person reads when the peer's net options differ, and what is taken over from it.
-#include "kernel/replica/peer/peer_settings.hpp"
+#include "kernel/replica/core/peer/peer_settings.hpp"
 
 #include <string>
 

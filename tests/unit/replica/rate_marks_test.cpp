@@ -1,5 +1,5 @@
 // The numbers of /proc/drbd while a resync runs.
-#include "kernel/replica/peer/rate_marks.hpp"
+#include "kernel/replica/core/peer/rate_marks.hpp"
 
 #include "unit/cmocka.hpp"
 

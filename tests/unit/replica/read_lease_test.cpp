@@ -36,8 +36,8 @@ struct leased : lone_mechanism {
         lease.answered(1);
     }
 
-    read_lease& lease = all.peer.lease;
-    leased_reads& reads = all.pair->reads;
+    read_lease& lease = peer.lease;
+    leased_reads& reads = all.pair()->reads;
 };
 
 void a_lease_lasts_seven_eighths_from_the_question(void**) {

@@ -1,6 +1,6 @@
 // The resync pace on a simulated link: a pipe with a capacity and a delay, which answers requests
 // in order.
-#include "kernel/replica/peer/resync_pace.hpp"
+#include "kernel/replica/core/peer/resync_pace.hpp"
 
 #include <algorithm>
 #include <deque>

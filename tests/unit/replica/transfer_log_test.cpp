@@ -36,14 +36,14 @@ void send_three_and_acknowledge(std::uint32_t writes_of_first_epoch) {
     neighbours = {};
     std::array<app_request, 3> writes;
     lone_mechanism it;
-    it.all.peer.transfers.add(writes[0]);
-    it.all.peer.transfers.add(writes[1]);
-    it.all.peer.transfers.completed(writes[0]);
-    it.all.peer.transfers.add(writes[2]);
+    it.peer.transfers.add(writes[0]);
+    it.peer.transfers.add(writes[1]);
+    it.peer.transfers.completed(writes[0]);
+    it.peer.transfers.add(writes[2]);
     wire::barrier_ack ack;
     ack.set_size = writes_of_first_epoch;
-    it.all.peer.transfers.barrier_acknowledged(ack);
-    it.all.peer.transfers.give_up_peer();
+    it.peer.transfers.barrier_acknowledged(ack);
+    it.peer.transfers.give_up_peer();
 }
 
 void a_completed_write_ends_its_epoch(void**) {

@@ -4,11 +4,11 @@
 
 namespace lockstep::replica::mixed {
 
-bool read_instead(peer_volume& source, const wire::block_ack& cancelled) {
+static bool read_instead(peer_volume& source, const wire::block_ack& cancelled) {
     peer& from = source.peer;
     peer_request* const asked =
         peer_requests::find_asked(source, cancelled.sector, peer_request::kind::resync_request);
-    const bool knows_open_writes = from.all.mesh->leader == &from &&
+    const bool knows_open_writes = node_of(from.all).leader == &from &&
                                    facts_of(from).settled_through > facts_of(from).unlisted_through;
     if (asked == nullptr || from.link.rules.has_resync_dagtag() || !knows_open_writes ||
         mesh::has_open_write(source.own, asked->sector, asked->sectors())) {
@@ -20,7 +20,7 @@ bool read_instead(peer_volume& source, const wire::block_ack& cancelled) {
     return true;
 }
 
-void tell_in_sync(const peer_request& written) {
+static void tell_in_sync(const peer_request& written) {
     const peer_volume& source = *written.target;
     if (source.peer.requests.current(written)) {
         source.peer.link.send(channel::meta, source.number, command::peers_in_sync,
@@ -30,8 +30,29 @@ void tell_in_sync(const peer_request& written) {
     }
 }
 
+bool cancel_received(const arrival& packet) {
+    peer_volume* const source = packet.from.find(packet.head.volume);
+    const auto ack =
+        wire::decode<wire::block_ack>(packet.head.code, packet.payload, packet.from.link.rules);
+    if (source == nullptr || !ack || !read_instead(*source, *ack)) {
+        return false;
+    }
+    packet.from.keepalive.meta_received();
+    return true;
+}
+
+bool substitute_received(peer_volume& source, command code, const wire::data_header& head,
+                         buffer_ref& data) {
+    if (code != command::data_reply || head.block_id != block_id_of_read) {
+        return false;
+    }
+    const std::uint32_t size = data.size();
+    source.peer.resync.reply_received(source, head, size, std::move(data), tell_in_sync);
+    return true;
+}
+
 void note_unlisted_writes(peer& primary) {
-    facts_of(primary).unlisted_through = primary.mesh->received_through;
+    facts_of(primary).unlisted_through = primary.writes.stream_position;
 }
 
 } // namespace lockstep::replica::mixed

@@ -6,6 +6,7 @@
 // blocks have had their PEER_ACK, and none has arrived before the answer.
 #pragma once
 
+#include "kernel/replica/core/peer/arrival.hpp"
 #include "kernel/replica/mesh/drbd9/terms.hpp"
 
 namespace lockstep::replica::mixed {
@@ -13,10 +14,11 @@ namespace lockstep::replica::mixed {
 // Of such a DATA_REQUEST. A Secondary makes no others.
 inline constexpr std::uint64_t block_id_of_read = wire::block_id_resync - 2;
 
-// False: the request stays cancelled, and is made again later.
-bool read_instead(peer_volume& source, const wire::block_ack& cancelled);
-// In the place of RS_WRITE_ACK, for which the source does not wait.
-void tell_in_sync(const peer_request& written);
+// RS_CANCEL. False: the request stays cancelled, and is made again later.
+bool cancel_received(const arrival& packet);
+// False: the packet is no answer to such a read.
+bool substitute_received(peer_volume& source, wire::command code, const wire::data_header& head,
+                         buffer_ref& data);
 // The Primary may have begun writes by now that are not among the open ones.
 void note_unlisted_writes(peer& primary);
 

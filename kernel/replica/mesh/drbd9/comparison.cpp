@@ -64,7 +64,7 @@ bool has_better_claim(const peer_volume& there) {
     // Both disks have all completed writes. The target is Inconsistent for a while, so a node that
     // has stayed up must not come to depend on one that has just restarted.
     if (has_stayed && is_lockstep(there)) {
-        return there.own.mesh->was_in_step || has_even_neighbour(there.own);
+        return state_of(there.own).was_in_step || has_even_neighbour(there.own);
     }
     return !says(there, uuid_flag::lost_quorum) && there.bits().weight() != 0;
 }
@@ -89,7 +89,7 @@ plan within_generation(const peer_volume& there, const report& said) {
 
 // No write has completed in an unconfirmed generation, so its disk counts as one of the parent.
 sync_role by_unconfirmed_generation(const peer_volume& there, const report& said) {
-    const mesh::volume_facts& own = *there.own.mesh;
+    const mesh::volume_facts& own = state_of(there.own);
     const bool yields_here = own.mixed.unconfirmed == own.lineage[0] && is_good(said) &&
                              state::remembers({said.lineage, said.bases}, own.lineage[1]);
     const bool yields_there = says(there, uuid_flag::idle) && is_good(there.own) &&
@@ -107,7 +107,7 @@ plan after_split(const peer_volume& there, const report& said) {
     if (discards != says(there, uuid_flag::discard_my_data)) {
         return {source_if(!discards)};
     }
-    const bool counts_here = target.mesh->has_quorum && is_good(target);
+    const bool counts_here = state_of(target).has_quorum && is_good(target);
     const bool counts_there = facts_of(there).has_quorum && is_good(said);
     if (quorum_is_exclusive(target)) {
         // After an even split neither side can gain quorum. A disk without changes loses nothing.
@@ -140,7 +140,7 @@ plan after_split(const peer_volume& there, const report& said) {
 
 plan by_generations(const peer_volume& there, const report& said) {
     const volume& target = there.own;
-    const kinship found = mesh::kinship_of(*target.mesh, said);
+    const kinship found = mesh::kinship_of(state_of(target), said);
     if (found == kinship::unrelated && target.has_disk(disk::outdated) && mesh::is_complete(said)) {
         return {sync_role::none, obstacle::refused, mesh::unrelated_data};
     }
@@ -182,7 +182,7 @@ std::string_view obstacle_there(const peer_volume& there, const report& said, sy
 plan with_one_disk(const peer_volume& there, const report& said) {
     const volume& target = there.own;
     const bool is_current = !is_lockstep(there) && is_good(target) && !target.crashed_primary &&
-                            said.lineage[0] == target.mesh->lineage[0];
+                            said.lineage[0] == state_of(target).lineage[0];
     const bool leans_on_us = target.has_disk() && primaries_there(there) == bit_of(there);
     return (leans_on_us && !is_current) || (has_disk(said) && is_primary(*target.owner))
                ? waits("the Primary has no disk to sync from. Promote a host that has one")
@@ -194,7 +194,7 @@ std::optional<plan> by_sizes(const peer_volume& there, const report& said) {
     const std::uint64_t wanted = common_size(target, said);
     const bool fits_here =
         wanted == target.size_sectors ||
-        (is_blank(target.mesh->lineage) && wanted <= target.mesh->capacity_sectors);
+        (is_blank(state_of(target).lineage) && wanted <= state_of(target).capacity_sectors);
     const bool fits_there =
         wanted == said.size_sectors || (is_blank(said.lineage) && wanted <= said.capacity_sectors);
     if (!fits_here || !fits_there) {
@@ -224,9 +224,10 @@ std::optional<plan> before_generations(const peer_volume& there, const report& s
 // No failover waits for that.
 bool awaits_resync_from_third(const peer_volume& there) {
     const machinery& all = there.peer.all;
-    return !is_primary(all) && !all.mesh->candidacy && !there.connected() &&
+    return !is_primary(all) && !node_of(all).candidacy && !there.connected() &&
            std::ranges::any_of(all.peers, [&](const peer* each) {
-               return each != &there.peer && all.now() < each->mesh->retries.awaits_resync_until;
+               return each != &there.peer &&
+                      all.now() < state_of(*each).retries.awaits_resync_until;
            });
 }
 
@@ -255,12 +256,12 @@ report report_of(const peer_volume& there) {
 }
 
 footing footing_of(const volume& target) {
-    return {target.mesh->lineage[0], worth(target.state.disk), primaries_here(*target.owner),
+    return {state_of(target).lineage[0], worth(target.state.disk), primaries_here(*target.owner),
             target.has_disk() ? target.size_sectors : 0};
 }
 
 std::uint64_t common_size(const volume& target, const report& said) {
-    if (!is_blank(target.mesh->lineage)) {
+    if (!is_blank(state_of(target).lineage)) {
         return target.size_sectors;
     }
     return is_blank(said.lineage) ? std::min(target.size_sectors, said.size_sectors)
@@ -271,7 +272,7 @@ std::string_view local_obstacle(const peer_volume& there, sync_role own) {
     const volume& target = there.own;
     const machinery& all = *target.owner;
     const node_mask ours = primaries_here(all);
-    if (all.mesh->is_superseded) {
+    if (node_of(all).is_superseded) {
         return "this Primary has older data";
     }
     if (ours != 0 && primaries_there(there) != 0 && ours != primaries_there(there)) {
@@ -305,7 +306,7 @@ plan make_plan(const peer_volume& there) {
     }
     // Its disk was away, and ours has had all writes meanwhile.
     if (there.connected() && facts_of(there).state->disk == disk::negotiating) {
-        const bool is_stranger = mesh::kinship_of(*there.own.mesh, said) == kinship::unrelated;
+        const bool is_stranger = mesh::kinship_of(state_of(there.own), said) == kinship::unrelated;
         return is_stranger ? plan{sync_role::none, obstacle::refused, mesh::unrelated_data}
                            : unless_held_here(there, {sync_role::source});
     }
@@ -332,7 +333,7 @@ plan read_plan(const peer_volume& there) {
 }
 
 bool bitmaps_suffice(const peer_volume& there, const report& said) {
-    const mesh::volume_facts& own = *there.own.mesh;
+    const mesh::volume_facts& own = state_of(there.own);
     const std::uint64_t base = own.bases.at(there.peer.node_ids->peer);
     const std::uint64_t its_base = said.bases.at(*there.peer.all.node_id);
     // It shows the generation of its other source.

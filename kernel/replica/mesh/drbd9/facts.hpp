@@ -6,8 +6,8 @@
 #include <optional>
 #include <string_view>
 
-#include "kernel/replica/peer/two_phase_commit.hpp"
-#include "kernel/replica/timers.hpp"
+#include "kernel/replica/api/timers.hpp"
+#include "kernel/replica/core/peer/two_phase_commit.hpp"
 #include "kernel/state/handshake.hpp"
 #include "kernel/wire/payloads.hpp"
 

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "kernel/replica/core/peer/arrival.hpp"
 #include "kernel/replica/mesh/drbd9/busy_source.hpp"
 #include "kernel/replica/mesh/drbd9/comparison.hpp"
 #include "kernel/replica/mesh/drbd9/links.hpp"
@@ -15,7 +16,6 @@
 #include "kernel/replica/mesh/open_writes.hpp"
 #include "kernel/replica/mesh/resyncs.hpp"
 #include "kernel/replica/mesh/standing.hpp"
-#include "kernel/replica/peer/arrival.hpp"
 
 namespace lockstep::replica::mixed {
 
@@ -23,7 +23,7 @@ namespace {
 
 void update_report(peer_volume& there) {
     if (there.connected()) {
-        there.mesh->heard = report_of(there);
+        state_of(there).heard = report_of(there);
     }
     look_again(there.peer.all);
 }
@@ -39,20 +39,20 @@ void sizes_received(peer_volume& there, const wire::sizes& said) {
 
 void skip_first_sync(peer_volume& there) {
     volume& target = there.own;
-    if (!target.has_disk() || !is_blank(target.mesh->lineage) || is_syncing(target)) {
+    if (!target.has_disk() || !is_blank(state_of(target).lineage) || is_syncing(target)) {
         return;
     }
 
-    const auto bases = target.mesh->bases;
+    const auto bases = state_of(target).bases;
     mesh::skip_first_sync(there);
-    target.mesh->bases = bases;
-    target.mesh->position = state::position_origin;
+    state_of(target).bases = bases;
+    state_of(target).position = state::position_origin;
     if (is_good(target)) {
         take_for_equal(there);
         // The others skip it as well, or get everything as any blank disk does.
         each_neighbour(target, [](peer_volume& third, const report& said) {
             if (has_disk(said) &&
-                (is_blank(said.lineage) || said.lineage[0] == third.own.mesh->lineage[0])) {
+                (is_blank(said.lineage) || said.lineage[0] == state_of(third.own).lineage[0])) {
                 mesh::clear_marks(third);
             }
         });
@@ -73,14 +73,14 @@ void uuids_received(peer_volume& there, const wire::uuids110& said) {
     } else if (says(there, uuid_flag::resync)) {
         connect_anew(there.peer, "the peer asks for a resync");
     } else if (says(there, uuid_flag::new_generation) &&
-               there.peer.all.mesh->leader == &there.peer) {
+               node_of(there.peer.all).leader == &there.peer) {
         take_generation(there, said.nodes);
     }
 }
 
 void current_uuid_received(peer_volume& there, const wire::current_uuid& said) {
     auto& known = facts_of(there).uuids;
-    const bool leads = there.connected() && there.peer.all.mesh->leader == &there.peer;
+    const bool leads = there.connected() && node_of(there.peer.all).leader == &there.peer;
     if (!known) {
         known.emplace();
     }
@@ -106,10 +106,10 @@ void answer_comparison(peer_volume& there) {
 
 void take_state(peer_volume& there, const state::volume_state& said, disk before) {
     state::peer_part next = there.state;
-    next.peer_disk = disk_of(*there.mesh->heard);
+    next.peer_disk = disk_of(*state_of(there).heard);
     next.sync_paused_peer = said.sync_paused_user || said.sync_paused_after;
     mesh::set_state(there, next);
-    if (!is_good(*there.mesh->heard)) {
+    if (!is_good(*state_of(there).heard)) {
         facts_of(there).is_even = false;
         facts_of(there.peer).dagtag.reset();
     }
@@ -134,7 +134,8 @@ void state_received(peer_volume& there, const wire::state_word& word) {
         from.drop_link(connection::protocol_error, "STATE has a value that does not exist");
     } else if (from.is_connected() && !there.connected()) {
         connect_anew(from, "the peer has added a volume");
-    } else if (there.connected() && said.role == role::primary && from.all.mesh->leader != &from) {
+    } else if (there.connected() && said.role == role::primary &&
+               node_of(from.all).leader != &from) {
         connect_anew(from, "the peer was promoted without this node");
     } else if (known.sizes && known.uuids) {
         const disk before = std::exchange(known.state, said).value_or(said).disk;
@@ -157,14 +158,14 @@ void out_of_sync_received(peer_volume& there, const wire::block_range& range) {
         note_unlisted_writes(there.peer);
         there.run.finishing = false;
         there.peer.resync.tick(there);
-    } else if (there.peer.all.mesh->leader == &there.peer && is_good(there.own)) {
+    } else if (node_of(there.peer.all).leader == &there.peer && is_good(there.own)) {
         note_left_out(there);
     }
 }
 
 void dagtag_received(peer& from, const wire::peer_dagtag& said) {
     facts_of(from).dagtag = said;
-    if (peer* const leader = from.all.mesh->leader) {
+    if (peer* const leader = node_of(from.all).leader) {
         leader->keepalive.probe(); // it may only have noticed its death first
     }
     reconcile(from);
@@ -225,6 +226,9 @@ bool packet_received(peer& from, const wire::header& head, const_byte_span paylo
             connect_anew(from, "the peer can't read a block of the resync");
         }
         return !is_primary(from.all);
+    case command::rs_cancel:
+    case command::rs_cancel_ahead:
+        return cancel_received(packet);
     case command::bitmap:
     case command::compressed_bitmap:
         return is_stray_bitmap(packet);
@@ -236,7 +240,7 @@ bool packet_received(peer& from, const wire::header& head, const_byte_span paylo
 void take_for_equal(peer_volume& there) {
     peer_volume_facts& known = facts_of(there);
     known.state->disk = there.state.peer_disk = disk::up_to_date;
-    known.uuids->current = there.own.mesh->lineage[0];
+    known.uuids->current = state_of(there.own).lineage[0];
     known.is_even = true;
     update_report(there);
 }

@@ -19,13 +19,13 @@ constexpr instant time_to_reconcile = seconds(2);
 constexpr instant time_to_return = seconds(10);
 
 bool are_alike(const peer_volume& there) {
-    const report& said = *there.mesh->heard;
-    return is_good(there.own) && is_good(said) && said.lineage[0] == there.own.mesh->lineage[0];
+    const report& said = *state_of(there).heard;
+    return is_good(there.own) && is_good(said) && said.lineage[0] == state_of(there.own).lineage[0];
 }
 
 bool could_be_made_even(const peer_volume& there) {
     const volume& target = there.own;
-    const report& said = *there.mesh->heard;
+    const report& said = *state_of(there).heard;
     const node_mask ours = primaries_here(*target.owner);
     if (facts_of(there).is_even || facts_of(there).run || !target.has_disk() || !has_disk(said)) {
         return false;
@@ -40,17 +40,17 @@ bool could_be_made_even(const peer_volume& there) {
 }
 
 void note_left_outdated(peer_volume& there) {
-    mesh::office& ours = there.own.mesh->office;
+    mesh::office& ours = state_of(there.own).office;
     const node_mask left = bit_of(there) & ours.roster.recipients & ~ours.dropped;
-    there.own.mesh->left_outdated |= left;
+    state_of(there.own).left_outdated |= left;
     if (left != 0 && ours.service == mesh::service::runs &&
-        std::exchange(there.mesh->must_be_fenced, false)) {
+        std::exchange(state_of(there).must_be_fenced, false)) {
         ours.spared |= left;
     }
 }
 
 bool has_lost_disk(const peer_volume& there) {
-    return !there.is_client && there.mesh->heard && !has_disk(*there.mesh->heard);
+    return !there.is_client && state_of(there).heard && !has_disk(*state_of(there).heard);
 }
 
 void propose_parting(peer& other) {
@@ -58,7 +58,7 @@ void propose_parting(peer& other) {
     auto wanted = state::state_change{}.with(connection::disconnecting);
     const bool outdates_peer =
         is_primary(all) && mesh::parting_outdates(other) && !other.any_volume(has_lost_disk);
-    const bool outdates_self = all.mesh->leader == &other && mesh::leaves_outdated(all);
+    const bool outdates_self = node_of(all).leader == &other && mesh::leaves_outdated(all);
     if (outdates_peer) {
         wanted = wanted.with_peer(disk::outdated);
     } else if (outdates_self) {
@@ -82,7 +82,7 @@ void propose_parting(peer& other) {
             outdate_disks(other.all);
         }
         // Our last word would be lost with a connection that we close.
-        other.mesh->parts_at = other.all.now() + deciseconds(other.net.ping_timeout_ds);
+        state_of(other).parts_at = other.all.now() + deciseconds(other.net.ping_timeout_ds);
     };
     facts_of(other).has_asked_to_part = true;
     propose(all, &other, wanted, std::move(made));
@@ -93,13 +93,13 @@ void propose_parting(peer& other) {
 void connect_anew(peer& other, std::string_view why) {
     if (other.link.up) {
         other.log(log_level::info, fmt::format("reconnecting: {}", why));
-        other.mesh->retries.expected_until = other.all.now() + time_to_return;
+        state_of(other).retries.expected_until = other.all.now() + time_to_return;
         mesh::drop_link(other, connection::unconnected, {});
     }
 }
 
 void put_off(peer& other, std::string_view why) {
-    retry_facts& retries = other.mesh->retries;
+    retry_facts& retries = state_of(other).retries;
     if (std::exchange(retries.why, why) != why) {
         other.log(log_level::notice, fmt::format("not connecting yet: {}", why));
     }
@@ -109,14 +109,14 @@ void put_off(peer& other, std::string_view why) {
 
 void hasten_attempts(machinery& all) {
     for (peer* each : all.peers) {
-        each->mesh->retries.not_before = each->mesh->retries.pause = 0;
+        state_of(*each).retries.not_before = state_of(*each).retries.pause = 0;
     }
     look_again(all);
 }
 
 bool expects_peer(machinery& all) {
     return std::ranges::any_of(all.peers, [&all](const peer* each) {
-        return each->has_net && !has_come(all, each->mesh->retries.expected_until);
+        return each->has_net && !has_come(all, state_of(*each).retries.expected_until);
     });
 }
 
@@ -154,20 +154,21 @@ void consider_parting(peer& other, transaction& open) {
                 outdate_disks(other.all);
             }
             mesh::drop_link(other, connection::tear_down, {});
-        } else if (!other.mesh->stands_alone) {
-            other.mesh->parts_at = never;
+        } else if (!state_of(other).stands_alone) {
+            state_of(other).parts_at = never;
         }
     };
 }
 
 void drive_link(peer& other) {
     machinery& all = other.all;
-    if (has_come(all, other.mesh->parts_at)) {
+    if (has_come(all, state_of(other).parts_at)) {
         mesh::drop_link(other, connection::tear_down, {});
-    } else if (other.mesh->retries.is_put_off && has_come(all, other.mesh->retries.not_before)) {
-        other.mesh->retries.is_put_off = false;
+    } else if (state_of(other).retries.is_put_off &&
+               has_come(all, state_of(other).retries.not_before)) {
+        state_of(other).retries.is_put_off = false;
         other.sockets.open_link(other.net);
-    } else if (other.mesh->stands_alone && other.is_connected() &&
+    } else if (state_of(other).stands_alone && other.is_connected() &&
                !facts_of(other).has_asked_to_part && is_stored(all) && may_propose(all)) {
         propose_parting(other);
     }

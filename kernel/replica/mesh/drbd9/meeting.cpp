@@ -128,7 +128,7 @@ std::optional<vote> judge(peer& other, const transaction& open) {
     }
     const bool is_put_off = open.others == vote::no && other.handshake.peer_is_lockstep();
     // The Primary knows first whom it has lost. One that is stuck does not say.
-    const bool lacks_primary = is_initiator(other) && other.all.mesh->leader != nullptr &&
+    const bool lacks_primary = is_initiator(other) && node_of(other.all).leader != nullptr &&
                                (open.sum.third == 0 || (open.sum.third & bit_of(other)) != 0) &&
                                other.any_volume([](const peer_volume& each) {
                                    return each.own.has_disk() && has_disk(report_of(each));
@@ -143,7 +143,7 @@ void establish(peer_volume& there) {
     const report said = report_of(there);
     peer_volume_facts& known = facts_of(there);
     there.sequence = there.peer_sequence = 0;
-    there.mesh->heard = said;
+    state_of(there).heard = said;
     state::peer_part next = there.state;
     next.connection = connection::connected;
     next.peer_disk = disk_of(said);
@@ -166,10 +166,10 @@ void commit(peer& other) {
         leave_resyncs_to_primary(other.all);
     }
     facts_of(other) = {};
-    other.mesh->retries = {};
+    state_of(other).retries = {};
     other.common.connection = connection::wf_report_params;
-    other.mesh->heard.emplace();
-    other.mesh->acknowledged_through = other.all.mesh->stream_position;
+    state_of(other).heard.emplace();
+    state_of(other).acknowledged_through = node_of(other.all).stream_position;
     other.each_volume(establish);
     set_peer_role(other, leads ? role::primary : role::secondary);
     other.each_volume(begin_planned_resync);
@@ -186,15 +186,15 @@ void learn_from_plan(peer_volume& there) {
     }
     const report said = report_of(there);
     if (const std::uint64_t size = common_size(target, said);
-        has_disk(said) && size != 0 && size <= target.mesh->capacity_sectors &&
+        has_disk(said) && size != 0 && size <= state_of(target).capacity_sectors &&
         !is_syncing(target)) {
         mesh::has_size(target, size);
     }
     if (known.plan.sync == sync_role::target && is_syncing(target) && !is_target(target)) {
-        retry_facts& retries = there.peer.mesh->retries;
+        retry_facts& retries = state_of(there.peer).retries;
         retries.awaits_resync_until = all.now() + retries.pause + time_to_try_again;
     }
-    const std::uint64_t own = target.mesh->lineage[0];
+    const std::uint64_t own = state_of(target).lineage[0];
     if (known.plan.sync != sync_role::target || said.lineage[0] == own ||
         said.lineage[0] == state::stand_in_for(own)) {
         return;
@@ -202,7 +202,7 @@ void learn_from_plan(peer_volume& there) {
     if (primaries_here(all) == 0) {
         outdate(target);
     } else if (is_primary(all) &&
-               (!target.mesh->has_quorum || (all.mesh->fence.refused & bit_of(there)) != 0 ||
+               (!state_of(target).has_quorum || (node_of(all).fence.refused & bit_of(there)) != 0 ||
                 all.resource_options.quorum == options::node_count::off)) {
         mesh::supersede(all);
     }
@@ -224,7 +224,7 @@ void stand_alone(peer& other) {
                          "says why. Correct the cause, then on both: drbdadm connect.",
                    parting::refused);
     }
-    other.mesh->parts_at = other.all.now() + time_for_last_words;
+    state_of(other).parts_at = other.all.now() + time_for_last_words;
 }
 
 void ended(peer& other, vote result) {

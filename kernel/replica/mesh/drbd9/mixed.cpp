@@ -29,7 +29,7 @@ namespace lockstep::replica::mixed {
 namespace {
 
 bool owes_generation(const volume& target) {
-    return target.mesh->office.generations_owed > 0;
+    return state_of(target).office.generations_owed > 0;
 }
 
 void drive_round(machinery& all) {
@@ -99,10 +99,10 @@ outcome check_options(const options::net_options& net) {
 }
 
 outcome begin(machinery& all) {
-    if (all.mesh->mixed) {
+    if (node_of(all).mixed) {
         return {};
     }
-    if (all.mesh->leader != nullptr || is_primary(all)) {
+    if (node_of(all).leader != nullptr || is_primary(all)) {
         return refused(mesh::code_invalid,
                        "a mesh cannot switch to the DRBD 9 protocol while a node is Primary",
                        "demote the Primary for a moment");
@@ -118,8 +118,8 @@ outcome begin(machinery& all) {
         }
     }
     all.log(log_level::notice, "this mesh uses the DRBD 9 protocol");
-    all.mesh->claim = all.mesh->backed = 0; // a candidate asks again, in that language
-    all.mesh->mixed.emplace();
+    node_of(all).claim = node_of(all).backed = 0; // a candidate asks again, in that language
+    node_of(all).mixed.emplace();
     look_again(all);
     return {};
 }
@@ -132,7 +132,7 @@ void look(machinery& all) {
     }
     // What was concluded is looked at again before anything is said, or done for the application.
     const auto when_settled = [&all](auto step, auto& subject) {
-        if (!all.mesh->is_due) {
+        if (!node_of(all).is_due) {
             step(subject);
         }
     };
@@ -155,12 +155,12 @@ void look(machinery& all) {
 void link_ends(peer& other) {
     machinery& all = other.all;
     facts_of(all).owes_round |=
-        other.is_connected() && (is_primary(all) || all.mesh->leader == &other);
-    if (all.mesh->leader == &other) {
+        other.is_connected() && (is_primary(all) || node_of(all).leader == &other);
+    if (node_of(all).leader == &other) {
         lose_leader(all);
     }
-    if (all.mesh->candidacy) {
-        all.mesh->candidacy->has_lost_peer |= other.is_connected();
+    if (node_of(all).candidacy) {
+        node_of(all).candidacy->has_lost_peer |= other.is_connected();
     }
     facts_of(other).stage = stage::none;
     leave_transaction(other);
@@ -184,18 +184,19 @@ void leave_peers(machinery& all) {
 
 void finish_demotion(machinery& all, on_outcome done) {
     for (auto& [number, each] : all.volumes) {
-        each->mesh->left_outdated = 0;
+        state_of(*each).left_outdated = 0;
     }
     tell_of_demotion(all);
     hasten_attempts(all);
     facts_of(all).owes_round = true;
-    all.mesh->commands.emplace_back([&all, end = all.now() + seconds(2), done = std::move(done)] {
-        if (facts_of(all).owes_round && !has_come(all, end)) {
-            return false;
-        }
-        mesh::finish_when_stored(all, done);
-        return true;
-    });
+    node_of(all).commands.emplace_back(
+        [&all, end = all.now() + seconds(2), done = std::move(done)] {
+            if (facts_of(all).owes_round && !has_come(all, end)) {
+                return false;
+            }
+            mesh::finish_when_stored(all, done);
+            return true;
+        });
 }
 
 } // namespace lockstep::replica::mixed

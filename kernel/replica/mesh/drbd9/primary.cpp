@@ -52,16 +52,16 @@ verdict judge_volume(const volume& target, bool force) {
         any_neighbour(target, [](const peer_volume& there, const report&) {
             return facts_of(there).is_odd_since != never;
         });
-    if (!target.mesh->told_is_current || target.state.disk == disk::consistent ||
+    if (!state_of(target).told_is_current || target.state.disk == disk::consistent ||
         awaits_comparison) {
         return verdict::in_transient_state;
     }
-    return target.mesh->has_quorum || force ? verdict::success : verdict::no_quorum;
+    return state_of(target).has_quorum || force ? verdict::success : verdict::no_quorum;
 }
 
 verdict judge_candidacy(machinery& all) {
-    const bool force = all.mesh->candidacy->force;
-    verdict found = all.mesh->leader != nullptr ? verdict::two_primaries : verdict::success;
+    const bool force = node_of(all).candidacy->force;
+    verdict found = node_of(all).leader != nullptr ? verdict::two_primaries : verdict::success;
     for (const auto& [number, each] : all.volumes) {
         found = found == verdict::success ? judge_volume(*each, force) : found;
     }
@@ -74,7 +74,7 @@ instant patience_for(machinery& all, verdict obstacle) {
     const bool may_pass =
         obstacle == verdict::in_transient_state || expects_peer(all) ||
         (obstacle == verdict::no_quorum &&
-         (facts_of(all).lost_primary || all.mesh->candidacy->has_lost_peer)) ||
+         (facts_of(all).lost_primary || node_of(all).candidacy->has_lost_peer)) ||
         (obstacle == verdict::no_up_to_date_disk && any_volume(all, has_good_neighbour));
     return may_pass ? time_to_be_promoted : mesh::patience_for(all, obstacle);
 }
@@ -108,15 +108,15 @@ void propose_promotion(machinery& all) {
         if (std::popcount(open.sum.primaries) > 1) {
             return vote::no;
         }
-        return all.mesh->candidacy && judge_candidacy(all) == verdict::success ? vote::yes
-                                                                               : vote::retry;
+        return node_of(all).candidacy && judge_candidacy(all) == verdict::success ? vote::yes
+                                                                                  : vote::retry;
     };
     made.ended = [&all](vote result) {
         if (result == vote::yes) {
             facts_of(all).lost_primary.reset();
             mesh::wait_out_absent_nodes(all);
         }
-        if (result != vote::retry && all.mesh->candidacy) {
+        if (result != vote::retry && node_of(all).candidacy) {
             mesh::end_candidacy(all,
                                 result == vote::yes ? verdict::success : verdict::refused_by_peer);
         }
@@ -125,10 +125,10 @@ void propose_promotion(machinery& all) {
 }
 
 wire::roster next_roster(volume& target) {
-    const mesh::office& ours = target.mesh->office;
+    const mesh::office& ours = state_of(target).office;
     const node_mask kept =
         ours.roster.id == 0 ? ~node_mask{0} : ours.roster.recipients & ~ours.dropped;
-    wire::roster next{1, ours.roster.id == 0 ? target.mesh->lineage : ours.roster.lineage,
+    wire::roster next{1, ours.roster.id == 0 ? state_of(target).lineage : ours.roster.lineage,
                       ours.roster.position};
     next.in_step = is_good(target) ? kept & own_bit(target) : 0;
     const bool has_own_disk = next.in_step != 0;
@@ -147,12 +147,12 @@ wire::roster next_roster(volume& target) {
 
 // A generation that only this node knows would be a split brain.
 void owe_generation(volume& target) {
-    target.mesh->office.generations_owed = 1;
+    state_of(target).office.generations_owed = 1;
     each_neighbour(target, [](peer_volume& there, const report&) {
-        there.own.mesh->mixed.unanswered |= bit_of(there);
+        state_of(there.own).mixed.unanswered |= bit_of(there);
         there.peer.keepalive.ping([&other = there.peer, number = there.number](bool) {
             if (volume* const found = other.all.find(number)) {
-                found->mesh->mixed.unanswered &= ~bit_of(other);
+                state_of(*found).mixed.unanswered &= ~bit_of(other);
             }
             look_again(other.all);
         });
@@ -161,7 +161,7 @@ void owe_generation(volume& target) {
 
 void take_roster(volume& target, const wire::roster& next) {
     machinery& all = *target.owner;
-    mesh::office& ours = target.mesh->office;
+    mesh::office& ours = state_of(target).office;
     const wire::roster before = std::exchange(ours.roster, next);
     const node_mask lost = before.id == 0 && target.has_disk()
                                ? mesh::nodes_with_bitmaps(target) & ~next.in_step
@@ -170,13 +170,13 @@ void take_roster(volume& target, const wire::roster& next) {
     ours.dropped = 0;
     ours.service = mesh::service::waits;
     ours.asked_at = all.now();
-    target.mesh->left_outdated &= ~next.recipients;
+    state_of(target).left_outdated &= ~next.recipients;
     for (peer* each : all.peers) {
         // Also a survivor that has had no write has to know where it stands.
         if ((next.recipients & ~before.recipients & bit_of(*each)) != 0) {
             each->link.send(channel::data, wire::whole_resource, command::dagtag,
-                            wire::dagtag{all.mesh->stream_position});
-            each->mesh->sent_through.reset();
+                            wire::dagtag{node_of(all).stream_position});
+            state_of(*each).sent_through.reset();
         }
     }
     if ((lost & ~before.witnesses) != 0) {
@@ -190,14 +190,14 @@ void take_roster(volume& target, const wire::roster& next) {
 
 void make_generation(volume& target) {
     machinery& all = *target.owner;
-    mesh::office& ours = target.mesh->office;
+    mesh::office& ours = state_of(target).office;
     ours.roster.lineage = state::continued(ours.roster.lineage, all.world.random_number());
     ours.generations_owed = 0;
     facts_of(all).owes_round |= facts_of(all).defers_outdating;
     ours.asked_at = all.now();
     if (target.has_disk()) {
-        target.mesh->lineage = ours.roster.lineage;
-        target.mesh->mixed.unconfirmed = ours.roster.lineage[0];
+        state_of(target).lineage = ours.roster.lineage;
+        state_of(target).mixed.unconfirmed = ours.roster.lineage[0];
     }
     all.log(log_level::info, target,
             fmt::format("new current UUID: {:016X}", ours.roster.lineage[0]));
@@ -206,7 +206,7 @@ void make_generation(volume& target) {
 }
 
 bool lacks_generation(const peer_volume& there, const report& said) {
-    const wire::roster& roster = there.own.mesh->office.roster;
+    const wire::roster& roster = state_of(there.own).office.roster;
     return ((is_lockstep(there) ? roster.members() : roster.in_step) & bit_of(there)) != 0 &&
            said.lineage[0] != roster.lineage[0];
 }
@@ -214,10 +214,10 @@ bool lacks_generation(const peer_volume& there, const report& said) {
 } // namespace
 
 void drive_candidacy(machinery& all) {
-    if (!all.mesh->candidacy) {
+    if (!node_of(all).candidacy) {
         return;
     }
-    const bool force = all.mesh->candidacy->force;
+    const bool force = node_of(all).candidacy->force;
     verdict found = judge_candidacy(all);
     if (found == verdict::no_up_to_date_disk && force && !expects_peer(all)) {
         force_disks(all);
@@ -234,41 +234,42 @@ void drive_candidacy(machinery& all) {
         propose_promotion(all);
     }
     found = found == verdict::success ? verdict::in_transient_state : found;
-    if (!all.mesh->is_due && has_come(all, all.mesh->candidacy->since + patience_for(all, found))) {
+    if (!node_of(all).is_due &&
+        has_come(all, node_of(all).candidacy->since + patience_for(all, found))) {
         mesh::end_candidacy(all, found);
     }
 }
 
 static bool is_acknowledged(const volume& target) {
-    const mesh::office& ours = target.mesh->office;
+    const mesh::office& ours = state_of(target).office;
     // Through a node without a disk the lost one has to learn that it is Outdated.
     const bool awaits_round = ours.roster.witnesses != 0 && facts_of(*target.owner).owes_round;
-    return ours.roster.in_step != 0 && ours.dropped == 0 && target.mesh->told_is_current &&
-           target.mesh->mixed.unanswered == 0 && !awaits_round &&
+    return ours.roster.in_step != 0 && ours.dropped == 0 && state_of(target).told_is_current &&
+           state_of(target).mixed.unanswered == 0 && !awaits_round &&
            !any_neighbour(target, lacks_generation) && mesh::may_vote_for(*target.owner, 0);
 }
 
 bool is_confirmed(const volume& target) {
-    return target.mesh->mixed.unconfirmed == 0 && is_acknowledged(target);
+    return state_of(target).mixed.unconfirmed == 0 && is_acknowledged(target);
 }
 
 void lead(volume& target) {
     machinery& all = *target.owner;
-    mesh::office& ours = target.mesh->office;
-    if (!is_primary(all) || all.mesh->is_superseded) {
+    mesh::office& ours = state_of(target).office;
+    if (!is_primary(all) || node_of(all).is_superseded) {
         return;
     }
     if (const wire::roster next = next_roster(target); next != ours.roster || ours.dropped != 0) {
         take_roster(target, next);
-    } else if (!all.mesh->is_due && is_acknowledged(target) && target.mesh->has_quorum &&
+    } else if (!node_of(all).is_due && is_acknowledged(target) && state_of(target).has_quorum &&
                mesh::members_have_quorum(target) && !mesh::awaits_fencing(target)) {
         if (ours.generations_owed > 0) {
             make_generation(target);
-        } else if (std::exchange(target.mesh->mixed.unconfirmed, 0) != 0) {
+        } else if (std::exchange(state_of(target).mixed.unconfirmed, 0) != 0) {
             look_again(all);
         }
     }
-    target.mesh->roster = target.has_disk() ? ours.roster : wire::roster{};
+    state_of(target).roster = target.has_disk() ? ours.roster : wire::roster{};
     each_neighbour(target, [&](peer_volume& there, const report& said) {
         const options::net_options& net = there.peer.net;
         if (lacks_generation(there, said) && net.ko_count != 0 &&

@@ -4,7 +4,7 @@
 
 #include <fmt/format.h>
 
-#include "kernel/replica/logical_block.hpp"
+#include "kernel/replica/core/disk/logical_block.hpp"
 #include "kernel/replica/mesh/drbd9/busy_source.hpp"
 #include "kernel/replica/mesh/drbd9/comparison.hpp"
 #include "kernel/replica/mesh/drbd9/links.hpp"
@@ -37,10 +37,10 @@ instant time_for_bitmaps(const volume& target) {
 // At once, unlike DRBD 9: so a node with old data gets no quorum by this one.
 void adopt_generation(peer_volume& there) {
     volume& target = there.own;
-    const report& said = *there.mesh->heard;
-    if (target.mesh->lineage[0] != said.lineage[0]) {
-        const state::lineage own = target.mesh->lineage;
-        target.mesh->lineage =
+    const report& said = *state_of(there).heard;
+    if (state_of(target).lineage[0] != said.lineage[0]) {
+        const state::lineage own = state_of(target).lineage;
+        state_of(target).lineage =
             state::remembering(state::remembering(state::remembering({said.lineage[0]}, said.bases),
                                                   std::span(own).first(1)),
                                said.lineage);
@@ -59,13 +59,13 @@ void end_resync(peer_volume& there, bool is_even) {
 
 void prepare_target(peer_volume& there) {
     volume& target = there.own;
-    if (there.mesh->step == step::allowed) {
+    if (state_of(there).step == step::allowed) {
         mesh::set_disk(target, disk::inconsistent);
-        take_block_of_data(target, there.mesh->heard->block_bytes);
-        there.mesh->step = step::invalidated;
+        take_block_of_data(target, state_of(there).heard->block_bytes);
+        state_of(there).step = step::invalidated;
         look_again(*target.owner);
-    } else if (there.mesh->step == step::invalidated && target.mesh->told_is_current) {
-        there.mesh->step = step::ready;
+    } else if (state_of(there).step == step::invalidated && state_of(target).told_is_current) {
+        state_of(there).step = step::ready;
         facts_of(there).run->since = target.owner->now();
         there.peer.link.end_pause(there.number);
     }
@@ -73,7 +73,7 @@ void prepare_target(peer_volume& there) {
 
 void finish_target(peer_volume& there) {
     volume& target = there.own;
-    target.mesh->position =
+    state_of(target).position =
         has_kept_cache(there) ? state::position_origin : state::position_in_motion;
     mesh::set_disk(target, disk::up_to_date);
     end_resync(there, true);
@@ -85,11 +85,11 @@ void drive_target(peer_volume& there) {
     if (now == connection::wf_bitmap_t) {
         prepare_target(there);
     } else if (now == connection::wf_sync_uuid) {
-        if (there.mesh->step != step::busy && facts_of(there).run->has_begun_there) {
+        if (state_of(there).step != step::busy && facts_of(there).run->has_begun_there) {
             note_unlisted_writes(there.peer);
             mesh::start_fetching(there);
         }
-    } else if (there.own.mesh->lineage[0] != there.mesh->heard->lineage[0]) {
+    } else if (state_of(there.own).lineage[0] != state_of(there).heard->lineage[0]) {
         adopt_generation(there);
     } else if (there.run.finishing && !mesh::has_stale_handler(there.peer.all) &&
                tell(there)) { // the source has to hear that we were its target
@@ -101,11 +101,11 @@ void drive_target(peer_volume& there) {
 // which we have left out during WFBitMapS: too late, if the resync was short.
 void finish_source(peer_volume& there) {
     const machinery& all = there.peer.all;
-    if (is_good(*there.mesh->heard)) {
+    if (is_good(*state_of(there).heard)) {
         // DRBD 9 forgets the generation that it had, and the marks that are left have to count from
         // one that it knows.
-        there.own.mesh->bases.at(there.peer.node_ids->peer) =
-            is_lockstep(there) ? there.mesh->heard->lineage[0] : there.own.mesh->lineage[0];
+        state_of(there.own).bases.at(there.peer.node_ids->peer) =
+            is_lockstep(there) ? state_of(there).heard->lineage[0] : state_of(there.own).lineage[0];
     } else if (there.bits().weight() != 0) {
         // While this connection lasts DRBD 9 takes no other source.
         connect_anew(there.peer, "the peer has aborted the resync");
@@ -113,19 +113,19 @@ void finish_source(peer_volume& there) {
     }
     const bool was_long =
         all.now() > facts_of(there).run->since + 2 * deciseconds(there.peer.net.timeout_ds);
-    const bool has_all = there.bits().weight() == 0 || all.mesh->leader == &there.peer ||
+    const bool has_all = there.bits().weight() == 0 || node_of(all).leader == &there.peer ||
                          (is_primary(all) && was_long);
-    end_resync(there, has_all && is_good(*there.mesh->heard));
+    end_resync(there, has_all && is_good(*state_of(there).heard));
 }
 
 void drive_source(peer_volume& there) {
     if (there.state.connection == connection::wf_bitmap_s) {
-        if (there.mesh->step == step::allowed && tell(there)) {
-            there.mesh->step = step::ready;
+        if (state_of(there).step == step::allowed && tell(there)) {
+            state_of(there).step = step::ready;
             facts_of(there).run->since = there.peer.all.now();
             there.peer.exchange.start_sending(there);
         }
-    } else if (facts_of(there).run->has_ended_there && there.mesh->step != step::busy) {
+    } else if (facts_of(there).run->has_ended_there && state_of(there).step != step::busy) {
         // Its last acknowledgements come by the other channel.
         there.peer.keepalive.ping(
             resuming(there, [](peer_volume& found, bool) { finish_source(found); }));
@@ -140,12 +140,13 @@ std::string_view obstacle_to_run(const peer_volume& there) {
     if ((primaries & ~(own_bit(target) | bit_of(there))) != 0) {
         return primary_takes_over;
     }
-    const bool has_source = mesh::is_target(there) ? is_good(*there.mesh->heard) : is_good(target);
-    if (now == connection::connected || !has_source || !has_disk(*there.mesh->heard) ||
-        (target.mesh->office.dropped & bit_of(there)) != 0) {
+    const bool has_source =
+        mesh::is_target(there) ? is_good(*state_of(there).heard) : is_good(target);
+    if (now == connection::connected || !has_source || !has_disk(*state_of(there).heard) ||
+        (state_of(target).office.dropped & bit_of(there)) != 0) {
         return "a disk has dropped out of the resync";
     }
-    const bool awaits_peer = !is_resync_running(now) && there.mesh->step == step::ready;
+    const bool awaits_peer = !is_resync_running(now) && state_of(there).step == step::ready;
     return awaits_peer &&
                    has_come(*target.owner, facts_of(there).run->since + time_for_bitmaps(target))
                ? "the peer does not begin the resync"
@@ -157,7 +158,7 @@ void count_from_peer(peer_volume& there, const report& said) {
     const std::uint64_t base =
         says(there, uuid_flag::sync_target) ? state::uuid_just_created : said.lineage[0];
     there.own.disk->store_bitmap(resuming(there, [base](peer_volume& found, bool) {
-        found.own.mesh->bases.at(found.peer.node_ids->peer) = base;
+        state_of(found.own).bases.at(found.peer.node_ids->peer) = base;
         mesh::ask_handler(found, "before-resync-source", step::allowed);
     }));
 }
@@ -201,7 +202,7 @@ void begin_planned_resync(peer_volume& there) {
     volume& target = there.own;
     const sync_role own = facts_of(there).plan.sync;
     if (own == sync_role::none) {
-        if (there.peer.all.mesh->leader == &there.peer) {
+        if (node_of(there.peer.all).leader == &there.peer) {
             read_on_when_stored(there);
         }
         return;
@@ -210,7 +211,7 @@ void begin_planned_resync(peer_volume& there) {
     // Only the node that has made the plan sees that.
     const bool loses_data =
         own == sync_role::target ? target.has_disk(disk::outdated) : mesh::is_complete(said);
-    if (loses_data && mesh::kinship_of(*target.mesh, said) == kinship::diverged) {
+    if (loses_data && mesh::kinship_of(state_of(target), said) == kinship::diverged) {
         mesh::note_split_brain_solved(there, own == sync_role::target ? mesh::victim::self
                                                                       : mesh::victim::peer);
     }
@@ -221,7 +222,7 @@ void begin_planned_resync(peer_volume& there) {
         count_from_peer(there, said);
         return;
     }
-    if (own == sync_role::target && is_blank(target.mesh->lineage)) {
+    if (own == sync_role::target && is_blank(state_of(target).lineage)) {
         target.disk->mark_for_all(0, target.size_sectors);
     }
     begin_resync(there, own);
@@ -252,7 +253,7 @@ void drive_resync(peer_volume& there) {
     }
     if (const std::string_view why = obstacle_to_run(there); !why.empty()) {
         connect_anew(there.peer, why);
-    } else if (!there.peer.all.mesh->is_due) {
+    } else if (!node_of(there.peer.all).is_due) {
         mesh::is_target(there) ? drive_target(there) : drive_source(there);
     }
 }

@@ -17,8 +17,8 @@ namespace lockstep::replica::mixed {
 namespace {
 
 void update_roster(volume& target) {
-    wire::roster& roster = target.mesh->roster;
-    const peer* const leader = target.owner->mesh->leader;
+    wire::roster& roster = state_of(target).roster;
+    const peer* const leader = node_of(*target.owner).leader;
     const bool followed = mesh::follows(target);
     roster = {};
     if (leader != nullptr && target.has_disk()) {
@@ -30,18 +30,18 @@ void update_roster(volume& target) {
             roster.in_step |= is_good(said) ? bit_of(there) : 0;
         });
     }
-    target.mesh->told_is_current &= followed == mesh::follows(target);
+    state_of(target).told_is_current &= followed == mesh::follows(target);
 }
 
 void set_leader(machinery& all, peer* next) {
     facts_of(all).leader_leaves_at = never;
-    if (all.mesh->leader == next) {
+    if (node_of(all).leader == next) {
         return;
     }
     for (auto& [number, each] : all.volumes) {
         mesh::give_up_open_writes(*each);
     }
-    all.mesh->leader = next;
+    node_of(all).leader = next;
     for (auto& [number, each] : all.volumes) {
         update_roster(*each);
     }
@@ -58,20 +58,20 @@ peer* neighbour_with_id(const machinery& all, std::uint32_t node_id) {
 // A node without a disk may know a generation that no disk has stored.
 bool has_older_data(const peer_volume& there) {
     const bool may_be_stored = std::ranges::any_of(there.own.at, [](const peer_volume* each) {
-        const auto& said = each->mesh->heard;
+        const auto& said = state_of(*each).heard;
         return each->peer.is_configured && !each->is_client &&
-               (!said || !has_disk(*said) || said->lineage[0] == each->own.mesh->lineage[0]);
+               (!said || !has_disk(*said) || said->lineage[0] == state_of(each->own).lineage[0]);
     });
 
-    return (there.own.has_disk() || may_be_stored) && there.mesh->heard &&
-           is_good(*there.mesh->heard) &&
-           mesh::kinship_of(*there.own.mesh, *there.mesh->heard) == kinship::newer;
+    return (there.own.has_disk() || may_be_stored) && state_of(there).heard &&
+           is_good(*state_of(there).heard) &&
+           mesh::kinship_of(state_of(there.own), *state_of(there).heard) == kinship::newer;
 }
 
 // The first write may come before the COMMIT, so we follow from our YES on.
 std::optional<vote> judge_promotion(machinery& all, const transaction& open) {
     peer* const candidate = neighbour_with_id(all, open.request.initiator);
-    peer* const leader = all.mesh->leader;
+    peer* const leader = node_of(all).leader;
     if (is_primary(all)) {
         return vote::no;
     }
@@ -80,7 +80,7 @@ std::optional<vote> judge_promotion(machinery& all, const transaction& open) {
         return has_come(all, open.since + leader->handshake.patience()) ? std::optional(vote::no)
                                                                         : std::nullopt;
     }
-    if (all.mesh->fence.handler_runs) {
+    if (node_of(all).fence.handler_runs) {
         return vote::retry; // it could bar the candidate afterwards
     }
     if (candidate == nullptr || open.others != vote::yes) {
@@ -103,9 +103,9 @@ bool is_in_doubt(const volume& target) {
 }
 
 bool can_be_reconciled(const peer_volume& there, sync_role own) {
-    const auto& said = there.mesh->heard;
+    const auto& said = state_of(there).heard;
     return said && there.state.connection == connection::connected && is_good(there.own) &&
-           is_good(*said) && said->lineage[0] == there.own.mesh->lineage[0] &&
+           is_good(*said) && said->lineage[0] == state_of(there.own).lineage[0] &&
            local_obstacle(there, own).empty();
 }
 
@@ -122,19 +122,19 @@ void set_peer_role(peer& other, role next) {
     if (next == role::primary) {
         set_leader(all, &other);
         facts_of(all).lost_primary.reset();
-    } else if (all.mesh->leader == &other) {
+    } else if (node_of(all).leader == &other) {
         facts_of(all).leader_leaves_at = all.now() + deciseconds(other.net.ping_timeout_ds);
     }
     look_again(all);
 }
 
 void consider_promotion(machinery& all, transaction& open) {
-    if (all.mesh->leader != nullptr) {
-        all.mesh->leader->keepalive.probe();
+    if (node_of(all).leader != nullptr) {
+        node_of(all).leader->keepalive.probe();
     }
     open.judge = [&all](const transaction& judged) { return judge_promotion(all, judged); };
     open.ended = [&all, candidate = open.request.initiator](vote result) {
-        if (peer* const leader = all.mesh->leader;
+        if (peer* const leader = node_of(all).leader;
             leader != nullptr && leader->node_ids->peer == candidate) {
             set_peer_role(*leader, result == vote::yes ? role::primary : role::secondary);
         }
@@ -142,12 +142,12 @@ void consider_promotion(machinery& all, transaction& open) {
 }
 
 void lose_leader(machinery& all) {
-    const peer& lost = *all.mesh->leader;
+    const peer& lost = *node_of(all).leader;
     set_leader(all, nullptr);
     if (lost.common.peer_role != role::primary) {
         return;
     }
-    facts_of(all).lost_primary = {lost.mesh->received_through, lost.node_ids->peer};
+    facts_of(all).lost_primary = {lost.writes.stream_position, lost.node_ids->peer};
     for (peer* each : all.peers) {
         facts_of(*each).was_told_dagtag = false;
         each->each_volume([](peer_volume& there) { facts_of(there).is_even = false; });
@@ -157,8 +157,8 @@ void lose_leader(machinery& all) {
 void follow(machinery& all) {
     const instant end = facts_of(all).leader_leaves_at;
     if (end != never) {
-        all.mesh->polls = true;
-        if (all.mesh->open_writes.empty() || has_come(all, end)) {
+        node_of(all).polls = true;
+        if (node_of(all).open_writes.empty() || has_come(all, end)) {
             set_leader(all, nullptr);
         }
     }
@@ -176,21 +176,21 @@ void judge_standing(volume& target) {
     const bool is_alone = primaries_here(all) == 0;
     bool is_behind = false;
     each_neighbour(target, [&](peer_volume& there, const report& said) {
-        const bool is_same = said.lineage[0] == target.mesh->lineage[0];
+        const bool is_same = said.lineage[0] == state_of(target).lineage[0];
         bool& is_even = facts_of(there).is_even;
         is_even &= is_good(target) && is_good(said) && (is_same || !is_alone);
         is_behind |= has_disk(said) && !facts_of(there).run &&
-                     mesh::kinship_of(said, *target.mesh) == kinship::newer;
+                     mesh::kinship_of(said, state_of(target)) == kinship::newer;
         if (is_even) {
             mesh::clear_marks(there);
         }
         if (is_even && is_same) {
-            target.mesh->bases.at(there.peer.node_ids->peer) = said.lineage[0];
+            state_of(target).bases.at(there.peer.node_ids->peer) = said.lineage[0];
         }
-        if (target.is_client && all.mesh->leader == &there.peer &&
-            target.mesh->lineage[0] != said.lineage[0]) {
-            target.mesh->lineage = state::remembering(
-                state::continued(target.mesh->lineage, said.lineage[0]), said.bases);
+        if (target.is_client && node_of(all).leader == &there.peer &&
+            state_of(target).lineage[0] != said.lineage[0]) {
+            state_of(target).lineage = state::remembering(
+                state::continued(state_of(target).lineage, said.lineage[0]), said.bases);
         }
     });
     if (is_good(target) && is_alone && is_behind) {
@@ -200,12 +200,12 @@ void judge_standing(volume& target) {
                        is_alone && is_in_doubt(target) ? disk::consistent : disk::up_to_date);
     }
     if (is_good(target) && !is_alone) {
-        target.mesh->position =
+        state_of(target).position =
             state::position_origin; // what a crash has taken was never completed
-        target.mesh->was_in_step = true;
+        state_of(target).was_in_step = true;
     }
-    if (all.mesh->leader != nullptr && is_good(target)) {
-        target.mesh->mixed.unconfirmed = 0; // another Primary may write in that generation
+    if (node_of(all).leader != nullptr && is_good(target)) {
+        state_of(target).mixed.unconfirmed = 0; // another Primary may write in that generation
     }
     if (!is_primary(all)) {
         update_roster(target);
@@ -221,17 +221,17 @@ void read_on_when_stored(peer_volume& there) {
 
 void take_generation(peer_volume& leader, node_mask weak) {
     volume& target = leader.own;
-    const std::uint64_t next = leader.mesh->heard->lineage[0];
-    if (!is_good(target) || next == target.mesh->lineage[0] ||
-        is_blank(leader.mesh->heard->lineage)) {
+    const std::uint64_t next = state_of(leader).heard->lineage[0];
+    if (!is_good(target) || next == state_of(target).lineage[0] ||
+        is_blank(state_of(leader).heard->lineage)) {
         return;
     }
     if ((weak & own_bit(target)) != 0) {
         note_left_out(leader);
         return;
     }
-    target.mesh->lineage =
-        state::remembering(state::continued(target.mesh->lineage, next), leader.mesh->heard->bases);
+    state_of(target).lineage = state::remembering(state::continued(state_of(target).lineage, next),
+                                                  state_of(leader).heard->bases);
     for (peer_volume* each : target.at) {
         facts_of(*each).is_even &= (weak & bit_of(*each)) == 0;
     }

@@ -18,8 +18,8 @@ void send_sizes(peer_volume& there) {
     const volume& target = there.own;
     wire::sizes said;
     if (target.has_disk()) {
-        said.disk = is_blank(target.mesh->lineage) && is_lockstep(there)
-                        ? target.mesh->capacity_sectors
+        said.disk = is_blank(state_of(target).lineage) && is_lockstep(there)
+                        ? state_of(target).capacity_sectors
                         : target.size_sectors;
         said.current = target.size_sectors;
     }
@@ -40,7 +40,7 @@ void add_records(const volume& target, wire::uuids110& said) {
     for (const peer_volume* each : target.at) {
         if (target.disk->keeps_bitmap(each->peer.id)) {
             const std::uint32_t id = each->peer.node_ids->peer;
-            const std::uint64_t base = target.mesh->bases.at(id);
+            const std::uint64_t base = state_of(target).bases.at(id);
             const bool is_equal =
                 facts_of(*each).is_even ||
                 (is_good(target) && base == said.current && each->bits().weight() == 0);
@@ -53,21 +53,21 @@ void add_records(const volume& target, wire::uuids110& said) {
 wire::uuids110 own_uuids(const peer_volume& there) {
     const volume& target = there.own;
     const machinery& all = *target.owner;
-    const wire::roster& roster = target.mesh->office.roster;
+    const wire::roster& roster = state_of(target).office.roster;
     wire::uuids110 said;
     said.nodes = is_primary(all) ? ~roster.recipients : primaries_here(all);
     if (!target.has_disk()) {
         // DRBD 9 would outdate its disk for a generation that is still on its way to it.
         const bool is_asked = is_lockstep(there) && target.is_client;
-        said.current = is_asked ? target.mesh->lineage[0] : roster.lineage[0];
+        said.current = is_asked ? state_of(target).lineage[0] : roster.lineage[0];
         return said;
     }
-    const state::lineage& line = target.mesh->lineage;
+    const state::lineage& line = state_of(target).lineage;
     said.current = line[0];
     std::copy(line.begin() + 1, line.end(), said.history.begin());
     said.history_count =
         static_cast<std::uint32_t>(std::ranges::find(said.history, 0) - said.history.begin());
-    said.flags = (all.mesh->leader == nullptr ? uuid_flag::stable : 0) |
+    said.flags = (node_of(all).leader == nullptr ? uuid_flag::stable : 0) |
                  (target.crashed_primary ? 0 : uuid_flag::reconnect) |
                  (target.has_disk(disk::outdated) ? 0 : uuid_flag::inconsistent);
     add_records(target, said);
@@ -91,7 +91,7 @@ void send_state(peer_volume& there, disk shown, connection replication) {
                           ? connection::wf_bitmap_t
                           : std::max(replication, connection::wf_report_params);
     const std::uint32_t word =
-        state::pack_numbered(said) & ~(there.own.mesh->has_quorum ? 0 : state::quorum_bit);
+        state::pack_numbered(said) & ~(state_of(there.own).has_quorum ? 0 : state::quorum_bit);
     if (std::exchange(facts_of(there).told_state, word) != word) {
         there.peer.link.send(channel::data, there.number, command::state, wire::state_word{word});
     }
@@ -99,8 +99,8 @@ void send_state(peer_volume& there, disk shown, connection replication) {
 
 // A target takes it at the end of its resync.
 bool lacks_generation(const peer_volume& there, std::uint64_t current) {
-    const wire::roster& roster = there.own.mesh->office.roster;
-    return (roster.in_step & bit_of(there)) != 0 && there.mesh->heard->lineage[0] != current &&
+    const wire::roster& roster = state_of(there.own).office.roster;
+    return (roster.in_step & bit_of(there)) != 0 && state_of(there).heard->lineage[0] != current &&
            facts_of(there).offered_generation != current;
 }
 
@@ -118,7 +118,8 @@ void tell_uuids(peer_volume& there) {
         facts_of(there).offered_generation = said.current;
         said.flags |= uuid_flag::new_generation;
     }
-    said.flags |= std::exchange(there.mesh->skips_sync, false) ? uuid_flag::skip_initial_sync : 0;
+    said.flags |=
+        std::exchange(state_of(there).skips_sync, false) ? uuid_flag::skip_initial_sync : 0;
     send_uuids(there, said);
 }
 
@@ -127,7 +128,7 @@ void tell_uuids(peer_volume& there) {
 void introduce(peer_volume& there) {
     wire::uuids110 said = own_uuids(there);
     said.flags |= there.peer.handshake.discard_my_data() ? uuid_flag::discard_my_data : 0;
-    const bool is_unconfirmed = there.own.mesh->mixed.unconfirmed == said.current;
+    const bool is_unconfirmed = state_of(there.own).mixed.unconfirmed == said.current;
     said.flags |= is_unconfirmed && is_lockstep(there) ? uuid_flag::idle : 0;
     there.peer.handshake.send_sync_settings(there);
     send_sizes(there);
@@ -144,7 +145,7 @@ void present_plan(peer_volume& there) {
         return;
     }
     const state::presentation shown = state::present(
-        made.sync, {target.mesh->lineage, target.mesh->bases}, worth(target.state.disk),
+        made.sync, {state_of(target).lineage, state_of(target).bases}, worth(target.state.disk),
         {theirs.lineage, theirs.bases}, theirs.bases.at(*target.owner->node_id));
     wire::uuids110 said = own_uuids(there);
     said.current = shown.current;
@@ -163,7 +164,7 @@ void present_plan(peer_volume& there) {
 
 bool tell(peer_volume& there) {
     const volume& target = there.own;
-    if (!there.connected() || !target.mesh->told_is_current || !mesh::can_send(*target.owner)) {
+    if (!there.connected() || !state_of(target).told_is_current || !mesh::can_send(*target.owner)) {
         return false;
     }
     if (target.has_disk() && facts_of(there).told_size != target.size_sectors) {

@@ -15,8 +15,10 @@ using mesh::has_disk;
 using mesh::is_blank;
 using mesh::is_primary;
 using mesh::look_again;
+using mesh::node_of;
 using mesh::own_bit;
 using mesh::report;
+using mesh::state_of;
 using state::connection;
 using state::disk;
 using state::kinship;
@@ -27,16 +29,16 @@ using wire::mask_of;
 namespace uuid_flag = wire::uuid_flag;
 
 inline resource_facts& facts_of(const machinery& all) {
-    return *all.mesh->mixed;
+    return *node_of(all).mixed;
 }
 inline peer_facts& facts_of(peer& other) {
-    return other.mesh->mixed;
+    return state_of(other).mixed;
 }
 inline peer_volume_facts& facts_of(peer_volume& there) {
-    return there.mesh->mixed;
+    return state_of(there).mixed;
 }
 inline const peer_volume_facts& facts_of(const peer_volume& there) {
-    return there.mesh->mixed;
+    return state_of(there).mixed;
 }
 
 inline node_mask bit_of(const peer& other) {
@@ -76,7 +78,7 @@ inline node_mask primaries_here(const machinery& all) {
     if (is_primary(all)) {
         return mask_of(*all.node_id);
     }
-    return all.mesh->leader != nullptr ? bit_of(*all.mesh->leader) : 0;
+    return node_of(all).leader != nullptr ? bit_of(*node_of(all).leader) : 0;
 }
 
 inline node_mask primaries_there(const peer_volume& there) {
@@ -98,13 +100,13 @@ inline void outdate_disks(machinery& all) {
 }
 
 inline bool is_stored(const machinery& all) {
-    return !any_volume(all, [](const volume& each) { return !each.mesh->told_is_current; });
+    return !any_volume(all, [](const volume& each) { return !state_of(each).told_is_current; });
 }
 
 // If it has not, all is looked at again then.
 inline bool has_come(machinery& all, instant when) {
     if (all.now() < when) {
-        all.mesh->alarm.arm_earlier(when);
+        node_of(all).alarm.arm_earlier(when);
     }
     return all.now() >= when;
 }

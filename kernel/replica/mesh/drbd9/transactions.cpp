@@ -40,9 +40,9 @@ wire::twopc_reply own_reply(const machinery& all, const wire::twopc_request& req
     if (is_primary(all) || (request.initiator == all.node_id && named.role == role::primary)) {
         reply.primaries = self;
         // One that can't write, or can't sync them again, outdates nobody.
-        const bool is_stuck = all.mesh->is_superseded || facts_of(all).defers_outdating ||
+        const bool is_stuck = node_of(all).is_superseded || facts_of(all).defers_outdating ||
                               any_volume(all, [](const volume& each) {
-                                  return !each.mesh->has_quorum || !is_good(each);
+                                  return !state_of(each).has_quorum || !is_good(each);
                               });
         reply.third = is_stuck ? 0 : ~reply.reachable;
     }

@@ -1,0 +1,40 @@
+// Saves a round trip for applications that follow a single write with a flush, as database logs and
+// journals do. Such a write gets FUA, and its flush completes at once.
+//
+// A flush is skipped only if an earlier flush has covered all writes but one, and that one has
+// succeeded with FUA. A wrong prediction therefore costs one FUA and no durability.
+#pragma once
+
+#include <cstdint>
+
+namespace lockstep::replica {
+
+class commit_predictor {
+public:
+    // See default_commit_pattern.
+    explicit commit_predictor(std::uint8_t pattern) : pattern_(pattern) {}
+
+    // The next write is probably the only one before a flush, and all earlier writes are durable.
+    bool expects_commit() const {
+        return coverage_ == coverage::complete && writes_ == 0 && (history_ & pattern_) == pattern_;
+    }
+    void write_begins(bool as_commit);
+    // False: the flush has nothing to do, and ended() is not called for it.
+    bool flush_begins();
+    // For a write or a flush.
+    void ended(bool has_succeeded);
+    // Disks, peers or the role have changed, so the next flush must reach the disks.
+    void invalidate() { coverage_ = coverage::unknown; }
+
+private:
+    // Whether all writes are durable. `pending`: they are if the only open request succeeds.
+    enum class coverage : std::uint8_t { unknown, pending, complete };
+
+    std::uint8_t pattern_;
+    std::uint8_t history_ = 0; // a set bit is an interval with exactly one write
+    coverage coverage_ = coverage::unknown;
+    std::uint64_t writes_ = 0; // since the last flush began
+    std::uint32_t open_ = 0;
+};
+
+} // namespace lockstep::replica

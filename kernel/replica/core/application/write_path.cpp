@@ -1,0 +1,313 @@
+#include "kernel/replica/core/application/write_path.hpp"
+
+#include <algorithm>
+#include <cerrno>
+
+#include "kernel/replica/core/application/read_path.hpp"
+#include "kernel/replica/core/resource_context.hpp"
+
+namespace lockstep::replica {
+
+using state::disk;
+using state::role;
+
+namespace {
+
+// Ids carry the index of the request in the pool and a number that never repeats, so that a
+// foreign or late answer is recognised.
+constexpr unsigned id_index_bits = 16;
+
+// DRBD, and Lockstep under protocol A or B, flush after each epoch anyway. A flush of one of two
+// Primaries also covers the writes of the other.
+bool gains_by_fua(const volume& target) {
+    return target.options.disk_flushes &&
+           std::ranges::all_of(target.context.peers, [](const peer* each) {
+               return !each->link.up ||
+                      (each->net.protocol == options::protocol::c &&
+                       each->handshake.peer_is_lockstep() && !each->net.allow_two_primaries);
+           });
+}
+
+// False: the request is a flush that has nothing to do.
+bool predict_commit(volume& target, io_request& request) {
+    request.is_commit = request.op == io_request::operation::write &&
+                        target.commits.expects_commit() && gains_by_fua(target);
+    if (request.op == io_request::operation::flush) {
+        return target.commits.flush_begins();
+    }
+    if (request.op != io_request::operation::read) {
+        target.commits.write_begins(request.is_commit);
+    }
+    return true;
+}
+
+} // namespace
+
+void app_request::reset() {
+    LOCKSTEP_CHECK(!interval.linked() && !extent_held && !is_in_stream());
+    target = nullptr;
+    parent = nullptr;
+    buffer.reset();
+    left_to_disk.reset();
+    memory = nullptr;
+    fua = false;
+    may_unmap = true;
+    local = local_part::none;
+    at.reset();
+    is_void = false;
+    was_refused = false;
+    disk_was_lost = false;
+    failures = 0;
+    disk_is_gone = false;
+    postponed = false;
+    on_disk_only = false;
+    started = false;
+    on_disk = false;
+    completed = false;
+    kept = false;
+    block_id = 0;
+    ticket = 0;
+    disk = {};
+    begun = 0;
+}
+
+// --- entry ---
+
+void write_path::reject(io_request& request, int error) {
+    context_.end_io(request, error);
+}
+
+void write_path::submit(io_request& request) {
+    volume* target = context_.find(request.volume);
+    if (target == nullptr) {
+        reject(request, ENODEV);
+        return;
+    }
+    if (context_.common.role != role::primary || context_.demoting()) {
+        if (!context_.plane->writes.forward(*target, request)) {
+            reject(request, request.op == io_request::operation::read ? EMEDIUMTYPE : EROFS);
+        }
+        return;
+    }
+    const std::uint64_t end = request.offset + request.size;
+    const std::uint64_t capacity = target->size_sectors * 512;
+    if (end < request.offset || end > capacity) {
+        reject(request, request.op == io_request::operation::read ? EIO : ENOSPC);
+        return;
+    }
+    if (request.offset % 512 != 0 || request.size % 512 != 0) {
+        reject(request, EINVAL);
+        return;
+    }
+    if (!predict_commit(*target, request)) {
+        context_.end_io(request, 0);
+        return;
+    }
+    request.parts_pending = 0;
+    request.first_error = 0;
+    request.next = nullptr;
+    if (target->io_last != nullptr) {
+        target->io_last->next = &request;
+    } else {
+        target->io_first = &request;
+        target->io_cut_bytes = 0;
+    }
+    target->io_last = &request;
+    // Held by the cutting itself until all parts exist.
+    request.parts_pending = 1;
+    ++target->counters.application;
+    pump(*target);
+}
+
+void write_path::read_directly(volume& target, io_request& request) {
+    request.is_direct = true;
+    request.first_error = 0;
+    request.parts_pending = 1;
+    ++target.counters.application;
+    const std::uint32_t of_queue = std::exchange(target.io_cut_bytes, 0);
+    bool can_start = !context_.pauses_for_size(target);
+    while (can_start && target.io_cut_bytes < request.size) {
+        can_start = cut_part(target, request);
+    }
+    target.io_cut_bytes = of_queue;
+    io_part_done(request, can_start ? 0 : EAGAIN);
+}
+
+void write_path::pump(volume& target) {
+    while (io_request* request = target.io_first) {
+        if (context_.fails_all(target)) {
+            target.io_first = request->next;
+            target.io_last = target.io_first == nullptr ? nullptr : target.io_last;
+            target.io_cut_bytes = 0;
+            io_part_done(*request, EIO);
+            continue;
+        }
+        if (context_.pauses_for_size(target) || target.state.suspended() ||
+            !context_.plane->writes.takes_new_requests(target)) {
+            return;
+        }
+        if (!cut_part(target, *request)) {
+            // No part is free: serve_waiting() comes back. Epochs hold completed ones.
+            part_wanted_ = true;
+            context_.hurry_peers();
+            return;
+        }
+        if (target.io_cut_bytes < request->size) {
+            continue;
+        }
+        target.io_first = request->next;
+        target.io_cut_bytes = 0;
+        if (target.io_first == nullptr) {
+            target.io_last = nullptr;
+        }
+        io_part_done(*request, 0);
+    }
+}
+
+bool write_path::cut_part(volume& target, io_request& from) {
+    app_request* part = context_.application_pool.take();
+    if (part == nullptr) {
+        return false;
+    }
+    const std::uint64_t offset = from.offset + target.io_cut_bytes;
+    std::uint32_t size = from.size - target.io_cut_bytes;
+    if (from.op != io_request::operation::flush) {
+        constexpr std::uint64_t extent_bytes = std::uint64_t{format::al_extent_sectors} * 512;
+        const std::uint64_t left_in_extent = extent_bytes - offset % extent_bytes;
+        size = static_cast<std::uint32_t>(std::min<std::uint64_t>(size, left_in_extent));
+        size = std::min(size, context_.plane->writes.part_bytes_max(target, from.op));
+    }
+    part->at.grow_to(context_.peers.size());
+    part->target = &target;
+    part->parent = &from;
+    part->op = from.op;
+    part->fua = from.fua || from.is_commit;
+    part->may_unmap = from.may_unmap;
+    part->sector = offset / 512;
+    part->size = size;
+    if (from.buffer) {
+        part->buffer = from.buffer;
+        part->memory = from.buffer.data() + target.io_cut_bytes;
+    }
+    part->begun = context_.now();
+    target.io_cut_bytes += size;
+    ++from.parts_pending;
+    target.application_requests.push_back(*part);
+    start(*part);
+    return true;
+}
+
+void write_path::start(app_request& request) {
+    const volume& target = *request.target;
+    const bool has_range = request.op != io_request::operation::flush;
+    if (has_range && request.sector + request.sectors() > target.size_sectors) {
+        // The device has shrunk since it was asked for.
+        request.started = true;
+        complete(request, request.op == io_request::operation::read ? EIO : ENOSPC);
+        retire(request);
+        return;
+    }
+    switch (request.op) {
+    case io_request::operation::read:
+        read_path_.start(request);
+        return;
+    case io_request::operation::flush:
+        context_.plane->writes.start_flush(request);
+        return;
+    default:
+        start_write(request);
+        return;
+    }
+}
+
+// --- writes: to the peer and to our disk ---
+
+// Back to the beginning, until the state has moved.
+void write_path::hold(app_request& write) {
+    volume& target = *write.target;
+    if (write.extent_held && !write.on_disk_only) {
+        write.extent_held = false;
+        if (target.disk != nullptr && target.disk->log != nullptr) {
+            const std::uint32_t extent = activity_log::extent_of_sector(write.sector);
+            target.retry_slots |= target.disk->leave_log(extent, extent, write.by_intent);
+        }
+    }
+    if (write.interval.linked()) {
+        target.in_flight.erase(write.interval);
+        target.retry_overlaps = true;
+    }
+    target.waiting_data.push_back(write);
+}
+
+void write_path::go(app_request& write) {
+    volume& target = *write.target;
+    if (context_.fails_all(target)) {
+        complete(write, EIO);
+        retire(write);
+        return;
+    }
+    // A change of the size waits for one that has lost a conflict, and still holds the log.
+    const bool is_awaited = write.on_disk_only && write.extent_held;
+    if ((context_.pauses_for_size(target) && !is_awaited) || target.state.suspended() ||
+        !context_.plane->writes.takes_requests(target)) {
+        // The state changed while the write waited. In the middle of a handshake it would be
+        // neither in the bitmap that the peer was told of, nor sent.
+        hold(write);
+        return;
+    }
+    context_.plane->writes.start_write(write);
+}
+
+void write_path::assign_block_id(app_request& request) {
+    const auto index = context_.application_pool.index_of(request);
+    request.block_id = (++next_id_ << id_index_bits) | index;
+}
+
+app_request* write_path::find(std::uint64_t block_id) const {
+    app_request* request =
+        context_.application_pool.at(block_id & ((std::uint64_t{1} << id_index_bits) - 1));
+    return request != nullptr && request->block_id == block_id && block_id != 0 ? request : nullptr;
+}
+
+void write_path::submit_local(app_request& request) {
+    volume& target = *request.target;
+    disk_request& out = request.disk;
+    out = {};
+    switch (request.op) {
+    case io_request::operation::read:
+        out.op = disk_request::operation::read;
+        break;
+    case io_request::operation::write:
+        out.op = disk_request::operation::write;
+        break;
+    case io_request::operation::flush:
+        out.op = disk_request::operation::flush;
+        break;
+    case io_request::operation::discard:
+        out.op = disk_request::operation::discard;
+        break;
+    case io_request::operation::write_zeroes:
+        out.op = disk_request::operation::write_zeroes;
+        break;
+    }
+    out.device = backing::data;
+    out.fua = request.fua;
+    out.may_unmap = request.may_unmap;
+    out.offset = request.sector * 512;
+    out.size = request.size;
+    out.memory = request.memory;
+    out.owner = &request;
+    request.submitter = this;
+    out.finished = [](disk_request& done, int error) {
+        auto& finished = *static_cast<app_request*>(done.owner);
+        finished.submitter->finish_local(finished, error);
+    };
+    for (peer_volume* each : target.at) {
+        each->pace.throttle().application_used(request.sectors());
+    }
+    ++target.counters.local_pending;
+    request.on_disk = true;
+    target.disk->submit(out);
+}
+
+} // namespace lockstep::replica

@@ -1,0 +1,81 @@
+#include "kernel/replica/core/disk/volume_size.hpp"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "kernel/replica/core/resource_context.hpp"
+
+namespace lockstep::replica {
+
+// What our disk can carry: more than it does, if its device has grown. The metadata moves when the
+// peer can carry more, too.
+std::uint64_t capacity_now(const volume& target) {
+    const resource_context& context = target.context;
+    const std::uint64_t before = target.disk->layout.data_sectors_max;
+    const auto measured = context.world.measure_disk(target.number);
+    if (!measured) {
+        return before;
+    }
+    const auto layout = layout_on(target, *measured, target.disk->layout.striping);
+    return layout ? std::max(before, layout->data_sectors_max) : before;
+}
+
+void announce_size(volume& target, std::uint64_t sectors) {
+    const resource_context& context = target.context;
+    context.log(log_level::info, target,
+                fmt::format("size = {} KB ({} KB)", sectors / 2, sectors / 2));
+    target.size_sectors = sectors;
+    context.world.size_changed(target.number, sectors);
+    context.world.changed();
+}
+
+void set_size(volume& target, std::uint64_t sectors, bool clean, std::function<void(bool)> done) {
+    const resource_context& context = target.context;
+    if (!target.has_disk(state::disk::negotiating)) {
+        announce_size(target, sectors);
+        done(true);
+        return;
+    }
+    local_disk& own = *target.disk;
+    if (own.bits.writing_pages() != 0) {
+        // A command has set bits meanwhile, and they are on their way to the disk: that ends first.
+        own.store_bitmap([&context, number = target.number, sectors, clean,
+                          done = std::move(done)](bool stored) mutable {
+            volume* found = context.find(number);
+            if (!stored || found == nullptr || found->disk == nullptr) {
+                done(false);
+                return;
+            }
+            set_size(*found, sectors, clean, std::move(done));
+        });
+        return;
+    }
+    if (!own.resize_bitmaps(sectors, clean ? bitmap::fill::clear : bitmap::fill::set)) {
+        context.log(log_level::error, target, "there is no memory for a bitmap of that size");
+        done(false);
+        return;
+    }
+    own.bits.mark_all_dirty();
+    // Until both are stored the old size holds after a crash; the new part is then found grown and
+    // is marked as a whole.
+    const volume_number number = target.number;
+    own.store_bitmap([&context, number, sectors, done = std::move(done)](bool stored) {
+        volume* found = context.find(number);
+        if (!stored || found == nullptr || found->disk == nullptr) {
+            done(false);
+            return;
+        }
+        found->disk->super.la_size_sectors = sectors;
+        found->disk->mark_superblock();
+        found->disk->store_superblock([&context, number, sectors, done](bool kept) {
+            volume* again = context.find(number);
+            if (kept && again != nullptr) {
+                announce_size(*again, sectors);
+            }
+            done(kept);
+        });
+    });
+}
+
+} // namespace lockstep::replica

@@ -1,0 +1,123 @@
+// The two byte streams to the peer as the other mechanisms see them: packets out, packets in.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <set>
+#include <span>
+
+#include "kernel/replica/api/io_request.hpp"
+#include "kernel/replica/api/ports.hpp"
+#include "kernel/replica/core/peer/packet_queue.hpp"
+#include "kernel/wire/payloads.hpp"
+#include "kernel/wire/stream.hpp"
+
+namespace lockstep::replica {
+
+class resource_context;
+class peer;
+
+class link {
+public:
+    explicit link(peer& to);
+
+    // What the two nodes have agreed on. Below 86 (unagreed) until the features have crossed.
+    wire::protocol rules;
+    // Of the last peer that said what it takes.
+    std::uint32_t last_data_bytes = max_io_bytes;
+    bool resolve_conflicts = false;
+    bool up = false; // both connections stand
+    // Counts the connections that were made; answers to an older one go nowhere.
+    std::uint64_t serial = 0;
+
+    // Both connections stand: start from nothing.
+    void start(bool resolves_conflicts);
+    // Both connections are closed, or about to be: forgets everything queued.
+    void stop();
+
+    // --- sending ---
+    template <class X>
+    void send(channel which, volume_number volume, wire::command code, const X& value) {
+        std::array<std::byte, packet_bytes_max> bytes;
+        const std::size_t size = wire::encode_packet(bytes, rules, volume, code, value);
+        send_encoded(which, const_byte_span(bytes).first(size));
+    }
+    // With data, and its digest in front of it if there is one.
+    template <class X>
+    void send_data(volume_number volume, wire::command code, const X& value,
+                   const wire::digest& digest, const std::byte* data, std::uint32_t size,
+                   const buffer_ref& hold, app_request* write = nullptr) {
+        outgoing_packet* packet = begin(channel::data);
+        if (packet == nullptr) {
+            return;
+        }
+        const std::size_t head =
+            wire::encode_packet(packet->head, rules, volume, code, value, size + digest.size);
+        finish_data(*packet, head, digest, data, size, hold, write);
+    }
+    void send_empty(channel which, volume_number volume, wire::command code);
+    // A packet whose payload is all in `payload`, copied.
+    void send_bytes(channel which, volume_number volume, wire::command code,
+                    const_byte_span payload);
+    // A packet of a train on the data channel: all others wait until the train has ended. `hold`
+    // keeps the payload alive; without one the caller does, until the channel is idle.
+    void send_in_train(volume_number volume, wire::command code, const_byte_span payload,
+                       buffer_ref hold);
+    void end_train();
+    bool idle(channel which) const { return output(which).empty(); }
+    std::size_t queued_bytes(channel which) const { return output(which).bytes(); }
+
+    // --- the host's side ---
+    std::size_t gather(channel which, std::span<output_segment> segments) const;
+    void sent(channel which, std::size_t bytes);
+    std::size_t receive(channel which, const_byte_span bytes);
+    byte_span receive_target(channel which);
+    void received_in_place(channel which, std::size_t count);
+    // A buffer or a slot is free again: go on with a stalled stream.
+    void resume_receiving();
+    // The next packets of the data connection wait until it is released as often as it was held.
+    void hold_data() { ++data_holds_; }
+    void release_data() { --data_holds_; }
+    // The same for the sake of a volume, until that ends its pause, or the connection ends.
+    void pause_data(volume_number by) { paused_by_.insert(by); }
+    void end_pause(volume_number by);
+    // The data connection is read on only when the socket has taken something of what is queued.
+    void send_before_reading() { sends_first_ = !idle(channel::data); }
+
+    wire::packet_stream& input(channel which) { return input_[static_cast<std::size_t>(which)]; }
+    // Times of the last progress, for the keepalive.
+    std::array<instant, 2> last_received{};
+    std::array<instant, 2> send_blocked_since{never, never};
+
+private:
+    // Room for the longest packet that is sent as one value: REPLICA_REPORT.
+    static constexpr std::size_t packet_bytes_max = 640;
+
+    void send_encoded(channel which, const_byte_span bytes);
+    buffer_ref copy_of(const_byte_span bytes);
+    packet_queue& output(channel which) { return output_[static_cast<std::size_t>(which)]; }
+    const packet_queue& output(channel which) const {
+        return output_[static_cast<std::size_t>(which)];
+    }
+    outgoing_packet* begin(channel which);
+    outgoing_packet* frame(channel which, volume_number volume, wire::command code,
+                           const_byte_span payload, buffer_ref hold);
+    void push(channel which, outgoing_packet& packet);
+    void note_queued(channel which);
+    void finish_data(outgoing_packet& packet, std::size_t head, const wire::digest& digest,
+                     const std::byte* data, std::uint32_t size, const buffer_ref& hold,
+                     app_request* write);
+    void consume(channel which, const_byte_span& bytes);
+    bool held(channel which) const;
+
+    peer& peer_;
+    resource_context& context_;
+    std::array<packet_queue, 2> output_;
+    std::array<wire::packet_stream, 2> input_;
+    std::array<bool, 2> stalled_{};
+    unsigned data_holds_ = 0;
+    bool sends_first_ = false;
+    std::set<volume_number> paused_by_;
+};
+
+} // namespace lockstep::replica

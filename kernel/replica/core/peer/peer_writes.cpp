@@ -1,0 +1,426 @@
+#include "kernel/replica/core/peer/peer_writes.hpp"
+
+#include <algorithm>
+#include <cerrno>
+
+#include <fmt/format.h>
+
+#include "kernel/replica/core/disk/disks.hpp"
+#include "kernel/replica/core/resource_context.hpp"
+
+namespace lockstep::replica {
+
+using state::disk;
+using state::role;
+using wire::command;
+namespace data_flag = wire::data_flag;
+
+peer_writes::peer_writes(peer& of, disk_management& disks)
+    : peer_(of), context_(of.context), disks_(disks) {}
+
+void peer_writes::write_received(peer_volume& target, const wire::data_header& head,
+                                 std::uint32_t size, buffer_ref data) {
+    if (!peer_.requests.check_range(target, command::data, head.sector, size)) {
+        return;
+    }
+    peer_request* write = peer_.requests.take(target, peer_request::kind::write);
+    LOCKSTEP_CHECK(write != nullptr); // place_data() kept some back
+    write->op = size == 0 ? disk_request::operation::flush : disk_request::operation::write;
+    write->sector = head.sector;
+    write->size = size;
+    write->block_id = head.block_id;
+    write->sequence = head.sequence;
+    write->flags = head.flags;
+    write->buffer = std::move(data);
+    received(*write);
+}
+
+void peer_writes::discard_received(peer_volume& target, command code,
+                                   const wire::discard& discard) {
+    if (!peer_.requests.check_range(target, code, discard.sector, discard.size_bytes)) {
+        return;
+    }
+    peer_request* write = peer_.requests.take(target, peer_request::kind::write);
+    if (write == nullptr) {
+        peer_.drop_link(state::connection::network_failure, "too many requests of the peer");
+        return;
+    }
+    // Deterministic on both sides: zeros, deallocated where that may be.
+    write->op = code == command::trim && peer_.link.rules.has_write_zeroes()
+                    ? disk_request::operation::discard
+                    : disk_request::operation::write_zeroes;
+    write->sector = discard.sector;
+    write->size = discard.size_bytes;
+    write->block_id = discard.block_id;
+    write->sequence = discard.sequence;
+    write->flags = discard.flags;
+    received(*write);
+}
+
+void peer_writes::refuse(volume_number number, std::uint64_t sector, std::uint32_t size,
+                         std::uint64_t block_id) {
+    stream_position += size / 512;
+    if (!peer_.epochs.add_refused() || block_id == 0) {
+        return; // an empty one only ends an epoch: see transfer_log::send_empty_writes()
+    }
+    wire::block_ack ack;
+    ack.sector = sector;
+    ack.block_id = block_id;
+    ack.size_bytes = size;
+    peer_.link.send(channel::meta, number, command::neg_ack, ack);
+}
+
+void peer_writes::received(peer_request& write) {
+    peer_volume& target = *write.target;
+    const auto& rules = peer_.link.rules;
+    if (write.size == 0) {
+        write.flags = 0; // BARRIER_ACK is all the answer it gets
+    } else if (!rules.has_ack_flags()) {
+        write.flags &= ~(data_flag::send_receive_ack | data_flag::send_write_ack);
+        if (peer_.net.protocol == options::protocol::c ||
+            (write.flags & data_flag::may_set_in_sync) != 0) {
+            write.flags |= data_flag::send_write_ack;
+        } else if (peer_.net.protocol == options::protocol::b) {
+            write.flags |= data_flag::send_receive_ack;
+        }
+    }
+    if (target.state.connection == state::connection::verify_s) {
+        spoil_comparisons(target.own, write, peer_request::kind::verify_read);
+    }
+    if (!peer_.epochs.add(write)) {
+        peer_.requests.release(write);
+        return;
+    }
+    stream_position += write.sectors();
+    const bool is_accepted = context_.plane->writes.accept(write);
+    ++target.counters.unacked;
+    if ((write.flags & data_flag::send_receive_ack) != 0) {
+        peer_.requests.send_ack(write, command::recv_ack);
+        --target.counters.unacked;
+    }
+    if (!is_accepted) {
+        done(write, EIO);
+    } else if (!peer_.epochs.hold_back(write)) {
+        admit(write);
+    }
+}
+
+// A block is compared that is another one on the two disks now. Verify: the peer's digest may be of
+// what this write, which our disk does not have yet, has made of it. Resync by checksums: ours is
+// of what was there before our disk failed this write in the middle.
+void peer_writes::spoil_comparisons(volume& target, const peer_request& write,
+                                    peer_request::kind compared) {
+    for (peer_request* each = target.peer_requests.front(); each != nullptr;
+         each = target.peer_requests.after(*each)) {
+        if (each->what == compared) {
+            each->failed |= each->overlaps(write);
+        }
+    }
+}
+
+void peer_writes::out_of_sync_received(peer_volume& target, const wire::block_range& range) {
+    if (!peer_.requests.check_range(target, command::out_of_sync, range.sector, range.size_bytes)) {
+        return;
+    }
+    if (target.own.disk != nullptr) {
+        target.bits().set(range.sector, range.size_bytes / 512);
+    }
+}
+
+// --- to the disk ---
+
+void peer_writes::admit(peer_request& write) {
+    peer_volume& target = *write.target;
+    if (peer_.conflicts.answer_missing(write)) {
+        target.own.peer_waiting_overlap.push_back(write);
+        return;
+    }
+    if (peer_.requests.current(write)) {
+        peer_.conflicts.sequence_seen(target, write.sequence);
+    }
+    if (!target.own.has_disk()) {
+        if (target.own.state.disk >= disk::inconsistent) {
+            context_.log(log_level::error, target, "no disk for a write of the peer");
+        }
+        done(write, EIO);
+        return;
+    }
+    if (write.size == 0) {
+        if (context_.plane->writes.protection_of(write) == write_protection::not_ready) {
+            wait_for_metadata(write);
+        } else {
+            begin_flush(write);
+        }
+        return;
+    }
+    // The cheap question first: of many writes to one block all but one get no further.
+    const interval_set::node* const first =
+        target.own.in_flight.first_overlap(write.sector, write.sectors());
+    if ((first != nullptr && first->owner == nullptr) ||
+        peer_requests::waits_before(target.own, write)) {
+        target.own.peer_waiting_overlap.push_back(write);
+        return;
+    }
+    switch (peer_.conflicts.judge(write)) {
+    case write_conflicts::turn::now:
+        break;
+    case write_conflicts::turn::later:
+        target.own.peer_waiting_overlap.push_back(write);
+        return;
+    case write_conflicts::turn::none:
+        return;
+    }
+    target.own.in_flight.insert(write.interval, write.sector, write.sectors());
+    enter_log(write);
+}
+
+void peer_writes::retry_overlaps(volume& target) {
+    intrusive_list<peer_request, in_waiting> waiting;
+    waiting.append(target.peer_waiting_overlap);
+    while (peer_request* write = waiting.pop_front()) {
+        peer& from = write->target->peer;
+        if (write->what == peer_request::kind::write) {
+            from.writes.admit(*write);
+        } else if (write->what == peer_request::kind::read) {
+            from.reads.begin(*write);
+        } else {
+            from.resync.retry(*write);
+        }
+    }
+}
+
+// It is in nobody's activity log: the bitmap alone can say after a crash that the disks may differ.
+void peer_writes::submit_behind_mark(peer_request& write) {
+    using own_mark = peer_request::own_mark;
+    volume& target = write.target->own;
+    if (write.mark == own_mark::none || write.mark == own_mark::stored || !target.has_disk()) {
+        submit(write);
+        return;
+    }
+    wait_for_metadata(write);
+    if (std::exchange(write.mark, own_mark::storing) == own_mark::storing) {
+        return;
+    }
+    target.disk->store_bitmap([&target, arrival = write.arrival](bool stored) {
+        for (peer_request* each = target.peer_waiting_log.front(); each != nullptr && stored;
+             each = target.peer_waiting_log.after(*each)) {
+            each->mark = each->arrival == arrival ? own_mark::stored : each->mark;
+        }
+        retry_log(target);
+    });
+}
+
+void peer_writes::wait_for_metadata(peer_request& write) {
+    write.ticket = ~std::uint64_t{0};
+    write.target->own.peer_waiting_log.push_back(write);
+}
+
+void peer_writes::enter_log(peer_request& write) {
+    switch (context_.plane->writes.protection_of(write)) {
+    case write_protection::activity_log:
+        take_extents(write);
+        return;
+    case write_protection::own_mark:
+        submit_behind_mark(write);
+        return;
+    case write_protection::not_ready:
+        wait_for_metadata(write);
+        return;
+    }
+}
+
+void peer_writes::take_extents(peer_request& write) {
+    peer_volume& target = *write.target;
+    // The log that a move of the metadata leaves behind would forget it.
+    const bool log_moves =
+        target.own.move != nullptr && target.own.move->now == metadata_move_job::phase::moving;
+    if (log_moves) {
+        wait_for_metadata(write);
+        return;
+    }
+    if (!target.own.options.al_updates || target.own.log_suspended ||
+        target.own.disk->log == nullptr) {
+        submit(write);
+        return;
+    }
+    const std::uint32_t first = activity_log::extent_of_sector(write.sector);
+    const std::uint32_t last = activity_log::extent_of_sector(write.sector + write.sectors() - 1);
+    const auto begun = target.own.disk->enter_log(first, last);
+    write.by_intent = begun.by_intent;
+    switch (begun.grant) {
+    case activity_log::grant::active:
+        write.extent_held = true;
+        submit(write);
+        return;
+    case activity_log::grant::wait_transaction:
+        write.extent_held = true;
+        write.ticket = begun.ticket;
+        target.own.peer_waiting_log.push_back(write);
+        target.own.disk->pump_log();
+        return;
+    case activity_log::grant::full:
+        target.own.peer_wants_slot = true;
+        wait_for_metadata(write);
+        return;
+    }
+}
+
+void peer_writes::log_committed(volume& target) {
+    if (target.failing_handler) {
+        return; // The awaited generation may not be stored. disk_given_up() refuses these writes.
+    }
+    const std::uint64_t committed = target.disk->log->committed();
+    intrusive_list<peer_request, in_waiting> waiting;
+    waiting.append(target.peer_waiting_log);
+    while (peer_request* write = waiting.pop_front()) {
+        peer_writes& sender = write->target->peer.writes;
+        if (write->extent_held && write->ticket <= committed) {
+            sender.submit(*write);
+        } else if (write->size == 0) {
+            sender.admit(*write);
+        } else if (!write->extent_held) {
+            sender.enter_log(*write);
+        } else {
+            target.peer_waiting_log.push_back(*write);
+        }
+    }
+}
+
+// An empty write, behind all that came before it: also by an earlier connection, of which the
+// sender knows no epochs any more.
+void peer_writes::begin_flush(peer_request& flush) {
+    peer_volume& target = *flush.target;
+    if (writes_until(target.own, flush.arrival - 1)) {
+        wait_until(target.own, flush.arrival - 1, [this, &flush] { admit(flush); });
+    } else {
+        submit(flush);
+    }
+}
+
+void peer_writes::submit(peer_request& write) {
+    peer_volume& target = *write.target;
+    disk_request& out = write.disk;
+    out = {};
+    out.op = write.op;
+    out.device = backing::data;
+    out.fua = (write.flags & data_flag::fua) != 0;
+    out.may_unmap = (write.flags & data_flag::discard) != 0;
+    out.offset = write.sector * 512;
+    out.size = write.size;
+    out.memory = write.buffer.data();
+    out.owner = &write;
+    out.finished = [](disk_request& request, int error) {
+        auto& finished = *static_cast<peer_request*>(request.owner);
+        --finished.target->own.counters.local_pending;
+        finished.target->peer.writes.done(finished, error);
+    };
+    target.own.counters.written_sectors += write.sectors();
+    for (peer_volume* each : target.own.at) {
+        each->pace.throttle().application_used(write.sectors());
+    }
+    ++target.own.counters.local_pending;
+    target.own.disk->submit(out);
+}
+
+void peer_writes::done(peer_request& write, int error) {
+    peer_volume& target = *write.target;
+    const bool had_disk = write.disk.finished != nullptr;
+    if (error != 0 && had_disk) {
+        if (target.own.disk != nullptr) {
+            target.own.disk->mark_for_all(write.sector, write.sectors());
+        }
+        spoil_comparisons(target.own, write, peer_request::kind::resync_request);
+        disks_.io_error(target.own, disk_management::failed_operation::write, write.sector, error);
+    }
+    const bool wants_ack = (write.flags & data_flag::send_write_ack) != 0;
+    if (error != 0 && write.size == 0) {
+        if (peer_epoch* epoch = peer_epochs::epoch_of(write)) {
+            epoch->failed = true;
+        }
+    } else if (error != 0) {
+        context_.plane->writes.peer_write_failed(target);
+        peer_.requests.send_ack(write, command::neg_ack);
+        if (peer_epoch* epoch = peer_epochs::epoch_of(write)) {
+            ++epoch->refused;
+        }
+    } else if (wants_ack) {
+        const auto connection = target.state.connection;
+        const bool syncing = connection >= state::connection::sync_source &&
+                             connection <= state::connection::paused_sync_t;
+        // What was marked since a write of an earlier connection is not settled by it: the Primary
+        // may have written there again meanwhile.
+        const bool in_sync = syncing && peer_.requests.current(write) &&
+                             (write.flags & data_flag::may_set_in_sync) != 0;
+        if (in_sync && target.own.disk != nullptr) {
+            target.clear_marks(write.sector, write.sectors());
+        }
+        const command ack_in_sync =
+            peer_.link.rules.has_resync_ids() ? command::write_ack_in_sync : command::rs_write_ack;
+        peer_.requests.send_ack(write, in_sync ? ack_in_sync : command::write_ack);
+        if (in_sync) {
+            peer_.resync.bits_cleared(target);
+        }
+    }
+    left_epoch(write);
+}
+
+void peer_writes::left_epoch(peer_request& write) {
+    if ((write.flags & data_flag::send_receive_ack) == 0 && peer_.requests.current(write)) {
+        --write.target->counters.unacked;
+    }
+    peer_epoch* const epoch = peer_epochs::epoch_of(write);
+    peer_.requests.release(write);
+    if (epoch != nullptr) {
+        peer_.epochs.write_ended(*epoch);
+    }
+}
+
+// --- until the disk has what has come ---
+
+bool peer_writes::writes_until(const volume& target, std::uint64_t arrival) {
+    for (peer_request* each = target.peer_requests.front();
+         each != nullptr && each->arrival <= arrival; each = target.peer_requests.after(*each)) {
+        if (each->what == peer_request::kind::write) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void peer_writes::wait_until(volume& target, std::uint64_t arrival, std::function<void()> then) {
+    auto& waiting = target.waiting_written;
+    const auto place =
+        std::ranges::upper_bound(waiting, arrival, {}, &volume::wait_for_writes::through);
+    waiting.insert(place, {arrival, std::move(then)});
+}
+
+void peer_writes::when_written(volume& target, std::function<void()> then) {
+    if (writes_until(target, target.context.arrivals)) {
+        wait_until(target, target.context.arrivals, std::move(then));
+    } else {
+        then();
+    }
+}
+
+void peer_writes::retry_log(volume& target) {
+    if (target.peer_waiting_log.empty()) {
+        return;
+    }
+    target.context.defer([&context = target.context, number = target.number] {
+        volume* const found = context.find(number);
+        if (found != nullptr && found->disk != nullptr && found->disk->log != nullptr) {
+            log_committed(*found);
+        }
+    });
+}
+
+void peer_writes::end_waits(volume& target) {
+    auto& waiting = target.waiting_written;
+    while (!waiting.empty() && !writes_until(target, waiting.front().through)) {
+        const auto then = std::move(waiting.front().then);
+        waiting.erase(waiting.begin());
+        then();
+    }
+}
+
+} // namespace lockstep::replica

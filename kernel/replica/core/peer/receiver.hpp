@@ -1,0 +1,62 @@
+// Gives each packet that arrives to the mechanism that it belongs to.
+#pragma once
+
+#include "kernel/base/error.hpp"
+#include "kernel/replica/api/ports.hpp"
+#include "kernel/replica/containers/buffer_pool.hpp"
+#include "kernel/replica/core/peer/early_requests.hpp"
+#include "kernel/wire/payloads.hpp"
+#include "kernel/wire/stream.hpp"
+
+namespace lockstep::replica {
+
+class checkpoints;
+class read_path;
+class resource_context;
+class peer;
+struct peer_volume;
+
+class receiver {
+public:
+    receiver(peer& from, read_path& reads, replica::checkpoints& tracker);
+
+    // Finds memory for the data of the packet under way; false: there is none now.
+    bool place_data(wire::packet_stream& stream);
+    // The data of that packet is complete.
+    void data_packet(wire::packet_stream& stream);
+    // A packet without data.
+    void packet(channel which, const wire::header& head, const_byte_span payload);
+    // The same, when it is due, and in the form that the mechanisms know.
+    void dispatch(channel which, const wire::header& head, const_byte_span payload);
+    // The stream makes no sense: the connection is dropped by DRBD's rules.
+    void malformed(channel which, const error& what);
+    // The connection is gone: what was placed is given back.
+    void stop();
+    // The volume that a packet is for; null, and logged, if there is none.
+    peer_volume* addressed(const wire::header& head, log_level severity);
+
+private:
+    // Hands the payload to `use`, or drops the connection if it is malformed.
+    template <class X, class Use>
+    void with(const wire::header& head, const_byte_span payload, Use use);
+    void dispatch_data(wire::packet_stream& stream);
+    void count_writes(const wire::header& head, const_byte_span payload);
+    void data_channel(const wire::header& head, const_byte_span payload);
+    void meta_channel(const wire::header& head, const_byte_span payload);
+    void during_handshake(const wire::header& head, const_byte_span payload);
+    void packet_for_missing(const wire::header& head, const_byte_span payload);
+    void data_for_missing(const wire::packet_stream& stream);
+    bool volume_packet(const wire::header& head, peer_volume& target, const_byte_span payload);
+    void acknowledgement(const wire::header& head, peer_volume& target, const wire::block_ack& ack);
+    bool data_intact(const wire::packet_stream& stream, const_byte_span data);
+
+    peer& peer_;
+    resource_context& context_;
+    read_path& read_path_;
+    replica::checkpoints& checkpoints_;
+    early_requests early_;
+    buffer_ref data_; // of the packet under way
+    bool skipping_ = false;
+};
+
+} // namespace lockstep::replica

@@ -1,0 +1,113 @@
+// Making the replicas equal again where bits are set. Led by the target, which asks for blocks;
+// the source answers.
+//
+// What keeps an old block from overwriting a new write: the source reads a block only when no write
+// in it is under way on its disk, and lets none begin until the reply is in the queue (behind which
+// that write's DATA follows); the target does overlapping writes in the order of arrival.
+#pragma once
+
+#include "kernel/replica/core/request.hpp"
+#include "kernel/state/types.hpp"
+#include "kernel/wire/payloads.hpp"
+
+namespace lockstep::replica {
+
+class disk_management;
+class resource_context;
+class peer;
+struct peer_volume;
+
+// Between the decision for a sync and its end.
+bool is_syncing(state::connection value);
+// SyncSource and SyncTarget, paused or not.
+bool is_sync_source(state::connection value);
+bool is_sync_target(state::connection value);
+bool is_resync_running(state::connection value); // as either
+
+// By the exit code of before-resync-source, or -target.
+bool handler_allows_resync(int exit_code, bool as_source);
+
+class resync_runner {
+public:
+    resync_runner(peer& with, disk_management& disks);
+
+    // --- beginning and end ---
+    // Everything that could be copied is there.
+    void finish(peer_volume& target);
+    // It has ended, or can't go on: a disk fails, the connection is gone.
+    void abandon(peer_volume& target);
+    void at_change(peer_volume& target, const state::volume_state& before,
+                   const state::volume_state& after);
+    void options_changed(peer_volume& target);
+    void started(peer_volume& target);
+    void log_end(const peer_volume& target) const;
+
+    // --- target ---
+    void tick(peer_volume& target);
+    void reply_received(peer_volume& target, const wire::data_header& head, std::uint32_t size,
+                        buffer_ref data, void (*acknowledge)(const peer_request&) = nullptr);
+    void deallocated_received(peer_volume& target, const wire::block_range& range);
+    void in_sync_received(peer_volume& target, const wire::block_ack& ack);
+    void refused(peer_volume& target, const wire::block_ack& ack, bool cancelled);
+    // Bits were cleared by the application's writes.
+    void bits_cleared(peer_volume& target);
+
+    // --- source ---
+    void block_requested(peer_volume& target, const wire::block_request& request, bool thin);
+    void checksum_received(peer_volume& target, const wire::digest_request& request);
+    void write_acknowledged(peer_volume& target, const wire::block_ack& ack, bool written);
+
+    // --- shared with reads and verify ---
+    // A request that waited for an overlap or a buffer may try again.
+    void retry(peer_request& request);
+    void submit_read(peer_request& request, void (*when_done)(disk_request&, int));
+
+    // Of whatever ends later than it began: a resync may have been cut off meanwhile, and another
+    // one have begun in the same connection.
+    struct run_id {
+        volume_number number;
+        std::uint64_t link;
+        std::uint64_t sync;
+    };
+    run_id this_run(const peer_volume& target) const;
+    // Empty: that run is over.
+    peer_volume* still(const run_id& run) const;
+
+private:
+    void configure_pace(peer_volume& target);
+    // Samples the gate. True if there is none.
+    bool gate_is_open(peer_volume& target) const;
+    // On the source: when the next request may be served; empty: now.
+    std::optional<instant> throttled_until(peer_volume& target) const;
+    void cancel(peer_volume& target);
+    std::uint64_t thin_blocks(const peer_volume& target) const;
+    bool has_stored_marks(peer_volume& target);
+    std::uint64_t adjacent_blocks(const peer_volume& target, std::uint64_t first) const;
+    bool request_next(peer_volume& target, std::uint32_t blocks_max, std::uint32_t& blocks);
+    bool compares_ranges() const;
+    wire::digest checksum_of(const_byte_span data) const;
+    bool asks_for_zeroes(const peer_volume& target, std::uint32_t size) const;
+    void send_request(peer_volume& target, std::uint64_t sector, std::uint32_t size);
+    void ask_for_data(peer_request& asked);
+    void checksum_read_done(peer_request& request, int error);
+    void write_done(peer_request& write, int error);
+    void admit_write(peer_request& write);
+    // False: this is an answer to an earlier resync, or the second one. Nothing has kept the
+    // application's writes away from these blocks, so it counts for nothing.
+    bool give_back_asked(peer_volume& target, std::uint64_t sector, std::uint32_t size);
+    void left_flight(peer_volume& target, std::uint32_t size);
+    void check_finished(peer_volume& target);
+    void serve_request(peer_volume& target, const wire::digest_request& request, bool thin);
+    void serve(peer_request& request);
+    bool cancel_if_locked_out(peer_request& request);
+    void read_done(peer_request& request, int error);
+    void answer_request(peer_request& request, int error);
+    void serve_throttled(peer_volume& target);
+    void count_failed(peer_volume& target, std::uint64_t sector, std::uint32_t size);
+
+    peer& peer_;
+    resource_context& context_;
+    disk_management& disks_;
+};
+
+} // namespace lockstep::replica

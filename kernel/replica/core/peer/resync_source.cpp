@@ -1,0 +1,300 @@
+// The source's half of a resync, and the waiting that reads of the resync, of verify and of the
+// peer's application have in common.
+#include <cerrno>
+#include <cstring>
+
+#include "kernel/replica/core/disk/disks.hpp"
+#include "kernel/replica/core/integrity/digests.hpp"
+#include "kernel/replica/core/peer/resync.hpp"
+#include "kernel/replica/core/resource_context.hpp"
+#include "kernel/replica/core/scrub/disk_access.hpp"
+
+namespace lockstep::replica {
+
+using state::connection;
+using state::disk;
+using wire::command;
+
+void resync_runner::block_requested(peer_volume& target, const wire::block_request& request,
+                                    bool thin) {
+    serve_request(target, wire::digest_request{request, {}}, thin);
+}
+
+void resync_runner::checksum_received(peer_volume& target, const wire::digest_request& request) {
+    serve_request(target, request, compares_ranges() && peer_.link.rules.has_thin_resync());
+}
+
+void resync_runner::serve_request(peer_volume& target, const wire::digest_request& request,
+                                  bool thin) {
+    if (!context_.plane->syncs.accept_request(target)) {
+        return;
+    }
+    const std::uint64_t end = request.block.sector + request.block.size_bytes / 512;
+    if (request.block.size_bytes == 0 || end > target.own.size_sectors) {
+        peer_.drop_link(connection::protocol_error, "a resync request past the end of the device");
+        return;
+    }
+    peer_request* read = peer_.requests.take(target, peer_request::kind::resync_read);
+    if (read == nullptr) {
+        peer_.drop_link(connection::network_failure, "too many requests of the peer");
+        return;
+    }
+    read->op = disk_request::operation::read;
+    read->sector = request.block.sector;
+    read->size = request.block.size_bytes;
+    read->block_id = wire::block_id_resync;
+    read->thin = thin;
+    read->digest = request.of_block;
+    ++target.counters.unacked;
+    if (target.run.clears_at_request) {
+        target.clear_marks(read->sector, read->sectors());
+    }
+    serve(*read);
+}
+
+// The application has right of way.
+std::optional<instant> resync_runner::throttled_until(peer_volume& target) const {
+    auto& throttle = target.pace.throttle();
+    if (!gate_is_open(target)) {
+        return resync_gate::next_at(context_.now());
+    }
+    return throttle.may_begin(context_.now()) ? std::nullopt
+                                              : std::optional(throttle.next_at(context_.now()));
+}
+
+void resync_runner::serve(peer_request& request) {
+    peer_volume& target = *request.target;
+    if (target.state.connection <= connection::connected) {
+        retry(request); // its resync is over: no tick would come before the next one
+        return;
+    }
+    target.reads_throttled.push_back(request);
+    if (target.reads_throttled.front() == &request) {
+        serve_throttled(target);
+    }
+}
+
+void resync_runner::serve_throttled(peer_volume& target) {
+    while (peer_request* read = target.reads_throttled.front()) {
+        if (const auto until = throttled_until(target)) {
+            target.resync_timer.arm_earlier(*until);
+            return;
+        }
+        target.reads_throttled.remove(*read);
+        target.pace.throttle().spend(read->sectors());
+        retry(*read);
+    }
+    gate_is_open(target); // it learns of these reads
+}
+
+// The answer would stand behind a write that the peer holds until it has the answer. RS_CANCEL
+// takes the other channel.
+bool resync_runner::cancel_if_locked_out(peer_request& request) {
+    constexpr std::uint64_t area_sectors = (128 << 20) / 512;
+    const bool is_for_peer = request.what == peer_request::kind::resync_read ||
+                             request.what == peer_request::kind::verify_reply;
+    if (!peer_.link.rules.peer_locks_areas || !is_for_peer || !peer_.requests.current(request)) {
+        return false;
+    }
+    const auto& under_way = request.target->own.application_requests;
+    for (app_request* each = under_way.front(); each != nullptr; each = under_way.after(*each)) {
+        const bool is_open =
+            each->is_write() && (!each->completed || each->at[peer_.id].of != nullptr);
+        if (is_open && each->sector / area_sectors == request.sector / area_sectors) {
+            --request.target->counters.unacked;
+            peer_.requests.send_ack(request, command::rs_cancel);
+            peer_.requests.release(request);
+            return true;
+        }
+    }
+    return false;
+}
+
+void resync_runner::retry(peer_request& request) {
+    if (request.what == peer_request::kind::scrub ||
+        request.what == peer_request::kind::own_scrub) {
+        scrub::retry(request);
+        return;
+    }
+    if (cancel_if_locked_out(request)) {
+        return;
+    }
+    peer_volume& target = *request.target;
+    if (request.what == peer_request::kind::resync_write) {
+        admit_write(request);
+        return;
+    }
+    // To be a source the disk must be good; digests can be made of any.
+    const bool good = request.what == peer_request::kind::resync_read
+                          ? target.own.has_disk(disk::up_to_date)
+                          : target.own.has_disk();
+    if (!good) {
+        read_done(request, EIO);
+        return;
+    }
+    if (!request.interval.linked()) {
+        if (peer_.reads.write_on_its_way(request)) {
+            target.own.peer_waiting_overlap.push_back(request);
+            return;
+        }
+        target.own.in_flight.insert(request.interval, request.sector, request.sectors());
+    }
+    if (!request.buffer && !peer_.requests.find_buffer(request)) {
+        // What the application writes before a block is compared would make it look different; the
+        // peer's writes, which bring buffers back, do not wait for such a block.
+        if (request.what != peer_request::kind::verify_read) {
+            target.own.in_flight.erase(request.interval);
+            target.own.retry_overlaps = true;
+        }
+        target.own.reads_waiting.push_back(request);
+        return;
+    }
+    submit_read(request, [](disk_request& done, int error) {
+        auto& ended = *static_cast<peer_request*>(done.owner);
+        --ended.target->own.counters.local_pending;
+        ended.target->peer.resync.read_done(ended, error);
+    });
+}
+
+void resync_runner::submit_read(peer_request& request, void (*when_done)(disk_request&, int)) {
+    peer_volume& target = *request.target;
+    disk_request& out = request.disk;
+    out = {};
+    out.op = disk_request::operation::read;
+    out.device = backing::data;
+    out.resync = true;
+    out.offset = request.sector * 512;
+    out.size = request.size;
+    out.memory = request.buffer.data();
+    out.owner = &request;
+    out.finished = when_done;
+    target.own.counters.read_sectors += request.sectors();
+    ++target.own.counters.local_pending;
+    target.own.disk->submit(out);
+}
+
+void resync_runner::read_done(peer_request& request, int error) {
+    peer_volume& target = *request.target;
+    const bool from_disk = request.disk.finished != nullptr;
+    // The resync overwrites a block that cannot be read for a range checksum, which may repair it.
+    const bool is_optional =
+        request.what == peer_request::kind::checksum_read && !target.run.use_checksums;
+    if (error != 0 && from_disk && !is_optional) {
+        disks_.io_error(target.own, disk_management::failed_operation::read, request.sector, error);
+    }
+    if (error == 0 && cancel_if_locked_out(request)) {
+        return;
+    }
+    switch (request.what) {
+    case peer_request::kind::checksum_read:
+        checksum_read_done(request, error);
+        break;
+    case peer_request::kind::verify_read:
+    case peer_request::kind::verify_reply:
+        peer_.verify.read_done(request, error);
+        break;
+    default:
+        answer_request(request, error);
+        break;
+    }
+}
+
+void resync_runner::answer_request(peer_request& request, int error) {
+    peer_volume& target = *request.target;
+    if (!peer_.requests.current(request)) {
+        peer_.requests.release(request);
+        return;
+    }
+    gate_is_open(target); // it learns that this read has ended
+    const const_byte_span data(request.buffer.data(), error == 0 ? request.size : 0);
+    const bool by_checksum = request.digest.size > 0 && !target.run.distrusts_checksums;
+    --target.counters.unacked;
+    if (error != 0) {
+        count_failed(target, request.sector, request.size);
+        peer_.requests.send_ack(request, command::neg_rs_dreply);
+    } else if (by_checksum && checksum_of(data) == request.digest) {
+        if (is_sync_source(target.state.connection) && !target.run.clears_at_request) {
+            target.clear_marks(request.sector, request.sectors());
+        }
+        target.run.same_checksum_bits += request.size / 4096;
+        peer_.requests.send_ack(request, command::rs_is_in_sync);
+    } else if (request.thin && all_zero(data)) {
+        peer_.link.send(channel::data, target.number, command::rs_deallocated,
+                        wire::block_range{request.sector, request.size, 0});
+    } else {
+        wire::data_header head;
+        head.sector = request.sector;
+        head.block_id = wire::block_id_resync;
+        target.counters.sent_sectors += request.sectors();
+        const auto digest = digest_of(peer_.handshake.integrity_algorithm(), data);
+        peer_.link.send_data(target.number, command::rs_data_reply, head, digest, data.data(),
+                             request.size, request.buffer);
+    }
+    // The reply is in the queue: writes in this block may follow it.
+    peer_.requests.release(request);
+}
+
+// Equal checksums would leave such blocks unwritten, although the source has real zeroes there.
+static bool may_be_unallocated(const peer_request& read) {
+    if (!read.target->own.has_disk() || !read.target->own.disk->properties.zeroes_may_change) {
+        return false;
+    }
+    const const_byte_span data(read.buffer.data(), read.size);
+    for (std::size_t at = 0; at < data.size(); at += 4096) {
+        if (all_zero(data.subspan(at, std::min<std::size_t>(4096, data.size() - at)))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+// For a resync that has ended nothing is asked: nobody would take the answer, and writes to the
+// block would wait for it.
+void resync_runner::checksum_read_done(peer_request& request, int error) {
+    peer_volume& target = *request.target;
+    if (!peer_.requests.current(request) || request.sync != target.syncs_ended) {
+        peer_.requests.release(request);
+        return;
+    }
+    if (error != 0 && (target.run.use_checksums || !request.interval.linked())) {
+        count_failed(target, request.sector, request.size);
+        left_flight(target, request.size);
+        peer_.requests.release(request);
+        return;
+    }
+    const bool sends_checksum = error == 0 && !may_be_unallocated(request);
+    if (sends_checksum) {
+        wire::digest_request out;
+        out.block = {request.sector, wire::block_id_resync, request.size, 0};
+        out.of_block = checksum_of({request.buffer.data(), request.size});
+        peer_.link.send(channel::data, target.number, command::csum_rs_request, out);
+    }
+    if (!peer_.requests.current(request)) {
+        peer_.requests.release(request);
+        return;
+    }
+    // Kept until it is answered.
+    target.own.in_flight.erase(request.interval);
+    target.own.retry_overlaps = true;
+    request.buffer.reset();
+    request.what = peer_request::kind::resync_request;
+    sends_checksum ? peer_requests::hold_asked(target, request) : ask_for_data(request);
+}
+
+void resync_runner::write_acknowledged(peer_volume& target, const wire::block_ack& ack,
+                                       bool written) {
+    // Who is no source any more marks what it does not send: a late answer takes none of that back.
+    if (target.own.disk == nullptr || !is_sync_source(target.state.connection)) {
+        return;
+    }
+    if (written) {
+        if (!target.run.clears_at_request) {
+            target.clear_marks(ack.sector, ack.size_bytes / 512);
+        }
+        target.marks.advance(context_.now(), target.bits().weight());
+    } else {
+        count_failed(target, ack.sector, ack.size_bytes);
+    }
+}
+
+} // namespace lockstep::replica
