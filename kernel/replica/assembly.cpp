@@ -1,9 +1,8 @@
 #include "kernel/replica/assembly.hpp"
 
-#include "kernel/replica/mesh/mesh.hpp"
-#include "kernel/replica/mesh/records.hpp"
-#include "kernel/replica/mesh/rules.hpp"
-#include "kernel/replica/mesh/terms.hpp"
+#include "kernel/replica/mesh/common/options.hpp"
+#include "kernel/replica/mesh/common/records.hpp"
+#include "kernel/replica/mesh/plane.hpp"
 #include "kernel/replica/pair/control.hpp"
 
 namespace lockstep::replica {
@@ -13,6 +12,7 @@ using state::disk;
 
 static outcome may_become_mesh(const volume& target) {
     const machinery& all = *target.owner;
+    const bool is_primary = all.common.role == state::role::primary;
     const bool is_changing = (target.disk != nullptr && !target.has_disk()) ||
                              target.move != nullptr || target.resizing || target.removing ||
                              target.prepares_detach;
@@ -21,20 +21,19 @@ static outcome may_become_mesh(const volume& target) {
         return refused(mesh::code_invalid, "another command is under way",
                        "try again when it has ended");
     }
-    if (mesh::is_primary(all) && (all.common.suspended() || !target.has_disk(disk::up_to_date))) {
+    if (is_primary && (all.common.suspended() || !target.has_disk(disk::up_to_date))) {
         return refused(mesh::code_invalid,
                        "the change needs a reconnect, and this Primary depends on its peer",
                        "demote it, or wait until it runs on a disk of its own that is UpToDate");
     }
-    if (mesh::is_primary(all) && peer_of(all).common.peer_role == state::role::primary) {
+    if (is_primary && peer_of(all).common.peer_role == state::role::primary) {
         return refused(mesh::code_invalid,
                        "the change needs a reconnect, and both nodes are Primary",
                        "demote one of them first");
     }
     const bool peer_is_fenced =
         !peer_of(all).link.up && at_peer(target).state.peer_disk <= disk::outdated;
-    if (mesh::is_primary(all) && target.options.fencing != options::fencing::dont_care &&
-        !peer_is_fenced) {
+    if (is_primary && target.options.fencing != options::fencing::dont_care && !peer_is_fenced) {
         return refused(mesh::code_invalid,
                        "the change needs a reconnect, and this Primary would fence its peer",
                        "demote it first");
@@ -51,7 +50,7 @@ static outcome may_become_mesh(const volume& target) {
     options::disk_options kept = target.options;
     kept.fencing = options::fencing::dont_care;
     return target.disk->stored_form().is_v09()
-               ? mesh::check_options(kept)
+               ? mesh::check_options(kept, options::topology::mesh)
                : refused(mesh::code_invalid, mesh::needs_v09().what, mesh::needs_v09().remedy);
 }
 
@@ -84,7 +83,9 @@ outcome assembly::become_mesh() {
         return refused(mesh::code_invalid, "more than two hosts, and quorum, need node-ids",
                        "give each host a node-id, and take the resource down and up");
     }
-    outcome verdict = peer_of(all).has_net ? mesh::check_options(peer_of(all).net) : outcome{};
+    outcome verdict = peer_of(all).has_net
+                          ? mesh::check_options(peer_of(all).net, options::topology::mesh)
+                          : outcome{};
     for (const auto& [number, each] : all.volumes) {
         verdict = verdict.ok ? may_become_mesh(*each) : verdict;
     }
@@ -95,21 +96,11 @@ outcome assembly::become_mesh() {
         peer_of(all).drop_link(connection::network_failure, "the pair becomes a mesh");
         all.run_deferred();
     }
-    mesh_ = std::make_unique<mesh::node>(all);
+    mesh_ = std::make_unique<mesh::plane>(all);
     plane = mesh_.get();
     first_handler_of_mesh_ = helpers.next_id();
     all.world.keep_note({});
-    if (mesh::is_primary(all)) {
-        mesh_->claim = mesh_->backed = mesh::random_id(all);
-    }
-    for (auto& [number, each] : all.volumes) {
-        at_peer(*each).state.peer_disk = disk::unknown;
-        each->options.fencing = options::fencing::dont_care; // the connections have it
-
-        if (each->disk != nullptr) {
-            mesh::take_over_from_pair(*each);
-        }
-    }
+    mesh_->replace_pair();
     return {};
 }
 

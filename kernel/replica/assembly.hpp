@@ -10,7 +10,7 @@ namespace lockstep::replica {
 
 class pair_control;
 namespace mesh {
-class node;
+class plane;
 }
 
 class assembly final : public machinery {
@@ -27,7 +27,7 @@ public:
     // Null in a mesh.
     pair_control* pair() const { return mesh_ == nullptr ? pair_.get() : nullptr; }
     // Null in a pair.
-    mesh::node* mesh() const { return mesh_.get(); }
+    mesh::plane* mesh() const { return mesh_.get(); }
 
 private:
     void release_pair();
@@ -35,7 +35,7 @@ private:
     // The pair outlives the change to a mesh until the handlers and stores that it began have
     // ended.
     std::unique_ptr<pair_control> pair_;
-    std::unique_ptr<mesh::node> mesh_;
+    std::unique_ptr<mesh::plane> mesh_;
     std::uint64_t first_handler_of_mesh_ = 0;
     bool is_settling_ = false;
 };

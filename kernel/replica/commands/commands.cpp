@@ -11,7 +11,7 @@
 #include "kernel/replica/commands/option_checks.hpp"
 #include "kernel/replica/core/disk/attach_job.hpp"
 #include "kernel/replica/core/scrub/scrub.hpp"
-#include "kernel/replica/mesh/disk_commands.hpp"
+#include "kernel/replica/mesh/common/disk_commands.hpp"
 #include "kernel/replica/resource.hpp"
 
 namespace lockstep::replica {

@@ -9,8 +9,7 @@
 #include "kernel/options/digests.hpp"
 #include "kernel/replica/assembly.hpp"
 #include "kernel/replica/core/integrity/digests.hpp"
-#include "kernel/replica/mesh/drbd9/mixed.hpp"
-#include "kernel/replica/mesh/mesh.hpp"
+#include "kernel/replica/mesh/plane.hpp"
 
 namespace lockstep::replica {
 
@@ -66,10 +65,8 @@ bool resync_runs(const peer& with) {
 
 outcome check_disk_options(const assembly& all, const volume& target,
                            const options::disk_options& wanted) {
-    const auto topology = (all.mesh() != nullptr && mesh::is_mixed(all))
-                              ? options::topology::mesh_with_drbd_9
-                              : options::topology::mesh;
-    if (auto judged = all.mesh() != nullptr ? mesh::check_options(wanted, topology) : outcome{};
+    if (auto judged =
+            all.mesh() != nullptr ? all.mesh()->protocol->check_options(wanted) : outcome{};
         !judged.ok) {
         return judged;
     }
@@ -87,12 +84,9 @@ outcome check_disk_options(const assembly& all, const volume& target,
 }
 
 outcome check_net_options(const assembly& all, const options::net_options& wanted) {
-    if (auto judged = (all.mesh() != nullptr && mesh::is_mixed(all)) ? mixed::check_options(wanted)
-                                                                     : outcome{};
+    if (auto judged =
+            all.mesh() != nullptr ? all.mesh()->protocol->check_options(wanted) : outcome{};
         !judged.ok) {
-        return judged;
-    }
-    if (auto judged = all.mesh() != nullptr ? mesh::check_options(wanted) : outcome{}; !judged.ok) {
         return judged;
     }
     if (auto refused = check_algorithms(wanted); !refused.ok) {

@@ -2,10 +2,9 @@
 #include <fmt/format.h>
 
 #include "kernel/replica/assembly.hpp"
-#include "kernel/replica/mesh/election.hpp"
-#include "kernel/replica/mesh/mesh.hpp"
-#include "kernel/replica/mesh/records.hpp"
-#include "kernel/replica/mesh/terms.hpp"
+#include "kernel/replica/mesh/common/records.hpp"
+#include "kernel/replica/mesh/common/transitions.hpp"
+#include "kernel/replica/mesh/plane.hpp"
 #include "kernel/replica/resource.hpp"
 
 namespace lockstep::replica {
@@ -87,7 +86,7 @@ void peer_handle::remove() {
     }
     peer_.each_volume([&all](peer_volume& each) {
         if (all.mesh() != nullptr) {
-            mesh::state_of(each) = {};
+            all.mesh()->forget(each);
         }
         each.is_client = each.has_no_vote = false;
         each.serves_reads = true;

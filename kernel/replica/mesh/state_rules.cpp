@@ -1,31 +1,30 @@
-#include "kernel/replica/mesh/mesh.hpp"
+#include "kernel/replica/mesh/common/transitions.hpp"
 #include "kernel/replica/mesh/rules.hpp"
-#include "kernel/replica/mesh/terms.hpp"
 
 namespace lockstep::replica::mesh {
-
 namespace {
 
+// The pair's table of transitions does not apply, so no change is refused.
 struct mesh_states final : state_rules {
-    state::verdict change(volume& target, const state::state_change& wanted,
+    state::verdict change(volume& device, const state::state_change& wanted,
                           state::change_kind) const override {
-        set_disk(target, state::apply({target.state, {}}, wanted).disk);
+        set_disk(device, state::apply({device.state, {}}, wanted).disk);
         return state::verdict::success;
     }
 
-    state::verdict change(peer_volume& there, const state::state_change& wanted,
+    state::verdict change(peer_volume& peer_device, const state::state_change& wanted,
                           state::change_kind) const override {
-        set_state(there, state::apply(there.whole_state(), wanted).towards_peer());
+        set_state(peer_device, state::apply(peer_device.whole_state(), wanted).towards_peer());
         return state::verdict::success;
     }
 
-    state::verdict change_all(machinery& all, const state::state_change& wanted,
+    state::verdict change_all(machinery& resource, const state::state_change& wanted,
                               state::change_kind) const override {
-        set_common(all, state::apply({all.common, {}}, wanted));
+        set_suspension(resource, state::apply({resource.common, {}}, wanted));
         return state::verdict::success;
     }
 
-    void reconsider(machinery& all) const override { look_again(all); }
+    void reconsider(machinery& resource) const override { schedule_of(resource).changed(); }
 };
 
 } // namespace

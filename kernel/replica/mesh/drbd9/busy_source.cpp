@@ -1,17 +1,15 @@
 #include "kernel/replica/mesh/drbd9/busy_source.hpp"
 
-#include "kernel/replica/mesh/open_writes.hpp"
-
-namespace lockstep::replica::mixed {
+namespace lockstep::replica::drbd9 {
 
 static bool read_instead(peer_volume& source, const wire::block_ack& cancelled) {
     peer& from = source.peer;
     peer_request* const asked =
         peer_requests::find_asked(source, cancelled.sector, peer_request::kind::resync_request);
-    const bool knows_open_writes = node_of(from.all).leader == &from &&
+    const bool knows_open_writes = leader_of(from.all) == &from &&
                                    facts_of(from).settled_through > facts_of(from).unlisted_through;
     if (asked == nullptr || from.link.rules.has_resync_dagtag() || !knows_open_writes ||
-        mesh::has_open_write(source.own, asked->sector, asked->sectors())) {
+        node_of(source).open_writes.overlaps(source.own, asked->sector, asked->sectors())) {
         return false;
     }
     asked->block_id = block_id_of_read;
@@ -51,8 +49,16 @@ bool substitute_received(peer_volume& source, command code, const wire::data_hea
     return true;
 }
 
+void spoil_substitute_reads(const peer_request& write) {
+    const auto& requests = write.target->own.peer_requests;
+    for (peer_request* each = requests.front(); each != nullptr; each = requests.after(*each)) {
+        each->failed |= each->what != peer_request::kind::write && each->overlaps(write) &&
+                        each->block_id == block_id_of_read;
+    }
+}
+
 void note_unlisted_writes(peer& primary) {
     facts_of(primary).unlisted_through = primary.writes.stream_position;
 }
 
-} // namespace lockstep::replica::mixed
+} // namespace lockstep::replica::drbd9

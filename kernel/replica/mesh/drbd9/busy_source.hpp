@@ -9,7 +9,7 @@
 #include "kernel/replica/core/peer/arrival.hpp"
 #include "kernel/replica/mesh/drbd9/terms.hpp"
 
-namespace lockstep::replica::mixed {
+namespace lockstep::replica::drbd9 {
 
 // Of such a DATA_REQUEST. A Secondary makes no others.
 inline constexpr std::uint64_t block_id_of_read = wire::block_id_resync - 2;
@@ -19,7 +19,9 @@ bool cancel_received(const arrival& packet);
 // False: the packet is no answer to such a read.
 bool substitute_received(peer_volume& source, wire::command code, const wire::data_header& head,
                          buffer_ref& data);
+// The write has arrived before the answers to the reads that it overlaps.
+void spoil_substitute_reads(const peer_request& write);
 // The Primary may have begun writes by now that are not among the open ones.
 void note_unlisted_writes(peer& primary);
 
-} // namespace lockstep::replica::mixed
+} // namespace lockstep::replica::drbd9

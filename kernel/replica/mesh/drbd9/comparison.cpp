@@ -2,13 +2,11 @@
 
 #include <algorithm>
 
+#include "kernel/replica/mesh/common/split_brain.hpp"
 #include "kernel/replica/mesh/drbd9/resyncs.hpp"
-#include "kernel/replica/mesh/resyncs.hpp"
-#include "kernel/replica/mesh/split_brain.hpp"
-#include "kernel/replica/mesh/voters.hpp"
 #include "kernel/state/presentation.hpp"
 
-namespace lockstep::replica::mixed {
+namespace lockstep::replica::drbd9 {
 
 namespace {
 
@@ -64,7 +62,7 @@ bool has_better_claim(const peer_volume& there) {
     // Both disks have all completed writes. The target is Inconsistent for a while, so a node that
     // has stayed up must not come to depend on one that has just restarted.
     if (has_stayed && is_lockstep(there)) {
-        return state_of(there.own).was_in_step || has_even_neighbour(there.own);
+        return state_of(there.own).was_in_sync || has_even_neighbour(there.own);
     }
     return !says(there, uuid_flag::lost_quorum) && there.bits().weight() != 0;
 }
@@ -89,8 +87,8 @@ plan within_generation(const peer_volume& there, const report& said) {
 
 // No write has completed in an unconfirmed generation, so its disk counts as one of the parent.
 sync_role by_unconfirmed_generation(const peer_volume& there, const report& said) {
-    const mesh::volume_facts& own = state_of(there.own);
-    const bool yields_here = own.mixed.unconfirmed == own.lineage[0] && is_good(said) &&
+    const mesh::volume_state& own = state_of(there.own);
+    const bool yields_here = own.unconfirmed_generation == own.lineage[0] && is_good(said) &&
                              state::remembers({said.lineage, said.bases}, own.lineage[1]);
     const bool yields_there = says(there, uuid_flag::idle) && is_good(there.own) &&
                               state::remembers({own.lineage, own.bases}, said.lineage[1]);
@@ -224,10 +222,10 @@ std::optional<plan> before_generations(const peer_volume& there, const report& s
 // No failover waits for that.
 bool awaits_resync_from_third(const peer_volume& there) {
     const machinery& all = there.peer.all;
-    return !is_primary(all) && !node_of(all).candidacy && !there.connected() &&
+    return !is_primary(all) && role_of(all).candidacy() == nullptr && !there.connected() &&
            std::ranges::any_of(all.peers, [&](const peer* each) {
                return each != &there.peer &&
-                      all.now() < state_of(*each).retries.awaits_resync_until;
+                      all.now() < state_of(*each).reconnect.awaits_resync_until;
            });
 }
 
@@ -272,7 +270,7 @@ std::string_view local_obstacle(const peer_volume& there, sync_role own) {
     const volume& target = there.own;
     const machinery& all = *target.owner;
     const node_mask ours = primaries_here(all);
-    if (node_of(all).is_superseded) {
+    if (is_superseded(all)) {
         return "this Primary has older data";
     }
     if (ours != 0 && primaries_there(there) != 0 && ours != primaries_there(there)) {
@@ -333,7 +331,7 @@ plan read_plan(const peer_volume& there) {
 }
 
 bool bitmaps_suffice(const peer_volume& there, const report& said) {
-    const mesh::volume_facts& own = state_of(there.own);
+    const mesh::volume_state& own = state_of(there.own);
     const std::uint64_t base = own.bases.at(there.peer.node_ids->peer);
     const std::uint64_t its_base = said.bases.at(*there.peer.all.node_id);
     // It shows the generation of its other source.
@@ -352,4 +350,4 @@ bool bitmaps_suffice(const peer_volume& there, const report& said) {
             state::remembers({own.lineage, own.bases}, its_base));
 }
 
-} // namespace lockstep::replica::mixed
+} // namespace lockstep::replica::drbd9

@@ -1,4 +1,4 @@
-// What a mixed mesh keeps besides ../mesh/facts.hpp.
+// The state that only the DRBD 9 protocol needs.
 #pragma once
 
 #include <cstdint>
@@ -15,7 +15,7 @@ namespace lockstep::replica {
 class peer;
 }
 
-namespace lockstep::replica::mixed {
+namespace lockstep::replica::drbd9 {
 
 using wire::node_mask;
 
@@ -64,8 +64,8 @@ struct peer_volume_facts {
     std::optional<std::uint32_t> told_state;
     std::uint64_t offered_generation = 0;
 
-    mixed::plan plan;
-    mixed::footing footing;
+    drbd9::plan plan;
+    drbd9::footing footing;
     std::optional<run_facts> run;
     // The two disks were equal, and each has had all writes of the other since.
     bool is_even = false;
@@ -76,7 +76,7 @@ struct peer_volume_facts {
 enum class stage : std::uint8_t { none, greeted, compares, closes };
 
 struct peer_facts {
-    mixed::stage stage = stage::none;
+    drbd9::stage stage = stage::none;
     instant deadline = never; // of that
     bool has_spoken = false;
     bool has_asked_to_part = false;
@@ -87,26 +87,12 @@ struct peer_facts {
     std::uint64_t unlisted_through = 0;
 };
 
-// Outlasts a connection.
-struct retry_facts {
-    instant not_before = 0;
-    bool is_put_off = false;    // the link is opened then
-    instant pause = 0;          // grows with each attempt in vain
-    std::string_view why;       // as last logged
-    instant expected_until = 0; // we have closed the connection, to make it anew
-    // This node had to be its target while it was a source. Until then it becomes the source of no
-    // other resync, or its turn might never come.
-    instant awaits_resync_until = 0;
-};
-
 struct volume_facts {
     node_mask unanswered = 0; // the PING before a new generation
-    // A generation that this node has made, until it may complete writes in it. 0: none.
-    std::uint64_t unconfirmed = 0;
 };
 
 struct resource_facts {
-    std::optional<mixed::transaction> transaction;
+    std::optional<drbd9::transaction> transaction;
     instant proposes_from = 0;
     // The Primary has lost a link, or its role: an empty transaction tells all nodes how they
     // stand.
@@ -120,4 +106,4 @@ struct resource_facts {
     bool is_dispensable = false; // all nodes were Lockstep's and at rest, and no Primary came since
 };
 
-} // namespace lockstep::replica::mixed
+} // namespace lockstep::replica::drbd9

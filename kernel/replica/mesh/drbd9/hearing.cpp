@@ -12,18 +12,14 @@
 #include "kernel/replica/mesh/drbd9/secondary.hpp"
 #include "kernel/replica/mesh/drbd9/telling.hpp"
 #include "kernel/replica/mesh/drbd9/transactions.hpp"
-#include "kernel/replica/mesh/mesh.hpp"
-#include "kernel/replica/mesh/open_writes.hpp"
-#include "kernel/replica/mesh/resyncs.hpp"
-#include "kernel/replica/mesh/standing.hpp"
 
-namespace lockstep::replica::mixed {
+namespace lockstep::replica::drbd9 {
 
 namespace {
 
 void update_report(peer_volume& there) {
     if (there.connected()) {
-        state_of(there).heard = report_of(there);
+        state_of(there).received = report_of(there);
     }
     look_again(there.peer.all);
 }
@@ -44,7 +40,7 @@ void skip_first_sync(peer_volume& there) {
     }
 
     const auto bases = state_of(target).bases;
-    mesh::skip_first_sync(there);
+    mesh::accept_skipped_sync(there);
     state_of(target).bases = bases;
     state_of(target).position = state::position_origin;
     if (is_good(target)) {
@@ -53,7 +49,7 @@ void skip_first_sync(peer_volume& there) {
         each_neighbour(target, [](peer_volume& third, const report& said) {
             if (has_disk(said) &&
                 (is_blank(said.lineage) || said.lineage[0] == state_of(third.own).lineage[0])) {
-                mesh::clear_marks(third);
+                node_of(third).open_writes.clear_marks(third);
             }
         });
     }
@@ -72,15 +68,14 @@ void uuids_received(peer_volume& there, const wire::uuids110& said) {
         skip_first_sync(there);
     } else if (says(there, uuid_flag::resync)) {
         connect_anew(there.peer, "the peer asks for a resync");
-    } else if (says(there, uuid_flag::new_generation) &&
-               node_of(there.peer.all).leader == &there.peer) {
+    } else if (says(there, uuid_flag::new_generation) && leader_of(there.peer.all) == &there.peer) {
         take_generation(there, said.nodes);
     }
 }
 
 void current_uuid_received(peer_volume& there, const wire::current_uuid& said) {
     auto& known = facts_of(there).uuids;
-    const bool leads = there.connected() && node_of(there.peer.all).leader == &there.peer;
+    const bool leads = there.connected() && leader_of(there.peer.all) == &there.peer;
     if (!known) {
         known.emplace();
     }
@@ -106,10 +101,10 @@ void answer_comparison(peer_volume& there) {
 
 void take_state(peer_volume& there, const state::volume_state& said, disk before) {
     state::peer_part next = there.state;
-    next.peer_disk = disk_of(*state_of(there).heard);
+    next.peer_disk = disk_of(*state_of(there).received);
     next.sync_paused_peer = said.sync_paused_user || said.sync_paused_after;
     mesh::set_state(there, next);
-    if (!is_good(*state_of(there).heard)) {
+    if (!is_good(*state_of(there).received)) {
         facts_of(there).is_even = false;
         facts_of(there.peer).dagtag.reset();
     }
@@ -134,8 +129,7 @@ void state_received(peer_volume& there, const wire::state_word& word) {
         from.drop_link(connection::protocol_error, "STATE has a value that does not exist");
     } else if (from.is_connected() && !there.connected()) {
         connect_anew(from, "the peer has added a volume");
-    } else if (there.connected() && said.role == role::primary &&
-               node_of(from.all).leader != &from) {
+    } else if (there.connected() && said.role == role::primary && leader_of(from.all) != &from) {
         connect_anew(from, "the peer was promoted without this node");
     } else if (known.sizes && known.uuids) {
         const disk before = std::exchange(known.state, said).value_or(said).disk;
@@ -154,18 +148,18 @@ void out_of_sync_received(peer_volume& there, const wire::block_range& range) {
         return;
     }
     there.own.disk->mark_for_all(range.sector, range.size_bytes / 512);
-    if (mesh::is_target(there)) {
+    if (is_target(there)) {
         note_unlisted_writes(there.peer);
         there.run.finishing = false;
         there.peer.resync.tick(there);
-    } else if (node_of(there.peer.all).leader == &there.peer && is_good(there.own)) {
+    } else if (leader_of(there.peer.all) == &there.peer && is_good(there.own)) {
         note_left_out(there);
     }
 }
 
 void dagtag_received(peer& from, const wire::peer_dagtag& said) {
     facts_of(from).dagtag = said;
-    if (peer* const leader = node_of(from.all).leader) {
+    if (peer* const leader = leader_of(from.all)) {
         leader->keepalive.probe(); // it may only have noticed its death first
     }
     reconcile(from);
@@ -183,8 +177,9 @@ bool is_stray_bitmap(const arrival& packet) {
 
 } // namespace
 
-bool packet_received(peer& from, const wire::header& head, const_byte_span payload) {
-    const arrival packet{from, head, payload};
+bool packet_received(const arrival& packet) {
+    peer& from = packet.from;
+    const wire::header& head = packet.head;
     switch (head.code) {
     case command::twopc_prepare:
     case command::twopc_prepare_resize:
@@ -226,6 +221,11 @@ bool packet_received(peer& from, const wire::header& head, const_byte_span paylo
             connect_anew(from, "the peer can't read a block of the resync");
         }
         return !is_primary(from.all);
+    case command::peer_ack:
+        return packet.as<wire::peer_ack>([&](const auto& ack) {
+            facts_of(from).settled_through = ack.position;
+            node_of(from).open_writes.peer_ack_received(from, ack);
+        });
     case command::rs_cancel:
     case command::rs_cancel_ahead:
         return cancel_received(packet);
@@ -245,4 +245,4 @@ void take_for_equal(peer_volume& there) {
     update_report(there);
 }
 
-} // namespace lockstep::replica::mixed
+} // namespace lockstep::replica::drbd9

@@ -3,12 +3,12 @@
 
 #include "kernel/replica/mesh/drbd9/terms.hpp"
 
-namespace lockstep::replica::mixed {
+namespace lockstep::replica::drbd9 {
 
 // False: it is none of these.
-bool packet_received(peer& from, const wire::header& head, const_byte_span payload);
+bool packet_received(const arrival& packet);
 
 // The first sync is skipped, and no STATE says so.
 void take_for_equal(peer_volume& there);
 
-} // namespace lockstep::replica::mixed
+} // namespace lockstep::replica::drbd9

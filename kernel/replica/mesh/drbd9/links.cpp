@@ -7,9 +7,8 @@
 
 #include "kernel/replica/mesh/drbd9/resyncs.hpp"
 #include "kernel/replica/mesh/drbd9/transactions.hpp"
-#include "kernel/replica/mesh/links.hpp"
 
-namespace lockstep::replica::mixed {
+namespace lockstep::replica::drbd9 {
 
 namespace {
 
@@ -19,13 +18,13 @@ constexpr instant time_to_reconcile = seconds(2);
 constexpr instant time_to_return = seconds(10);
 
 bool are_alike(const peer_volume& there) {
-    const report& said = *state_of(there).heard;
+    const report& said = *state_of(there).received;
     return is_good(there.own) && is_good(said) && said.lineage[0] == state_of(there.own).lineage[0];
 }
 
 bool could_be_made_even(const peer_volume& there) {
     const volume& target = there.own;
-    const report& said = *state_of(there).heard;
+    const report& said = *state_of(there).received;
     const node_mask ours = primaries_here(*target.owner);
     if (facts_of(there).is_even || facts_of(there).run || !target.has_disk() || !has_disk(said)) {
         return false;
@@ -40,25 +39,25 @@ bool could_be_made_even(const peer_volume& there) {
 }
 
 void note_left_outdated(peer_volume& there) {
-    mesh::office& ours = state_of(there.own).office;
-    const node_mask left = bit_of(there) & ours.roster.recipients & ~ours.dropped;
-    state_of(there.own).left_outdated |= left;
-    if (left != 0 && ours.service == mesh::service::runs &&
-        std::exchange(state_of(there).must_be_fenced, false)) {
-        ours.spared |= left;
+    if ((bit_of(there) & led_set(there.own).recipients()) == 0) {
+        return;
+    }
+    state_of(there.own).left_outdated.set(state_of(there.own).left_outdated | bit_of(there));
+    if (mesh::service_of(there.own) == mesh::service::runs) {
+        node_of(there).fencing.spare(there, *mesh::led_volume(there.own));
     }
 }
 
 bool has_lost_disk(const peer_volume& there) {
-    return !there.is_client && state_of(there).heard && !has_disk(*state_of(there).heard);
+    return !there.is_client && state_of(there).received && !has_disk(*state_of(there).received);
 }
 
 void propose_parting(peer& other) {
     machinery& all = other.all;
     auto wanted = state::state_change{}.with(connection::disconnecting);
     const bool outdates_peer =
-        is_primary(all) && mesh::parting_outdates(other) && !other.any_volume(has_lost_disk);
-    const bool outdates_self = node_of(all).leader == &other && mesh::leaves_outdated(all);
+        is_primary(all) && mesh::disconnect_outdates(other) && !other.any_volume(has_lost_disk);
+    const bool outdates_self = leader_of(all) == &other && mesh::leaves_outdated(all);
     if (outdates_peer) {
         wanted = wanted.with_peer(disk::outdated);
     } else if (outdates_self) {
@@ -68,8 +67,9 @@ void propose_parting(peer& other) {
     // The Primary may lose its disk meanwhile, and tells of its next generation before it tells of
     // that.
     made.judge = [&other, outdates = outdates_peer || outdates_self](const transaction&) {
-        return !outdates || (mesh::parting_outdates(other) && is_stored(other.all)) ? vote::yes
-                                                                                    : vote::retry;
+        return !outdates || (mesh::disconnect_outdates(other) && is_stored(other.all))
+                   ? vote::yes
+                   : vote::retry;
     };
     made.ended = [&other, outdates_peer, outdates_self](vote result) {
         if (result == vote::retry) {
@@ -82,7 +82,7 @@ void propose_parting(peer& other) {
             outdate_disks(other.all);
         }
         // Our last word would be lost with a connection that we close.
-        state_of(other).parts_at = other.all.now() + deciseconds(other.net.ping_timeout_ds);
+        state_of(other).disconnects_at = other.all.now() + deciseconds(other.net.ping_timeout_ds);
     };
     facts_of(other).has_asked_to_part = true;
     propose(all, &other, wanted, std::move(made));
@@ -93,13 +93,13 @@ void propose_parting(peer& other) {
 void connect_anew(peer& other, std::string_view why) {
     if (other.link.up) {
         other.log(log_level::info, fmt::format("reconnecting: {}", why));
-        state_of(other).retries.expected_until = other.all.now() + time_to_return;
+        state_of(other).reconnect.expected_until = other.all.now() + time_to_return;
         mesh::drop_link(other, connection::unconnected, {});
     }
 }
 
 void put_off(peer& other, std::string_view why) {
-    retry_facts& retries = state_of(other).retries;
+    mesh::reconnect_state& retries = state_of(other).reconnect;
     if (std::exchange(retries.why, why) != why) {
         other.log(log_level::notice, fmt::format("not connecting yet: {}", why));
     }
@@ -109,15 +109,9 @@ void put_off(peer& other, std::string_view why) {
 
 void hasten_attempts(machinery& all) {
     for (peer* each : all.peers) {
-        state_of(*each).retries.not_before = state_of(*each).retries.pause = 0;
+        state_of(*each).reconnect.not_before = state_of(*each).reconnect.pause = 0;
     }
     look_again(all);
-}
-
-bool expects_peer(machinery& all) {
-    return std::ranges::any_of(all.peers, [&all](const peer* each) {
-        return each->has_net && !has_come(all, state_of(*each).retries.expected_until);
-    });
 }
 
 void watch(peer_volume& there) {
@@ -132,7 +126,7 @@ void watch(peer_volume& there) {
 }
 
 void consider_parting(peer& other, transaction& open) {
-    mesh::peer_parts(other);
+    mesh::accept_disconnect(other);
     const state::volume_state named = state::apply({}, change_in(open.request));
     const bool is_relied_on =
         named.peer_disk == disk::outdated && other.handshake.peer_is_lockstep();
@@ -155,18 +149,18 @@ void consider_parting(peer& other, transaction& open) {
             }
             mesh::drop_link(other, connection::tear_down, {});
         } else if (!state_of(other).stands_alone) {
-            state_of(other).parts_at = never;
+            state_of(other).disconnects_at = never;
         }
     };
 }
 
 void drive_link(peer& other) {
     machinery& all = other.all;
-    if (has_come(all, state_of(other).parts_at)) {
+    if (has_come(all, state_of(other).disconnects_at)) {
         mesh::drop_link(other, connection::tear_down, {});
-    } else if (state_of(other).retries.is_put_off &&
-               has_come(all, state_of(other).retries.not_before)) {
-        state_of(other).retries.is_put_off = false;
+    } else if (state_of(other).reconnect.is_put_off &&
+               has_come(all, state_of(other).reconnect.not_before)) {
+        state_of(other).reconnect.is_put_off = false;
         other.sockets.open_link(other.net);
     } else if (state_of(other).stands_alone && other.is_connected() &&
                !facts_of(other).has_asked_to_part && is_stored(all) && may_propose(all)) {
@@ -174,4 +168,4 @@ void drive_link(peer& other) {
     }
 }
 
-} // namespace lockstep::replica::mixed
+} // namespace lockstep::replica::drbd9

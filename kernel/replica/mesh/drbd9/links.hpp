@@ -6,18 +6,16 @@
 
 #include "kernel/replica/mesh/drbd9/terms.hpp"
 
-namespace lockstep::replica::mixed {
+namespace lockstep::replica::drbd9 {
 
 void connect_anew(peer& other, std::string_view why);
 // The next attempt waits, longer each time.
 void put_off(peer& other, std::string_view why);
 // Something has changed here for which they may have waited.
 void hasten_attempts(machinery& all);
-// A connection that this node has closed to make it anew is not there yet.
-bool expects_peer(machinery& all);
 void watch(peer_volume& there);
 
 void consider_parting(peer& other, transaction& open);
 void drive_link(peer& other);
 
-} // namespace lockstep::replica::mixed
+} // namespace lockstep::replica::drbd9

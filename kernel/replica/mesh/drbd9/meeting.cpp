@@ -5,21 +5,17 @@
 
 #include <fmt/format.h>
 
+#include "kernel/replica/mesh/common/sizes.hpp"
+#include "kernel/replica/mesh/common/split_brain.hpp"
 #include "kernel/replica/mesh/drbd9/comparison.hpp"
 #include "kernel/replica/mesh/drbd9/links.hpp"
 #include "kernel/replica/mesh/drbd9/resyncs.hpp"
 #include "kernel/replica/mesh/drbd9/secondary.hpp"
 #include "kernel/replica/mesh/drbd9/telling.hpp"
 #include "kernel/replica/mesh/drbd9/transactions.hpp"
-#include "kernel/replica/mesh/election.hpp"
-#include "kernel/replica/mesh/links.hpp"
-#include "kernel/replica/mesh/mesh.hpp"
-#include "kernel/replica/mesh/reports.hpp"
-#include "kernel/replica/mesh/sizes.hpp"
-#include "kernel/replica/mesh/split_brain.hpp"
 #include "kernel/state/presentation.hpp"
 
-namespace lockstep::replica::mixed {
+namespace lockstep::replica::drbd9 {
 
 namespace {
 
@@ -43,6 +39,7 @@ bool has_heard_all(const peer& other) {
 
 void enter(peer& other, stage next, instant time) {
     facts_of(other).stage = next;
+    state_of(other).is_closing = next == stage::closes;
     facts_of(other).deadline = other.all.now() + time;
     look_again(other.all);
 }
@@ -128,7 +125,7 @@ std::optional<vote> judge(peer& other, const transaction& open) {
     }
     const bool is_put_off = open.others == vote::no && other.handshake.peer_is_lockstep();
     // The Primary knows first whom it has lost. One that is stuck does not say.
-    const bool lacks_primary = is_initiator(other) && node_of(other.all).leader != nullptr &&
+    const bool lacks_primary = is_initiator(other) && leader_of(other.all) != nullptr &&
                                (open.sum.third == 0 || (open.sum.third & bit_of(other)) != 0) &&
                                other.any_volume([](const peer_volume& each) {
                                    return each.own.has_disk() && has_disk(report_of(each));
@@ -143,7 +140,7 @@ void establish(peer_volume& there) {
     const report said = report_of(there);
     peer_volume_facts& known = facts_of(there);
     there.sequence = there.peer_sequence = 0;
-    state_of(there).heard = said;
+    state_of(there).received = said;
     state::peer_part next = there.state;
     next.connection = connection::connected;
     next.peer_disk = disk_of(said);
@@ -166,10 +163,10 @@ void commit(peer& other) {
         leave_resyncs_to_primary(other.all);
     }
     facts_of(other) = {};
-    state_of(other).retries = {};
+    state_of(other).reconnect = {};
     other.common.connection = connection::wf_report_params;
-    state_of(other).heard.emplace();
-    state_of(other).acknowledged_through = node_of(other.all).stream_position;
+    state_of(other).received.emplace();
+    node_of(other).stream.skip_earlier_writes(other);
     other.each_volume(establish);
     set_peer_role(other, leads ? role::primary : role::secondary);
     other.each_volume(begin_planned_resync);
@@ -191,7 +188,7 @@ void learn_from_plan(peer_volume& there) {
         mesh::has_size(target, size);
     }
     if (known.plan.sync == sync_role::target && is_syncing(target) && !is_target(target)) {
-        retry_facts& retries = state_of(there.peer).retries;
+        mesh::reconnect_state& retries = state_of(there.peer).reconnect;
         retries.awaits_resync_until = all.now() + retries.pause + time_to_try_again;
     }
     const std::uint64_t own = state_of(target).lineage[0];
@@ -201,9 +198,9 @@ void learn_from_plan(peer_volume& there) {
     }
     if (primaries_here(all) == 0) {
         outdate(target);
-    } else if (is_primary(all) &&
-               (!state_of(target).has_quorum || (node_of(all).fence.refused & bit_of(there)) != 0 ||
-                all.resource_options.quorum == options::node_count::off)) {
+    } else if (is_primary(all) && (!state_of(target).has_quorum ||
+                                   node_of(all).fencing.was_refused_for(bit_of(there)) ||
+                                   all.resource_options.quorum == options::node_count::off)) {
         mesh::supersede(all);
     }
 }
@@ -217,14 +214,15 @@ void stand_alone(peer& other) {
     if (held != nullptr && facts_of(*held).plan.held == obstacle::split_brain) {
         mesh::refuse_split_brain(*held);
     } else {
-        mesh::part(other,
-                   held != nullptr
-                       ? facts_of(*held).plan.why
-                       : "the connection was refused: the log of the peer, or of a third node, "
-                         "says why. Correct the cause, then on both: drbdadm connect.",
-                   parting::refused);
+        mesh::begin_disconnect(
+            other,
+            held != nullptr
+                ? facts_of(*held).plan.why
+                : "the connection was refused: the log of the peer, or of a third node, "
+                  "says why. Correct the cause, then on both: drbdadm connect.",
+            parting::refused);
     }
-    state_of(other).parts_at = other.all.now() + time_for_last_words;
+    state_of(other).disconnects_at = other.all.now() + time_for_last_words;
 }
 
 void ended(peer& other, vote result) {
@@ -301,4 +299,4 @@ void disconnect_received(peer& from) {
     }
 }
 
-} // namespace lockstep::replica::mixed
+} // namespace lockstep::replica::drbd9

@@ -2,15 +2,13 @@
 
 #include <utility>
 
+#include "kernel/replica/mesh/common/verifies.hpp"
 #include "kernel/replica/mesh/drbd9/links.hpp"
 #include "kernel/replica/mesh/drbd9/meeting.hpp"
 #include "kernel/replica/mesh/drbd9/secondary.hpp"
 #include "kernel/replica/mesh/drbd9/transactions.hpp"
-#include "kernel/replica/mesh/mesh.hpp"
-#include "kernel/replica/mesh/reports.hpp"
-#include "kernel/replica/mesh/verifies.hpp"
 
-namespace lockstep::replica::mixed {
+namespace lockstep::replica::drbd9 {
 
 namespace {
 
@@ -128,4 +126,4 @@ bool propose_verify(peer_volume& there, const on_outcome& done) {
     return true;
 }
 
-} // namespace lockstep::replica::mixed
+} // namespace lockstep::replica::drbd9

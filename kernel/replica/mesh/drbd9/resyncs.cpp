@@ -5,20 +5,14 @@
 #include <fmt/format.h>
 
 #include "kernel/replica/core/disk/logical_block.hpp"
+#include "kernel/replica/mesh/common/split_brain.hpp"
 #include "kernel/replica/mesh/drbd9/busy_source.hpp"
 #include "kernel/replica/mesh/drbd9/comparison.hpp"
 #include "kernel/replica/mesh/drbd9/links.hpp"
 #include "kernel/replica/mesh/drbd9/secondary.hpp"
 #include "kernel/replica/mesh/drbd9/telling.hpp"
-#include "kernel/replica/mesh/links.hpp"
-#include "kernel/replica/mesh/mesh.hpp"
-#include "kernel/replica/mesh/open_writes.hpp"
-#include "kernel/replica/mesh/peer_fencing.hpp"
-#include "kernel/replica/mesh/records.hpp"
-#include "kernel/replica/mesh/resyncs.hpp"
-#include "kernel/replica/mesh/split_brain.hpp"
 
-namespace lockstep::replica::mixed {
+namespace lockstep::replica::drbd9 {
 
 namespace {
 
@@ -37,7 +31,7 @@ instant time_for_bitmaps(const volume& target) {
 // At once, unlike DRBD 9: so a node with old data gets no quorum by this one.
 void adopt_generation(peer_volume& there) {
     volume& target = there.own;
-    const report& said = *state_of(there).heard;
+    const report& said = *state_of(there).received;
     if (state_of(target).lineage[0] != said.lineage[0]) {
         const state::lineage own = state_of(target).lineage;
         state_of(target).lineage =
@@ -61,10 +55,10 @@ void prepare_target(peer_volume& there) {
     volume& target = there.own;
     if (state_of(there).step == step::allowed) {
         mesh::set_disk(target, disk::inconsistent);
-        take_block_of_data(target, state_of(there).heard->block_bytes);
+        take_block_of_data(target, state_of(there).received->block_bytes);
         state_of(there).step = step::invalidated;
         look_again(*target.owner);
-    } else if (state_of(there).step == step::invalidated && state_of(target).told_is_current) {
+    } else if (state_of(there).step == step::invalidated && state_of(target).stored.is_current()) {
         state_of(there).step = step::ready;
         facts_of(there).run->since = target.owner->now();
         there.peer.link.end_pause(there.number);
@@ -89,9 +83,9 @@ void drive_target(peer_volume& there) {
             note_unlisted_writes(there.peer);
             mesh::start_fetching(there);
         }
-    } else if (state_of(there.own).lineage[0] != state_of(there).heard->lineage[0]) {
+    } else if (state_of(there.own).lineage[0] != state_of(there).received->lineage[0]) {
         adopt_generation(there);
-    } else if (there.run.finishing && !mesh::has_stale_handler(there.peer.all) &&
+    } else if (there.run.finishing && !node_of(there).fencing.has_stale_handler() &&
                tell(there)) { // the source has to hear that we were its target
         finish_target(there);
     }
@@ -101,11 +95,12 @@ void drive_target(peer_volume& there) {
 // which we have left out during WFBitMapS: too late, if the resync was short.
 void finish_source(peer_volume& there) {
     const machinery& all = there.peer.all;
-    if (is_good(*state_of(there).heard)) {
+    if (is_good(*state_of(there).received)) {
         // DRBD 9 forgets the generation that it had, and the marks that are left have to count from
         // one that it knows.
         state_of(there.own).bases.at(there.peer.node_ids->peer) =
-            is_lockstep(there) ? state_of(there).heard->lineage[0] : state_of(there.own).lineage[0];
+            is_lockstep(there) ? state_of(there).received->lineage[0]
+                               : state_of(there.own).lineage[0];
     } else if (there.bits().weight() != 0) {
         // While this connection lasts DRBD 9 takes no other source.
         connect_anew(there.peer, "the peer has aborted the resync");
@@ -113,9 +108,9 @@ void finish_source(peer_volume& there) {
     }
     const bool was_long =
         all.now() > facts_of(there).run->since + 2 * deciseconds(there.peer.net.timeout_ds);
-    const bool has_all = there.bits().weight() == 0 || node_of(all).leader == &there.peer ||
+    const bool has_all = there.bits().weight() == 0 || leader_of(all) == &there.peer ||
                          (is_primary(all) && was_long);
-    end_resync(there, has_all && is_good(*state_of(there).heard));
+    end_resync(there, has_all && is_good(*state_of(there).received));
 }
 
 void drive_source(peer_volume& there) {
@@ -135,15 +130,14 @@ void drive_source(peer_volume& there) {
 std::string_view obstacle_to_run(const peer_volume& there) {
     const volume& target = there.own;
     const node_mask primaries =
-        primaries_here(*target.owner) | (mesh::is_target(there) ? primaries_there(there) : 0);
+        primaries_here(*target.owner) | (is_target(there) ? primaries_there(there) : 0);
     const connection now = there.state.connection;
     if ((primaries & ~(own_bit(target) | bit_of(there))) != 0) {
         return primary_takes_over;
     }
-    const bool has_source =
-        mesh::is_target(there) ? is_good(*state_of(there).heard) : is_good(target);
-    if (now == connection::connected || !has_source || !has_disk(*state_of(there).heard) ||
-        (state_of(target).office.dropped & bit_of(there)) != 0) {
+    const bool has_source = is_target(there) ? is_good(*state_of(there).received) : is_good(target);
+    if (now == connection::connected || !has_source || !has_disk(*state_of(there).received) ||
+        (led_set(target).dropped() & bit_of(there)) != 0) {
         return "a disk has dropped out of the resync";
     }
     const bool awaits_peer = !is_resync_running(now) && state_of(there).step == step::ready;
@@ -169,7 +163,7 @@ void enter_run(peer_volume& there, sync_role own) {
     facts_of(there).run = {target.owner->now()};
     if (own == sync_role::source) {
         mesh::set_disk(target, disk::up_to_date);
-        mesh::mark_open_writes(there);
+        node_of(there).open_writes.mark_for(there);
         mesh::set_replication(there, connection::wf_bitmap_s);
     } else {
         facts_of(*target.owner).lost_primary.reset();
@@ -186,11 +180,6 @@ bool is_syncing(const volume& target) {
         target.at, [](const peer_volume* each) { return facts_of(*each).run.has_value(); });
 }
 
-bool is_target(const volume& target) {
-    return std::ranges::any_of(target.at,
-                               [](const peer_volume* each) { return mesh::is_target(*each); });
-}
-
 void begin_resync(peer_volume& there, sync_role own) {
     enter_run(there, own);
     mesh::ask_handler(there,
@@ -202,7 +191,7 @@ void begin_planned_resync(peer_volume& there) {
     volume& target = there.own;
     const sync_role own = facts_of(there).plan.sync;
     if (own == sync_role::none) {
-        if (node_of(there.peer.all).leader == &there.peer) {
+        if (leader_of(there.peer.all) == &there.peer) {
             read_on_when_stored(there);
         }
         return;
@@ -242,8 +231,7 @@ void follow_resync(peer_volume& there, connection theirs) {
         connect_anew(there.peer, "the peer has pulled ahead: leave on-congestion out there");
     } else if (auto& run = facts_of(there).run) {
         run->has_ended_there |= run->has_begun_there && theirs == connection::connected;
-        run->has_begun_there |=
-            mesh::is_target(there) ? is_sync_source(theirs) : is_sync_target(theirs);
+        run->has_begun_there |= is_target(there) ? is_sync_source(theirs) : is_sync_target(theirs);
     }
 }
 
@@ -253,8 +241,8 @@ void drive_resync(peer_volume& there) {
     }
     if (const std::string_view why = obstacle_to_run(there); !why.empty()) {
         connect_anew(there.peer, why);
-    } else if (!node_of(there.peer.all).is_due) {
-        mesh::is_target(there) ? drive_target(there) : drive_source(there);
+    } else if (!schedule_of(there.peer.all).is_due()) {
+        is_target(there) ? drive_target(there) : drive_source(there);
     }
 }
 
@@ -297,4 +285,4 @@ void marks_cleared(peer_volume& there, std::uint64_t sector) {
     });
 }
 
-} // namespace lockstep::replica::mixed
+} // namespace lockstep::replica::drbd9

@@ -11,10 +11,9 @@
 
 #include "kernel/replica/mesh/drbd9/terms.hpp"
 
-namespace lockstep::replica::mixed {
+namespace lockstep::replica::drbd9 {
 
 bool is_syncing(const volume& target);
-bool is_target(const volume& target);
 void begin_planned_resync(peer_volume& there);
 void leave_resyncs_to_primary(machinery& all);
 void begin_resync(peer_volume& there, sync_role own);
@@ -26,4 +25,4 @@ void peers_in_sync_received(peer_volume& from, const wire::peers_in_sync& said);
 // Of a source. The target tells of no area whose last marks were cleared by a write.
 void marks_cleared(peer_volume& there, std::uint64_t sector);
 
-} // namespace lockstep::replica::mixed
+} // namespace lockstep::replica::drbd9

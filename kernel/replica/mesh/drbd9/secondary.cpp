@@ -7,19 +7,15 @@
 #include "kernel/replica/mesh/drbd9/links.hpp"
 #include "kernel/replica/mesh/drbd9/resyncs.hpp"
 #include "kernel/replica/mesh/drbd9/telling.hpp"
-#include "kernel/replica/mesh/mesh.hpp"
-#include "kernel/replica/mesh/open_writes.hpp"
-#include "kernel/replica/mesh/records.hpp"
-#include "kernel/replica/mesh/resyncs.hpp"
 
-namespace lockstep::replica::mixed {
+namespace lockstep::replica::drbd9 {
 
 namespace {
 
 void update_roster(volume& target) {
-    wire::roster& roster = state_of(target).roster;
-    const peer* const leader = node_of(*target.owner).leader;
-    const bool followed = mesh::follows(target);
+    wire::roster& roster = state_of(target).membership;
+    const peer* const leader = leader_of(*target.owner);
+    const bool followed = mesh::is_member(target);
     roster = {};
     if (leader != nullptr && target.has_disk()) {
         roster.id = 1;
@@ -30,18 +26,20 @@ void update_roster(volume& target) {
             roster.in_step |= is_good(said) ? bit_of(there) : 0;
         });
     }
-    state_of(target).told_is_current &= followed == mesh::follows(target);
+    if (followed != mesh::is_member(target)) {
+        state_of(target).stored.invalidate();
+    }
 }
 
 void set_leader(machinery& all, peer* next) {
     facts_of(all).leader_leaves_at = never;
-    if (node_of(all).leader == next) {
+    if (leader_of(all) == next || is_primary(all)) {
         return;
     }
     for (auto& [number, each] : all.volumes) {
-        mesh::give_up_open_writes(*each);
+        node_of(all).open_writes.give_up(*each);
     }
-    node_of(all).leader = next;
+    next != nullptr ? role_of(all).vote_for(*next, 0) : role_of(all).withdraw_vote();
     for (auto& [number, each] : all.volumes) {
         update_roster(*each);
     }
@@ -58,20 +56,20 @@ peer* neighbour_with_id(const machinery& all, std::uint32_t node_id) {
 // A node without a disk may know a generation that no disk has stored.
 bool has_older_data(const peer_volume& there) {
     const bool may_be_stored = std::ranges::any_of(there.own.at, [](const peer_volume* each) {
-        const auto& said = state_of(*each).heard;
+        const auto& said = state_of(*each).received;
         return each->peer.is_configured && !each->is_client &&
                (!said || !has_disk(*said) || said->lineage[0] == state_of(each->own).lineage[0]);
     });
 
-    return (there.own.has_disk() || may_be_stored) && state_of(there).heard &&
-           is_good(*state_of(there).heard) &&
-           mesh::kinship_of(state_of(there.own), *state_of(there).heard) == kinship::newer;
+    return (there.own.has_disk() || may_be_stored) && state_of(there).received &&
+           is_good(*state_of(there).received) &&
+           mesh::kinship_of(state_of(there.own), *state_of(there).received) == kinship::newer;
 }
 
 // The first write may come before the COMMIT, so we follow from our YES on.
 std::optional<vote> judge_promotion(machinery& all, const transaction& open) {
     peer* const candidate = neighbour_with_id(all, open.request.initiator);
-    peer* const leader = node_of(all).leader;
+    peer* const leader = leader_of(all);
     if (is_primary(all)) {
         return vote::no;
     }
@@ -80,7 +78,7 @@ std::optional<vote> judge_promotion(machinery& all, const transaction& open) {
         return has_come(all, open.since + leader->handshake.patience()) ? std::optional(vote::no)
                                                                         : std::nullopt;
     }
-    if (node_of(all).fence.handler_runs) {
+    if (node_of(all).fencing.handler_runs()) {
         return vote::retry; // it could bar the candidate afterwards
     }
     if (candidate == nullptr || open.others != vote::yes) {
@@ -103,7 +101,7 @@ bool is_in_doubt(const volume& target) {
 }
 
 bool can_be_reconciled(const peer_volume& there, sync_role own) {
-    const auto& said = state_of(there).heard;
+    const auto& said = state_of(there).received;
     return said && there.state.connection == connection::connected && is_good(there.own) &&
            is_good(*said) && said->lineage[0] == state_of(there.own).lineage[0] &&
            local_obstacle(there, own).empty();
@@ -122,19 +120,19 @@ void set_peer_role(peer& other, role next) {
     if (next == role::primary) {
         set_leader(all, &other);
         facts_of(all).lost_primary.reset();
-    } else if (node_of(all).leader == &other) {
+    } else if (leader_of(all) == &other) {
         facts_of(all).leader_leaves_at = all.now() + deciseconds(other.net.ping_timeout_ds);
     }
     look_again(all);
 }
 
 void consider_promotion(machinery& all, transaction& open) {
-    if (node_of(all).leader != nullptr) {
-        node_of(all).leader->keepalive.probe();
+    if (leader_of(all) != nullptr) {
+        leader_of(all)->keepalive.probe();
     }
     open.judge = [&all](const transaction& judged) { return judge_promotion(all, judged); };
     open.ended = [&all, candidate = open.request.initiator](vote result) {
-        if (peer* const leader = node_of(all).leader;
+        if (peer* const leader = leader_of(all);
             leader != nullptr && leader->node_ids->peer == candidate) {
             set_peer_role(*leader, result == vote::yes ? role::primary : role::secondary);
         }
@@ -142,7 +140,7 @@ void consider_promotion(machinery& all, transaction& open) {
 }
 
 void lose_leader(machinery& all) {
-    const peer& lost = *node_of(all).leader;
+    const peer& lost = *leader_of(all);
     set_leader(all, nullptr);
     if (lost.common.peer_role != role::primary) {
         return;
@@ -157,7 +155,7 @@ void lose_leader(machinery& all) {
 void follow(machinery& all) {
     const instant end = facts_of(all).leader_leaves_at;
     if (end != never) {
-        node_of(all).polls = true;
+        schedule_of(all).poll();
         if (node_of(all).open_writes.empty() || has_come(all, end)) {
             set_leader(all, nullptr);
         }
@@ -182,12 +180,12 @@ void judge_standing(volume& target) {
         is_behind |= has_disk(said) && !facts_of(there).run &&
                      mesh::kinship_of(said, state_of(target)) == kinship::newer;
         if (is_even) {
-            mesh::clear_marks(there);
+            node_of(there).open_writes.clear_marks(there);
         }
         if (is_even && is_same) {
             state_of(target).bases.at(there.peer.node_ids->peer) = said.lineage[0];
         }
-        if (target.is_client && node_of(all).leader == &there.peer &&
+        if (target.is_client && leader_of(all) == &there.peer &&
             state_of(target).lineage[0] != said.lineage[0]) {
             state_of(target).lineage = state::remembering(
                 state::continued(state_of(target).lineage, said.lineage[0]), said.bases);
@@ -202,10 +200,10 @@ void judge_standing(volume& target) {
     if (is_good(target) && !is_alone) {
         state_of(target).position =
             state::position_origin; // what a crash has taken was never completed
-        state_of(target).was_in_step = true;
+        state_of(target).was_in_sync = true;
     }
-    if (node_of(all).leader != nullptr && is_good(target)) {
-        state_of(target).mixed.unconfirmed = 0; // another Primary may write in that generation
+    if (leader_of(all) != nullptr && is_good(target)) {
+        state_of(target).unconfirmed_generation = 0; // another Primary may write in that generation
     }
     if (!is_primary(all)) {
         update_roster(target);
@@ -221,9 +219,9 @@ void read_on_when_stored(peer_volume& there) {
 
 void take_generation(peer_volume& leader, node_mask weak) {
     volume& target = leader.own;
-    const std::uint64_t next = state_of(leader).heard->lineage[0];
+    const std::uint64_t next = state_of(leader).received->lineage[0];
     if (!is_good(target) || next == state_of(target).lineage[0] ||
-        is_blank(state_of(leader).heard->lineage)) {
+        is_blank(state_of(leader).received->lineage)) {
         return;
     }
     if ((weak & own_bit(target)) != 0) {
@@ -231,7 +229,7 @@ void take_generation(peer_volume& leader, node_mask weak) {
         return;
     }
     state_of(target).lineage = state::remembering(state::continued(state_of(target).lineage, next),
-                                                  state_of(leader).heard->bases);
+                                                  state_of(leader).received->bases);
     for (peer_volume* each : target.at) {
         facts_of(*each).is_even &= (weak & bit_of(*each)) == 0;
     }
@@ -279,4 +277,4 @@ void reconcile(peer& other) {
     }
 }
 
-} // namespace lockstep::replica::mixed
+} // namespace lockstep::replica::drbd9

@@ -4,12 +4,9 @@
 #include <utility>
 
 #include "kernel/replica/mesh/drbd9/comparison.hpp"
-#include "kernel/replica/mesh/records.hpp"
-#include "kernel/replica/mesh/reports.hpp"
-#include "kernel/replica/mesh/resyncs.hpp"
 #include "kernel/state/presentation.hpp"
 
-namespace lockstep::replica::mixed {
+namespace lockstep::replica::drbd9 {
 
 namespace {
 
@@ -53,7 +50,7 @@ void add_records(const volume& target, wire::uuids110& said) {
 wire::uuids110 own_uuids(const peer_volume& there) {
     const volume& target = there.own;
     const machinery& all = *target.owner;
-    const wire::roster& roster = state_of(target).office.roster;
+    const wire::roster& roster = led_set(target).announced();
     wire::uuids110 said;
     said.nodes = is_primary(all) ? ~roster.recipients : primaries_here(all);
     if (!target.has_disk()) {
@@ -67,7 +64,7 @@ wire::uuids110 own_uuids(const peer_volume& there) {
     std::copy(line.begin() + 1, line.end(), said.history.begin());
     said.history_count =
         static_cast<std::uint32_t>(std::ranges::find(said.history, 0) - said.history.begin());
-    said.flags = (node_of(all).leader == nullptr ? uuid_flag::stable : 0) |
+    said.flags = (leader_of(all) == nullptr ? uuid_flag::stable : 0) |
                  (target.crashed_primary ? 0 : uuid_flag::reconnect) |
                  (target.has_disk(disk::outdated) ? 0 : uuid_flag::inconsistent);
     add_records(target, said);
@@ -99,8 +96,9 @@ void send_state(peer_volume& there, disk shown, connection replication) {
 
 // A target takes it at the end of its resync.
 bool lacks_generation(const peer_volume& there, std::uint64_t current) {
-    const wire::roster& roster = state_of(there.own).office.roster;
-    return (roster.in_step & bit_of(there)) != 0 && state_of(there).heard->lineage[0] != current &&
+    const wire::roster& roster = led_set(there.own).announced();
+    return (roster.in_step & bit_of(there)) != 0 &&
+           state_of(there).received->lineage[0] != current &&
            facts_of(there).offered_generation != current;
 }
 
@@ -128,7 +126,7 @@ void tell_uuids(peer_volume& there) {
 void introduce(peer_volume& there) {
     wire::uuids110 said = own_uuids(there);
     said.flags |= there.peer.handshake.discard_my_data() ? uuid_flag::discard_my_data : 0;
-    const bool is_unconfirmed = state_of(there.own).mixed.unconfirmed == said.current;
+    const bool is_unconfirmed = state_of(there.own).unconfirmed_generation == said.current;
     said.flags |= is_unconfirmed && is_lockstep(there) ? uuid_flag::idle : 0;
     there.peer.handshake.send_sync_settings(there);
     send_sizes(there);
@@ -164,16 +162,17 @@ void present_plan(peer_volume& there) {
 
 bool tell(peer_volume& there) {
     const volume& target = there.own;
-    if (!there.connected() || !state_of(target).told_is_current || !mesh::can_send(*target.owner)) {
+    if (!there.connected() || !state_of(target).stored.is_current() ||
+        !mesh::can_send(*target.owner)) {
         return false;
     }
     if (target.has_disk() && facts_of(there).told_size != target.size_sectors) {
         send_sizes(there);
     }
-    if (there.connected() && (!mesh::is_target(there) || is_lockstep(there))) {
+    if (there.connected() && (!is_target(there) || is_lockstep(there))) {
         tell_uuids(there);
     }
-    send_state(there, mesh::is_target(there) ? disk::inconsistent : worth(target.state.disk),
+    send_state(there, is_target(there) ? disk::inconsistent : worth(target.state.disk),
                there.state.connection);
     return there.connected();
 }
@@ -187,4 +186,4 @@ void tell_of_demotion(machinery& all) {
     }
 }
 
-} // namespace lockstep::replica::mixed
+} // namespace lockstep::replica::drbd9

@@ -1,10 +1,16 @@
 // The words in which the rules of a mixed mesh are written.
 #pragma once
 
-#include "kernel/replica/mesh/mesh.hpp"
-#include "kernel/replica/mesh/terms.hpp"
+#include "kernel/replica/mesh/common/connections.hpp"
+#include "kernel/replica/mesh/common/options.hpp"
+#include "kernel/replica/mesh/common/quorum.hpp"
+#include "kernel/replica/mesh/common/records.hpp"
+#include "kernel/replica/mesh/common/resync_steps.hpp"
+#include "kernel/replica/mesh/common/role_changes.hpp"
+#include "kernel/replica/mesh/common/transitions.hpp"
+#include "kernel/replica/mesh/drbd9/protocol.hpp"
 
-namespace lockstep::replica::mixed {
+namespace lockstep::replica::drbd9 {
 
 using mesh::any_neighbour;
 using mesh::any_volume;
@@ -14,10 +20,17 @@ using mesh::each_neighbour;
 using mesh::has_disk;
 using mesh::is_blank;
 using mesh::is_primary;
-using mesh::look_again;
+using mesh::is_stored;
+using mesh::is_superseded;
+using mesh::is_target;
+using mesh::leader_of;
+using mesh::led_set;
 using mesh::node_of;
+using mesh::not_with_drbd_9;
 using mesh::own_bit;
 using mesh::report;
+using mesh::role_of;
+using mesh::schedule_of;
 using mesh::state_of;
 using state::connection;
 using state::disk;
@@ -28,21 +41,29 @@ using wire::command;
 using wire::mask_of;
 namespace uuid_flag = wire::uuid_flag;
 
-inline resource_facts& facts_of(const machinery& all) {
-    return *node_of(all).mixed;
-}
-inline peer_facts& facts_of(peer& other) {
-    return state_of(other).mixed;
-}
-inline peer_volume_facts& facts_of(peer_volume& there) {
-    return state_of(there).mixed;
-}
-inline const peer_volume_facts& facts_of(const peer_volume& there) {
-    return state_of(there).mixed;
+inline drbd9_protocol& drbd9_of(const resource_context& all) {
+    return static_cast<drbd9_protocol&>(mesh::protocol_of(all));
 }
 
-inline node_mask bit_of(const peer& other) {
-    return other.node_ids ? mask_of(other.node_ids->peer) : 0;
+inline resource_facts& facts_of(const machinery& all) {
+    return drbd9_of(all).facts;
+}
+
+inline volume_facts& facts_of(const volume& target) {
+    return drbd9_of(target.context).volumes[target];
+}
+
+inline peer_facts& facts_of(const peer& other) {
+    return drbd9_of(other.context).peers[other];
+}
+
+inline peer_volume_facts& facts_of(const peer_volume& there) {
+    return drbd9_of(there.peer.context).peer_volumes[there];
+}
+
+// The facts are plain structures, so the rules of this protocol announce their changes themselves.
+inline void look_again(machinery& all) {
+    schedule_of(all).changed();
 }
 
 // Consistent is a doubt that passes: peers are neither told of it, nor judged by it.
@@ -78,7 +99,7 @@ inline node_mask primaries_here(const machinery& all) {
     if (is_primary(all)) {
         return mask_of(*all.node_id);
     }
-    return node_of(all).leader != nullptr ? bit_of(*node_of(all).leader) : 0;
+    return leader_of(all) != nullptr ? bit_of(*leader_of(all)) : 0;
 }
 
 inline node_mask primaries_there(const peer_volume& there) {
@@ -99,16 +120,8 @@ inline void outdate_disks(machinery& all) {
     }
 }
 
-inline bool is_stored(const machinery& all) {
-    return !any_volume(all, [](const volume& each) { return !state_of(each).told_is_current; });
-}
-
-// If it has not, all is looked at again then.
 inline bool has_come(machinery& all, instant when) {
-    if (all.now() < when) {
-        node_of(all).alarm.arm_earlier(when);
-    }
-    return all.now() >= when;
+    return schedule_of(all).has_come(when);
 }
 
-} // namespace lockstep::replica::mixed
+} // namespace lockstep::replica::drbd9

@@ -3,9 +3,7 @@
 #include <bit>
 #include <utility>
 
-#include "kernel/replica/mesh/mesh.hpp"
-
-namespace lockstep::replica::mixed {
+namespace lockstep::replica::drbd9 {
 
 namespace {
 
@@ -40,7 +38,7 @@ wire::twopc_reply own_reply(const machinery& all, const wire::twopc_request& req
     if (is_primary(all) || (request.initiator == all.node_id && named.role == role::primary)) {
         reply.primaries = self;
         // One that can't write, or can't sync them again, outdates nobody.
-        const bool is_stuck = node_of(all).is_superseded || facts_of(all).defers_outdating ||
+        const bool is_stuck = is_superseded(all) || facts_of(all).defers_outdating ||
                               any_volume(all, [](const volume& each) {
                                   return !state_of(each).has_quorum || !is_good(each);
                               });
@@ -195,4 +193,4 @@ void leave_transaction(peer& lost) {
     }
 }
 
-} // namespace lockstep::replica::mixed
+} // namespace lockstep::replica::drbd9

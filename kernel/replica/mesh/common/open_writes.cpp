@@ -1,0 +1,190 @@
+#include "kernel/replica/mesh/common/open_writes.hpp"
+
+#include <utility>
+
+#include "kernel/replica/mesh/common/predicates.hpp"
+
+namespace lockstep::replica::mesh {
+
+static bool covers(const open_write& write, std::uint64_t sector, std::uint64_t sectors) {
+    return write.sector < sector + sectors && sector < write.sector + write.sectors;
+}
+
+// The activity log of the leader covers what its own disk gets.
+static bool needs_mark(const open_write& write, const peer_volume& peer_device) {
+    const bool is_logged_there =
+        is_our_leader(peer_device.peer) && (write.recipients & bit_of(peer_device)) != 0;
+    return !is_logged_there && peer_device.own.disk != nullptr &&
+           peer_device.own.disk->keeps_bitmap(peer_device.peer.id);
+}
+
+template <class Use>
+void open_write_list::each_write(const volume& device, Use use) const {
+    for (open_write* each = writes_.front(); each != nullptr;) {
+        open_write& present = *std::exchange(each, writes_.after(*each));
+        if (present.device == &device) {
+            use(present);
+        }
+    }
+}
+
+void open_write_list::mark(const open_write& write, peer_volume& peer_device) {
+    if (needs_mark(write, peer_device)) {
+        // A report says only whether a bitmap is empty.
+        schedule_of(resource_).changed_if(peer_device.bits().weight() == 0);
+        peer_device.bits().set(write.sector, write.sectors);
+    }
+}
+
+void open_write_list::mark_as_missed(const open_write& write, peer_volume& peer_device) {
+    if ((write.recipients & bit_of(peer_device)) == 0) {
+        protocol_of(resource_).peer_missed_open_write(peer_device);
+    }
+    mark(write, peer_device);
+}
+
+void open_write_list::forget(open_write& write) {
+    marked_ -= write.is_marked ? 1 : 0;
+    writes_.remove(write);
+    pool_.give_back(write);
+    if (peer* const held = std::exchange(held_link_, nullptr)) {
+        held->link.release_data();
+    }
+}
+
+void open_write_list::hold_link_until_ack(peer& sender) {
+    held_link_ = &sender;
+    sender.link.hold_data();
+}
+
+void open_write_list::give_up_oldest() {
+    open_write& oldest = *writes_.front();
+    for (peer_volume* each : oldest.device->at) {
+        is_our_leader(each->peer) ? mark(oldest, *each) : mark_as_missed(oldest, *each);
+    }
+    forget(oldest);
+}
+
+bool open_write_list::write_arrives(peer_request& write) {
+    peer& sender = write.target->peer;
+    volume& device = write.target->own;
+    volume_state& own = state_of(device);
+    if (!is_our_leader(sender) || (own.membership.recipients & own_bit(device)) == 0 ||
+        write.size == 0) {
+        return false;
+    }
+    own.position += write.sectors();
+    write.is_counted = true;
+    open_write* const added = pool_.take();
+    LOCKSTEP_CHECK(added != nullptr);
+    *added = {{},
+              &device,
+              write.sector,
+              write.sectors(),
+              sender.writes.stream_position,
+              own.membership.recipients};
+    writes_.push_back(*added);
+    if (is_full() || device.state.disk == disk::inconsistent) {
+        protocol_of(resource_).write_received(write);
+    }
+    return true;
+}
+
+void open_write_list::peer_ack_received(peer& sender, const wire::peer_ack& ack) {
+    while (is_our_leader(sender) && !writes_.empty() && writes_.front()->position <= ack.position) {
+        const open_write write = *writes_.front();
+        forget(*writes_.front());
+        for (peer_volume* each : write.device->at) {
+            protocol_of(resource_).peer_ack_received(write, *each,
+                                                     (ack.nodes & bit_of(*each)) != 0);
+        }
+    }
+}
+
+void open_write_list::give_up(volume& device) {
+    each_write(device, [&](open_write& write) {
+        for (peer_volume* each : device.at) {
+            mark_as_missed(write, *each);
+        }
+        forget(write);
+    });
+}
+
+void open_write_list::mark_for(peer_volume& peer_device) {
+    each_write(peer_device.own, [&](open_write& write) {
+        mark(write, peer_device);
+        write.recipients |= bit_of(peer_device);
+    });
+}
+
+void open_write_list::doubt_recipients(const volume& device) {
+    const node_mask in_sync = state_of(device).membership.in_step;
+    each_write(device, [in_sync](open_write& write) { write.recipients &= in_sync; });
+}
+
+void open_write_list::log_forgets(volume& device, std::uint64_t sector, std::uint64_t sectors) {
+    each_write(device, [&](open_write& write) {
+        if (covers(write, sector, sectors) && !std::exchange(write.is_marked, true)) {
+            ++marked_;
+            for (peer_volume* each : device.at) {
+                mark(write, *each);
+            }
+        }
+    });
+}
+
+void open_write_list::restore_marks(peer_volume& peer_device) {
+    if (marked_ > 0) {
+        each_write(peer_device.own, [&](const open_write& write) {
+            if (write.is_marked) {
+                mark(write, peer_device);
+            }
+        });
+    }
+}
+
+void open_write_list::clear_marks(peer_volume& peer_device) {
+    const auto before = peer_device.bits().weight();
+    if (before == 0 || peer_device.has_differences ||
+        peer_device.state.connection > connection::connected) {
+        return;
+    }
+    volume& device = peer_device.own;
+    peer_device.bits().clear_all();
+    each_write(device, [&](const open_write& write) {
+        if (write.is_marked && needs_mark(write, peer_device)) {
+            peer_device.bits().set(write.sector, write.sectors);
+        }
+    });
+    if (peer_device.bits().weight() == 0 && !device.disk->storing_bitmap() &&
+        device.move == nullptr) {
+        device.disk->store_bitmap([](bool) {});
+    }
+    schedule_of(resource_).changed_if(peer_device.bits().weight() != before);
+}
+
+void open_write_list::clear_marks_in_sync(volume& device) {
+    const node_mask in_sync = state_of(device).membership.in_step;
+    for (peer_volume* each : device.at) {
+        if ((in_sync & own_bit(device)) != 0 && (in_sync & bit_of(*each)) != 0) {
+            clear_marks(*each);
+        }
+    }
+}
+
+bool open_write_list::overlaps(const volume& device, std::uint64_t sector,
+                               std::uint64_t sectors) const {
+    bool found = false;
+    each_write(device, [&](const open_write& write) { found |= covers(write, sector, sectors); });
+    return found;
+}
+
+bool open_write_list::is_lacked_by(const peer_volume& peer_device) const {
+    bool found = false;
+    each_write(peer_device.own, [&](const open_write& write) {
+        found |= (write.recipients & bit_of(peer_device)) == 0;
+    });
+    return found;
+}
+
+} // namespace lockstep::replica::mesh

@@ -1,0 +1,52 @@
+#include "kernel/replica/mesh/common/pull_ahead.hpp"
+
+#include <string>
+
+#include "kernel/replica/mesh/common/quorum.hpp"
+#include "kernel/replica/mesh/common/transitions.hpp"
+
+namespace lockstep::replica::mesh {
+
+static bool is_dispensable(const peer_volume& peer_device) {
+    const volume& device = peer_device.own;
+    const replica_set& set = led_set(device);
+    const node_mask members = set.announced().members() & ~(set.dropped() | bit_of(peer_device));
+    const node_mask in_sync = set.announced().in_step & members;
+    return device.owner->resource_options.quorum == options::node_count::off ||
+           (is_quorum(device, count_votes(device, members, in_sync)) &&
+            is_redundant(device, members, in_sync));
+}
+
+// PEER_ACK must not wait for the queued writes, so they count as missed.
+static void pull_ahead_of(peer_volume& peer_device) {
+    node_of(peer_device).stream.each_write(peer_device.own, [&peer_device](app_request& write) {
+        peer_device.peer.sent.mark_out_of_sync(write);
+    });
+    state_of(peer_device).is_behind = true;
+    drop_member(peer_device.own, bit_of(peer_device));
+}
+
+void drop_congested_peers(volume& device) {
+    for (peer_volume* each : device.at) {
+        const options::on_congestion policy = each->peer.net.on_congestion;
+        if (policy == options::on_congestion::block || !own_disk_is_in_sync(device) ||
+            each->state.connection != connection::connected ||
+            (led_set(device).announced().in_step & bit_of(*each)) == 0) {
+            continue;
+        }
+        const std::string why = threshold_reached(*each, each->peer.net);
+        if (why.empty() || !is_dispensable(*each)) {
+            continue;
+        }
+        if (policy == options::on_congestion::disconnect) {
+            drop_member(device, bit_of(*each));
+            device.owner->defer(
+                [&remote = each->peer, why] { remote.disconnect_at_once("congestion: " + why); });
+        } else {
+            device.owner->log(log_level::info, *each, "congestion: " + why);
+            pull_ahead_of(*each);
+        }
+    }
+}
+
+} // namespace lockstep::replica::mesh

@@ -1,0 +1,21 @@
+// A member of a replica set has its generation, counts its writes, and keeps them in the activity
+// log. The leader's own disk follows the same rules.
+#pragma once
+
+#include "kernel/replica/mesh/native/protocol.hpp"
+
+namespace lockstep::replica::mesh::native {
+
+void replica_set_received(peer_volume& sender, const wire::roster& offered);
+// The disk leaves its present set instead, if it is not what the leader takes it for.
+void join_replica_set(volume& device, const wire::roster& offered);
+// The connection to the leader ends, and with it the writes that were on their way.
+void note_stream_broken(machinery& resource);
+void in_sync_notice_received(peer_volume& sender, const wire::in_step_notice& notice);
+
+void write_received(peer_request& write);
+void peer_ack_received(const open_write& write, peer_volume& peer_device, bool has_write);
+
+const char* broken_member_invariant(const volume& device);
+
+} // namespace lockstep::replica::mesh::native
