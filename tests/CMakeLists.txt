@@ -1,6 +1,6 @@
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
-# What tests make once and keep, for all clones of the tree (tests/cluster/kept.py).
+# What tests make once and keep, for all clones of the tree (tests/harness/kept.py).
 set(LOCKSTEP_KEPT $ENV{HOME}/.cache/lockstep)
 if(DEFINED ENV{XDG_CACHE_HOME})
   set(LOCKSTEP_KEPT $ENV{XDG_CACHE_HOME}/lockstep)

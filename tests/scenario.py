@@ -17,11 +17,11 @@ from run_tests import slowness
 
 GROUPS = "^(cluster|device|interop|machine|more_machines|package|released|upgrade)$"
 FUNCTION = re.compile(r"^def (\w+)\(", re.M)
-TAKEN = re.compile(r"\b(\w+_scenarios)\.(?:SCENARIOS|GROUPS)\b")
+TAKEN = re.compile(r"\b(\w+_group)\.SCENARIOS\b")
 
 
 def functions(program: Path) -> set[str]:
-    """Of a program, and of the scenarios that it takes from others."""
+    """Of a program, and of the groups of scenarios that it imports."""
     text = program.read_text(encoding="utf-8")
     found = set(FUNCTION.findall(text))
     for module in TAKEN.findall(text):

@@ -1,11 +1,8 @@
-"""What the real client of each recipe sees, on the whole machines of tests/machine/service_scenarios.py."""
+"""What the real client of each recipe sees, on the whole machines of harness/machine/service_story.py."""
 
-import sys
 from pathlib import Path
 
-sys.path.append(str(Path(__file__).resolve().parents[1] / "machine"))
-
-from service_scenarios import RECIPES, TOKEN_S, Site, room_and_package, story
+from harness.machine.service_story import RECIPES, TOKEN_S, Site, room_and_package, story
 
 
 def outages_of(recipe: str, bench) -> None:

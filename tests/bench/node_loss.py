@@ -13,16 +13,16 @@ import os
 import re
 import statistics
 import subprocess
-import sys
 import time
 
-sys.path.append(f"{os.path.dirname(os.path.dirname(os.path.abspath(__file__)))}/cluster")
-
 # pylint: disable=wrong-import-position
-from corosync_nodes import CorosyncCluster, Lines
-from daemon_nodes import FENCING, HANDLERS, Daemons
-import nodes
-from nodes import Failed, resource_text, run, until
+from harness import disks
+from harness.checks import Failed, until
+from harness.commands import run
+from harness.corosync import CorosyncCluster, Lines
+from harness.daemons import FENCING, HANDLERS, Daemons
+from harness.resources import resource_text
+
 from servers import cpu_us
 
 DISK = 24 << 20
@@ -300,7 +300,7 @@ def host_pid(node, name):
 
 @contextlib.contextmanager
 def many_resources(bench):
-    nodes.LOOP_NODES = 6 * MANY # a disk and a device for each on two nodes, and others' ones
+    disks.LOOP_NODES = 6 * MANY # a disk and a device for each on two nodes, and others' ones
     with CorosyncCluster("many", bench.stage, ("alpha", "beta", "gamma"), real_time=True) as cluster:
         for node in cluster.nodes[:2]:
             for index in range(MANY):

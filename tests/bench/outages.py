@@ -4,18 +4,16 @@ a new cluster of the fault matrix. Pacemaker has the shipped example, a pair wit
 import contextlib
 import os
 import statistics
-import sys
 import time
 
-sys.path.append(f"{os.path.dirname(os.path.dirname(os.path.abspath(__file__)))}/cluster")
-
-import postgresql_scenarios
-from matrix_client import Client
-from matrix_cluster import TOPOLOGIES, MatrixCluster
-from matrix_pacemaker import PacemakerMatrixCluster
-from matrix_rows import DETECTION, ROWS
-from nodes import Failed, run, until
-from package_scenarios import make_package, make_root
+from harness import booted_pair
+from harness.checks import Failed, until
+from harness.commands import run
+from harness.matrix.client import Client
+from harness.matrix.cluster import TOPOLOGIES, MatrixCluster
+from harness.matrix.pacemaker import PacemakerMatrixCluster
+from harness.matrix.rows import DETECTION, ROWS
+from harness.package import make_package, make_root
 
 GIVEN_UP_AFTER = 75  # seconds
 RUNS_MAX = 3  # timeouts decide an outage, so it varies little
@@ -98,13 +96,13 @@ def unit_crash(bench):
     package = make_package(os.path.dirname(bench.stage))
     cache = os.environ.get("XDG_CACHE_HOME", os.path.expanduser("~/.cache"))
     run("dpkg-deb", "--extract", package, f"{bench.directory}/files")
-    with postgresql_scenarios.booted(f"{bench.directory}/files:{make_root(f'{cache}/lockstep/debian-root', package)}") as it:
-        postgresql_scenarios.start_empty_pair(it)
-        postgresql_scenarios.run_idle_unit(it.alpha, "restarts 1000;")
+    with booted_pair.booted(f"{bench.directory}/files:{make_root(f'{cache}/lockstep/debian-root', package)}") as it:
+        booted_pair.start_empty_pair(it)
+        booted_pair.run_idle_unit(it.alpha, "restarts 1000;")
         took = []
         for _ in range(bench.runs):
             until(lambda: "services running" in it.alpha.run("lockstep", "status"), "the unit runs")
             began = time.monotonic()
-            postgresql_scenarios.crash_idle_unit(it.alpha)
+            booted_pair.crash_idle_unit(it.alpha)
             took.append(time.monotonic() - began)
         bench.row("outage: a systemd service crashes", statistics.median(took), "s", "a second", 1, 1.0, below=True)

@@ -10,16 +10,14 @@ import json
 import os
 import re
 import statistics
-import sys
-
-sys.path.append(f"{os.path.dirname(os.path.dirname(os.path.abspath(__file__)))}/cluster")
 
 # pylint: disable=wrong-import-position
-from corosync_nodes import Lines
+from harness.checks import Failed, until
+from harness.corosync import Lines
+from harness.pacemaker import LOG, PacemakerCluster
+from harness.pacemaker_service import DATA, LINBITS, Service, add_disk_and_linbits_agent, lines_for_crm
+
 from node_loss import now_ms
-from nodes import Failed, until
-from pacemaker_nodes import LOG, PacemakerCluster
-from pacemaker_scenarios import DATA, LINBITS, Service, add_disk_and_linbits_agent, lines_for_crm
 
 OURS = "/usr/lib/ocf/resource.d/lockstep/drbd"
 COROSYNC_LOG = "/var/log/corosync/corosync.log"

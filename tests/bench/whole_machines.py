@@ -6,19 +6,17 @@ import json
 import operator
 import re
 import statistics
-import sys
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from pathlib import Path
 
-sys.path.append(str(Path(__file__).resolve().parents[1] / "machine"))
+from harness.checks import until
+from harness.machine.machine_pair import DISKS, Pair, room_with_ublk
+from harness.machine.machines import Machine
+from harness.package import make_package
 
-from machine_pair import DISKS, Pair, room_with_ublk  # first: it knows where the next ones are
 from large_volumes import spread
-from machines import Machine
-from nodes import until
-from package_scenarios import make_package
 from servers import built
 
 KERNEL, UBLK, LOOP, BARE = "the in-kernel DRBD", "ublk", "loop", "bare mirror"

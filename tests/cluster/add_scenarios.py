@@ -6,12 +6,12 @@
 import re
 import sys
 
-from corosync_nodes import Lines
-from mesh import NAMES
-from nodes import main, run_scenarios, until
-from pacemaker_nodes import PacemakerCluster
-from pair import expect, same
-from service_cluster import has, refused, service_cluster
+from harness.checks import expect, has, refused, same, until
+from harness.corosync import Lines
+from harness.pacemaker import PacemakerCluster
+from harness.resources import NAMES
+from harness.runner import main, run_scenarios
+from harness.service_cluster import service_cluster
 
 RECIPE = """variable kind "echo notes";
 link /var/lib/@kind@;

@@ -16,13 +16,15 @@ import time
 import uuid
 import zlib
 
-from nodes import SLOWNESS, Cluster, after, main, resource_text, run, run_scenarios, until
-from pair import DISK, Pair, ended, expect
+from harness.checks import SLOWNESS, ended, expect, until
+from harness.commands import run
+from harness.disks import DISKS_OF_DRBD_9
+from harness.nodes import Cluster
+from harness.pair import DISK, Pair
+from harness.resources import resource_text
+from harness.runner import after, main, run_scenarios
 
 BIGGER = 96 << 20
-# Disks that DRBD 9 has used; their README says how.
-DISKS_OF_DRBD_9 = os.path.join(os.path.dirname(os.path.abspath(__file__)),
-                               "../fixtures/metadata9/images.tar.xz")
 
 
 class TwoNodes(Pair):

@@ -8,10 +8,10 @@ import subprocess
 import sys
 import time
 
-from corosync_nodes import Lines
-from nodes import SLOWNESS, main, run_scenarios, until
-from pair import expect, same
-from service_cluster import has, refused, service_cluster
+from harness.checks import SLOWNESS, expect, has, refused, same, until
+from harness.corosync import Lines
+from harness.runner import main, run_scenarios
+from harness.service_cluster import service_cluster
 
 FILES = "/etc/drbd.conf /etc/drbd.d/r0.res /etc/lockstep.conf /etc/links.conf"
 SECRET = "nobody-may-see-this"

@@ -10,28 +10,14 @@ import time
 from concurrent.futures import ThreadPoolExecutor, wait
 from contextlib import contextmanager
 
-from daemon_nodes import LOG
-from mesh import NAMES, QUORUM, Mesh, PairOrMesh, status
-from nodes import Cluster, main, run_scenarios, until
-from pair import ended, expect, same
-from permanent_device_scenarios import number, write
+from harness.checks import ended, expect, same, until
+from harness.daemons import LOG
+from harness.inline_programs import Opener
+from harness.nodes import Cluster
+from harness.resources import NAMES, QUORUM, Mesh, PairOrMesh, status
+from harness.runner import main, run_scenarios
 
-# Its counter lies behind the file system. It uses the page cache.
-OPENER = """
-import os, sys
-device, place = os.open("/dev/drbd0", os.O_RDWR), 40 << 20
-print("open", flush=True)
-for line in sys.stdin:
-    try:
-        value = int.from_bytes(os.pread(device, 8, place), "big")
-        if line == "add\\n":
-            os.pwrite(device, (value + 1).to_bytes(8, "big"), place)
-            os.fsync(device)
-        print(value, flush=True)
-    except OSError:
-        print(-1, flush=True)
-"""
-
+from device_file import number, write
 
 # With auto-promote, each command makes the engine probe the device.
 FROZEN_IMAGE = """
@@ -53,21 +39,6 @@ fsfreeze -u /srv
 class AutoMesh(PairOrMesh):
     def text(self, options="auto-promote yes;", net="", more=""):
         return Mesh.text(self, options + (QUORUM if self.count > 2 else ""), net, more)
-
-
-class Opener:
-    def __init__(self, node):
-        self.process = subprocess.Popen(node.command("python3", "-ISc", OPENER), stdin=subprocess.PIPE,
-                                        stdout=subprocess.PIPE, text=True)
-        same(self.process.stdout.readline(), "open\n")
-
-    def ask(self, what):
-        """The value that it has read, or -1."""
-        print(what, file=self.process.stdin, flush=True)
-        return int(self.process.stdout.readline())
-
-    def close(self):
-        self.process.communicate()
 
 
 def role(node):

@@ -6,8 +6,9 @@ packet, another version, a stranger. None keeps the peer out, and the log says w
 
 import subprocess
 
-from nodes import main, until
-from pair import expect, run_pair
+from harness.checks import expect, until
+from harness.pair import run_pair
+from harness.runner import main
 
 LOG = "/run/lockstep/r0.log"
 

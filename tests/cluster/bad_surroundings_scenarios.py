@@ -7,8 +7,10 @@ file systems for logs and state, a disk that vanishes. Each gets a clear word, a
 import re
 import signal
 
-from nodes import SLOWNESS, main, run, until
-from pair import ended, expect, run_pair
+from harness.checks import SLOWNESS, ended, expect, until
+from harness.commands import run
+from harness.pair import log_of, run_pair
+from harness.runner import main
 
 STRANGER = r"""
 import socket, sys
@@ -32,10 +34,6 @@ library.seccomp_rule_add(rules, refuse, library.seccomp_syscall_resolve_name(b"i
 library.seccomp_load(rules)
 os.execvp(sys.argv[1], sys.argv[1:])
 """
-
-
-def log_of(node):
-    return node.shell("cat /run/lockstep/r0.log /var/log/syslog 2>/dev/null || true")
 
 
 def a_stranger_on_the_port_is_named_and_takes_nobodys_place(pair):

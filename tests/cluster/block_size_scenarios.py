@@ -7,9 +7,12 @@ moves.
 import os
 import sys
 
-from bad_surroundings_scenarios import log_of
-from nodes import Cluster, main, resource_text, run, run_scenarios, until
-from pair import expect
+from harness.checks import expect, until
+from harness.commands import run
+from harness.nodes import Cluster
+from harness.pair import log_of
+from harness.resources import resource_text
+from harness.runner import main, run_scenarios
 
 MIB = 1 << 20
 # Notes each line that is on both disks, until it is told to stop or one can't be written.

@@ -5,11 +5,12 @@
 
 import sys
 
-from matrix_client import Client
-from matrix_cluster import TOPOLOGIES, MatrixCluster, processes_of, send_signal
-from nodes import main, run_scenarios, until
-from pair import expect, same
-from supervision_scenarios import restart_daemon, says, served_by
+from harness.checks import expect, same, until
+from harness.matrix.client import Client
+from harness.matrix.cluster import TOPOLOGIES, MatrixCluster, processes_of, send_signal
+from harness.runner import main, run_scenarios
+
+from supervised import restart_daemon, says, served_by
 
 TYPO = "sed -i 's/ping-int 1;/max-bufers 8000; &/' /etc/drbd.conf"
 COPIES = "/var/lib/drbd/last-valid"

@@ -8,10 +8,12 @@ no constraint stays behind.
 import subprocess
 import sys
 
-from daemon_nodes import DEVICE, ENVIRONMENT, LOG
-from nodes import SLOWNESS, after, main, resource_text, run, run_scenarios, until
-from pacemaker_nodes import PacemakerCluster
-from pair import expect
+from harness.checks import SLOWNESS, expect, until
+from harness.commands import run
+from harness.daemons import DEVICE, ENVIRONMENT, LOG
+from harness.pacemaker import PacemakerCluster
+from harness.resources import resource_text
+from harness.runner import after, main, run_scenarios
 
 HANDLERS = """fence-peer "/usr/lib/drbd/crm-fence-peer.9.sh --timeout 60";
               after-resync-target "/usr/lib/drbd/crm-unfence-peer.9.sh";"""

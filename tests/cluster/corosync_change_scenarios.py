@@ -6,11 +6,10 @@
 import re
 import sys
 
-from corosync_nodes import TOKEN, CorosyncCluster, Lines
-from daemon_nodes import ENVIRONMENT, Daemons, is_in_group
-from daemon_scenarios import DISK
-from nodes import SLOWNESS, after, first_of, main, run_scenarios, until
-from pair import ended, expect, same
+from harness.checks import SLOWNESS, ended, expect, same, until
+from harness.corosync import TOKEN, CorosyncCluster, Lines
+from harness.daemons import DISK, ENVIRONMENT, Daemons, is_in_group
+from harness.runner import after, first_of, main, run_scenarios
 
 CONF = "/etc/corosync/corosync.conf"
 STATE = "/var/lib/lockstepd"

@@ -14,9 +14,8 @@ import time
 from pathlib import Path
 
 PROBE = os.path.abspath(sys.argv.pop(5))
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../unit/setup"))
 
-from engines import DRBDADM, DRBDSETUP, SLOWNESS, EngineTest, main  # noqa: E402
+from harness.engines import DRBDADM, DRBDSETUP, SLOWNESS, EngineTest, main
 
 CONFIG = """
 global {{ usage-count no; disable-ip-verification; }}

@@ -6,12 +6,11 @@ the majority, and a node that dies is replaced by the one that has everything.
 
 import sys
 
-from corosync_nodes import CorosyncCluster, Lines
-from daemon_nodes import DEVICE, ENVIRONMENT, HANDLERS, Daemons, is_in_group
-from nodes import SLOWNESS, main, run_scenarios, until
-from pair import expect
+from harness.checks import SLOWNESS, expect, until
+from harness.corosync import CorosyncCluster, Lines
+from harness.daemons import DEVICE, DISK, ENVIRONMENT, HANDLERS, Daemons, is_in_group
+from harness.runner import main, run_scenarios
 
-DISK = 24 << 20
 CALLED = ("disconnected", "quorum-lost")  # by lockstepd
 
 

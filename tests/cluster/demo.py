@@ -6,13 +6,15 @@ import os
 import signal
 import subprocess
 
+from harness.checks import Failed, until
+from harness.runner import main
+
 from demo_cluster import ClusterStory
 from demo_failover import FailoverStory
 from demo_pacemaker import PacemakerStory
 from demo_pair import PairStory
 from demo_steps import Steps
 from demo_three import ThreeStory
-from nodes import Failed, main, until
 
 STORIES = {"failover": FailoverStory, "cluster": ClusterStory, "pacemaker": PacemakerStory, "pair": PairStory,
            "three": ThreeStory}

@@ -4,14 +4,14 @@ them. A customer of the shop keeps count while their node loses its power."""
 import contextlib
 import time
 
-from corosync_nodes import CorosyncCluster
-from daemon_nodes import ENVIRONMENT
+from harness.checks import expect, same, until
+from harness.corosync import CorosyncCluster
+from harness.daemons import ENVIRONMENT
+from harness.resources import NAMES
+from harness.service_cluster import ServiceCluster
+
 from demo_failover import ADDRESS, HERE, Orders
 from demo_steps import answer, say, show
-from mesh import NAMES
-from nodes import until
-from pair import expect, same
-from service_cluster import ServiceCluster
 
 MAIL = "/var/mail/admin"
 POLICY = f"""common {{ promotion self; placement spread; }}

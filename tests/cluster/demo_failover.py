@@ -6,12 +6,13 @@ import json
 import os
 import time
 
+from harness.checks import expect, until
+from harness.corosync import CorosyncCluster, Lines
+from harness.nodes import NETWORK
+from harness.power_switch import PowerSwitch, put_agent
+
 import customer
-from corosync_nodes import CorosyncCluster, Lines
 from demo_steps import answer, say, show, show_each, show_file, watch_sync
-from nodes import NETWORK, until
-from pair import expect
-from power_switch import PowerSwitch, put_agent
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 DISK = 128 << 20
@@ -50,7 +51,6 @@ fencing {{
     node beta {{ device switch; }}
 }}
 """
-
 
 # What the time without service consists of: the line in the survivor's log that ends each part.
 STAGES = (("until corosync had missed alpha", "the daemons of nodes"),

@@ -5,12 +5,12 @@ import contextlib
 import os
 import time
 
+from harness.checks import Failed, expect, until
+from harness.pacemaker import PacemakerCluster
+from harness.pacemaker_service import lines_for_crm
+
 from demo_failover import ADDRESS, DISK, HERE, HOST, LINKS, RESOURCE, Orders, make_filesystem
 from demo_steps import say, show, show_each
-from nodes import Failed, until
-from pacemaker_nodes import PacemakerCluster
-from pacemaker_scenarios import lines_for_crm
-from pair import expect
 
 POLICY = "common { promotion pacemaker; }\n"
 ORDERS = """primitive orders lsb:orders \\

@@ -3,9 +3,12 @@ death of the Primary, promotion of the survivor, return, resync, swap back."""
 
 import subprocess
 
+from harness.checks import expect, until
+from harness.disks import data_checksum
+from harness.nodes import Cluster
+from harness.resources import resource_text
+
 from demo_steps import answer, say, show, watch_sync
-from nodes import Cluster, data_checksum, resource_text, until
-from pair import expect
 
 DISK = 192 << 20
 

@@ -9,9 +9,11 @@ import signal
 import subprocess
 import sys
 
-import leftovers
-from nodes import SLOWNESS, Cluster, Failed, main, run, run_scenarios, until
-from pair import expect
+from harness import leftovers
+from harness.checks import SLOWNESS, Failed, expect, until
+from harness.commands import run
+from harness.nodes import Cluster
+from harness.runner import main, run_scenarios
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 

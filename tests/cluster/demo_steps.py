@@ -3,7 +3,7 @@ answer, and what was proven."""
 
 import time
 
-from nodes import until
+from harness.checks import until
 
 MARGIN = " " * 11
 

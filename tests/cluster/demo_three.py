@@ -1,11 +1,11 @@
 """Three replicas with a quorum of their own, step by step: the Primary dies and returns. Then the same where
 the third node only votes."""
 
+from harness.checks import ended, until
+from harness.resources import Mesh, has_quorum
+
 from demo_pair import PairStory
 from demo_steps import say, show, show_each, show_file
-from mesh import Mesh, has_quorum
-from nodes import until
-from pair import ended
 
 
 def three_disks(mesh, steps):

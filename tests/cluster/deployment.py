@@ -3,11 +3,10 @@ drives released versions as well as this one."""
 
 import contextlib
 
-from corosync_nodes import CorosyncCluster, Lines
-from daemon_nodes import ENVIRONMENT, Daemons
-from mesh import DISK, NAMES, Mesh, status
-from nodes import Failed, until
-from pair import expect
+from harness.checks import Failed, expect, until
+from harness.corosync import CorosyncCluster, Lines
+from harness.daemons import ENVIRONMENT, Daemons
+from harness.resources import DISK, NAMES, Mesh, status
 
 
 class Deployment(Daemons):
@@ -79,3 +78,10 @@ def deployment(name, stage, kind):
         except Failed:
             made.tell_all()
             raise
+
+
+def uses_padding(node, kind):
+    """libblkid 2.40 and later do not recognize such a disk."""
+    padding = 4096 - (104 if kind == "pair-v08" else 1392)
+    last_block = f"dd if=/dev/sdb1 bs=4k skip={DISK // 4096 - 1} iflag=direct status=none"
+    return node.shell(f"{last_block} | tail -c {padding} | tr -d '\\0' | wc -c").strip() != "0"

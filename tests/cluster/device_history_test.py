@@ -4,8 +4,8 @@ import os
 import tempfile
 import unittest
 
-from device_history import History
-from nodes import Failed
+from harness.checks import Failed
+from harness.device_history import History
 
 BLOCKS = 2
 

@@ -9,11 +9,11 @@ import os
 import subprocess
 import sys
 
-from account import Account, Writer, contents
-from corosync_nodes import CorosyncCluster
-from daemon_nodes import DEVICE, ENVIRONMENT, HANDLERS, Daemons
-from nodes import SLOWNESS, after, main, run_scenarios, until
-from pair import expect
+from harness.account import Account, Writer, contents
+from harness.checks import SLOWNESS, expect, until
+from harness.corosync import CorosyncCluster
+from harness.daemons import DEVICE, ENVIRONMENT, HANDLERS, Daemons
+from harness.runner import after, main, run_scenarios
 
 DISK = 24 << 20
 META = 8 << 20

@@ -9,11 +9,16 @@ import re
 import sys
 import time
 
-from manual_scenarios import blocks
-from mesh import Mesh
-from nodes import Cluster, create_loop_devices, main, run, run_scenarios, until
-from pair import Pair, ended, expect, same
-from replacement_scenarios import configure_pair, content, fresh_mesh, fresh_pair, pair_is_in_sync
+from harness.checks import ended, expect, same, until
+from harness.commands import run
+from harness.disks import create_loop_devices
+from harness.nodes import Cluster
+from harness.pages import blocks
+from harness.pair import Pair
+from harness.resources import Mesh
+from harness.runner import main, run_scenarios
+
+from topologies import configure_pair, content, fresh_mesh, fresh_pair, pair_is_in_sync
 
 UNDO = "/var/lib/drbd/undo-r0-0"
 

@@ -8,9 +8,11 @@ import os
 import re
 import sys
 
-from mesh import Mesh, peer_devices, status
-from nodes import Cluster, main, run, run_scenarios, until
-from pair import ended, expect, same
+from harness.checks import ended, expect, same, until
+from harness.commands import run
+from harness.nodes import Cluster
+from harness.resources import Mesh, peer_devices, status
+from harness.runner import main, run_scenarios
 
 WRITE = "dd if=/dev/urandom of=/dev/drbd0 bs=1M count=8 oflag=direct"
 READ = ("dd", "if=/dev/drbd0", "of=/dev/null", "bs=4k", "count=100", "iflag=direct")

@@ -3,10 +3,11 @@
     drbdmon_scenarios.py STAGE     prints TAP
 """
 
-from nodes import main
-from pair import expect, run_pair
-from pictures import keep_text
-from screen import Screen
+from harness.checks import expect
+from harness.pair import run_pair
+from harness.pictures import keep_text
+from harness.runner import main
+from harness.screen import Screen
 
 
 def a_pair_is_promoted_and_loses_its_peer_on_the_screen(pair):

@@ -14,6 +14,7 @@ time two nodes that write are an error, and so is an answer that a single disk w
 """
 
 import contextlib
+import functools
 import glob
 import json
 import os
@@ -25,12 +26,13 @@ import threading
 import time
 from typing import NamedTuple
 
-import device_user
-from corosync_nodes import CorosyncCluster
-from nodes import SLOWNESS, Failed, data_checksum, resource_text, until
-from pair import expect
-from timeline import UseOfDevice
-from traffic import Traffic
+from harness import TREE
+from harness.checks import SLOWNESS, Failed, expect, until
+from harness.corosync import CorosyncCluster
+from harness.disks import data_checksum
+from harness.resources import resource_text
+from harness.timeline import UseOfDevice
+from harness.traffic import Traffic
 
 NAMES = ("alpha", "beta", "gamma", "delta", "epsilon")
 DISK = 16 << 20
@@ -38,7 +40,7 @@ BLOCKS = 64
 PACE_MS = 4
 SHARED = 1 << 20  # from here on the device is the scenarios'
 DEVICE = "/dev/drbd0"
-USER = os.path.abspath(device_user.__file__)
+USER = f"{TREE}/tests/harness/programs/device_user.py"
 TOKEN = int(300 * SLOWNESS)  # ms
 RECORD = re.compile(r"resource r0: version (\d+)\.(\d+): primary (\w+), in sync ([\w ]+)(, held)?")
 PLACEMENT = "common { promotion self; }\n"
@@ -370,3 +372,20 @@ def failover_cluster(name, stage, nodes, seed=0):
         except Failed as failure:
             raise Failed(f"{failure}\n{it.account()}") from failure
         yield it
+
+
+def watched(scenario):
+    """From its fault until all is well again."""
+    @functools.wraps(scenario)
+    def course(it):
+        began = time.monotonic()
+        it.begin(scenario.__name__.replace("_", " "))
+        try:
+            if not it.well:
+                it.mend()
+            scenario(it)
+            it.mend()
+        except Failed as failure:
+            raise Failed(f"{failure}\n{it.account()}") from failure
+        print(f"# {time.monotonic() - began:.1f} s", flush=True)
+    return course

@@ -4,19 +4,19 @@ everything takes over where it must, nobody does where nobody may, and the appli
     failover_scenarios.py STAGE NODES [PATTERN]     prints TAP; only scenarios whose name matches
 """
 
-import functools
 import itertools
 import re
 import sys
 import time
 
-from failover import DEVICE, SHARED, failover_cluster, members, names, opens, record, writes
-from nodes import Failed, main, run_scenarios, until
-from pair import expect
-from recovery_scenarios import kernel_resends
-from traffic import CLUSTER, REPLICATION
-from verified_load import KILL_ENGINE
+from harness.checks import expect, until
+from harness.runner import main, run_scenarios
+from harness.traffic import CLUSTER, REPLICATION
+from harness.verified_load import KILL_ENGINE, kernel_resends
+
+from failover import DEVICE, SHARED, failover_cluster, members, names, opens, record, watched, writes
 from wall_clocks import has_settable_clock, set_wall_clock, wall_clocks
+
 
 # --- a node dies ---
 
@@ -382,23 +382,6 @@ THREE = [
     a_slow_primary_is_not_replaced,
     wall_clocks_jump_and_nothing_moves,
 ]
-
-
-def watched(scenario):
-    """From its fault until all is well again."""
-    @functools.wraps(scenario)
-    def course(it):
-        began = time.monotonic()
-        it.begin(scenario.__name__.replace("_", " "))
-        try:
-            if not it.well:
-                it.mend()
-            scenario(it)
-            it.mend()
-        except Failed as failure:
-            raise Failed(f"{failure}\n{it.account()}") from failure
-        print(f"# {time.monotonic() - began:.1f} s", flush=True)
-    return course
 
 
 def run():

@@ -11,9 +11,11 @@ import random
 import sys
 import time
 
+from harness.checks import Failed
+from harness.runner import main, run_scenarios
+from harness.traffic import CLUSTER, REPLICATION
+
 from failover import failover_cluster
-from nodes import Failed, main, run_scenarios
-from traffic import CLUSTER, REPLICATION
 
 FAULTS_MAX = 3
 PAUSES = (0, 0, 0.3, 1, 2)  # seconds: at the same time, before it is noticed, after that

@@ -9,10 +9,11 @@ import pathlib
 import re
 import sys
 
-from mesh import DISK, NAMES, Mesh, PairOrMesh, status
-from nodes import Cluster, main, run_scenarios, until
-from pair import ended, expect, same
-from verified_load import KILL_ENGINE, VerifiedLoad
+from harness.checks import ended, expect, same, until
+from harness.nodes import Cluster
+from harness.resources import DISK, NAMES, Mesh, PairOrMesh, status
+from harness.runner import main, run_scenarios
+from harness.verified_load import KILL_ENGINE, VerifiedLoad
 
 
 class Hosts(PairOrMesh):

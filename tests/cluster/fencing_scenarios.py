@@ -6,10 +6,10 @@
 import subprocess
 import sys
 
-from corosync_nodes import CorosyncCluster, Lines
-from nodes import main, run_scenarios, until
-from pair import expect
-from power_switch import PowerSwitch, put_agent
+from harness.checks import expect, until
+from harness.corosync import CorosyncCluster, Lines
+from harness.power_switch import PowerSwitch, put_agent
+from harness.runner import main, run_scenarios
 
 CONF = "/etc/lockstep.conf"
 

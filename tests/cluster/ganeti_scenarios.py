@@ -6,9 +6,11 @@
 import pathlib
 import sys
 
-from manual_scenarios import blocks
-from nodes import Cluster, main, run, run_scenarios, until
-from pair import ended, same
+from harness.checks import ended, same, until
+from harness.commands import run
+from harness.nodes import Cluster
+from harness.pages import blocks
+from harness.runner import main, run_scenarios
 
 # Plain devices stand in for logical volumes, because the nodes have no device mapper.
 PRELUDE = """

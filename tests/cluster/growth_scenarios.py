@@ -9,25 +9,18 @@ import random
 import subprocess
 import sys
 
-from corosync_nodes import CorosyncCluster, Lines
-from daemon_nodes import LOG
-from mesh import DISK, NAMES, Mesh, peer_devices
-from nodes import SLOWNESS, main, run, run_scenarios, until
-from pair import ended, expect, same
-from placement_scenarios import POLICY, Placed
-from setup_scenarios import status_says
+from harness.checks import SLOWNESS, ended, expect, same, until
+from harness.commands import run
+from harness.corosync import CorosyncCluster, Lines
+from harness.daemons import LOG
+from harness.inline_programs import WRITER
+from harness.resources import DISK, NAMES, Mesh, peer_devices
+from harness.runner import main, run_scenarios
+from harness.screen import status_says
+
+from placed import POLICY, Placed
 
 DICE = random.Random(int(os.environ.get("LOCKSTEP_SEED", 1)))
-WRITER = """
-import os, select, time
-file, longest = os.open("/srv/load", os.O_WRONLY | os.O_CREAT | os.O_DSYNC), 0
-print("started", flush=True)
-while not select.select([0], [], [], 0.005)[0]:
-    began = time.monotonic()
-    os.pwrite(file, os.urandom(4096), 0)
-    longest = max(longest, time.monotonic() - began)
-print(f"{longest:.2f}")
-"""
 
 
 @contextlib.contextmanager

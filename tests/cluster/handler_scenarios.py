@@ -7,8 +7,10 @@ data disk and its metadata disk can be made to fail.
 import subprocess
 import sys
 
-from nodes import SLOWNESS, Cluster, main, run_scenarios, until
-from pair import DISK, Pair, ended, expect
+from harness.checks import SLOWNESS, ended, expect, until
+from harness.nodes import Cluster
+from harness.pair import DISK, Pair
+from harness.runner import main, run_scenarios
 
 LOG = "/tmp/engine.log"
 # Records how it was called; what it then does the test decides while it runs.

@@ -10,12 +10,13 @@ import signal
 import subprocess
 import sys
 
-import commit_log
-from matrix_client import Client
-from matrix_cluster import ADDRESS, DAEMON_LOG, POLICY, TOPOLOGIES, MatrixCluster, processes_of, send_signal
-from nodes import main, run_scenarios, until
-from pair import ended, expect, same
-from supervision_scenarios import says, served_by
+from harness.checks import ended, expect, same, until
+from harness.matrix.client import Client
+from harness.matrix.cluster import ADDRESS, DAEMON_LOG, POLICY, TOPOLOGIES, MatrixCluster, processes_of, send_signal
+from harness.programs import commit_log
+from harness.runner import main, run_scenarios
+
+from supervised import says, served_by
 
 SCENARIOS = []
 

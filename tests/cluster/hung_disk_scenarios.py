@@ -5,10 +5,11 @@
 
 import sys
 
-from matrix_faults import disk_hung
-from mesh import DISK, NAMES, PairOrMesh, status
-from nodes import SLOWNESS, Cluster, main, run_scenarios, until
-from pair import ended, same
+from harness.checks import SLOWNESS, ended, same, until
+from harness.matrix.faults import disk_hung
+from harness.nodes import Cluster
+from harness.resources import DISK, NAMES, PairOrMesh, status
+from harness.runner import main, run_scenarios
 
 SHORT_TIMEOUT = f"timeout {round(9 * SLOWNESS)}; ko-count 3;"
 

@@ -9,9 +9,12 @@ import random
 import sys
 import time
 
-from account import Account, Writer, contents
-from nodes import Cluster, Failed, data_checksum, main, resource_text, run_scenarios, until
-from pair import expect
+from harness.account import Account, Writer, contents
+from harness.checks import Failed, expect, until
+from harness.disks import data_checksum
+from harness.nodes import Cluster
+from harness.resources import resource_text
+from harness.runner import main, run_scenarios
 
 DISK = 32 << 20
 KILLS = 10

@@ -7,10 +7,10 @@ import contextlib
 import json
 import sys
 
-from corosync_nodes import CorosyncCluster, Lines
-from daemon_nodes import Daemons, is_in_group
-from nodes import SLOWNESS, main, run_scenarios, until
-from pair import ended, expect, same
+from harness.checks import SLOWNESS, ended, expect, same, until
+from harness.corosync import CorosyncCluster, Lines
+from harness.daemons import Daemons, is_in_group
+from harness.runner import main, run_scenarios
 
 NOBODY = ("setpriv", "--reuid=65534", "--regid=65534", "--clear-groups")
 PRELUDE = """import resource, socket

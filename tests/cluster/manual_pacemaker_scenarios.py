@@ -10,11 +10,14 @@ import json
 import re
 import sys
 
-from manual_scenarios import DISK, TREE, Reader, blocks
-from matrix_monitors import in_one_line
-from nodes import Failed, main, run_scenarios, until
-from pacemaker_nodes import PacemakerCluster
-from pair import expect
+from harness import TREE
+from harness.checks import Failed, expect, until
+from harness.matrix.monitors import in_one_line
+from harness.pacemaker import PacemakerCluster
+from harness.pages import blocks
+from harness.runner import main, run_scenarios
+
+from reader import DISK, Reader
 
 PAGE = "doc/pacemaker.md"
 EXAMPLES = "/usr/share/doc/lockstep/examples/pacemaker"

@@ -15,13 +15,13 @@ import time
 import zlib
 from concurrent.futures import ThreadPoolExecutor
 
-from matrix_client import Client
-from matrix_cluster import MatrixCluster
-from matrix_monitors import compare_monitors, in_one_line
-from matrix_pacemaker import PacemakerMatrixCluster
-from matrix_rows import CELLS, ROLES, WITHOUT_RECOVERY
-from nodes import SLOWNESS, main, until
-from pair import expect
+from harness.checks import SLOWNESS, expect, until
+from harness.matrix.client import Client
+from harness.matrix.cluster import MatrixCluster
+from harness.matrix.monitors import compare_monitors, in_one_line
+from harness.matrix.pacemaker import PacemakerMatrixCluster
+from harness.matrix.rows import CELLS, ROLES, WITHOUT_RECOVERY
+from harness.runner import main
 
 NAMED_WITHIN = 15
 # For the stop and start of the services beside other tests. tests/bench measures the outages themselves.

@@ -5,13 +5,14 @@
 
 import sys
 
-from corosync_nodes import CorosyncCluster
-from daemon_nodes import ENVIRONMENT
-from mesh import DISK, NAMES, Mesh
-from nodes import main, run_scenarios, until
-from pair import ended, same
-from placement_scenarios import POLICY, Placed
-from setup_scenarios import status_says
+from harness.checks import ended, same, until
+from harness.corosync import CorosyncCluster
+from harness.daemons import ENVIRONMENT
+from harness.resources import DISK, NAMES, Mesh
+from harness.runner import main, run_scenarios
+from harness.screen import status_says
+
+from placed import POLICY, Placed
 
 
 def is_whole(it, mesh, primary):

@@ -5,11 +5,11 @@
 
 import sys
 
-from mesh import NAMES, Mesh
-from nodes import main, run_scenarios, until
-from pacemaker_nodes import PacemakerCluster
-from pacemaker_scenarios import add_disk_and_linbits_agent, lines_for_crm
-from pair import ended, expect
+from harness.checks import ended, expect, until
+from harness.pacemaker import PacemakerCluster
+from harness.pacemaker_service import add_disk_and_linbits_agent, lines_for_crm
+from harness.resources import NAMES, Mesh
+from harness.runner import main, run_scenarios
 
 FENCED = {"options": "", "net": "fencing resource-and-stonith;",
           "more": 'handlers { fence-peer "/usr/lib/drbd/crm-fence-peer.9.sh"; '

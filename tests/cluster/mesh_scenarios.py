@@ -9,10 +9,13 @@ import re
 import sys
 import tarfile
 
-from administration_scenarios import DISKS_OF_DRBD_9
-from mesh import DISK, NAMES, Mesh, has_quorum, peer_devices, status
-from nodes import Cluster, main, run, run_scenarios, until
-from pair import Pair, ended, expect, same
+from harness.checks import ended, expect, same, until
+from harness.commands import run
+from harness.disks import DISKS_OF_DRBD_9
+from harness.nodes import Cluster
+from harness.pair import Pair
+from harness.resources import DISK, NAMES, Mesh, has_quorum, peer_devices, status
+from harness.runner import main, run_scenarios
 
 
 def commands_are_for_all_peers_or_for_the_one_that_is_named(it):

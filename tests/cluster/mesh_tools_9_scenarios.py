@@ -6,11 +6,15 @@
 import os
 import sys
 
-from corosync_nodes import Lines
-from mesh import DISK, Mesh, peer_devices
-from nodes import Cluster, main, run, run_scenarios
-from pair import Pair, ended, same
-from tools_9_scenarios import install_drbdadm_9
+from harness.checks import ended, same
+from harness.commands import run
+from harness.corosync import Lines
+from harness.nodes import Cluster
+from harness.pair import Pair
+from harness.resources import DISK, Mesh, peer_devices
+from harness.runner import main, run_scenarios
+
+from drbdadm_9 import install_drbdadm_9
 
 GLOBAL = "global { usage-count no; cmd-timeout-short 60; }\n"
 

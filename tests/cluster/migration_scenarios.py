@@ -8,11 +8,13 @@ import subprocess
 import sys
 from pathlib import Path
 
-from daemon_nodes import LOG
-from linstor_scenarios import DAY0, DEVICE, Satellites
-from mesh import status
-from nodes import Cluster, main, run_scenarios, until
-from pair import expect, same
+from harness.checks import expect, same, until
+from harness.daemons import LOG
+from harness.nodes import Cluster
+from harness.resources import status
+from harness.runner import main, run_scenarios
+
+from satellites import DAY0, DEVICE, Satellites
 
 TWO_PRIMARIES = "allow-two-primaries yes;"
 

@@ -11,8 +11,10 @@ import subprocess
 import sys
 import urllib.parse
 
-from nodes import SLOWNESS, main, run, until
-from pair import ended, expect, run_pair
+from harness.checks import SLOWNESS, ended, expect, until
+from harness.commands import run
+from harness.pair import run_pair
+from harness.runner import main
 
 PORT = 9942
 QUICKLY = "1s"  # in place of the minutes that an alert waits

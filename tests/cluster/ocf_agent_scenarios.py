@@ -9,8 +9,10 @@ import re
 import sys
 import time
 
-from nodes import SLOWNESS, Cluster, main, run_scenarios, until
-from pair import Pair, expect
+from harness.checks import SLOWNESS, expect, until
+from harness.nodes import Cluster
+from harness.pair import Pair
+from harness.runner import main, run_scenarios
 
 AGENTS = "/usr/lib/ocf/resource.d"
 OURS = f"{AGENTS}/lockstep/drbd"

@@ -8,11 +8,11 @@ import contextlib
 import json
 import sys
 
-from failover import PLACEMENT, failover_cluster, record, writes
-from failover_scenarios import watched
-from nodes import main, run_scenarios, until
-from pair import expect
-from power_switch import PowerSwitch, put_agent
+from harness.checks import expect, until
+from harness.power_switch import PowerSwitch, put_agent
+from harness.runner import main, run_scenarios
+
+from failover import PLACEMENT, failover_cluster, record, watched, writes
 
 
 def explained(node):

@@ -8,10 +8,13 @@ runs again, nothing that was acknowledged is lost, and no constraint, link or mo
 import contextlib
 import json
 
-from nodes import NodeIsOff, main, until
-from pair import expect
-from traffic import CLUSTER, REPLICATION
+from harness.checks import expect, until
+from harness.nodes import NodeIsOff
+from harness.runner import main
+from harness.traffic import CLUSTER, REPLICATION
+
 from watched_service import run_watched, writes
+
 
 # --- a program dies ---
 

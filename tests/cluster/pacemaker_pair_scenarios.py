@@ -5,10 +5,11 @@ while the service writes.
     pacemaker_pair_scenarios.py STAGE [PART OF A SCENARIO'S NAME...]     prints TAP
 """
 
-from nodes import main
-from pacemaker_scenarios import example, lines_for_crm
-from pair import expect
-from traffic import CLUSTER, REPLICATION
+from harness.checks import expect
+from harness.pacemaker_service import example, lines_for_crm
+from harness.runner import main
+from harness.traffic import CLUSTER, REPLICATION
+
 from watched_service import WatchedService, run_watched, writes
 
 

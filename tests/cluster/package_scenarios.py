@@ -1,17 +1,13 @@
 """The package in a fresh Debian of this machine's release, where neither drbd-utils nor anything to
 build with is installed: it installs, its programs run, a device is made and used, and its removal leaves
-nothing behind. Then what its units do on nodes that boot (boot_scenarios.py).
+nothing behind. Then what its units do on nodes that boot (boot_group.py).
 
     package_scenarios.py BUILD ROOT     prints TAP; ROOT is made if it is not there, and kept
 """
 
 import contextlib
-import fcntl
 import functools
-import glob
-import hashlib
 import os
-import platform
 import re
 import shutil
 import subprocess
@@ -19,17 +15,19 @@ import sys
 import tempfile
 from pathlib import Path
 
-import boot_scenarios
-import postgresql_scenarios
-import shutdown_scenarios
-from kept import kept
-from nodes import SLOWNESS, TREE, after, main, run, run_scenarios
-from pair import expect, same
+from harness import TREE, booted_pair
+from harness.checks import SLOWNESS, expect, same
+from harness.commands import run
+from harness.package import make_package, make_root
+from harness.runner import after, main, run_scenarios
+
+import boot_group
+import postgresql_group
+import shutdown_group
 
 DISK = 64 << 20
 HEARTBEAT_SCRIPT = "/etc/ha.d/resource.d/drbddisk"
 NEEDRESTART = ("/etc/needrestart", "/etc/needrestart/conf.d", "/etc/needrestart/conf.d/lockstep.conf")
-SOURCES = ("/etc/apt/sources.list.d/debian.sources", "/etc/apt/sources.list")
 RESOURCE = """resource r0 {
     on alpha {
         device /dev/drbd0 minor 0; disk /dev/sdb1; address 127.0.0.1:7789; meta-disk internal;
@@ -116,62 +114,6 @@ class Machine:
         found = self.run("find / -xdev -path /mnt -prune -o -path /var/lib/dpkg -prune "
                          "-o -path /var/cache -prune -o -path /var/log -prune -o -print")
         return set(found.splitlines())
-
-
-def packaging_files():
-    return run("git", "-C", TREE, "ls-files", "--cached", "--others", "--exclude-standard", "debian").stdout.split()
-
-
-def ingredients(build: str | Path) -> str:
-    """A digest of what is installed, of how it is packed, and of the libraries that it may depend on."""
-    with tempfile.TemporaryDirectory() as place:
-        run("cmake", "--install", build, "--prefix", "/usr", env={**os.environ, "DESTDIR": place})
-        packed = subprocess.run(["tar", "--create", "--absolute-names", "--sort=name", "--mtime=@0", ".",
-                                 *(f"{TREE}/{each}" for each in packaging_files()), "/var/lib/dpkg/status"],
-                                cwd=place, stdout=subprocess.PIPE, check=True)
-    return hashlib.sha256(packed.stdout).hexdigest()
-
-
-def make_package(build):
-    """Once for all tests, and again when what goes into it has changed. One at a time: cmake writes
-    into the build."""
-    directory = os.path.abspath(f"{build}/package")
-    with open(f"{build}/package.lock", "w", encoding="ascii") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
-        stamp = Path(directory, ingredients(build))
-        if not stamp.exists():
-            shutil.rmtree(directory, ignore_errors=True)
-            os.makedirs(f"{directory}/source")
-            run("cp", "--parents", *packaging_files(), f"{directory}/source", cwd=TREE)
-            run("debian/rules", "binary", cwd=f"{directory}/source", env={
-                **os.environ, "PREBUILT": os.path.abspath(build), "DEB_BUILD_OPTIONS": "noautodbgsym",
-                "DPKG_DEB_COMPRESSOR_TYPE": "gzip"})  # emulated machines unpack xz slowly
-            stamp.touch()
-    made = glob.glob(f"{directory}/*.deb")
-    expect(len(made) == 1, f"the build made {made}")
-    return os.path.abspath(made[0])
-
-
-def debian():
-    """The name of this machine's release: programs made here need its libraries."""
-    return platform.freedesktop_os_release()["VERSION_CODENAME"]
-
-
-def needs_of(package):
-    """The names of the packages that it depends on."""
-    needs = run("dpkg-deb", "--field", package, "Depends").stdout.strip()
-    return {each.split()[0] for each in needs.split(",") if each.strip()}
-
-
-def make_root(root, package):
-    """A minimal Debian with what the package says it needs, mkfs, and what nodes run beside it. Made
-    again if that changes."""
-    names = sorted({"e2fsprogs", "mount", "systemd", "corosync", "postgresql", "resource-agents", "iproute2"} | needs_of(package))
-    mark = hashlib.sha256(" ".join([debian(), *names]).encode()).hexdigest()[:12]
-    source = [each for each in SOURCES if os.path.exists(each)][:1]
-    return str(kept(Path(f"{root}-{mark}").absolute(),
-                    lambda new: run("mmdebstrap", "--quiet", "--mode=root", "--variant=apt",
-                                    f"--include={','.join(names)}", debian(), new, *source)))
 
 
 def the_package_installs_without_anything_else(machine):
@@ -282,12 +224,12 @@ def package():
         files = f"{os.path.dirname(machine.package)}/files"
         shutil.rmtree(files, ignore_errors=True)
         run("dpkg-deb", "--extract", machine.package, files)
-        nodes = stack.enter_context(boot_scenarios.booted(f"{files}:{machine.root}"))
-        booted = [on(nodes, each) for each in boot_scenarios.SCENARIOS]
-        node = stack.enter_context(shutdown_scenarios.booted(f"{files}:{machine.root}"))
-        booted += [on(node, each) for each in shutdown_scenarios.SCENARIOS]
-        database = stack.enter_context(postgresql_scenarios.booted(f"{files}:{machine.root}"))
-        booted += [on(database, each) for each in postgresql_scenarios.SCENARIOS]
+        nodes = stack.enter_context(boot_group.booted(f"{files}:{machine.root}"))
+        booted = [on(nodes, each) for each in boot_group.SCENARIOS]
+        node = stack.enter_context(shutdown_group.booted(f"{files}:{machine.root}"))
+        booted += [on(node, each) for each in shutdown_group.SCENARIOS]
+        database = stack.enter_context(booted_pair.booted(f"{files}:{machine.root}"))
+        booted += [on(database, each) for each in postgresql_group.SCENARIOS]
         return 1 if run_scenarios([*SCENARIOS, each_warning_of_lintian_has_a_reason, *booted], machine) else 0
 
 

@@ -7,17 +7,14 @@ import re
 import sys
 import time
 
-from browser import WIDTH, Browser
-from nodes import Cluster, main, run_scenarios, until
-from pair import Pair, expect
-from pictures import keep_image
+from harness.browser import WIDTH, Browser, start_exporter
+from harness.checks import expect, until
+from harness.nodes import Cluster
+from harness.pair import Pair
+from harness.pictures import keep_image
+from harness.runner import main, run_scenarios
 
 MARKUP = "<img><b>&amp;" + "W" * 30
-
-
-def start_exporter(node):
-    node.shell("lockstep-exporter >/dev/null 2>&1 & echo $! >/run/exporter")
-    until(lambda: "127.0.0.1:9942" in node.run("ss", "-ltn"), "it listens on the loopback address")
 
 
 def it_follows_a_pair_that_parts_and_syncs(pair, page):

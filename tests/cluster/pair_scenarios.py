@@ -5,8 +5,10 @@
 
 import subprocess
 
-from nodes import SLOWNESS, after, main, until
-from pair import ended, expect, run_pair
+from harness.checks import SLOWNESS, ended, expect, until
+from harness.pair import run_pair
+from harness.runner import after, main
+
 
 # --- the first session ---
 

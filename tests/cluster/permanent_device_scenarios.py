@@ -8,10 +8,13 @@ import os
 import subprocess
 import sys
 
-from daemon_nodes import LOG
-from mesh import QUORUM, Mesh, status
-from nodes import Cluster, main, run_scenarios, until
-from pair import ended, expect, same
+from harness.checks import ended, expect, same, until
+from harness.daemons import LOG
+from harness.nodes import Cluster
+from harness.resources import QUORUM, Mesh, status
+from harness.runner import main, run_scenarios
+
+from device_file import number, write
 
 
 class ManualMesh(Mesh):
@@ -19,16 +22,8 @@ class ManualMesh(Mesh):
         return super().text(options + " auto-promote no;", net, more)
 
 
-def number(node):
-    return node.run("lsblk", "-dnro", "MAJ:MIN", "/dev/drbd0").strip()
-
-
 def size(node):
     return int(node.run("blockdev", "--getsize64", "/dev/drbd0"))
-
-
-def write(node, word, path="/dev/drbd0"):
-    node.shell(f"printf {word} | dd of={path} conv=fsync status=none")
 
 
 def is_closed_to_users(node, path="/dev/drbd0"):

@@ -6,8 +6,9 @@
 import json
 import sys
 
-from corosync_nodes import TOKEN, CorosyncCluster, Lines
-from nodes import Failed, main, run_scenarios, until
+from harness.checks import Failed, until
+from harness.corosync import TOKEN, CorosyncCluster, Lines
+from harness.runner import main, run_scenarios
 
 MESSAGES = 1000
 OPTIONS = ("two_node", "wait_for_all", "last_man_standing", "auto_tie_breaker", "allow_downscale",

@@ -5,12 +5,12 @@
 
 import sys
 
-from matrix_client import Client
-from matrix_cluster import TOPOLOGIES, MatrixCluster
-from matrix_faults import CLIENT, REPLICATION, unplugged
-from matrix_monitors import in_one_line
-from nodes import main, run_scenarios, until
-from pair import expect
+from harness.checks import expect, until
+from harness.matrix.client import Client
+from harness.matrix.cluster import TOPOLOGIES, MatrixCluster
+from harness.matrix.faults import CLIENT, REPLICATION, unplugged
+from harness.matrix.monitors import in_one_line
+from harness.runner import main, run_scenarios
 
 
 def is_quorate(node):

@@ -5,10 +5,12 @@
 
 import sys
 
-from manual_scenarios import blocks
-from mesh import NAMES, Mesh
-from nodes import Cluster, main, run_scenarios, until
-from pair import Pair, ended, expect, same
+from harness.checks import ended, expect, same, until
+from harness.nodes import Cluster
+from harness.pages import blocks
+from harness.pair import Pair
+from harness.resources import NAMES, Mesh
+from harness.runner import main, run_scenarios
 
 
 def writes_throughout(mesh, node, *steps):

@@ -10,9 +10,10 @@ import re
 import subprocess
 import time
 
-from nodes import main, run, until
-from pair import Pair, ended, expect, run_pair
-from verified_load import KILL_ENGINE, VerifiedLoad
+from harness.checks import ended, expect, until
+from harness.pair import Pair, run_pair
+from harness.runner import main
+from harness.verified_load import KILL_ENGINE, VerifiedLoad, kernel_resends
 
 IN_A_ROW = 10  # as many as a keeper replaces
 LOG = "/run/engine.log"
@@ -151,10 +152,6 @@ SCENARIOS = [kills_at_random_instants_are_pauses, frozen_writes_stay_frozen_and_
              an_engine_that_dies_again_and_again_is_given_up, a_disk_that_fails_meanwhile_ends_the_wait_with_errors,
              a_primary_without_its_disk_is_not_replaced,
              a_forced_demotion_ends_what_waits_though_the_keeper_holds_the_device]
-
-
-def kernel_resends() -> bool:
-    return run("dpkg", "--compare-versions", os.uname().release, "ge", "6.9", check=False).returncode == 0
 
 
 def scenarios() -> int:

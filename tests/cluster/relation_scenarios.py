@@ -7,12 +7,12 @@ stays apart from them: their moves, their notifications, and the commands for th
 import re
 import sys
 
-from corosync_nodes import Lines
-from nodes import main, run_scenarios, until
-from page_scenarios import start_exporter
-from pair import expect, same
-from power_switch import PowerSwitch, put_agent
-from service_cluster import has, refused, service_cluster
+from harness.browser import start_exporter
+from harness.checks import expect, has, refused, same, until
+from harness.corosync import Lines
+from harness.power_switch import PowerSwitch, put_agent
+from harness.runner import main, run_scenarios
+from harness.service_cluster import service_cluster
 
 COMMAND = """command {name} {{
             start "echo start {name} $(hostname) >>{shared}/events; touch /run/{name}";

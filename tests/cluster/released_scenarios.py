@@ -7,11 +7,14 @@
 import sys
 from pathlib import Path
 
-from daemon_nodes import LOG
-from deployment import deployment
-from mesh import DISK, Mesh, peer_devices
-from nodes import TREE, main, run, run_scenarios, until
-from pair import ended, expect, same
+from harness import TREE
+from harness.checks import ended, expect, same, until
+from harness.commands import run
+from harness.daemons import LOG
+from harness.resources import DISK, Mesh, peer_devices
+from harness.runner import main, run_scenarios
+
+from deployment import deployment, uses_padding
 
 FIXTURES = Path(TREE, "tests/fixtures/released")
 RELEASES = ("e9994da6", "51837eae")
@@ -26,13 +29,6 @@ def write(node, word, at_mib):
 def holds(node, word, at_mib):
     node.shell(f"dd if=/dev/drbd0 bs=64k count=1 skip={at_mib * 16} iflag=direct status=none | "
                f"cmp - <(yes {word} | head -c 64k)")
-
-
-def uses_padding(node, kind):
-    """libblkid 2.40 and later do not recognize such a disk."""
-    padding = 4096 - (104 if kind == "pair-v08" else 1392)
-    last_block = f"dd if=/dev/sdb1 bs=4k skip={DISK // 4096 - 1} iflag=direct status=none"
-    return node.shell(f"{last_block} | tail -c {padding} | tr -d '\\0' | wc -c").strip() != "0"
 
 
 def save(it, archive):

@@ -8,47 +8,19 @@ import subprocess
 import sys
 import tempfile
 
-from manual_scenarios import blocks
-from mesh import Mesh, peer_devices, status
-from nodes import SLOWNESS, Cluster, main, resource_text, run_scenarios, until
-from pair import Pair, ended, expect, same
-from resize_scenarios import set_disks
+from harness.checks import SLOWNESS, ended, expect, same, until
+from harness.disks import set_disks
+from harness.nodes import Cluster
+from harness.pages import blocks
+from harness.pair import Pair
+from harness.resources import Mesh, peer_devices, status
+from harness.runner import main, run_scenarios
+
+from topologies import configure_pair, content, fresh_mesh, fresh_pair, pair_is_in_sync
 
 ORIGINAL_DRBDMETA = shutil.which("drbdmeta", path="/sbin:/usr/sbin")
 VERIFY = "verify-alg crc32c;"
 BOOKMARK = "/var/lib/drbd/scrub-r0"
-
-
-def configure_pair(mesh, net=""):
-    mesh.take_down()
-    for node in mesh.nodes[:2]:
-        node.write("/etc/drbd.conf", resource_text("r0", mesh.nodes[:2], net=f"connect-int 1; {net}",
-                                                   disk_options="c-min-rate 0;"))
-        node.run("blkdiscard", "--force", "--zeroout", "/dev/sdb1")
-    return mesh.nodes[:2]
-
-
-def content(node):
-    return node.shell("set -o pipefail; dd if=/dev/sdb1 bs=1M count=63 iflag=direct status=none | cksum")
-
-
-def pair_is_in_sync(mesh):
-    for node in mesh.nodes[:2]:
-        node.wait_for("Connected", "UpToDate/UpToDate")
-
-
-def fresh_pair(mesh, net=""):
-    for node in configure_pair(mesh, net):
-        node.shell("drbdadm --force create-md r0 && drbdadm up r0")
-    mesh.alpha.shell("drbdadm wait-connect r0 && drbdadm primary --force r0")
-    pair_is_in_sync(mesh)
-    return mesh.nodes[:2]
-
-
-def fresh_mesh(mesh, **how):
-    """create-md would convert the metadata that a pair has left."""
-    configure_pair(mesh)
-    mesh.fresh(**how)
 
 
 def an_empty_disk_with_the_common_first_uuid_becomes_the_target(mesh):

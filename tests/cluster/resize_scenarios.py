@@ -4,24 +4,19 @@
 """
 
 import contextlib
-import os
 import subprocess
 import sys
 
-from mesh import Mesh
-from nodes import SLOWNESS, Cluster, after, main, resource_text, run, run_scenarios, until
-from pair import ended, expect
+from harness.checks import SLOWNESS, ended, expect, until
+from harness.commands import run
+from harness.disks import set_disks
+from harness.nodes import Cluster
+from harness.resources import Mesh, resource_text
+from harness.runner import after, main, run_scenarios
 
 MIB = 1 << 20
 OLD, NEW = 32 * MIB, 64 * MIB
 KNOWN = "/var/lib/drbd/drbd-minor-0.lkbd"
-
-
-def set_disks(nodes, size):
-    for node in nodes:
-        path, loop = node.disks["sdb1"]
-        os.truncate(path, size)
-        run("losetup", "--set-capacity", loop)
 
 
 class GrowingPair:

@@ -9,13 +9,14 @@ import re
 import sys
 from concurrent.futures import ThreadPoolExecutor
 
-from corosync_nodes import Lines
-from file_copies import run_scp_lines
-from nodes import Cluster, main, run_scenarios, until
-from pacemaker_nodes import PacemakerCluster
-from pair import ended, expect
-from pictures import keep_text
-from screen import Screen
+from harness.checks import ended, expect, until
+from harness.corosync import Lines
+from harness.file_copies import run_scp_lines
+from harness.nodes import Cluster
+from harness.pacemaker import PacemakerCluster
+from harness.pictures import keep_text
+from harness.runner import main, run_scenarios
+from harness.screen import Screen, status_says
 
 DISK = 32 << 20
 SCRAPE = ["python3", "-c", "import urllib.request as web; print(web.urlopen('http://127.0.0.1:9942/metrics').read())"]
@@ -108,15 +109,6 @@ def what_is_in_the_way_is_named_and_nothing_is_changed():
         refused(beta, [*yes, "--third", "none", "--failover", "lockstepd"], "it has no node alpha")
         beta.write("/etc/drbd.d/r0.res", "# somebody's\n")
         refused(beta, [*yes, "--third", "none"], "/etc/drbd.d/r0.res", "exists with different content")
-
-
-def status_says(node, sentence):
-    def on_a_terminal():
-        with Screen(node, "lockstep status") as screen:
-            screen.shows("exit 0")
-            return screen.text().replace("exit 0", "")
-    until(lambda: sentence in on_a_terminal(), f"{node.name} says {sentence!r}", 60)
-    return on_a_terminal()
 
 
 def a_secured_trio_fails_over():

@@ -6,13 +6,12 @@
 import collections
 import sys
 
-import nodes
-from browser import WIDTH, Browser
-from nodes import main, run_scenarios, until
-from page_scenarios import start_exporter
-from pair import expect, same
-from pictures import keep_image
-from service_cluster import has, service_cluster
+from harness import disks
+from harness.browser import WIDTH, Browser, start_exporter
+from harness.checks import expect, has, same, until
+from harness.pictures import keep_image
+from harness.runner import main, run_scenarios
+from harness.service_cluster import service_cluster
 
 PAGE = "http://127.0.0.1:9942/"
 ROWS = "[...document.querySelectorAll('#picture tbody tr:not(.why)')].map(row => row.innerText.split(/\\s+/).join(' '))"
@@ -76,7 +75,7 @@ def two_hundred_rows_fit_a_phone_and_can_be_filtered(it):
 
 
 def run():
-    nodes.LOOP_NODES = 400  # a disk and a device for each replica, and those of other tests
+    disks.LOOP_NODES = 400  # a disk and a device for each replica, and those of other tests
     with service_cluster("spread", sys.argv[1], [f"r{number}" for number in range(30)], 8 << 20) as it:
         failed = run_scenarios([
             they_start_evenly,

@@ -8,8 +8,9 @@ import json
 import re
 import subprocess
 
-from nodes import main
-from pair import ended, expect, run_pair
+from harness.checks import ended, expect
+from harness.pair import run_pair
+from harness.runner import main
 
 INIT = "/etc/init.d/drbd"
 SHIM = "/usr/lib/drbd/scripts/drbd-service-shim.sh"

@@ -9,11 +9,10 @@ import sys
 import tempfile
 from pathlib import Path
 
-from corosync_nodes import CorosyncCluster
-from daemon_nodes import ENVIRONMENT, Daemons
-from daemon_scenarios import DISK
-from nodes import main, run_scenarios, until
-from pair import ended, expect, same
+from harness.checks import ended, expect, same, until
+from harness.corosync import CorosyncCluster
+from harness.daemons import DISK, ENVIRONMENT, Daemons
+from harness.runner import main, run_scenarios
 
 # As on a SCSI disk, only a registered key can preempt another.
 SG_PERSIST = r"""#!/bin/sh

@@ -8,14 +8,15 @@ import json
 import signal
 import sys
 
-import commit_log
-import matrix_faults as faults
-from browser import WIDTH, Browser
-from matrix_client import Client
-from matrix_cluster import DAEMON_LOG, TOPOLOGIES, MatrixCluster, processes_of, send_signal
-from nodes import main, run_scenarios, until
-from page_scenarios import start_exporter
-from pair import ended, expect, same
+from harness.browser import WIDTH, Browser, start_exporter
+from harness.checks import ended, expect, same, until
+from harness.matrix import faults
+from harness.matrix.client import Client
+from harness.matrix.cluster import DAEMON_LOG, TOPOLOGIES, MatrixCluster, processes_of, send_signal
+from harness.programs import commit_log
+from harness.runner import main, run_scenarios
+
+from supervised import restart_daemon, says, served_by
 
 SCENARIOS = []
 
@@ -34,25 +35,11 @@ def scenario(*topologies, faulty=None):
     return register
 
 
-def says(node, words):
-    until(lambda: words in " ".join(node.status_on_terminal().split()), f"status on {node.name} says {words!r}", 30)
-
-
-def served_by(client, node):
-    until(lambda: client.until_served(60) is node, f"{node.name} serves", 60)
-
-
 def break_the_service(node):
     """It dies, and its stop fails."""
     node.run("touch", commit_log.STUCK)
     send_signal(processes_of(node, "commit_log"), signal.SIGKILL)
     until(lambda: not processes_of(node, "commit_log"), "the end of the service")
-
-
-def restart_daemon(node):
-    node.stop_daemon("lockstepd")
-    node.start_daemons()
-    until(lambda: node.status().get("majority"), f"{node.name} is in the majority")
 
 
 @scenario("pair", "three")

@@ -8,10 +8,11 @@ import re
 import sys
 import time
 
-from file_copies import copy_files
-from mesh import PairOrMesh, status
-from nodes import Cluster, main, run_scenarios, until
-from pair import ended, expect, same
+from harness.checks import ended, expect, same, until
+from harness.file_copies import copy_files
+from harness.nodes import Cluster
+from harness.resources import PairOrMesh, status
+from harness.runner import main, run_scenarios
 
 TLS = "tls yes; "
 PEER = os.path.join(os.path.dirname(os.path.abspath(__file__)), "tls_peer.py")

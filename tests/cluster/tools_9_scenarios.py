@@ -5,11 +5,14 @@ usage: tools_9_scenarios.py STAGE
 """
 
 import json
-import shutil
 import sys
 
-from nodes import Cluster, main, run_scenarios, until
-from pair import Pair, ended, same
+from harness.checks import ended, same, until
+from harness.nodes import Cluster
+from harness.pair import Pair
+from harness.runner import main, run_scenarios
+
+from drbdadm_9 import install_drbdadm_9
 
 CONFIGURATION = """global {{ usage-count no; cmd-timeout-short 60; }}
 resource r0 {{
@@ -23,14 +26,6 @@ resource r0 {{
     connection-mesh {{ hosts alpha beta; }}
 }}
 """
-
-
-def install_drbdadm_9(cluster):
-    original = shutil.copy("/usr/sbin/drbdadm", cluster.directory)
-    for node in cluster.nodes:
-        # It speaks 9 where modinfo finds no module.
-        node.shell("ln -sf /bin/false /usr/sbin/modinfo; mv /usr/sbin/drbdadm /usr/sbin/drbdadm-ours; "
-                   f"cp '{original}' /usr/sbin/drbdadm")
 
 
 class PairOf9(Pair):

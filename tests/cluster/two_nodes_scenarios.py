@@ -7,12 +7,11 @@ goes on when the other one is known to be off, and not before.
 import json
 import sys
 
-from corosync_nodes import CorosyncCluster
-from daemon_nodes import Daemons
-from daemon_scenarios import DISK
-from nodes import main, run_scenarios, until
-from pair import expect
-from power_switch import PowerSwitch, put_agent
+from harness.checks import expect, until
+from harness.corosync import CorosyncCluster
+from harness.daemons import DISK, Daemons
+from harness.power_switch import PowerSwitch, put_agent
+from harness.runner import main, run_scenarios
 
 POLICY = "common { promotion self; }\n"
 

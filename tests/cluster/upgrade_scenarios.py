@@ -8,14 +8,15 @@ import sys
 import tempfile
 from pathlib import Path
 
-from account import BLOCKS, DEVICE, WRITER, Account, contents
-from daemon_nodes import LOG
-from deployment import deployment
-from kept import kept
-from nodes import SLOWNESS, TREE, main, run, run_scenarios, until
-from pair import expect, same
-from released_scenarios import uses_padding
-from service_cluster import refused
+from harness import TREE
+from harness.account import BLOCKS, DEVICE, WRITER, Account, contents
+from harness.checks import SLOWNESS, expect, refused, same, until
+from harness.commands import run
+from harness.daemons import LOG
+from harness.kept import kept
+from harness.runner import main, run_scenarios
+
+from deployment import deployment, uses_padding
 
 SERVICE = """services {{ command writer {{
     start "setsid flock /run/writer python3 -B {writer} {device} {blocks} $$ $(($(wc -l <{log}) + 1)) \

@@ -6,9 +6,10 @@ another volume of the resource.
 
 import sys
 
-from kills_scenarios import Account, Writer, contents
-from nodes import Cluster, main, run_scenarios, until
-from pair import ended, expect
+from harness.account import Account, Writer, contents
+from harness.checks import ended, expect, until
+from harness.nodes import Cluster
+from harness.runner import main, run_scenarios
 
 DISK = 32 << 20
 SMALL_DISK = 1 << 20

@@ -12,8 +12,9 @@ import re
 import subprocess
 import sys
 
-from nodes import SLOWNESS, Cluster, main, run_scenarios, until
-from pair import ended, expect
+from harness.checks import SLOWNESS, ended, expect, until
+from harness.nodes import Cluster
+from harness.runner import main, run_scenarios
 
 DISK = 20970496 << 10
 USABLE_KIB = 20969820

@@ -1,5 +1,5 @@
 """A service that Pacemaker keeps and that writes all the time, watched while its cluster fails: the file
-system of pacemaker_scenarios.py with an application in it (device_user.py), whose account lies outside
+system of harness/pacemaker_service.py with an application in it (device_user.py), whose account lies outside
 of the nodes.
 
     it = WatchedService(cluster)
@@ -17,13 +17,14 @@ import os
 import sys
 import time
 
-import device_user
-from nodes import Failed, NodeIsOff, run_scenarios, until
-from pacemaker_nodes import PacemakerCluster
-from pacemaker_scenarios import DATA, Service, lines_for_crm
-from pair import expect
-from timeline import UseOfDevice
-from traffic import Traffic
+from harness import TREE
+from harness.checks import Failed, expect, until
+from harness.nodes import NodeIsOff
+from harness.pacemaker import PacemakerCluster
+from harness.pacemaker_service import DATA, Service, lines_for_crm
+from harness.runner import run_scenarios
+from harness.timeline import UseOfDevice
+from harness.traffic import Traffic
 
 DISK = 48 << 20
 BLOCKS = 64
@@ -39,7 +40,7 @@ start)
     [ -e $file ] || dd if=/dev/zero of=$file bs=4k count={BLOCKS} conv=fsync status=none || exit 1
     [ -p $pid.words ] || mkfifo $pid.words
     cd /
-    setsid python3 -B {os.path.abspath(device_user.__file__)} $file {BLOCKS} $(date +%s%N) $$ 0 {PACE_MS} \\
+    setsid python3 -B {TREE}/tests/harness/programs/device_user.py $file {BLOCKS} $(date +%s%N) $$ 0 {PACE_MS} \\
         <>$pid.words >>{ACCOUNT} 2>/var/log/database.log &
     echo $! >$pid ;;
 stop)

@@ -5,9 +5,10 @@
 
 import sys
 
-from mesh import DISK, NAMES, PairOrMesh
-from nodes import Cluster, main, run_scenarios
-from pair import expect, same
+from harness.checks import expect, same
+from harness.nodes import Cluster
+from harness.resources import DISK, NAMES, PairOrMesh
+from harness.runner import main, run_scenarios
 
 DEFAULTS = {"al-extents": "1237", "c-min-rate": "250", "c-max-rate": "100M", "disk-timeout": "0",
             "rs-discard-granularity": "0"}

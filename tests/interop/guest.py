@@ -1,8 +1,8 @@
 """Small QEMU guests that run the in-kernel DRBD 8.4 of Debian's 6.1 kernel: the real peer.
 
 A guest boots in some six seconds without hardware virtualisation: an initramfs (busybox, modules,
-guest-init, the agent of tests/machine) and a read-only image with drbd-utils and a few tools, made from the
-packages of this machine. Its cable ends in the bridge of a Cluster (tests/cluster/nodes.py), so
+guest-init, the agent of harness/machine) and a read-only image with drbd-utils and a few tools, made from the
+packages of this machine. Its cable ends in the bridge of a Cluster (harness/nodes.py), so
 that it is a neighbour of our nodes. Commands go over a virtio-serial port, and work while the
 network does not.
 
@@ -18,24 +18,22 @@ import os
 import re
 import shutil
 import subprocess
-import sys
 from pathlib import Path
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, "..", "cluster"))
-sys.path.insert(0, os.path.join(HERE, "..", "machine"))
-from channel import Channel, Silent  # noqa: E402
-from images import GUEST, KERNEL_OPTIONS, unpack_kernel  # noqa: E402
-from kept import kept  # noqa: E402
-from nodes import NETWORK, Failed, run, until  # noqa: E402
+from harness.checks import Failed, until
+from harness.commands import run
+from harness.kept import kept
+from harness.machine.channel import Channel, Silent
+from harness.machine.images import GUEST, KERNEL_OPTIONS, unpack_kernel
+from harness.nodes import NETWORK
 
+HERE = os.path.dirname(os.path.abspath(__file__))
 MODULES = ("virtio_pci virtio_blk virtio_net virtio_console virtio_rng crc32c_generic crc32c_intel "
            "ext4 loop md5 sha1_generic sha256_generic drbd dm_snapshot").split()
 TOOLS = ("bash dd cat cp mv rm ls ln mkdir stat sha256sum cmp od head tail tr sync date sleep seq wc "
          "cut sort uniq timeout truncate mknod true false touch basename dirname grep sed mawk mount "
          "umount blkdiscard blockdev dmesg ip mke2fs mkfs.ext3 e2fsck drbdadm drbdsetup "
          "drbdmeta dmsetup lvm getopt logger").split()
-
 
 # Of this machine, and copied into the guests.
 COPIED = "bash busybox-static coreutils drbd-utils e2fsprogs kmod libc6 lvm2 util-linux".split()

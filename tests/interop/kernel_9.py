@@ -11,13 +11,13 @@ import sys
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 
+from harness.checks import Failed, until
+from harness.nodes import Cluster
+from harness.runner import main, run_scenarios
+
 from guest import Lab
 from kernel_pair import expect
-from nodes import Cluster, Failed, main, run_scenarios, until
-from pair_with_9 import LOG, SIZE, PairWith9
-
-# But for the assertion that its own del-minor fails before it has sent anything.
-COMPLAINT = r".*(?:ASSERT(?!.*CS_SERIALIZE)|BUG|BAD!|FATAL|ProtocolError|not found).*"
+from pair_with_9 import COMPLAINT, LOG, SIZE, PairWith9
 
 
 def never_parted(pair):

@@ -3,8 +3,10 @@
     kernel_large_bitmap.py STAGE LAB-DIRECTORY [NAME]     prints TAP
 """
 
+from harness.checks import until
+from harness.runner import main
+
 from kernel_pair import expect, run_kernel_pair
-from nodes import main, until
 
 SIZE = 128 << 30
 

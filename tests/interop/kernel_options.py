@@ -4,11 +4,11 @@ brain.
     kernel_options.py STAGE LAB-DIRECTORY [NAME]     prints TAP
 """
 
-from kernel_pair import DISK, data_bytes, expect, run_kernel_pair  # first: it knows where the next ones are
+from harness.checks import same, until
+from harness.inline_programs import Opener
+from harness.runner import main
 
-from auto_promote_scenarios import Opener
-from nodes import main, until
-from pair import same
+from kernel_pair import DISK, data_bytes, expect, run_kernel_pair
 
 
 def discards_and_zeroes_reach_the_other_side(pair):

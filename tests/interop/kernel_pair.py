@@ -11,8 +11,13 @@ part of a scenario's name as its third.
 import hashlib
 import sys
 
+from harness.checks import Failed
+from harness.commands import run
+from harness.nodes import Cluster
+from harness.resources import resource_text
+from harness.runner import run_scenarios
+
 from guest import Guest, Lab
-from nodes import Cluster, Failed, resource_text, run, run_scenarios
 
 DISK = 64 << 20
 FAST = "c-plan-ahead 0; resync-rate 1000M;"

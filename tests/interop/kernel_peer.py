@@ -6,8 +6,13 @@ directions, through disconnects and role changes, with both disks equal at the e
 
 import sys
 
+from harness.checks import Failed
+from harness.disks import data_checksum
+from harness.nodes import Cluster
+from harness.resources import resource_text
+from harness.runner import main, run_scenarios
+
 from guest import Guest, Lab
-from nodes import Cluster, Failed, data_checksum, main, resource_text, run_scenarios
 
 DISK = 64 << 20
 

@@ -6,9 +6,11 @@
 import os
 import sys
 
+from harness.nodes import Cluster
+from harness.runner import main, run_scenarios
+
 from guest import Guest, Lab
 from kernel_pair import expect
-from nodes import Cluster, main, run_scenarios
 
 HANDLER = f"{os.path.dirname(os.path.abspath(__file__))}/../../conf/handlers/snapshot-resync-target-lvm.sh"
 SNAPSHOT = "vg/data-before-resync"

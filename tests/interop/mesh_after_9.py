@@ -6,11 +6,13 @@
 import re
 import sys
 
+from harness.checks import Failed, until
+from harness.nodes import Cluster
+from harness.runner import main, run_scenarios
+
 from guest import Guest, Lab
-from kernel_9 import COMPLAINT
 from kernel_pair import expect
-from nodes import Cluster, Failed, main, run_scenarios, until
-from pair_with_9 import DISK, SIZE, Side, boot_with_modules
+from pair_with_9 import COMPLAINT, DISK, SIZE, Side, boot_with_modules
 
 
 class Hosts:

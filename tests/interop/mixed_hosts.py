@@ -1,16 +1,15 @@
 """Hosts, each of which runs Lockstep or the in-kernel DRBD 9."""
 
-from __future__ import annotations
-
 import itertools
 import re
 from pathlib import Path
 
+from harness.checks import Failed, until
+from harness.nodes import Cluster
+
 from guest import Guest, Lab
-from kernel_9 import COMPLAINT
 from kernel_pair import expect
-from nodes import Cluster, Failed, until
-from pair_with_9 import DISK, LOG, SIZE, Side, boot_with_modules
+from pair_with_9 import COMPLAINT, DISK, LOG, SIZE, Side, boot_with_modules
 
 CONFIGURATION = """global {{ usage-count no; cmd-timeout-short 60; }}
 resource r0 {{

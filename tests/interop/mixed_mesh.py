@@ -10,10 +10,13 @@ import random
 import re
 import sys
 
+from harness.checks import Failed
+from harness.nodes import Cluster
+from harness.runner import main, run_scenarios
+
 from guest import Lab
 from kernel_pair import expect
 from mixed_hosts import MixedHosts
-from nodes import Cluster, Failed, main, run_scenarios
 from pair_with_9 import DISK, LOG, SIZE
 
 SCENARIOS = []

@@ -9,9 +9,11 @@ import shutil
 import tarfile
 from pathlib import Path
 
+from harness.checks import Failed, until
+from harness.commands import run
+
 from guest import Guest
 from kernel_pair import QUICK, expect
-from nodes import Failed, run, until
 
 LOG = "/var/log/engine.log"
 DISK = 320 << 20
@@ -30,6 +32,8 @@ resource r0 {{
     connection-mesh {{ hosts alpha karl; }}
 }}
 """
+# But for the assertion that its own del-minor fails before it has sent anything.
+COMPLAINT = r".*(?:ASSERT(?!.*CS_SERIALIZE)|BUG|BAD!|FATAL|ProtocolError|not found).*"
 
 
 class Side:

@@ -6,11 +6,12 @@
 import sys
 from pathlib import Path
 
-from machine_pair import MIB, Machine, Pair, room_for  # first: it knows where the next ones are
-
-from nodes import TREE, main, run_scenarios
-from package_scenarios import make_package
-from pair import expect, same
+from harness import TREE
+from harness.checks import expect, same
+from harness.machine.machine_pair import MIB, Pair, room_for
+from harness.machine.machines import Machine
+from harness.package import make_package
+from harness.runner import main, run_scenarios
 
 
 def signatures(machine: Machine, disk: str) -> list[str]:

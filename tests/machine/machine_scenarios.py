@@ -6,11 +6,11 @@ types, and what pulls the plug.
 
 from concurrent.futures import ThreadPoolExecutor
 
-from machine_pair import UNIT_FILES, Pair, run_groups  # first: it knows where the next ones are
+from harness.checks import expect, until
+from harness.machine.machine_pair import UNIT_FILES, Pair, run_groups
+from harness.runner import main
 
-import systemd_scenarios
-from nodes import main, until
-from pair import expect
+import systemd_group
 
 # Has a view of the file system of its own.
 CONTAINER = """
@@ -91,7 +91,7 @@ def setup_offers_the_unused_disks_and_makes_a_pair(pair: Pair) -> None:
 
 
 GROUPS = [[setup_offers_the_unused_disks_and_makes_a_pair],
-          [a_service_moves_and_survives_a_pulled_plug, *systemd_scenarios.SCENARIOS, usual_tools_know_the_device,
+          [a_service_moves_and_survives_a_pulled_plug, *systemd_group.SCENARIOS, usual_tools_know_the_device,
            who_holds_the_device_is_named]]
 
 if __name__ == "__main__":

@@ -8,12 +8,14 @@ import sys
 import tempfile
 from pathlib import Path
 
-from machines import Room  # first: it knows where the next ones are
+from harness import TREE
+from harness.checks import expect, same
+from harness.commands import run
+from harness.kept import kept
+from harness.machine.machines import Room
+from harness.package import debian, make_package, needs_of
+from harness.runner import main, run_scenarios
 
-from kept import kept
-from nodes import TREE, main, run, run_scenarios
-from package_scenarios import debian, make_package, needs_of
-from pair import expect, same
 from released_scenarios import RELEASE
 
 APT = "DEBIAN_FRONTEND=noninteractive apt-get -y --no-install-recommends -o Dpkg::Options::=--force-confold"

@@ -3,10 +3,10 @@
     storage_scenarios.py BUILD IMAGES [PART-OF-A-NAME]     prints TAP
 """
 
-from machine_pair import MIB, Machine, Pair, run_groups  # first: it knows where the next ones are
-
-from nodes import main
-from pair import expect
+from harness.checks import expect
+from harness.machine.machine_pair import MIB, Pair, run_groups
+from harness.machine.machines import Machine
+from harness.runner import main
 
 
 def volume_groups_on_the_device_are_left_alone(pair: Pair) -> None:

@@ -9,12 +9,13 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from machine_pair import MIB, Machine, Pair, room_with_ublk  # first: it knows where the next ones are
-from supervised_scenarios import PROTECTED, start_daemons, until_served
+from harness.checks import expect, same, until
+from harness.machine.machine_pair import MIB, Pair, room_with_ublk
+from harness.machine.machines import Machine
+from harness.package import make_package
+from harness.runner import main, run_scenarios
 
-from nodes import main, run_scenarios, until
-from package_scenarios import make_package
-from pair import expect, same
+from supervised import PROTECTED, start_daemons, until_served
 
 DISKS = ["64M", "3G"]
 MOUNTS = {"r0": "/mnt", "r1": "/srv"}

@@ -8,12 +8,11 @@ import sys
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from machine_pair import UNIT_FILES, install  # first: it knows where the next ones are
-from machines import Machine, Room
-
-from nodes import main, run_scenarios, until
-from package_scenarios import debian, make_package, needs_of
-from pair import expect, same
+from harness.checks import expect, same, until
+from harness.machine.machine_pair import UNIT_FILES, install
+from harness.machine.machines import Machine, Room
+from harness.package import debian, make_package, needs_of
+from harness.runner import main, run_scenarios
 
 MANUAL = Path(__file__).resolve().parents[2] / "doc" / "replicas.md"
 

@@ -7,12 +7,11 @@ import os
 import sys
 from pathlib import Path
 
-from machine_pair import MIB, Pair, room_with_ublk  # first: it knows where the next ones are
-
-from nodes import after, first_of, main, run_scenarios, until
-from package_scenarios import make_package
-from pair import expect
-from verified_load import KILL_ENGINE, VerifiedLoad
+from harness.checks import expect, until
+from harness.machine.machine_pair import MIB, Pair, room_with_ublk
+from harness.package import make_package
+from harness.runner import after, first_of, main, run_scenarios
+from harness.verified_load import KILL_ENGINE, VerifiedLoad
 
 IN_A_ROW = 4
 READER = """

@@ -18,8 +18,7 @@ import sys
 import tempfile
 import time
 
-sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-import grammar  # noqa: E402
+import grammar
 
 FOR_ALL = ("up", "down", "attach", "detach", "connect", "disconnect", "primary", "secondary",
            "adjust", "create-md", "invalidate", "invalidate-remote", "verify", "resize",

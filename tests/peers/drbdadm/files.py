@@ -11,11 +11,11 @@ import os
 import re
 import sys
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path[:0] = [HERE, f"{HERE}/.."]
-from differential import VALUES, Comparison, Reviewed, Side  # noqa: E402
-from samples import samples  # noqa: E402
+from harness.samples import samples
 
+from differential import VALUES, Comparison, Reviewed, Side
+
+HERE = os.path.dirname(os.path.abspath(__file__))
 ORIGINAL_84, ORIGINAL_9 = "/lib/drbd/drbdadm-84", "/usr/sbin/drbdadm"
 COMMANDS = (["sh-nop"], ["dump"], ["-d", "up", "all"])
 

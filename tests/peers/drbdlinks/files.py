@@ -13,11 +13,8 @@ import re
 import subprocess
 import sys
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path[:0] = [f"{HERE}/..", f"{HERE}/../../unit/drbdlinks"]
-
-from samples import samples  # noqa: E402
-from surroundings import Tap, read  # noqa: E402
+from harness.drbdlinks.surroundings import Tap, read
+from harness.samples import samples
 
 ROOM = "/mnt"
 MACHINE = f"{ROOM}/machine"

@@ -14,13 +14,11 @@ import os
 import random
 import sys
 
+from harness.drbdlinks import surroundings
+from harness.drbdlinks.surroundings import CONFIG, PLACE, SHARED, Clock, Tap, clear, tree, umount, write
+from harness.drbdlinks.trees import RandomTree
+
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, "../../unit/drbdlinks"))
-
-import surroundings  # noqa: E402
-from surroundings import CONFIG, PLACE, SHARED, Clock, Tap, clear, tree, umount, write  # noqa: E402
-from trees import RandomTree  # noqa: E402
-
 OBSERVED = os.path.join(HERE, "observed.json")
 VERBS = ("list", "checklinks", "status", "monitor", "start", "status", "monitor", "start", "auto",
          "stop", "status", "monitor", "stop", "auto", "stop")

@@ -10,12 +10,9 @@ import re
 import sys
 import xml.etree.ElementTree as xml
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path[:0] = [f"{HERE}/..", f"{HERE}/../../unit/doctor", f"{HERE}/../../unit/drbdlinks"]
-
-from offline_cluster import ROOM, OfflineCluster, enter, run  # noqa: E402
-from samples import samples  # noqa: E402
-from surroundings import Tap  # noqa: E402
+from harness.drbdlinks.surroundings import Tap
+from harness.offline_cluster import ROOM, OfflineCluster, enter, run
+from harness.samples import samples
 
 CRM, COROSYNC, HOSTS = (f"{ROOM}/{name}" for name in ("cluster.crm", "corosync.conf", "hosts"))
 

@@ -12,12 +12,9 @@ import os
 import re
 import sys
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path[:0] = [f"{HERE}/..", f"{HERE}/../../unit/doctor", f"{HERE}/../../unit/drbdlinks"]
-
-from offline_cluster import AGENTS, ROOM, OfflineCluster, enter, run  # noqa: E402
-from samples import samples  # noqa: E402
-from surroundings import Tap, read  # noqa: E402
+from harness.drbdlinks.surroundings import Tap, read
+from harness.offline_cluster import AGENTS, ROOM, OfflineCluster, enter, run
+from harness.samples import samples
 
 AGENT = f"{AGENTS}/linbit/drbd"
 

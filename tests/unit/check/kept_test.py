@@ -1,7 +1,6 @@
 """What tests make once for all clones is made once, whole, and goes when nobody uses it."""
 
 import os
-import sys
 import tempfile
 import time
 import unittest
@@ -9,8 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from threading import Barrier, Event
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "cluster"))
-from kept import KEPT_DAYS, kept  # noqa: E402
+from harness.kept import KEPT_DAYS, kept
 
 
 class Kept(unittest.TestCase):

@@ -12,8 +12,9 @@ from pathlib import Path
 TREE = Path(sys.argv.pop(1)).resolve()
 PROGRAM = f"""
 import sys
-sys.path.insert(0, "{TREE}/tests/cluster")
-from nodes import Failed, after, run_scenarios
+sys.path.insert(0, "{TREE}/tests")
+from harness.checks import Failed
+from harness.runner import after, run_scenarios
 
 def a_pair_is_made():
     print("# made")

@@ -10,9 +10,7 @@ import re
 import subprocess
 import sys
 
-sys.path.insert(0, f"{os.path.dirname(os.path.abspath(__file__))}/../doctor")
-
-from offline_cluster import ROOM, OfflineCluster, enter, functions_of, run, run_tests  # noqa: E402
+from harness.offline_cluster import ROOM, OfflineCluster, enter, functions_of, run, run_tests
 
 CLUSTER = """<?xml version="1.0"?>
 <cluster name="web" config_version="12">

@@ -10,7 +10,7 @@ import shutil
 import subprocess
 import sys
 
-from offline_cluster import ROOM, OfflineCluster, enter, functions_of, run, run_tests
+from harness.offline_cluster import ROOM, OfflineCluster, enter, functions_of, run, run_tests
 
 NODES = {"two-nodes": ("alpha", "beta"), "three-nodes": ("alpha", "beta", "gamma")}
 DRBD = f"{ROOM}/r0.res"

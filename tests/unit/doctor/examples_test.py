@@ -7,7 +7,7 @@
 import os
 import sys
 
-from offline_cluster import ROOM, OfflineCluster, enter, functions_of, run, run_tests
+from harness.offline_cluster import ROOM, OfflineCluster, enter, functions_of, run, run_tests
 
 PAIR, THREE = ("alpha", "beta"), ("alpha", "beta", "gamma")
 SERVICE = ("data", "links", "address")

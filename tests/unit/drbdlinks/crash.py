@@ -9,9 +9,9 @@ import os
 import random
 import sys
 
-import surroundings
-from surroundings import CONFIG, Clock, Tap, clear, differences, run, tree, write
-from trees import RandomTree
+from harness.drbdlinks import surroundings
+from harness.drbdlinks.surroundings import CONFIG, Clock, Tap, clear, differences, run, tree, write
+from harness.drbdlinks.trees import RandomTree
 
 STOPPED = 99
 TREES_MIN = 3

@@ -9,9 +9,9 @@ import subprocess
 import sys
 import xml.etree.ElementTree
 
-import surroundings
-from surroundings import (CONFIG, COPIES, EXTRA, PLACE, SHARED, Tap, clear, differences, read, tree,
-                          umount, write)
+from harness.drbdlinks import surroundings
+from harness.drbdlinks.surroundings import (CONFIG, COPIES, EXTRA, PLACE, SHARED, Tap, clear, differences, read, tree,
+                                            umount, write)
 
 HTTPD = f"{PLACE}/etc/httpd"
 PGSQL = f"{PLACE}/var/lib/pgsql"

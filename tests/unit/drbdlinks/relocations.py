@@ -11,8 +11,8 @@ import random
 import subprocess
 import sys
 
-import surroundings
-from surroundings import PLACE, SHARED, Tap, differences, read, run, tree, umount, write
+from harness.drbdlinks import surroundings
+from harness.drbdlinks.surroundings import PLACE, SHARED, Tap, differences, read, run, tree, umount, write
 
 DISK = f"{PLACE}/disk"
 LINKS = ("etc/httpd", "etc/it's", "var/lib/pgsql", "var/nothing")

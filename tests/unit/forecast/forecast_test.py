@@ -8,8 +8,7 @@ import os
 import subprocess
 import sys
 
-sys.path.insert(0, f"{os.path.dirname(os.path.abspath(__file__))}/../doctor")
-from offline_cluster import ROOM, OfflineCluster, enter, functions_of, run_tests
+from harness.offline_cluster import ROOM, OfflineCluster, enter, functions_of, run_tests
 
 RESOURCES = """<resources>
 <clone id="ms"><meta_attributes id="m"><nvpair id="m1" name="promotable" value="true"/></meta_attributes>

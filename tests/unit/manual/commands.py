@@ -8,7 +8,8 @@ import os
 import re
 import shlex
 
-import pages
+from harness import pages
+
 from configurations import SAMPLE
 from room import Programs, write
 

@@ -5,14 +5,11 @@ import glob
 import os
 import re
 import subprocess
-import sys
 
-import pages
+from harness import pages
+from harness.offline_cluster import OfflineCluster
+
 from room import ROOM, Programs, write
-
-sys.path.append(f"{os.path.dirname(os.path.dirname(os.path.abspath(__file__)))}/doctor")
-
-from offline_cluster import OfflineCluster  # pylint: disable=wrong-import-position
 
 HOSTS = """    device /dev/drbd0 minor 0; disk /dev/sdb1; meta-disk internal;
     on alpha { address 192.0.2.1:7789; }

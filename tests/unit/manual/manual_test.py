@@ -10,8 +10,9 @@ import re
 import subprocess
 import sys
 
+from harness import pages
+
 import commands
-import pages
 from configurations import reader_of
 from room import Programs, enter
 

@@ -6,7 +6,7 @@ import socket
 import subprocess
 import time
 
-from engines import DRBDSETUP, EngineTest, main, until
+from harness.engines import DRBDSETUP, EngineTest, main, until
 
 # Promised are two seconds, and seven where a disk does not answer; a busy machine gets more.
 PROMISED = 10.0

@@ -2,7 +2,7 @@
 
 import re
 
-from engines import DISK, MIB, EngineTest, main, until
+from harness.engines import DISK, MIB, EngineTest, main, until
 
 METADATA = 40 << 10  # bitmap, activity log and superblock of a disk of this size
 

@@ -8,7 +8,7 @@ import socket
 import threading
 import time
 
-from engines import EngineTest, main, until
+from harness.engines import EngineTest, main, until
 
 KEYS = {
     "resource": r"name:\S+( role:\w+)?( suspended:\S+)?( may_promote:(yes|no))?"

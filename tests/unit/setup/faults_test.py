@@ -2,7 +2,7 @@
 
 import errno
 
-from engines import EngineTest, main, until
+from harness.engines import EngineTest, main, until
 
 META_READ, RESYNC_READ, DATA_WRITE, DATA_READ = 2, 8, 16, 32
 

@@ -5,7 +5,7 @@ import os
 import signal
 import subprocess
 
-from engines import DISK, DRBDMETA, DRBDSETUP, EngineTest, FrozenDisk, MIB, main, until
+from harness.engines import DISK, DRBDMETA, DRBDSETUP, MIB, EngineTest, FrozenDisk, main, until
 
 # The numbers that no command can provoke, and why.
 UNREACHABLE = {

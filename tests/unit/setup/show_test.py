@@ -4,7 +4,7 @@ said of a volume that later versions of DRBD would tell more of."""
 import json
 import re
 
-from engines import DRBDADM, DRBDSETUP, EngineTest, main
+from harness.engines import DRBDADM, DRBDSETUP, EngineTest, main
 
 CONFIG = """global {{ usage-count no; disable-ip-verification; }}
 common {{ net {{ protocol C; {net} }} disk {{ {disk} }} options {{ {options} }} }}

@@ -1,0 +1,1 @@
+"""The file trees and mounts on which drbdlinks is tested."""

@@ -1,0 +1,1 @@
+"""Whole Debian systems as QEMU guests."""

@@ -1,0 +1,191 @@
+"""From three fresh machines to the service of a recipe, and what a real client then sees. alpha and beta have
+the disks; gamma votes, and runs the client. One story. An emulated processor cannot monitor more than one service.
+"""
+
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+from harness.checks import expect, same, until
+from harness.machine.images import download
+from harness.machine.machine_pair import UNIT_FILES, guest_suite, install, room_for
+from harness.machine.machines import Machine, Room
+from harness.machine.service_clients import CLIENTS
+from harness.package import debian, make_package
+
+PACKAGES = """corosync resource-agents pacemaker crmsh nfs-kernel-server samba smbclient mariadb-server postgresql tgt
+              libiscsi-bin open-iscsi cifs-utils""".split()
+# The unit that Debian enables, and the packages of an upgrade.
+RECIPES = {"nfs": ("nfs-server", "nfs-common nfs-kernel-server"), "iscsi": ("tgt", "tgt"), "samba": ("smbd", "samba"),
+           "mariadb": ("mariadb", "mariadb-server"), "postgresql": ("postgresql", "postgresql-common")}
+UNITS = "nfs-server tgt smbd nmbd mariadb postgresql"
+ADDRESS = "10.76.0.100"
+IDLE = [*UNITS.split(), "samba-ad-dc", "corosync", "pacemaker", "open-iscsi", "iscsid"]
+# An emulated machine on a busy one may be silent for seconds.
+TOKEN_S = 15
+SETUP = (f"lockstep setup --yes --secure yes --token {TOKEN_S}000 --first alpha --first-disk /dev/vg/r0 "
+         "--second beta --second-disk /dev/vg/r0 --third gamma")
+PATIENCE = "common { net { ping-timeout 100; socket-check-timeout 10; } disk { c-min-rate 0; } }"
+# After each message the token makes 30 idle rounds, which takes a quarter of an emulated processor.
+FEWER_TOKENS = ("sed -i 's/^totem {/&\\n    seqno_unchanged_const: 2/' /etc/corosync/corosync.conf; "
+                "corosync-cmapctl -s totem.seqno_unchanged_const u32 2")
+# The test switches a machine off before Pacemaker asks for that.
+FENCE_AGENT = """#!/bin/sh
+grep -q metadata && echo '<resource-agent name="fence_done"><parameters/><actions/></resource-agent>'
+exit 0
+"""
+
+
+class Site:
+    """Under Pacemaker `add` creates a second resource; otherwise it takes the one of `setup`."""
+
+    def __init__(self, room: Room, package: Path, recipe: str, is_pacemakers: bool) -> None:
+        self.alpha, self.beta, self.gamma = self.all = [room.boot(name, ["512M"]) for name in ("alpha", "beta", "gamma")]
+        self.servers = self.all[:2]
+        self.recipe, self.is_pacemakers = recipe, is_pacemakers
+        self.resource = "r1" if is_pacemakers else "r0"
+        self.clients = CLIENTS[recipe]
+        self.outages: dict[tuple[str, str], float] = {}  # seconds, by client and event
+        self.on(self.all, lambda each: self.prepare(each, package))
+
+    def on(self, machines: list[Machine], work: Callable[[Machine], object]) -> list:
+        with ThreadPoolExecutor(len(machines)) as beside:
+            return list(beside.map(work, machines))
+
+    def prepare(self, machine: Machine, package: Path) -> None:
+        """As Debian leaves it: corosync runs with its sample file, and so does the server."""
+        machine.run(f"{UNIT_FILES} enable -q --now corosync {'' if machine is self.gamma else RECIPES[self.recipe][0]}", 600)
+        install(machine, package, machine.disks[0].path)
+        machine.run("printf '10.76.0.1%s\\n' '1 alpha' '2 beta' '3 gamma' >>/etc/hosts; useradd client\n"
+                    f"sed -i '/^common/,$d' /etc/drbd.d/global_common.conf; echo '{PATIENCE}' >>/etc/drbd.d/global_common.conf")
+        if machine is not self.gamma:
+            machine.run(f"lvcreate -qy -L {'256M' if self.recipe in ('mariadb', 'postgresql') else '32M'} -n {self.resource} vg" +
+                        ("; lvcreate -qy -L 8M -n r0 vg" if self.is_pacemakers else ""), 300)
+
+    def add(self) -> str:
+        return self.alpha.run(f"lockstep add {self.resource} --recipe {self.recipe} --address {ADDRESS}/24 --directory /srv/data "
+                              f"--yes {'--disk /dev/vg/r1' if self.is_pacemakers else ''}", 1200)
+
+    def server(self, *among: Machine) -> Machine:
+        """Waits until the service runs on one of these."""
+        return until(lambda: next((each for each in among if each.try_run(f"test -e /run/lockstep-tickle-{ADDRESS}")[0] == 0), None),
+                     f"the service runs on {[each.name for each in among]}", 600)
+
+    def in_sync(self) -> None:
+        for machine in self.servers:
+            until(lambda here=machine: here.try_run(f"drbdadm dstate {self.resource}")[1] == "UpToDate/UpToDate\n",
+                  f"both disks are in sync on {machine.name}", 600)
+
+    def move_to(self, machine: Machine) -> None:
+        machine.run(f"crm_resource --resource ms_r1 --move --promoted --node {machine.name}" if self.is_pacemakers else
+                    f"lockstep --wait 600 evict {self.resource} --to {machine.name}", 600)
+        self.server(machine)
+        if self.is_pacemakers:
+            machine.run("crm_resource --resource ms_r1 --clear")
+
+    def clients_survive(self, event: str, cause: Callable[[], object], *then_on: Machine) -> None:
+        self.in_sync()
+        since = float(self.gamma.run("echo $EPOCHREALTIME"))
+        cause()
+        server = self.server(*then_on)
+        for each in self.clients:
+            self.outages[each.name, event] = each.check(server, self.gamma, since)
+            print(f"# outage of {each.name}, {event}: {self.outages[each.name, event]:.0f} s", flush=True)
+        same(self.gamma.run("dmesg | grep -E 'lost [0-9]+ locks|I/O error|failed to reclaim' || true"), "")
+
+
+def setup_makes_a_cluster_although_a_step_fails(site: Site) -> None:
+    alpha = site.alpha
+    alpha.run("printf '#!/bin/sh\\nexit 1\\n' >/usr/local/sbin/drbdadm; chmod +x /usr/local/sbin/drbdadm\n"
+              f"! PATH=/usr/local/sbin:$PATH {SETUP}; rm /usr/local/sbin/drbdadm", 600)
+    alpha.run(f"systemd-run -q -u setup -p RemainAfterExit=yes -p StandardOutput=file:/run/setup.log {SETUP}")
+    for machine in site.beta, site.gamma:
+        keys = alpha.run(f"tar -cC / etc/corosync/authkey etc/lockstep-ca/{machine.name} 2>/dev/null | base64 -w0 || true")
+        machine.run(f"echo {keys} | base64 -d | tar -xC /; test ! -d /etc/lockstep-ca || "
+                    f"cp -a /etc/lockstep-ca/{machine.name} /etc/tlshd.d")
+    site.on([site.beta, site.gamma], lambda each: each.run(SETUP, 900))
+    until(lambda: "Both nodes are UpToDate" in alpha.run("cat /run/setup.log"), "setup ends on alpha", 300)
+    same(alpha.run("corosync-cmapctl -g totem.token"), f"totem.token (u32) = {TOKEN_S}000\n")
+    site.on(site.all, lambda each: each.run(FEWER_TOKENS))
+
+
+def pacemaker_starts(site: Site) -> None:
+    site.on(site.all, lambda each: each.run(f"cat >/usr/sbin/fence_done <<'E'\n{FENCE_AGENT}E\nchmod +x /usr/sbin/fence_done\n"
+                                            f"{UNIT_FILES} enable -q --now pacemaker", 300))
+    until(lambda: "Online: [ alpha beta gamma ]" in site.alpha.try_run("crm_mon -1")[1], "Pacemaker has all nodes", 600)
+    site.alpha.run("cibadmin --create --scope resources --xml-text '<primitive id=\"fence\" class=\"stonith\" type=\"fence_done\">"
+                   "<instance_attributes id=\"a\"><nvpair id=\"b\" name=\"pcmk_host_list\" value=\"alpha beta gamma\"/>"
+                   "</instance_attributes></primitive>'")
+
+
+def one_command_adds_the_service(site: Site) -> None:
+    said = site.add()
+    expect(f"{site.resource} runs on alpha" in said, said)
+    for each in site.clients:
+        each.start(site.alpha, site.gamma)
+
+
+def a_planned_move(site: Site) -> None:
+    site.clients_survive("planned move", lambda: site.move_to(site.beta), site.beta)
+
+
+def a_reboot_of_the_primary(site: Site) -> None:
+    before = site.gamma.run("lockstep log").count("primary none")
+    site.clients_survive("reboot", site.beta.power_off, site.alpha)
+    said = site.gamma.run("lockstep log")
+    expect(site.is_pacemakers or said.count("primary none") > before, f"beta did not give up its role in good order:\n{said}")
+    site.beta.turn_on()
+
+
+def a_power_loss_of_the_primary(site: Site) -> None:
+    site.clients_survive("power loss", site.alpha.crash, site.beta)
+    site.alpha.turn_on()
+
+
+def an_outage_of_all_nodes(site: Site) -> None:
+    """gamma keeps its client, so only its cluster programs die."""
+    def outage() -> None:
+        site.gamma.run("systemctl --no-block stop lockstepd corosync; pkill -KILL -x 'corosync|lockstepd' || true")
+        for machine in site.servers:
+            machine.crash()
+        for machine in site.servers:
+            machine.turn_on()
+        site.gamma.run("systemctl start corosync lockstepd", 300)
+    site.clients_survive("all nodes", outage, *site.servers)
+
+
+def an_upgrade_of_the_packages_breaks_neither_the_links_nor_the_next_move(site: Site) -> None:
+    primary = site.server(*site.servers)
+    secondary, = set(site.servers) - {primary}
+    room = primary.room
+    for number, each in enumerate(download(room.suite, RECIPES[site.recipe][1].split(), room.folder / "upgrade")):
+        for machine in site.servers:
+            machine.put(each, f"/root/upgrade-{number}.deb")
+    primary.run("lockstep maintenance r0")
+
+    def upgrade() -> None:
+        for machine in secondary, primary:
+            machine.run("DEBIAN_FRONTEND=noninteractive dpkg --force-depends-version -i /root/upgrade-*", 1800)
+        primary.run("drbdlinks -c /etc/drbdlinks-r0.conf status; lockstep release r0")
+    if site.recipe == "nfs":  # its clients must get their locks back from the restarted server
+        site.clients_survive("upgrade", upgrade, primary)
+    else:
+        upgrade()
+    same(secondary.try_run(f"systemctl is-active {RECIPES[site.recipe][0]}")[1], "inactive\n")
+    site.clients_survive("move after an upgrade", lambda: site.move_to(secondary), secondary)
+
+
+def room_and_package(build: Path, images: Path) -> tuple[Room, Path]:
+    package = Path(make_package(build.resolve()))
+    return room_for(images.resolve(), package, guest_suite(debian()), *PACKAGES, idle=IDLE, memory_mib=1024), package
+
+
+def story(is_pacemakers: bool) -> list[Callable[[Site], None]]:
+    return [setup_makes_a_cluster_although_a_step_fails,
+            *([pacemaker_starts] if is_pacemakers else []),
+            one_command_adds_the_service,
+            a_planned_move,
+            a_reboot_of_the_primary,
+            a_power_loss_of_the_primary,
+            *([] if is_pacemakers else [an_outage_of_all_nodes,
+                                        an_upgrade_of_the_packages_breaks_neither_the_links_nor_the_next_move])]

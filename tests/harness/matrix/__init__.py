@@ -1,0 +1,1 @@
+"""The fault matrix: its topologies, its faults, and the client and monitors that judge each cell."""

@@ -1,0 +1,37 @@
+"""Debian's corosync-qnetd, outside the nodes of a cluster, on their first network."""
+
+import signal
+import subprocess
+
+from harness.checks import SLOWNESS
+from harness.nodes import NETWORK
+
+# For corosync.conf. The device notices a dead node after 1.2 times `timeout`.
+QUORUM = f"""device {{
+        model: net
+        votes: 1
+        timeout: {int(2000 * SLOWNESS)}
+        sync_timeout: {int(6000 * SLOWNESS)}
+        net {{
+            host: {NETWORK}.1
+            algorithm: ffsplit
+            tls: off
+        }}
+    }}"""
+
+
+class QuorumDevice:
+    def __init__(self, cluster):
+        self.cluster = cluster
+        self.process = None
+
+    def start(self):
+        files = f"lock_file={self.cluster.directory}/qnetd.pid,local_socket_file={self.cluster.directory}/qnetd.sock"
+        self.process = subprocess.Popen(
+            ["ip", "netns", "exec", self.cluster.hub, "setpriv", "--pdeathsig", "KILL", "corosync-qnetd", "-f", "-s", "off",
+             "-l", f"{NETWORK}.1", "-S", files], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+
+    def stop(self):
+        if self.process:
+            self.process.send_signal(signal.SIGKILL)
+            self.process.wait()

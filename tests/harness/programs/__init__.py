@@ -1,0 +1,1 @@
+"""Programs that run inside nodes. They import only the standard library and each other."""
