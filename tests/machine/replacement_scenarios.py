@@ -16,8 +16,7 @@ from harness.machine.machines import Room
 from harness.package import debian, make_package, needs_of
 from harness.runner import main, run_scenarios
 
-from released_scenarios import RELEASE
-
+RELEASE = "e9994da6"  # The last scenario depends on a defect of this release.
 APT = "DEBIAN_FRONTEND=noninteractive apt-get -y --no-install-recommends -o Dpkg::Options::=--force-confold"
 COMMON = "global { usage-count no; cmd-timeout-short 60; }"
 RESOURCE = """resource r0 {{
