@@ -12,6 +12,14 @@ if(MOLD AND NOT CMAKE_EXE_LINKER_FLAGS)
   add_link_options(-fuse-ld=mold)
 endif()
 
+# lockstep_scenarios(name seconds program.py [ARGUMENT...]): a program of this directory that starts nodes. It gets the
+# build's stage (`prepare_stage` of tests/support/prepare.sh) as its first argument. Each such test has its own
+# nodes and networks, and waits most of the time, so they run in parallel.
+function(lockstep_scenarios name seconds program)
+  add_test(NAME ${name} COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${program} ${CMAKE_BINARY_DIR}/stage ${ARGN})
+  set_tests_properties(${name} PROPERTIES LABELS cluster TIMEOUT ${seconds})
+endfunction()
+
 # Every subdirectory with a CMakeLists.txt, in this order; below unit/ and fuzz/ one directory a room.
 file(GLOB unit_rooms CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/unit/*/CMakeLists.txt
      ${CMAKE_CURRENT_SOURCE_DIR}/fuzz/*/CMakeLists.txt)
@@ -19,7 +27,7 @@ foreach(list IN LISTS unit_rooms)
   get_filename_component(directory ${list} DIRECTORY)
   add_subdirectory(${directory})
 endforeach()
-foreach(directory model simulation peers cluster released machine interop bench)
+foreach(directory model simulation peers cluster demo released machine interop bench)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${directory}/CMakeLists.txt)
     add_subdirectory(${directory})
   endif()

@@ -7,12 +7,6 @@ endforeach()
 
 # The nodes run what is installed in the build's stage: `prepare_stage` of tests/support/prepare.sh.
 # Each test has its own nodes and networks, and waits most of the time: they run beside each other.
-foreach(story IN ITEMS failover cluster pair three pacemaker)
-  add_test(NAME demo_${story}
-           COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/demo.py ${CMAKE_BINARY_DIR}/stage ${story} --tap)
-  set_tests_properties(demo_${story} PROPERTIES LABELS cluster TIMEOUT 300 RESOURCE_LOCK demo)
-endforeach()
-lockstep_label(failover demo_failover demo_cluster demo_three demo_pacemaker)
 # `./check long` runs the whole matrix.
 add_test(NAME fault_matrix
          COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/matrix_scenarios.py ${CMAKE_BINARY_DIR}/stage
@@ -152,9 +146,6 @@ add_test(NAME package
          COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/package_scenarios.py ${CMAKE_BINARY_DIR}
                  ${LOCKSTEP_KEPT}/debian-root)
 set_tests_properties(package PROPERTIES LABELS package TIMEOUT 900)
-add_test(NAME demo
-         COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/demo_scenarios.py ${CMAKE_BINARY_DIR}/stage)
-set_tests_properties(demo PROPERTIES LABELS cluster TIMEOUT 400 RESOURCE_LOCK demo)
 add_test(NAME bad_surroundings
          COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/bad_surroundings_scenarios.py
                  ${CMAKE_BINARY_DIR}/stage)
