@@ -26,4 +26,4 @@ unshare --pid --fork --kill-child --mount-proc \
 
 lintian --allow-root --fail-on error,warning "$place/lockstep.deb"
 dpkg-deb --extract "$place/lockstep.deb" "$place/files"
-python3 -B tests/cluster/matrix_scenarios.py "$place/files" {fenced_pair,three}/primary/node/dies
+python3 -B tests/cluster/failover/matrix_scenarios.py "$place/files" {fenced_pair,three}/primary/node/dies

@@ -4,13 +4,13 @@ lockstep_test(released_packets SOURCES packets_test.cpp DEPENDS kernel/replica
 lockstep_define_path(released_packets RELEASED_PACKETS tests/fixtures/released)
 
 add_test(NAME released_disks
-         COMMAND python3 -B ${CMAKE_SOURCE_DIR}/tests/cluster/released_scenarios.py ${CMAKE_BINARY_DIR}/stage)
+         COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/released_scenarios.py ${CMAKE_BINARY_DIR}/stage)
 set_tests_properties(released_disks PROPERTIES LABELS released TIMEOUT 800 COST 200)
 
 # The first run builds the release.
 foreach(release IN ITEMS e9994da6 51837eae)
   add_test(NAME rolling_upgrade_${release}
-           COMMAND python3 -B ${CMAKE_SOURCE_DIR}/tests/cluster/upgrade_scenarios.py ${CMAKE_BINARY_DIR}/stage
+           COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/upgrade_scenarios.py ${CMAKE_BINARY_DIR}/stage
                    ${LOCKSTEP_KEPT} ${release})
   set_tests_properties(rolling_upgrade_${release} PROPERTIES LABELS upgrade TIMEOUT 2400)
 endforeach()

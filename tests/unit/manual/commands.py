@@ -168,7 +168,7 @@ def script(programs: Programs, path: str, *words: str) -> str:
 
 def scenario(programs: Programs, name: str) -> str:
     there = any(re.search(rf"^def \w*{name}\w*\(", pages.content(each), re.M)
-                for each in glob.glob(f"{programs.tree}/tests/*/*_scenarios.py"))
+                for each in glob.glob(f"{programs.tree}/tests/**/*_scenarios.py", recursive=True))
     return "" if there else f"no scenario {name}"
 
 

@@ -1,0 +1,4 @@
+# Three or more hosts without a cluster manager.
+lockstep_scenarios(drbd_9_mode 600 drbd_9_mode_scenarios.py)
+lockstep_scenarios(mesh 400 mesh_scenarios.py)
+lockstep_scenarios(mesh_quorum 400 quorum_scenarios.py)

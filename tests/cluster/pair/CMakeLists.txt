@@ -1,0 +1,10 @@
+# Two hosts without a cluster manager.
+lockstep_scenarios(administration 300 administration_scenarios.py)
+lockstep_scenarios(bad_peer 300 bad_peer_scenarios.py)
+lockstep_scenarios(bad_surroundings 300 bad_surroundings_scenarios.py)
+lockstep_scenarios(block_size 200 block_size_scenarios.py)
+lockstep_scenarios(handlers 600 handler_scenarios.py)
+lockstep_scenarios(kills 400 kills_scenarios.py)
+lockstep_scenarios(pair 400 pair_scenarios.py)
+lockstep_scenarios(recovery 400 recovery_scenarios.py)
+lockstep_scenarios(volumes 300 volumes_scenarios.py)

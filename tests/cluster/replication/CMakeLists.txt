@@ -1,0 +1,12 @@
+# Features that a pair and a mesh both have.
+lockstep_scenarios(divergence 400 divergence_scenarios.py)
+lockstep_scenarios(permanent_device 400 permanent_device_scenarios.py)
+lockstep_scenarios(replacement 400 replacement_scenarios.py)
+lockstep_scenarios(resize 300 resize_scenarios.py)
+foreach(hosts IN ITEMS 2 3)
+  lockstep_scenarios(auto_promote_${hosts} 600 auto_promote_scenarios.py ${hosts})
+  lockstep_scenarios(features_${hosts} 600 features_scenarios.py ${hosts})
+  lockstep_scenarios(hung_disk_${hosts} 600 hung_disk_scenarios.py ${hosts})
+  lockstep_scenarios(tls_${hosts} 600 tls_scenarios.py ${hosts})
+  lockstep_scenarios(written_defaults_${hosts} 300 written_defaults_scenarios.py ${hosts})
+endforeach()

@@ -1,0 +1,10 @@
+# How lockstepd supervises services, in the topologies of the fault matrix.
+foreach(topology IN ITEMS pair fenced_pair tiebreaker three fenced_three)
+  lockstep_scenarios(supervision_${topology} 900 supervision_scenarios.py ${topology})
+endforeach()
+foreach(topology IN ITEMS pair three fenced_three)
+  lockstep_scenarios(host_${topology} 900 host_scenarios.py ${topology})
+endforeach()
+foreach(topology IN ITEMS pair three)
+  lockstep_scenarios(broken_file_${topology} 600 broken_file_scenarios.py ${topology})
+endforeach()
