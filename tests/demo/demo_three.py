@@ -2,7 +2,7 @@
 the third node only votes."""
 
 from harness.checks import ended, until
-from harness.resources import Mesh, has_quorum
+from harness.resources import Resource, has_quorum
 
 from demo_pair import PairStory
 from demo_steps import say, show, show_each, show_file
@@ -74,7 +74,7 @@ class ThreeStory(PairStory):
     hints = "All are Secondary. Try there: drbdadm primary r0 (on gamma, too), drbdadm status, drbdsetup events2."
 
     def tell(self, steps):
-        mesh = Mesh.started(self.cluster)
+        mesh = Resource.started(self.cluster)
         three_disks(mesh, steps)
         a_voter(mesh, steps)
 

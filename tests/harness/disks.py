@@ -34,8 +34,7 @@ def attach_loop(path):
 
 def data_checksum(path, size):
     """Of the data on a disk of `size` bytes with internal metadata of default size: without that."""
-    extents = -(-(size // 512) // 32768)  # a sector of the bitmap covers 16 MiB
-    left = size - 4096 - 32768 - -(-extents // 8) * 8 * 512
+    left = data_bytes(size)
     digest = hashlib.sha256()
     with open(path, "rb") as image:
         while left > 0:
@@ -60,3 +59,9 @@ def set_disks(nodes, size):
         path, loop = node.disks["sdb1"]
         os.truncate(path, size)
         run("losetup", "--set-capacity", loop)
+
+
+def data_bytes(size):
+    """The data area of a disk with internal metadata."""
+    bitmap = -(-(-(-size // 512 // 32768)) // 8) * 8  # a sector of the bitmap covers 16 MiB
+    return size - 4096 - 32768 - bitmap * 512

@@ -12,34 +12,36 @@ import os
 import sys
 
 from harness.nodes import Cluster
-from harness.resources import resource_text
+from harness.resources import DISK, NAMES, Resource, resource_text
 from harness.runner import run_scenarios
 
-DISK = 64 << 20
 
-
-class Pair:
-    """alpha's disk can be made to fail."""
+class Pair(Resource):
+    """Two hosts with a configuration in the syntax of DRBD 8.4. alpha's disk can be made to fail."""
 
     def __init__(self, cluster):
-        self.alpha, self.beta = cluster.node("alpha"), cluster.node("beta")
-        self.faults = self.alpha.add_faulty_disk("sdb1", DISK)
-        self.beta.add_disk("sdb1", DISK)
-        for node in (self.alpha, self.beta):
+        for name in NAMES[:2]:
+            cluster.node(name)
+        super().__init__(cluster, hosts=2)
+        self.add_disks()
+        for node in self.hosts:
             node.start()
 
-    def configure(self, **options):
-        for node in (self.alpha, self.beta):
-            node.write("/etc/drbd.conf", resource_text("r0", [self.alpha, self.beta], **options))
+    def add_disks(self):
+        self.faults = self.alpha.add_faulty_disk("sdb1", DISK)
+        self.beta.add_disk("sdb1", DISK)
+
+    def text(self, **options):
+        return resource_text("r0", self.hosts, **options)
 
     def fresh(self, primary=None, **options):
         """Both new, in sync, `primary` promoted."""
         self.heal()
-        for node in (self.alpha, self.beta):
+        for node in self.hosts:
             node.link(True)  # a scenario that has failed may have left it out
             node.try_run("drbdadm", "down", "r0")
         self.configure(**options)
-        for node in (self.alpha, self.beta):
+        for node in self.hosts:
             node.run("drbdadm", "--", "--force", "create-md", "r0")
             node.run("drbdadm", "up", "r0")
         self.alpha.wait_for("Connected", "Inconsistent/Inconsistent")
@@ -52,15 +54,11 @@ class Pair:
         """As fresh() leaves it, and as others have used it, if somebody has."""
         if self.alpha.state()[2] != "UpToDate/UpToDate":
             self.fresh()
-        for node in (self.alpha, self.beta):
+        for node in self.hosts:
             if node is not primary:
                 node.run("drbdadm", "secondary", "r0")
         if primary is not None:
             primary.run("drbdadm", "primary", "r0")
-
-    def in_sync(self):
-        for node in (self.alpha, self.beta):
-            node.wait_for("Connected", "UpToDate/UpToDate")
 
     def fail(self, *kinds):
         for each in kinds:
@@ -72,22 +70,12 @@ class Pair:
             if os.path.exists(f"{self.faults}.{each}"):
                 os.unlink(f"{self.faults}.{each}")
 
-    @staticmethod
-    def write(node, mib=1, seek=0):
-        return node.shell(f"dd if=/dev/urandom of=/dev/drbd0 bs=64k count={mib * 16} "
-                          f"seek={seek * 16} oflag=direct conv=fsync status=none")
 
-    @staticmethod
-    def checksum(node, mib=1, seek=0):
-        return node.shell("set -o pipefail; " f"dd if=/dev/drbd0 bs=64k count={mib * 16} skip={seek * 16} "
-                          "iflag=direct status=none | sha256sum").split()[0]
-
-
-def run_pair(name, scenarios):
+def run_pair(name, scenarios, pair_type=Pair, environment=()):
     """Runs the scenarios on one pair of that name; the exit code."""
-    with Cluster(name, sys.argv[1]) as cluster:
+    with Cluster(name, sys.argv[1], environment=environment) as cluster:
         wanted = [each for each in scenarios if len(sys.argv) < 3 or sys.argv[2] in each.__name__]
-        return 1 if run_scenarios(wanted, Pair(cluster)) else 0
+        return 1 if run_scenarios(wanted, pair_type(cluster)) else 0
 
 
 def log_of(node):

@@ -1,4 +1,4 @@
-"""A resource on three nodes or more, for scenarios and the demo."""
+"""The resource r0 on any number of hosts: its configuration, its state, a writer, and the checks of its data."""
 
 import json
 
@@ -22,28 +22,44 @@ def has_quorum(node):
     return status(node)["devices"][0]["quorum"]
 
 
-class Mesh:
-    """`hosts` are in the configuration; `clients`, of these, have no disk there."""
+def disk_checksum(node):
+    return node.shell("set -o pipefail; dd if=/dev/sdb1 bs=1M count=63 iflag=direct status=none | cksum")
+
+
+def expect_equal_disks(nodes):
+    sums = {each.name: disk_checksum(each) for each in nodes}
+    expect(len(set(sums.values())) == 1, f"the disks differ: {sums}")
+
+
+class Resource:
+    """r0 on the first nodes of a cluster. With `hosts=2` it is a pair, and with more it is a mesh with quorum.
+
+    The list `hosts` has the nodes of the present configuration, and `clients` has those of them without a disk."""
 
     disk_options = ""
 
-    def __init__(self, cluster):
+    def __init__(self, cluster, hosts=3):
         self.cluster = cluster
+        self.count = hosts
         self.nodes = cluster.nodes
-        self.alpha, self.beta, self.gamma = self.hosts = self.nodes[:3]
+        self.hosts = self.nodes[:hosts]
+        self.alpha, self.beta = self.nodes[:2]
+        self.gamma = self.nodes[2] if len(self.nodes) > 2 else None
         self.clients = []
         self.accounts = 0
         self.account = None
 
     @classmethod
-    def started(cls, cluster, names=NAMES):
+    def started(cls, cluster, names=NAMES, hosts=3):
         for name in names:
             node = cluster.node(name)
             node.add_disk("sdb1", DISK)
             node.start()
-        return cls(cluster)
+        return cls(cluster, hosts)
 
-    def text(self, options=QUORUM, net="", more=""):
+    def text(self, options=None, net="", more=""):
+        if options is None:
+            options = QUORUM if self.count > 2 else ""
         lines = [f"options {{ {options} }}",
                  f"net {{ ping-int 1; ping-timeout {min(300, round(10 * SLOWNESS))}; connect-int 1; {net}}}",
                  f"disk {{ c-min-rate 0; c-plan-ahead 0; resync-rate 100M; {self.disk_options}}}", more,
@@ -67,7 +83,7 @@ class Mesh:
         for node in self.running():
             node.run(*words)
 
-    def take_down(self, hosts=3, clients=(), **options):
+    def take_down(self, hosts=None, clients=(), **options):
         """Whatever a scenario has left; and configured anew."""
         for node in self.nodes:
             if not node.is_up:
@@ -76,15 +92,22 @@ class Mesh:
             node.try_run("drbdsetup", "secondary", "r0", "--force")
         for node in self.nodes:
             node.try_run("drbdsetup", "down", "r0")
-        self.hosts, self.clients, self.account = self.nodes[:hosts], list(clients), None
+        self.hosts, self.clients, self.account = self.nodes[:hosts or self.count], list(clients), None
         self.configure(**options)
 
     def fresh(self, **how):
         """All new and in sync, and alpha promoted."""
         self.take_down(**how)
+        self.create("--max-peers=3")
+
+    def create(self, *options):
+        """Creates the metadata with these options of drbdadm, brings all hosts up, and runs the first sync."""
         for node in self.disks():
-            node.run("drbdadm", "--max-peers=3", "--force", "create-md", "r0")
+            node.run("drbdadm", *options, "--force", "create-md", "r0")
         self.each("drbdadm", "up", "r0")
+        self.first_sync()
+
+    def first_sync(self):
         self.each("drbdadm", "wait-connect", "r0")
         self.alpha.run("drbdadm", "primary", "--force", "r0")
         self.in_sync()
@@ -106,6 +129,13 @@ class Mesh:
         return "Outdated" if is_outdated and "KERNEL_VERSION=9" in node.run("drbdadm", "--version") else "DUnknown"
 
     def in_sync(self):
+        if self.count > 2:
+            self.peers_in_sync()
+        else:
+            for node in self.hosts:
+                node.wait_for("Connected", "UpToDate/UpToDate")
+
+    def peers_in_sync(self):
         """Those that run; and they have noticed who does not."""
         def is_whole(node):
             wanted = {each.name: ("Established", "Diskless" if each in self.clients else "UpToDate")
@@ -119,9 +149,17 @@ class Mesh:
 
     def all_equal(self):
         self.in_sync()
-        sums = {each.name: each.shell("set -o pipefail; dd if=/dev/sdb1 bs=1M count=63 iflag=direct status=none | cksum")
-                for each in self.disks()}
-        expect(len(set(sums.values())) == 1, f"the disks differ: {sums}")
+        expect_equal_disks(self.disks())
+
+    @staticmethod
+    def write(node, mib=1, seek=0):
+        return node.shell(f"dd if=/dev/urandom of=/dev/drbd0 bs=64k count={mib * 16} "
+                          f"seek={seek * 16} oflag=direct conv=fsync status=none")
+
+    @staticmethod
+    def checksum(node, mib=1, seek=0):
+        return node.shell("set -o pipefail; " f"dd if=/dev/drbd0 bs=64k count={mib * 16} skip={seek * 16} "
+                          "iflag=direct status=none | sha256sum").split()[0]
 
     def writer(self, node):
         """It has written a few times."""
@@ -142,21 +180,6 @@ class Mesh:
     def returns(self, node):
         node.start()
         node.run("drbdadm", "up", "r0")
-
-
-class PairOrMesh(Mesh):
-    """For scenarios that run on two hosts and on three."""
-
-    count = 3
-
-    def text(self, options=QUORUM, net="", more=""):
-        return super().text(options if self.count > 2 else "", net, more)
-
-    def in_sync(self):
-        if self.count > 2:
-            super().in_sync()
-        for node in self.hosts if self.count == 2 else ():
-            node.wait_for("Connected", "UpToDate/UpToDate")
 
 
 def resource_text(name, nodes, minor=0, port=7789, disk="sdb1", net="", disk_options="",

@@ -11,12 +11,11 @@ import sys
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 
-from harness.checks import Failed, until
+from harness.checks import Failed, expect, until
 from harness.nodes import Cluster
 from harness.runner import main, run_scenarios
 
 from guest import Lab
-from kernel_pair import expect
 from pair_with_9 import COMPLAINT, LOG, SIZE, PairWith9
 
 

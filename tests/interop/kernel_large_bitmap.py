@@ -3,10 +3,10 @@
     kernel_large_bitmap.py STAGE LAB-DIRECTORY [NAME]     prints TAP
 """
 
-from harness.checks import until
+from harness.checks import expect, until
 from harness.runner import main
 
-from kernel_pair import expect, run_kernel_pair
+from kernel_pair import run_kernel_pair
 
 SIZE = 128 << 30
 

@@ -4,11 +4,12 @@ brain.
     kernel_options.py STAGE LAB-DIRECTORY [NAME]     prints TAP
 """
 
-from harness.checks import same, until
+from harness.checks import expect, same, until
+from harness.disks import data_bytes
 from harness.inline_programs import Opener
 from harness.runner import main
 
-from kernel_pair import DISK, data_bytes, expect, run_kernel_pair
+from kernel_pair import DISK, run_kernel_pair
 
 
 def discards_and_zeroes_reach_the_other_side(pair):

@@ -8,11 +8,11 @@ A program prints TAP, takes STAGE and LAB-DIRECTORY as its arguments and, to run
 part of a scenario's name as its third.
 """
 
-import hashlib
 import sys
 
 from harness.checks import Failed
 from harness.commands import run
+from harness.disks import data_checksum
 from harness.nodes import Cluster
 from harness.resources import resource_text
 from harness.runner import run_scenarios
@@ -25,29 +25,9 @@ FAST = "c-plan-ahead 0; resync-rate 1000M;"
 QUICK = "connect-int 1; ping-timeout 50; socket-check-timeout 5;"
 
 
-def data_bytes(size):
-    """The data area of a disk with internal metadata."""
-    bitmap = -(-(-(-size // 512 // 32768)) // 8) * 8
-    return size - 4096 - 32768 - bitmap * 512
-
-
-def data_sum(path, size=DISK):
-    left = data_bytes(size)
-    digest = hashlib.sha256()
-    with open(path, "rb") as image:
-        while left > 0:
-            piece = image.read(min(1 << 20, left))
-            digest.update(piece)
-            left -= len(piece)
-    return digest.hexdigest()
-
-
-def expect(condition, text):
-    if not condition:
-        raise Failed(text)
-
-
 class KernelPair:
+    connect_seconds = 120
+
     def __init__(self, cluster, lab, size: int = DISK):
         self.cluster = cluster
         self.size = size
@@ -108,7 +88,7 @@ class KernelPair:
     # --- states ---
 
     def connected(self, disks="UpToDate/UpToDate"):
-        self.ours.wait_for("Connected", disks, seconds=120)
+        self.ours.wait_for("Connected", disks, seconds=self.connect_seconds)
         self.theirs.wait_for("Connected", "/".join(reversed(disks.split("/"))))
 
     def primary(self, side):
@@ -138,7 +118,7 @@ class KernelPair:
     def equal(self):
         """Of larger disks as much as the usual ones have: scenarios write nowhere else."""
         self.theirs.run("sync; blockdev --flushbufs /dev/vda")
-        if data_sum(self.image) != data_sum(self.theirs.image):
+        if data_checksum(self.image, DISK) != data_checksum(self.theirs.image, DISK):
             raise Failed("the data areas of the two disks differ")
 
     def write(self, side, offset_mib, count_mib=1):

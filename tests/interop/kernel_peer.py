@@ -7,63 +7,30 @@ directions, through disconnects and role changes, with both disks equal at the e
 import sys
 
 from harness.checks import Failed
-from harness.disks import data_checksum
 from harness.nodes import Cluster
 from harness.resources import resource_text
 from harness.runner import main, run_scenarios
 
-from guest import Guest, Lab
+from guest import Lab
+from kernel_pair import KernelPair
 
-DISK = 64 << 20
 
+class DefaultKernelPair(KernelPair):
+    """Both sides keep the default timeouts and resync rate."""
 
-class Pair:
-    def __init__(self, cluster, lab):
-        self.ours = cluster.node("alpha")
-        self.image = self.ours.add_disk("sdb1", DISK)
-        self.ours.start()
-        self.theirs = Guest(lab, cluster, "karl", 21, DISK)
-        self.theirs.boot()
+    connect_seconds = 60
 
-    def configure(self, net="", disk=""):
-        ours = resource_text("r0", [self.ours, self.theirs], net=net, disk_options=disk)
-        self.ours.write("/etc/drbd.conf", ours.replace("/dev/sdb1", "/dev/sdb1", 1))
-        self.theirs.write("/etc/drbd.conf", ours.replace("/dev/sdb1", "/dev/vda"))
-
-    def fresh(self, **options):
-        self.ours.try_run("drbdadm", "down", "r0")
-        self.theirs.try_run("drbdadm down r0")
-        self.configure(**options)
-        self.ours.run("drbdadm", "--", "--force", "create-md", "r0")
-        self.theirs.run("drbdadm -- --force create-md r0")
-        self.ours.run("drbdadm", "up", "r0")
-        self.theirs.run("drbdadm up r0")
-        self.connected("Inconsistent/Inconsistent")
-
-    def connected(self, disks="UpToDate/UpToDate"):
-        self.ours.wait_for("Connected", disks, seconds=60)
-        self.theirs.wait_for("Connected", "/".join(reversed(disks.split("/"))))
-
-    def equal(self):
-        self.theirs.run("sync; blockdev --flushbufs /dev/vda")
-        ours, theirs = (data_checksum(path, DISK) for path in (self.image, self.theirs.image))
-        if ours != theirs:
-            raise Failed("the data areas of the two disks differ")
-
-    def write_ours(self, offset_mib, count_mib):
-        self.ours.shell(f"dd if=/dev/urandom of=/dev/drbd0 bs=64k seek={offset_mib * 16} "
-                        f"count={count_mib * 16} oflag=direct conv=fsync status=none")
-
-    def write_theirs(self, offset_mib, count_mib):
-        self.theirs.run(f"dd if=/dev/urandom of=/dev/drbd0 bs=64k seek={offset_mib * 16} "
-                        f"count={count_mib * 16} oflag=direct conv=fsync 2>/dev/null")
+    def configure(self):
+        text = resource_text("r0", [self.ours, self.theirs])
+        self.ours.write("/etc/drbd.conf", text)
+        self.theirs.write("/etc/drbd.conf", text.replace("/dev/sdb1", "/dev/vda"))
 
 
 def our_primary_syncs_the_kernel(pair):
     pair.fresh()
     pair.ours.run("drbdadm", "--", "--overwrite-data-of-peer", "primary", "r0")
     pair.connected()
-    pair.write_ours(3, 4)
+    pair.write(pair.ours, 3, 4)
     pair.ours.run("drbdadm", "secondary", "r0")
     pair.equal()
 
@@ -72,7 +39,7 @@ def the_kernels_primary_syncs_us(pair):
     pair.fresh()
     pair.theirs.run("drbdadm primary --force r0")
     pair.connected()
-    pair.write_theirs(5, 4)
+    pair.write(pair.theirs, 5, 4)
     pair.theirs.run("drbdadm secondary r0")
     pair.equal()
 
@@ -82,10 +49,10 @@ def roles_are_swapped(pair):
     refused = pair.theirs.try_run("drbdadm primary r0")
     if refused[0] != 11:
         raise Failed(f"the kernel became a second Primary: {refused}")
-    pair.write_ours(1, 1)
+    pair.write(pair.ours, 1, 1)
     pair.ours.run("drbdadm", "secondary", "r0")
     pair.theirs.run("drbdadm primary r0")
-    pair.write_theirs(2, 1)
+    pair.write(pair.theirs, 2, 1)
     pair.theirs.run("drbdadm secondary r0")
     pair.connected()
     pair.equal()
@@ -94,7 +61,7 @@ def roles_are_swapped(pair):
 def what_we_wrote_alone_is_resynced(pair):
     pair.ours.run("drbdadm", "primary", "r0")
     pair.theirs.run("drbdadm disconnect r0")
-    pair.write_ours(10, 2)
+    pair.write(pair.ours, 10, 2)
     pair.theirs.run("drbdadm connect r0")
     pair.connected()
     pair.ours.run("drbdadm", "secondary", "r0")
@@ -104,7 +71,7 @@ def what_we_wrote_alone_is_resynced(pair):
 def what_the_kernel_wrote_alone_is_resynced(pair):
     pair.theirs.run("drbdadm primary r0")
     pair.ours.run("drbdadm", "disconnect", "r0")
-    pair.write_theirs(20, 2)
+    pair.write(pair.theirs, 20, 2)
     pair.ours.run("drbdadm", "connect", "r0")
     pair.connected()
     pair.theirs.run("drbdadm secondary r0")
@@ -135,7 +102,7 @@ def scenarios():
     lab = Lab(lab_directory)
     lab.prepare()
     with Cluster("kernel", stage) as cluster:
-        pair = Pair(cluster, lab)
+        pair = DefaultKernelPair(cluster, lab)
         try:
             return 1 if run_scenarios(SCENARIOS, pair, is_story=True) else 0
         finally:

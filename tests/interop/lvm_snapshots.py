@@ -6,11 +6,11 @@
 import os
 import sys
 
+from harness.checks import expect
 from harness.nodes import Cluster
 from harness.runner import main, run_scenarios
 
 from guest import Guest, Lab
-from kernel_pair import expect
 
 HANDLER = f"{os.path.dirname(os.path.abspath(__file__))}/../../conf/handlers/snapshot-resync-target-lvm.sh"
 SNAPSHOT = "vg/data-before-resync"

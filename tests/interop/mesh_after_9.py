@@ -6,12 +6,11 @@
 import re
 import sys
 
-from harness.checks import Failed, until
+from harness.checks import Failed, expect, until
 from harness.nodes import Cluster
 from harness.runner import main, run_scenarios
 
 from guest import Guest, Lab
-from kernel_pair import expect
 from pair_with_9 import COMPLAINT, DISK, SIZE, Side, boot_with_modules
 
 

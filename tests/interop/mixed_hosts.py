@@ -4,11 +4,10 @@ import itertools
 import re
 from pathlib import Path
 
-from harness.checks import Failed, until
+from harness.checks import Failed, expect, until
 from harness.nodes import Cluster
 
 from guest import Guest, Lab
-from kernel_pair import expect
 from pair_with_9 import COMPLAINT, DISK, LOG, SIZE, Side, boot_with_modules
 
 CONFIGURATION = """global {{ usage-count no; cmd-timeout-short 60; }}

@@ -10,12 +10,11 @@ import random
 import re
 import sys
 
-from harness.checks import Failed
+from harness.checks import Failed, expect
 from harness.nodes import Cluster
 from harness.runner import main, run_scenarios
 
 from guest import Lab
-from kernel_pair import expect
 from mixed_hosts import MixedHosts
 from pair_with_9 import DISK, LOG, SIZE
 

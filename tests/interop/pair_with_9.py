@@ -9,11 +9,11 @@ import shutil
 import tarfile
 from pathlib import Path
 
-from harness.checks import Failed, until
+from harness.checks import Failed, expect, until
 from harness.commands import run
 
 from guest import Guest
-from kernel_pair import QUICK, expect
+from kernel_pair import QUICK
 
 LOG = "/var/log/engine.log"
 DISK = 320 << 20

@@ -3,10 +3,10 @@ drives released versions as well as this one."""
 
 import contextlib
 
-from harness.checks import Failed, expect, until
+from harness.checks import Failed, until
 from harness.corosync import CorosyncCluster, Lines
 from harness.daemons import ENVIRONMENT, Daemons
-from harness.resources import DISK, NAMES, Mesh, status
+from harness.resources import DISK, NAMES, Resource, expect_equal_disks, status
 
 
 class Deployment(Daemons):
@@ -25,7 +25,7 @@ class Deployment(Daemons):
 
     def configure_resource(self):
         if self.kind == "mesh":
-            Mesh(self.cluster).configure(options="quorum majority;")
+            Resource(self.cluster).configure(options="quorum majority;")
         else:
             self.configure(disk_options="c-min-rate 0;", net="connect-int 1;")
 
@@ -63,9 +63,7 @@ class Deployment(Daemons):
         return primary
 
     def disks_are_equal(self):
-        sums = {each.name: each.shell("set -o pipefail; dd if=/dev/sdb1 bs=1M count=63 iflag=direct status=none | cksum")
-                for each in self.replicas}
-        expect(len(set(sums.values())) == 1, f"the disks differ: {sums}")
+        expect_equal_disks(self.replicas)
 
 
 @contextlib.contextmanager

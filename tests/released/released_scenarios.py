@@ -11,7 +11,7 @@ from harness import TREE
 from harness.checks import ended, expect, same, until
 from harness.commands import run
 from harness.daemons import LOG
-from harness.resources import DISK, Mesh, peer_devices
+from harness.resources import DISK, Resource, peer_devices
 from harness.runner import main, run_scenarios
 
 from deployment import deployment, uses_padding
@@ -58,7 +58,7 @@ def record(stage, release):
             save(it, FIXTURES / release / f"{kind}.tar.xz")
     with deployment("released", stage, "mesh") as it:
         it.cluster.start()
-        mesh = Mesh(it.cluster)
+        mesh = Resource(it.cluster)
         mesh.fresh(net="protocol A;")
         write(it.alpha, "everywhere", 0)
         mesh.all_equal()
@@ -163,7 +163,7 @@ def positions_decide(stage, release):
         load(it, release, "mesh-protocol-a")
         uuids = {each.shell("tail -c 4088 /dev/sdb1 | od -An -tx1 -N8") for each in it.replicas}
         same(len(uuids), 1)
-        mesh = Mesh(it.cluster)
+        mesh = Resource(it.cluster)
         mesh.configure(net="protocol A;")
         mesh.each("drbdadm", "up", "r0")
         mesh.in_sync()

@@ -3,15 +3,13 @@
     mesh_tools_9_scenarios.py STAGE     prints TAP
 """
 
-import os
 import sys
 
 from harness.checks import ended, same
-from harness.commands import run
 from harness.corosync import Lines
+from harness.disks import set_disks
 from harness.nodes import Cluster
-from harness.pair import Pair
-from harness.resources import DISK, Mesh, peer_devices
+from harness.resources import DISK, Resource, peer_devices
 from harness.runner import main, run_scenarios
 
 from drbdadm_9 import install_drbdadm_9
@@ -19,7 +17,7 @@ from drbdadm_9 import install_drbdadm_9
 GLOBAL = "global { usage-count no; cmd-timeout-short 60; }\n"
 
 
-class MeshOf9(Mesh):
+class MeshOf9(Resource):
     def text(self, **options):
         return GLOBAL + super().text(**options)
 
@@ -47,7 +45,7 @@ def drbdadm_9_makes_three_replicas_and_names_each_peer(it):
 def a_peer_without_a_disk_has_no_bitmap(it):
     it.fresh(clients=[it.gamma])
     it.adjust()
-    Pair.write(it.alpha)
+    Resource.write(it.alpha)
     same(peer_devices(it.alpha)["gamma"]["out-of-sync"], 0)
     ended(it.alpha.try_run("drbdsetup", "events2", "--now", "r0"), 0, "quorum:yes",
           "conn-name:gamma volume:0 replication:Established peer-disk:Diskless peer-client:yes")
@@ -134,12 +132,6 @@ def a_linstor_satellite_resizes_whoever_is_primary(it):
         it.beta.shell("drbdsetup wait-connect-resource --wait-after-sb=yes --wfc-timeout=10 r0")
         it.beta.run("drbdadm", "-vvv", *options, "resize", "r0/0")
 
-    def set_disks(size):
-        for node in it.disks():
-            image, loop = node.disks["sdb1"]
-            os.truncate(image, size)
-            run("losetup", "--set-capacity", loop)
-
     it.fresh(clients=[it.gamma])
     ended(cat(it.beta, "/sys/block/drbd7/size"), 1, "No such file")
     same(cat(it.beta, "/etc/drbd.conf").stdout, it.text())
@@ -148,7 +140,7 @@ def a_linstor_satellite_resizes_whoever_is_primary(it):
         for mib, primary in enumerate((it.alpha, it.gamma), 1):
             primary.run("drbdadm", "primary", "r0")
             writer = it.writer(primary)
-            set_disks(DISK + (mib << 20))
+            set_disks(it.disks(), DISK + (mib << 20))
             resize()
             same(kib(it.alpha), kib(it.beta))
             writer.wait_for_more(20)
@@ -163,7 +155,7 @@ def a_linstor_satellite_resizes_whoever_is_primary(it):
         it.all_equal()
     finally:
         it.take_down()
-        set_disks(DISK)
+        set_disks(it.disks(), DISK)
 
 
 def run_all():

@@ -1,13 +1,13 @@
 """A resource that is managed with the files and commands of LINSTOR's satellites."""
 
 from harness.checks import ended
-from harness.resources import Mesh
+from harness.resources import Resource
 
 DEVICE = "/dev/drbd/by-res/r0/0"
 DAY0 = "1111222233334444"
 
 
-class Satellites(Mesh):
+class Satellites(Resource):
     net = ""
 
     def file_of(self, own):

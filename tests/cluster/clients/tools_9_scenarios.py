@@ -33,23 +33,11 @@ class PairOf9(Pair):
 
     def __init__(self, cluster):
         super().__init__(cluster)
-        self.nodes = (self.alpha, self.beta)
         install_drbdadm_9(cluster)
         self.configure()
 
-    def configure(self, options="", net="", disk="", port=7789):
-        for node in self.nodes:
-            node.write("/etc/drbd.conf", CONFIGURATION.format(options=options, net=net, disk=disk, port=port))
-
-    def both(self, *words):
-        for node in self.nodes:
-            node.run(*words)
-
-    def adjust(self, **options):
-        self.configure(**options)
-        self.both("drbdadm", "adjust", "r0")
-        self.in_sync()
-        same(self.alpha.run("drbdadm", "-d", "adjust", "r0"), "")
+    def text(self, options="", net="", disk="", port=7789):
+        return CONFIGURATION.format(options=options, net=net, disk=disk, port=port)
 
     def in_sync(self):
         for node in self.nodes:
@@ -68,13 +56,13 @@ def peer_device(node):
 
 
 def drbdadm_9_makes_a_pair_and_promotes(pair):
-    pair.both("drbdadm", "--max-peers=3", "--force", "create-md", "r0")
+    pair.each("drbdadm", "--max-peers=3", "--force", "create-md", "r0")
     same(pair.alpha.shell("LOCKSTEP_ENGINE_OPTIONS=--recovery=yes drbdadm up r0"), "")
     same(pair.alpha.run("drbdadm", "status", "r0"),
          "r0 role:Secondary\n  disk:Inconsistent\n  beta connection:Connecting\n\n")
     ended(pair.alpha.try_run("drbdadm", "primary", "r0"), 17, "r0: State change failed: (-2)")
     pair.beta.run("drbdadm", "adjust", "r0")
-    pair.both("drbdadm", "wait-connect", "r0")
+    pair.each("drbdadm", "wait-connect", "r0")
     pair.alpha.run("drbdadm", "primary", "--force", "r0")
     pair.write(pair.alpha)
     pair.beta_has_all()
@@ -130,7 +118,7 @@ def a_peer_device_is_named_by_peer_and_volume(pair):
     until(lambda: peer_device(pair.beta)["replication-state"] == "PausedSyncT", "the resync waits")
     ended(pair.alpha.try_run("drbdsetup", "wait-sync-volume", "r0", "1", "0", "--wfc-timeout=1"), 5)
     pair.alpha.run("drbdadm", "resume-sync", "r0")
-    pair.both("drbdadm", "wait-sync", "r0")
+    pair.each("drbdadm", "wait-sync", "r0")
     same(pair.alpha.run("drbdadm", "dstate", "r0"), "UpToDate/UpToDate\n")
 
 
@@ -190,13 +178,13 @@ def the_disk_of_another_node_is_refused(pair):
 def our_drbdadm_takes_the_disks_as_they_are(pair):
     pair.write(pair.alpha, mib=2, seek=8)
     pair.alpha.run("drbdadm", "down", "r0")
-    pair.both("mv", "/usr/sbin/drbdadm-ours", "/usr/sbin/drbdadm")
+    pair.each("mv", "/usr/sbin/drbdadm-ours", "/usr/sbin/drbdadm")
     pair.beta.run("drbdadm", "outdate", "r0")
     ended(pair.beta.try_run("drbdadm", "dstate", "r0"), 0, "Outdated")
-    pair.both("drbdadm", "up", "r0")
+    pair.each("drbdadm", "up", "r0")
     pair.beta_has_all()
     same(peer_device(pair.beta)["received"], 2048)
-    pair.both("drbdadm", "down", "r0")
+    pair.each("drbdadm", "down", "r0")
     pair.beta.run("drbdadm", "apply-al", "r0")
     ended(pair.beta.try_run("drbdadm", "dump-md", "r0"), 0, 'version "v09";', "max-peers 3;", "node-id 1;")
 

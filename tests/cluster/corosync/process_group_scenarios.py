@@ -6,18 +6,13 @@
 import json
 import sys
 
-from harness.checks import Failed, until
+from harness.checks import expect, until
 from harness.corosync import TOKEN, CorosyncCluster, Lines
 from harness.runner import main, run_scenarios
 
 MESSAGES = 1000
 OPTIONS = ("two_node", "wait_for_all", "last_man_standing", "auto_tie_breaker", "allow_downscale",
            "device")
-
-
-def expect(condition, what):
-    if not condition:
-        raise Failed(what)
 
 
 class Group:

@@ -10,11 +10,11 @@ import subprocess
 import sys
 
 from harness.checks import SLOWNESS, ended, expect, same, until
-from harness.commands import run
 from harness.corosync import CorosyncCluster, Lines
 from harness.daemons import LOG
+from harness.disks import set_disks
 from harness.inline_programs import WRITER
-from harness.resources import DISK, NAMES, Mesh, peer_devices
+from harness.resources import DISK, NAMES, Resource, peer_devices
 from harness.runner import main, run_scenarios
 from harness.screen import status_says
 
@@ -174,10 +174,7 @@ def a_pair_on_v08_serves(it, mesh):
 
 def a_check_names_the_room_and_an_early_adjust_changes_nothing(it, mesh):
     ended(it.alpha.try_run("drbdadm", "check-max-peers", "r0"), 20, "Enlarge it by 2 MiB")
-    for node in mesh.nodes:
-        image, loop = node.disks["sdb1"]
-        os.truncate(image, DISK + (2 << 20))
-        run("losetup", "--set-capacity", loop)
+    set_disks(mesh.nodes, DISK + (2 << 20))
     ended(it.alpha.try_run("drbdadm", "check-max-peers", "r0"), 0, "has room for the bitmaps of 3 peers")
     it.alpha.write("/tmp/three.conf", mesh.text())
     ended(it.alpha.try_run("drbdadm", "-c", "/tmp/three.conf", "adjust", "r0"), 10, "From a pair to a mesh")
@@ -229,7 +226,7 @@ def program():
             node.add_disk("sdb1", DISK)
         cluster.start()
         it = Placed(cluster)
-        failed = run_scenarios(STORIES[part], it, Mesh(cluster), is_story=True)
+        failed = run_scenarios(STORIES[part], it, Resource(cluster), is_story=True)
         if failed:
             it.tell_all()
         return 1 if failed else 0

@@ -8,7 +8,7 @@ import sys
 from harness.checks import ended, same, until
 from harness.corosync import CorosyncCluster
 from harness.daemons import ENVIRONMENT
-from harness.resources import DISK, NAMES, Mesh
+from harness.resources import DISK, NAMES, Resource
 from harness.runner import main, run_scenarios
 from harness.screen import status_says
 
@@ -171,7 +171,7 @@ def run_all():
             an_automatic_demotion_sets_no_hold,
             services_move_and_fail_over_with_auto_promote,
             the_doctor_says_that_nothing_is_promoted_under_protocol_a,
-        ], it, Mesh(cluster), is_story=True)
+        ], it, Resource(cluster), is_story=True)
         if failed:
             it.tell_all()
         return 1 if failed else 0

@@ -11,7 +11,7 @@ import sys
 from harness.checks import ended, expect, same, until
 from harness.commands import run
 from harness.nodes import Cluster
-from harness.resources import Mesh, peer_devices, status
+from harness.resources import Resource, peer_devices, status
 from harness.runner import main, run_scenarios
 
 WRITE = "dd if=/dev/urandom of=/dev/drbd0 bs=1M count=8 oflag=direct"
@@ -210,7 +210,7 @@ def program():
             disks_with_the_same_first_uuid_need_no_sync,
             a_primary_without_volumes_gets_one_without_a_sync, a_path_is_removed_while_connecting,
             a_host_behind_nat_is_reached_at_its_outside_address, xml_help_lists_the_values_that_a_mesh_takes,
-            discard_granularity_lets_a_diskless_node_free_space, a_shipped_disk_fetches_only_the_changes], Mesh.started(cluster)) else 0
+            discard_granularity_lets_a_diskless_node_free_space, a_shipped_disk_fetches_only_the_changes], Resource.started(cluster)) else 0
 
 
 if __name__ == "__main__":

@@ -4,17 +4,14 @@
 """
 
 import lzma
-import os
 import re
 import sys
 import tarfile
 
 from harness.checks import ended, expect, same, until
-from harness.commands import run
-from harness.disks import DISKS_OF_DRBD_9
+from harness.disks import DISKS_OF_DRBD_9, set_disks
 from harness.nodes import Cluster
-from harness.pair import Pair
-from harness.resources import DISK, NAMES, Mesh, has_quorum, peer_devices, status
+from harness.resources import DISK, NAMES, Resource, has_quorum, peer_devices, status
 from harness.runner import main, run_scenarios
 
 
@@ -36,7 +33,7 @@ def commands_are_for_all_peers_or_for_the_one_that_is_named(it):
         it.alpha.run("drbdadm", "resource-options", f"--quorum={votes}", "r0")
         same(has_quorum(it.alpha), goes_on)
     it.alpha.run("drbdadm", "disconnect", "r0:gamma")
-    Pair.write(it.alpha)
+    Resource.write(it.alpha)
     same(peer_devices(it.alpha)["gamma"]["out-of-sync"], 1024)
     ended(it.alpha.try_run("/usr/lib/drbd/check_drbd"), 1, "Not connected: gamma")
     ended(it.alpha.try_run("drbdmon", "--once"), 0, "r0:beta", "r0:gamma", "StandAlone")
@@ -51,9 +48,9 @@ def what_only_a_pair_can_have_is_refused_by_name(it):
         ended(it.alpha.try_run("drbdadm", "adjust", "r0"), 10, net.split()[0], "for a pair only")
     it.adjust(net="protocol A;")
     ended(it.alpha.try_run("drbdsetup", "outdate-peer", "r0"), 10, "cannot be marked Outdated by hand")
-    Pair.write(it.alpha)
+    Resource.write(it.alpha)
     it.adjust(net="ko-count 9; cram-hmac-alg sha256; shared-secret word; data-integrity-alg crc32c;")
-    Pair.write(it.alpha)
+    Resource.write(it.alpha)
     it.gamma.shell("drbdadm down r0 && drbdadm up r0")
     it.all_equal()
 
@@ -105,10 +102,7 @@ def a_pair_gets_a_third_host_and_loses_it_again(it):
     it.hosts = it.nodes[:3]
     it.configure()
     ended(it.alpha.try_run("drbdadm", "set-max-peers", "--max-peers=7", "r0"), 20, "Enlarge it by 2 MiB")
-    for node in it.hosts:
-        image, loop = node.disks["sdb1"]
-        os.truncate(image, DISK + (2 << 20))
-        run("losetup", "--set-capacity", loop)
+    set_disks(it.hosts, DISK + (2 << 20))
     for node in (it.alpha, it.beta):
         node.run("drbdadm", "set-max-peers", "--max-peers=7", "r0")
     it.gamma.run("drbdadm", "--force", "create-md", "r0")
@@ -191,7 +185,7 @@ def a_frozen_primary_goes_on_or_gives_way(it):
     it.in_sync()
     it.alpha.link(False)
     it.beta.run("drbdadm", "primary", "r0")
-    Pair.write(it.beta, seek=20)
+    Resource.write(it.beta, seek=20)
     it.alpha.link(True)
     until(lambda: writer.process.poll() is not None, "the writer gets an error")
     writer.end()
@@ -269,7 +263,7 @@ def run_all():
             nodes_are_stopped_one_by_one_down_to_the_last,
             three_disks_of_drbd_9_go_on_as_they_are,
             a_pair_gets_a_third_host_and_loses_it_again,
-        ], Mesh.started(cluster, (*NAMES, "delta"))) else 0
+        ], Resource.started(cluster, (*NAMES, "delta"))) else 0
 
 
 if __name__ == "__main__":

@@ -8,8 +8,7 @@ import sys
 from harness.checks import ended, expect, same, until
 from harness.nodes import Cluster
 from harness.pages import blocks
-from harness.pair import Pair
-from harness.resources import NAMES, Mesh
+from harness.resources import NAMES, Resource
 from harness.runner import main, run_scenarios
 
 
@@ -92,12 +91,12 @@ def a_client_with_tiebreaker_no_is_not_missed(mesh):
 def a_replaced_primary_returns_no_old_data(mesh):
     mesh.fresh()
     mesh.alpha.run("drbdadm", "net-options", "--ping-int=20", "r0")
-    Pair.checksum(mesh.alpha)
+    Resource.checksum(mesh.alpha)
     mesh.alpha.link(False)
     for node in mesh.beta, mesh.gamma:
         node.run("drbdadm", "disconnect", "--force", "r0:alpha")
     mesh.beta.run("drbdadm", "primary", "r0")
-    Pair.write(mesh.beta)
+    Resource.write(mesh.beta)
     ended(mesh.alpha.try_run("dd", "if=/dev/drbd0", "of=/dev/null", "bs=4k", "count=1", "iflag=direct"),
           1, "Input/output error")
 
@@ -125,7 +124,7 @@ def run_all():
             a_client_with_tiebreaker_no_is_not_missed,
             a_replaced_primary_returns_no_old_data,
             a_chain_of_four_hosts_has_one_primary,
-        ], Mesh.started(cluster, (*NAMES, "delta")))
+        ], Resource.started(cluster, (*NAMES, "delta")))
 
 
 if __name__ == "__main__":

@@ -8,7 +8,7 @@ import sys
 from harness.checks import ended, expect, until
 from harness.pacemaker import PacemakerCluster
 from harness.pacemaker_service import add_disk_and_linbits_agent, lines_for_crm
-from harness.resources import NAMES, Mesh
+from harness.resources import NAMES, Resource
 from harness.runner import main, run_scenarios
 
 FENCED = {"options": "", "net": "fencing resource-and-stonith;",
@@ -121,7 +121,7 @@ def run_all():
             crm_fence_peer_bars_the_node_that_is_lost_until_it_has_all,
             with_fencing_in_the_place_of_quorum_a_survivor_is_promoted,
             linbits_agent_promotes_and_fences_with_three_nodes,
-        ], Mesh(cluster), is_story=True)
+        ], Resource(cluster), is_story=True)
         if failed:
             cluster.tell_all()
         return 1 if failed else 0

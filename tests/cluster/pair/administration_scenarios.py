@@ -6,11 +6,9 @@ engines, its refusals, and what stands in the way of new metadata.
 
 import itertools
 import lzma
-import os
 import re
 import struct
 import subprocess
-import sys
 import tarfile
 import time
 import uuid
@@ -18,11 +16,10 @@ import zlib
 
 from harness.checks import SLOWNESS, ended, expect, until
 from harness.commands import run
-from harness.disks import DISKS_OF_DRBD_9
-from harness.nodes import Cluster
-from harness.pair import DISK, Pair
-from harness.resources import resource_text
-from harness.runner import after, main, run_scenarios
+from harness.disks import DISKS_OF_DRBD_9, set_disks
+from harness.pair import Pair, run_pair
+from harness.resources import DISK, resource_text
+from harness.runner import after, main
 
 BIGGER = 96 << 20
 
@@ -30,26 +27,14 @@ BIGGER = 96 << 20
 class TwoNodes(Pair):
     """As Pair, with disks that can grow."""
 
-    def __init__(self, cluster):
-        self.alpha, self.beta = cluster.node("alpha"), cluster.node("beta")
-        self.faults = f"{cluster.directory}/none"
-        for node in self.both:
+    def add_disks(self):
+        self.faults = f"{self.cluster.directory}/none"
+        for node in self.hosts:
             node.add_disk("sdb1", DISK)
-            node.start()
-
-    @property
-    def both(self):
-        return self.alpha, self.beta
-
-    @staticmethod
-    def grow(node, size):
-        path, loop = node.disks["sdb1"]
-        os.truncate(path, size)
-        run("losetup", "--set-capacity", loop)
 
     def apart(self):
         """Connected no more."""
-        for node in self.both:
+        for node in self.hosts:
             node.run("drbdadm", "disconnect", "r0")
             node.wait_for("StandAlone")
 
@@ -97,7 +82,7 @@ def the_first_default_file_that_exists_is_read(pair):
     node.run("ln", "-sf", "/usr/sbin/drbdadm", "/tmp/drbdadm-83")
     names = ("drbd", "drbd-08", "drbd-82", "drbd-83", "drbd-84", "drbd-90")
     for number, name in enumerate(names):
-        node.write(f"/etc/{name}.conf", resource_text(name, pair.both, minor=number,
+        node.write(f"/etc/{name}.conf", resource_text(name, pair.hosts, minor=number,
                                                       port=7700 + number))
         found = node.run("drbdadm", "sh-resources").strip()
         expect(found == name, f"read {found}, not {name}")
@@ -136,7 +121,7 @@ def a_disk_in_use_is_refused_and_its_user_named(pair):
     for words in (("create-md", "r0"), ("up", "r0"), ("wipe-md", "r0")):
         ended(node.try_run("drbdadm", *words), 20, "Device '0' is configured!", "drbdadm detach",
               "drbdadm adjust")
-    node.write("/tmp/other.conf", resource_text("r1", pair.both, minor=1, port=7799))
+    node.write("/tmp/other.conf", resource_text("r1", pair.hosts, minor=1, port=7799))
     ended(node.try_run("drbdadm", "-c", "/tmp/other.conf", "create-md", "r1"), 20,
           "/dev/sdb1 is open in lockstep-engine (pid ")
     node.run("drbdadm", "down", "r0")
@@ -164,7 +149,7 @@ def a_disk_that_shrank_is_not_attached(pair):
     node.run("dd", "if=/dev/urandom", "of=/dev/sdb1", "bs=1M", f"count={DISK // 2 >> 20}",
              "oflag=direct", "status=none")
     before = run(*half).stdout
-    pair.grow(node, DISK // 2)
+    set_disks([node], DISK // 2)
     done = node.try_run("drbdadm", "up", "r0")
     ended(done, 1, f"/dev/sdb1 has {DISK // 2} bytes; when this minor was attached last, /dev/sdb1 "
           f"had {DISK}.", "give it its old size again")
@@ -172,7 +157,7 @@ def a_disk_that_shrank_is_not_attached(pair):
     node.run("drbdadm", "down", "r0")
     expect(run(*half).stdout == before,
            "the disk was written to")
-    pair.grow(node, DISK)
+    set_disks([node], DISK)
     node.run("dd", "if=/dev/zero", "of=/dev/sdb1", "bs=1M", "count=64", "oflag=direct",
              "status=none")
 
@@ -215,18 +200,18 @@ def disks_of_drbd_9_go_on_as_a_pair(pair):
             else:
                 node.run("drbdmeta", "--force", "0", "v09", "/dev/sdb1", "internal", "forget-peer",
                          "--node-id", str(node_ids[third]))
-        for node in pair.both:
+        for node in pair.hosts:
             node.run("drbdadm", "up", "r0")
         pair.in_sync()
         status = pair.beta.run("drbdsetup", "status", "r0", "--verbose", "--statistics")
         received = int(re.search(r"received:(\d+)", status)[1])
         expect(0 < received < DISK // 1024 // 2, f"not just what it lacks was sent:\n{status}")
-        for node in pair.both:
+        for node in pair.hosts:
             node.run("drbdadm", "down", "r0")
             with open(node.disks["sdb1"][0], "rb") as disk:
                 expect(disk.read(agreed) == of["crashed-primary"][:agreed],
                        f"{node.name} has other data than the lost Primary had, with {peer}")
-    for node in pair.both:  # create-md would convert them
+    for node in pair.hosts:  # create-md would convert them
         node.run("drbdadm", "--", "--force", "wipe-md", "r0")
 
 
@@ -271,11 +256,11 @@ def another_user_cannot_hold_a_lock_that_root_needs(pair):
 
 def a_resource_lives_step_by_step(pair):
     pair.configure()
-    for node in pair.both:
+    for node in pair.hosts:
         node.run("drbdadm", "--", "--force", "create-md", "r0")
         for step in ("new-resource", "new-minor", "attach", "connect"):
             node.run("drbdadm", step, "r0")
-    for node in pair.both:
+    for node in pair.hosts:
         node.wait_for("Connected", "Inconsistent/Inconsistent")
     expect(pair.alpha.run("drbdadm", "peer-role", "r0") == "Secondary\n", "peer-role")
     for step in ("del-peer", "detach", "del-minor"):
@@ -288,9 +273,9 @@ def a_resource_lives_step_by_step(pair):
 
 def the_init_script_waits_for_the_peer_and_promotes_whom_the_file_names(pair):
     pair.fresh()
-    for node in pair.both:
+    for node in pair.hosts:
         node.run("/etc/init.d/drbd", "stop")
-        node.write("/etc/drbd.conf", resource_text("r0", pair.both).replace(
+        node.write("/etc/drbd.conf", resource_text("r0", pair.hosts).replace(
             "common {", "common { startup { wfc-timeout 3; become-primary-on alpha; }"))
     began = time.monotonic()
     pair.alpha.run("/etc/init.d/drbd", "start")
@@ -305,8 +290,8 @@ def the_init_script_waits_for_the_peer_and_promotes_whom_the_file_names(pair):
 
 def adjust_does_as_little_as_it_can(pair):
     pair.fresh(primary=pair.alpha)
-    for node in pair.both:
-        node.write("/etc/drbd.conf", resource_text("r0", pair.both, net="timeout 50;",
+    for node in pair.hosts:
+        node.write("/etc/drbd.conf", resource_text("r0", pair.hosts, net="timeout 50;",
                                                    disk_options="c-max-rate 20M;"))
     printed = pair.alpha.run("drbdadm", "-d", "adjust", "r0").splitlines()
     expect([line.split()[1] for line in printed] == ["disk-options", "net-options"], f"{printed}")
@@ -361,16 +346,16 @@ def data_that_nobody_else_has_are_not_thrown_away(pair):
 @after(data_that_nobody_else_has_are_not_thrown_away)
 def a_tentative_connection_changes_nothing(pair):
     pair.write(pair.alpha, mib=2)
-    before = [node.run("drbdadm", "get-gi", "r0") for node in pair.both]
+    before = [node.run("drbdadm", "get-gi", "r0") for node in pair.hosts]
     pair.alpha.run("drbdadm", "connect", "r0")
     pair.alpha.wait_for("WFConnection")
     pair.beta.run("drbdadm", "connect", "--tentative", "r0")
     until(lambda: pair.beta.state()[0] == "StandAlone", "the tentative connection to end")
     pair.alpha.wait_for("WFConnection")
     pair.alpha.run("drbdadm", "disconnect", "r0")
-    now = [node.run("drbdadm", "get-gi", "r0") for node in pair.both]
+    now = [node.run("drbdadm", "get-gi", "r0") for node in pair.hosts]
     expect(before == now, f"{before} became {now}")
-    for node in pair.both:
+    for node in pair.hosts:
         node.run("drbdadm", "connect", "r0")
     pair.in_sync()
 
@@ -446,9 +431,9 @@ def metadata_move_when_a_disk_grew_offline(pair):
     pair.fresh(primary=pair.alpha)
     pair.write(pair.alpha)
     written = pair.checksum(pair.alpha)
-    for node in pair.both:
+    for node in pair.hosts:
         node.run("drbdadm", "down", "r0")
-        pair.grow(node, BIGGER)
+        set_disks([node], BIGGER)
         expect("successfully moved" in node.run("drbdadm", "check-resize", "r0"), "not moved")
         expect(node.run("drbdadm", "check-resize", "r0") == "", "it is not silent")
         node.run("drbdadm", "up", "r0")
@@ -491,7 +476,7 @@ def the_activity_log_changes_under_a_device_in_use(pair):
     before = pair.checksum(pair.alpha)
     for options in ("al-extents 257; al-updates no;", ""):
         pair.configure(disk_options=options)
-        for each in pair.both:
+        for each in pair.hosts:
             each.run("drbdadm", "adjust", "r0")
             expect(each.run("drbdadm", "-d", "adjust", "r0") == "", "adjust has left something")
         shown = pair.alpha.run("drbdsetup", "show", "r0")
@@ -517,7 +502,7 @@ def down_may_be_repeated_and_needs_no_file(pair):
     ended(node.try_run("drbdadm", "down", "r0"), 1, "not defined")
     pair.configure()
     for _ in range(2):
-        for each in pair.both:
+        for each in pair.hosts:
             each.run("drbdadm", "down", "r0")
     expect(exit_of(pair.alpha, "test", "-e", "/dev/drbd0") != 0, "/dev/drbd0 is still there")
 
@@ -557,11 +542,5 @@ SCENARIOS = [
 ]
 
 
-def administer():
-    with Cluster("administration", sys.argv[1]) as cluster:
-        wanted = [each for each in SCENARIOS if len(sys.argv) < 3 or sys.argv[2] in each.__name__]
-        return 1 if run_scenarios(wanted, TwoNodes(cluster)) else 0
-
-
 if __name__ == "__main__":
-    main(administer)
+    main(lambda: run_pair("administration", SCENARIOS, TwoNodes))

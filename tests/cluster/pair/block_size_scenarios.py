@@ -5,14 +5,11 @@ moves.
 """
 
 import os
-import sys
 
 from harness.checks import expect, until
 from harness.commands import run
-from harness.nodes import Cluster
-from harness.pair import log_of
-from harness.resources import resource_text
-from harness.runner import main, run_scenarios
+from harness.pair import Pair, log_of, run_pair
+from harness.runner import main
 
 MIB = 1 << 20
 # Notes each line that is on both disks, until it is told to stop or one can't be written.
@@ -29,14 +26,16 @@ rm -f /tmp/stop /tmp/failed
 """
 
 
-class BlockPair:
+class BlockPair(Pair):
     def __init__(self, cluster):
-        self.alpha, self.beta = self.nodes = [cluster.node("alpha"), cluster.node("beta")]
+        super().__init__(cluster)
+        self.configure()
+        for node in self.nodes:
+            node.run("mkdir", "-p", "/mnt/r0")
+
+    def add_disks(self):
         for node in self.nodes:
             node.add_disk("sdb1", 64 * MIB)
-            node.start()
-            node.write("/etc/drbd.conf", resource_text("r0", self.nodes))
-            node.run("mkdir", "-p", "/mnt/r0")
 
     def fresh(self, *blocks):
         for node in self.nodes: # first both: a new disk would meet the other's old one
@@ -56,10 +55,6 @@ class BlockPair:
         run("losetup", "--sector-size", block, loop)
         node.run("drbdadm", "--", "--force", "create-md", "r0")
         node.run("drbdadm", "up", "r0")
-
-    def in_sync(self):
-        for node in self.nodes:
-            node.wait_for("Connected", "UpToDate/UpToDate")
 
     @staticmethod
     def block_of(node):
@@ -144,12 +139,5 @@ SCENARIOS = [a_new_disk_with_larger_blocks_takes_part_and_takes_over,
              direct_writes_from_any_memory_succeed_on_larger_blocks]
 
 
-def scenarios():
-    with Cluster("blocks", sys.argv[1]) as cluster:
-        wanted = [each for each in SCENARIOS
-                  if len(sys.argv) < 3 or sys.argv[2] in each.__name__]
-        return 1 if run_scenarios(wanted, BlockPair(cluster)) else 0
-
-
 if __name__ == "__main__":
-    main(scenarios)
+    main(lambda: run_pair("blocks", SCENARIOS, BlockPair))

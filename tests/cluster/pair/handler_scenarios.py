@@ -5,12 +5,10 @@ data disk and its metadata disk can be made to fail.
 """
 
 import subprocess
-import sys
 
 from harness.checks import SLOWNESS, ended, expect, until
-from harness.nodes import Cluster
-from harness.pair import DISK, Pair
-from harness.runner import main, run_scenarios
+from harness.pair import Pair, run_pair
+from harness.runner import main
 
 LOG = "/tmp/engine.log"
 # Records how it was called; what it then does the test decides while it runs.
@@ -32,14 +30,10 @@ HANDLERS = " ".join(f'{name} "/tmp/handler {name}";' for name in NAMES)
 class FailingPair(Pair):
     """alpha: sdb1 and sdc1 (metadata) on demand. Both log to a file, handlers have 4 seconds."""
 
-    def __init__(self, cluster):
-        self.alpha, self.beta = cluster.node("alpha"), cluster.node("beta")
-        self.faults = self.alpha.add_faulty_disk("sdb1", DISK)
+    def add_disks(self):
+        super().add_disks()
         self.meta_faults = self.alpha.add_faulty_disk("sdc1", 8 << 20)
-        self.beta.add_disk("sdb1", DISK)
         self.beta.add_disk("sdc1", 8 << 20)
-        for node in (self.alpha, self.beta):
-            node.start()
 
     def fresh(self, primary=None, **options):
         options.setdefault("handlers", HANDLERS)
@@ -78,7 +72,7 @@ class FailingPair(Pair):
     def answers(node, handler, code):
         node.shell(f"echo {code} > /tmp/code.{handler}")
 
-    def writer(self, seek=512):
+    def block_writer(self, seek=512):
         """A process that writes one block through alpha's device."""
         return subprocess.Popen(self.alpha.command(
             "dd", "if=/dev/zero", "of=/dev/drbd0", "bs=4k", "count=1", f"seek={seek}",
@@ -150,7 +144,7 @@ def commands_do_not_wait_for_a_fence_peer_that_waits(pair):
     pair.answers(pair.alpha, "fence-peer", 7)
     pair.beta.link(False)
     pair.called(pair.alpha, "fence-peer")
-    writer = pair.writer()
+    writer = pair.block_writer()
     try:
         status = pair.alpha.run("drbdsetup", "status", "r0", "--verbose", seconds=10)
         expect("suspended:fencing" in status, f"I/O is not frozen:\n{status}")
@@ -266,7 +260,7 @@ def our_own_failed_disk_is_asked_about_if_the_handler_knows_reasons(pair):
     pair.alpha.run("touch", "/tmp/waits.fence-peer")
     pair.answers(pair.alpha, "fence-peer", 4)
     pair.fail("write")
-    writer = pair.writer()
+    writer = pair.block_writer()
     within({"DRBD_FENCE_REASON": "own-disk"}, pair.called(pair.alpha, "fence-peer"))
     expect(writer.poll() is None and pair.frozen(), "I/O is not frozen")
     pair.alpha.run("touch", "/tmp/goes.fence-peer")
@@ -423,9 +417,7 @@ SCENARIOS = [
 
 def program():
     options = [f"LOCKSTEP_ENGINE_OPTIONS=--helper-limit=4 --recovery=no --log={LOG}"]
-    with Cluster("handlers", sys.argv[1], environment=options) as cluster:
-        wanted = [each for each in SCENARIOS if len(sys.argv) < 3 or sys.argv[2] in each.__name__]
-        return 1 if run_scenarios(wanted, FailingPair(cluster)) else 0
+    return run_pair("handlers", SCENARIOS, FailingPair, options)
 
 
 if __name__ == "__main__":

@@ -39,13 +39,6 @@ def kill(pair: Pair) -> None:
     until(lambda: pair.alpha.state()[1].startswith("Primary"), "the next engine answers")
 
 
-def both_disks_are_equal(pair: Pair) -> None:
-    pair.in_sync()
-    sums = {node.shell("dd if=/dev/sdb1 bs=1M count=63 iflag=direct status=none | cksum")
-            for node in (pair.alpha, pair.beta)}
-    expect(len(sums) == 1, "the disks differ")
-
-
 def kills_at_random_instants_are_pauses(pair: Pair) -> None:
     """Also during the resync after the one before, and before the next engine is ready."""
     seed = int(os.environ.get("LOCKSTEP_SEED") or random.randrange(1 << 32))
@@ -58,7 +51,7 @@ def kills_at_random_instants_are_pauses(pair: Pair) -> None:
                 time.sleep(dice.uniform(0, 0.3))
                 pair.alpha.shell(f"{KILL_ENGINE}sleep {dice.expovariate(20):.3f}{KILL_ENGINE}")
                 load.goes_on()
-        both_disks_are_equal(pair)
+        pair.all_equal()
 
 
 def frozen_writes_stay_frozen_and_a_peer_that_is_there_is_not_fenced(pair: Pair) -> None:
@@ -78,7 +71,7 @@ def frozen_writes_stay_frozen_and_a_peer_that_is_there_is_not_fenced(pair: Pair)
         ended(frozen, 0, "suspended:fencing", "written:0")
         load.goes_on()
         pair.beta.run("drbdadm", "connect", "r0")
-    both_disks_are_equal(pair)
+    pair.all_equal()
 
 
 def a_new_program_takes_over_with_all_options_and_events_tell_of_no_end(pair: Pair) -> None:
@@ -94,7 +87,7 @@ def a_new_program_takes_over_with_all_options_and_events_tell_of_no_end(pair: Pa
                 for _ in range(IN_A_ROW + 1):  # these are no deaths
                     alpha.run("drbdsetup", "restart-engine", "r0")
                 load.goes_on()
-            both_disks_are_equal(pair)
+            pair.all_equal()
         finally:
             alpha.run("pkill", "-x", "drbdsetup")
         told = events.stdout.read()

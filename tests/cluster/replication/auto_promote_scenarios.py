@@ -14,7 +14,7 @@ from harness.checks import ended, expect, same, until
 from harness.daemons import LOG
 from harness.inline_programs import Opener
 from harness.nodes import Cluster
-from harness.resources import NAMES, QUORUM, Mesh, PairOrMesh, status
+from harness.resources import NAMES, QUORUM, Resource, status
 from harness.runner import main, run_scenarios
 
 from device_file import number, write
@@ -36,9 +36,9 @@ fsfreeze -u /srv
 """
 
 
-class AutoMesh(PairOrMesh):
+class AutoPromoted(Resource):
     def text(self, options="auto-promote yes;", net="", more=""):
-        return Mesh.text(self, options + (QUORUM if self.count > 2 else ""), net, more)
+        return super().text(options + (QUORUM if self.count > 2 else ""), net, more)
 
 
 def role(node):
@@ -61,13 +61,8 @@ def held(node, script):
 
 
 def the_option_is_switched_online(it):
-    it.take_down(hosts=it.count, clients=[it.gamma], options="")
-    for node in it.disks():
-        node.run("drbdadm", "--force", "create-md", "r0")
-    it.each("drbdadm", "up", "r0")
-    it.each("drbdadm", "wait-connect", "r0")
-    it.alpha.run("drbdadm", "primary", "--force", "r0")
-    it.in_sync()
+    it.take_down(clients=[it.gamma], options="")
+    it.create()
     it.alpha.run("drbdadm", "secondary", "r0")
     for options, code in (("auto-promote yes;", 0), ("auto-promote no;", 1), ("auto-promote yes; auto-promote-timeout 5;", 0)):
         it.adjust(options=options)
@@ -266,8 +261,7 @@ def program():
             node = cluster.node(name)
             node.add_disk("sdb1", 320 << 20)  # XFS needs 300 MiB
             node.start()
-        it = AutoMesh(cluster)
-        it.count = int(sys.argv[2])
+        it = AutoPromoted(cluster, int(sys.argv[2]))
         failed = run_scenarios([
             the_option_is_switched_online, mount_promotes_and_umount_demotes, of_the_nodes_that_mount_at_once_at_most_one_succeeds,
             mount_waits_for_a_scanner_on_the_old_primary_but_not_for_a_writer,

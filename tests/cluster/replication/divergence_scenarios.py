@@ -4,21 +4,18 @@
 """
 
 import calendar
-import os
 import re
 import sys
 import time
 
 from harness.checks import ended, expect, same, until
-from harness.commands import run
-from harness.disks import create_loop_devices
+from harness.disks import create_loop_devices, set_disks
 from harness.nodes import Cluster
 from harness.pages import blocks
-from harness.pair import Pair
-from harness.resources import Mesh
+from harness.resources import Resource, disk_checksum
 from harness.runner import main, run_scenarios
 
-from topologies import configure_pair, content, fresh_mesh, fresh_pair, pair_is_in_sync
+from topologies import configure_pair, fresh_mesh, fresh_pair, pair_is_in_sync
 
 UNDO = "/var/lib/drbd/undo-r0-0"
 
@@ -60,22 +57,22 @@ def describe_and_repair(mesh, winners, loser, in_sync):
     ended(loser.try_run("lockstep", "divergence", "r0"), 0, "no split brain")
     ended(loser.try_run("lockstep", "divergence", "r0", "--mount", "/mnt"), 1, UNDO, "after the repair")
     began = int(time.time())
-    split(winners, loser, lambda: (Pair.write(mesh.alpha, 2, 9), Pair.write(loser, 3, 10)))
+    split(winners, loser, lambda: (Resource.write(mesh.alpha, 2, 9), Resource.write(loser, 3, 10)))
     for node in mesh.alpha, loser:
         done = node.try_run("lockstep", "divergence", "r0")
         ended(done, 2, f"alpha has changed 2048 KiB without {loser.name} since 2",
               f"{loser.name} has changed 3072 KiB without alpha since 2")
         for text in re.findall(r"since (\S+ \S+)", node.shell("TZ=UTC lockstep divergence r0; true")):
             expect(began - 1 <= calendar.timegm(time.strptime(text, "%Y-%m-%d %H:%M:%S")) <= time.time(), done.stdout)
-    discarded = content(loser)
+    discarded = disk_checksum(loser)
     writer = mesh.writer(mesh.alpha)
     repair_as_printed(mesh)
     in_sync()
-    Pair.write(mesh.alpha, 4, 30)
+    Resource.write(mesh.alpha, 4, 30)
     mesh.alpha.run("blkdiscard", "--zeroout", "--offset", "9M", "--length", "8M", "/dev/drbd0")
     same(image_sum(loser), discarded)
     writer.end()
-    same(content(loser), content(mesh.alpha))
+    same(disk_checksum(loser), disk_checksum(mesh.alpha))
     ended(loser.try_run("lockstep", "divergence", "r0"), 0, UNDO, "--volume 0 --mount")
     same(loser.run("stat", "-c%a", UNDO).strip(), "600")
 
@@ -112,20 +109,20 @@ def the_manual_recovers_a_file_that_is_only_in_the_discarded_journal(mesh):
     ended(beta.try_run("touch", "/mnt/new"), 1, "Read-only")
     beta.shell(finish)
     until(lambda: beta.try_run("pgrep", "-r", "S,R,D", "lockstep-diver").returncode == 1, "the image server ends")
-    Pair.write(alpha)
+    Resource.write(alpha)
     logs(beta, "the file was removed")
-    same(content(beta), content(alpha))
+    same(disk_checksum(beta), disk_checksum(alpha))
 
 
 def repaired_pair(mesh, options, winner_mib, loser_mib):
     """Returns the checksum of what only beta wrote."""
     use_options(mesh, options)
     alpha, beta = fresh_pair(mesh)
-    split([alpha], beta, lambda: (Pair.write(alpha, winner_mib), Pair.write(beta, loser_mib, 40)))
+    split([alpha], beta, lambda: (Resource.write(alpha, winner_mib), Resource.write(beta, loser_mib, 40)))
     written = beta.shell(f"dd if=/dev/sdb1 bs=1M count={loser_mib} skip=40 iflag=direct status=none | cksum")
     repair_as_printed(mesh)
     pair_is_in_sync(mesh)
-    same(content(beta), content(alpha))
+    same(disk_checksum(beta), disk_checksum(alpha))
     return written
 
 
@@ -153,9 +150,9 @@ def a_hung_undo_file_ends_the_view_but_not_replication(mesh):
     server = mesh.beta.shell(f"find /proc/*/fd -lname {UNDO} -perm -200 2>/dev/null | cut -d/ -f3").strip()
     mesh.beta.run("kill", "-STOP", server)
     try:
-        Pair.write(mesh.alpha, 1, 20)
+        Resource.write(mesh.alpha, 1, 20)
         logs(mesh.beta, "a write has waited 5 s")
-        same(content(mesh.beta), content(mesh.alpha))
+        same(disk_checksum(mesh.beta), disk_checksum(mesh.alpha))
         ended(mesh.beta.try_run("dd", "if=/tmp/image", "of=/dev/null", "bs=1M", "skip=20"), 1, "Input/output error")
         mesh.beta.shell("drbdadm detach r0 && drbdadm attach r0")
     finally:
@@ -164,10 +161,7 @@ def a_hung_undo_file_ends_the_view_but_not_replication(mesh):
 
 def a_discarded_xfs_is_mounted_beside_the_surviving_one(mesh):
     use_options(mesh)
-    for node in configure_pair(mesh):
-        image, loop = node.disks["sdb1"]
-        os.truncate(image, 320 << 20)  # XFS needs 300 MiB
-        run("losetup", "--set-capacity", loop)
+    set_disks(configure_pair(mesh), 320 << 20)  # XFS needs 300 MiB
     alpha, beta = fresh_pair(mesh)
     alpha.run("mkfs.xfs", "-qf", "/dev/drbd0")
     split([alpha], beta, lambda: [each.shell("mount /dev/drbd0 /mnt && hostname >/mnt/writer && umount /mnt")
@@ -192,7 +186,7 @@ def run_all():
             a_repair_succeeds_without_a_place_for_the_undo_file,
             a_hung_undo_file_ends_the_view_but_not_replication,
             a_discarded_xfs_is_mounted_beside_the_surviving_one,
-        ], Mesh.started(cluster))
+        ], Resource.started(cluster))
 
 
 if __name__ == "__main__":

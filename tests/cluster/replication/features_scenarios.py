@@ -11,12 +11,12 @@ import sys
 
 from harness.checks import ended, expect, same, until
 from harness.nodes import Cluster
-from harness.resources import DISK, NAMES, Mesh, PairOrMesh, status
+from harness.resources import DISK, NAMES, Resource, status
 from harness.runner import main, run_scenarios
 from harness.verified_load import KILL_ENGINE, VerifiedLoad
 
 
-class Hosts(PairOrMesh):
+class Hosts(Resource):
     """The metadata are on a second disk, so that the data disk can fail alone."""
 
     def text(self, disk="", **options):
@@ -24,11 +24,8 @@ class Hosts(PairOrMesh):
 
     def begin(self, **options):
         self.alpha.try_run("drbdsetup", "secondary", "0", "--force")  # ends the writer of a failed scenario
-        self.take_down(hosts=self.count, **options)
-        self.each("sh", "-c", "drbdadm --force create-md r0 && drbdadm up r0")
-        self.each("drbdadm", "wait-connect", "r0")
-        self.alpha.run("drbdadm", "primary", "--force", "r0")
-        self.in_sync()
+        self.take_down(**options)
+        self.create()
 
 
 def a_killed_or_replaced_engine_is_a_pause(hosts):
@@ -45,7 +42,7 @@ def a_killed_or_replaced_engine_is_a_pause(hosts):
 
 
 def a_replaced_engine_resyncs_only_the_activity_log(hosts):
-    hosts.take_down(hosts=hosts.count)
+    hosts.take_down()
     hosts.each("sh", "-c", "sed -i 's/sdb1/sdd1/; /resync-rate/d' /etc/drbd.conf && drbdadm --force create-md r0 && drbdadm up r0")
     hosts.each("drbdadm", "wait-connect", "r0")
     hosts.alpha.run("drbdadm", "new-current-uuid", "--clear-bitmap", "r0")
@@ -155,7 +152,7 @@ def retry_connect_works_or_is_named(hosts):
 
 def a_connection_fails_over_between_paths(hosts):
     def configure(*networks):
-        text = hosts.text(options="quorum majority;").split("connection-mesh")[0]
+        text = hosts.text(options="quorum majority;" if hosts.count > 2 else "").split("connection-mesh")[0]
         for pair in itertools.combinations(hosts.hosts, 2):
             paths = ("".join(f"host {each.name} address {getattr(each, network)}:{port}; " for each in pair)
                      for network, port in networks)
@@ -168,7 +165,7 @@ def a_connection_fails_over_between_paths(hosts):
         return {path["this_host"]["address"] for each in status(hosts.beta)["connections"] for path in each["paths"]
                 if path["established"]}
 
-    hosts.take_down(hosts=hosts.count)
+    hosts.take_down()
     first = [("replication_address", 7789), ("replication_address", 7790)]
     configure(*first)
     hosts.each("sh", "-c", "dd if=/dev/zero of=/dev/sdc1 bs=1M count=8 conv=fsync && drbdadm create-md r0 && drbdadm up r0")
@@ -182,7 +179,7 @@ def a_connection_fails_over_between_paths(hosts):
     for interface, other in (("eth1", hosts.beta.address), ("eth0", hosts.beta.replication_address)):
         hosts.beta.run("ip", "link", "set", interface, "down")
         until(lambda address=other: used() == {address}, "the other path is established")
-        Mesh.in_sync(hosts)
+        hosts.peers_in_sync()
         writer.wait_for_more(20)
         hosts.beta.run("ip", "link", "set", interface, "up")
     writer.end()
@@ -193,8 +190,8 @@ def program():
     with Cluster(f"features{sys.argv[2]}", sys.argv[1], networks=2,
                  environment=["LOCKSTEP_ENGINE_OPTIONS=--recovery=yes"]) as cluster:
         alpha, beta, gamma = map(cluster.node, NAMES)
-        hosts = Hosts(cluster)
-        hosts.count, hosts.faults = int(sys.argv[2]), beta.add_faulty_disk("sdb1", DISK // 2)
+        hosts = Hosts(cluster, int(sys.argv[2]))
+        hosts.faults = beta.add_faulty_disk("sdb1", DISK // 2)
         for node in (alpha, gamma):
             node.add_disk("sdb1", DISK // 2)
         for node in cluster.nodes:

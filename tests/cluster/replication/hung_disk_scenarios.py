@@ -8,7 +8,7 @@ import sys
 from harness.checks import SLOWNESS, ended, same, until
 from harness.matrix.faults import disk_hung
 from harness.nodes import Cluster
-from harness.resources import DISK, NAMES, PairOrMesh, status
+from harness.resources import DISK, NAMES, Resource, status
 from harness.runner import main, run_scenarios
 
 SHORT_TIMEOUT = f"timeout {round(9 * SLOWNESS)}; ko-count 3;"
@@ -16,12 +16,8 @@ SHORT_TIMEOUT = f"timeout {round(9 * SLOWNESS)}; ko-count 3;"
 
 def fresh(it, disk_options="", net=""):
     it.disk_options = disk_options
-    it.take_down(hosts=it.count, net=net)
-    it.each("drbdadm", "--force", "create-md", "r0")
-    it.each("drbdadm", "up", "r0")
-    it.each("drbdadm", "wait-connect", "r0")
-    it.alpha.run("drbdadm", "primary", "--force", "r0")
-    it.in_sync()
+    it.take_down(net=net)
+    it.create()
 
 
 def write(node, word):
@@ -72,8 +68,7 @@ def program():
             node = cluster.node(name)
             node.faulty = {"sdb1": node.add_faulty_disk("sdb1", DISK)}
             node.start()
-        it = PairOrMesh(cluster)
-        it.count = int(sys.argv[2])
+        it = Resource(cluster, int(sys.argv[2]))
         scenarios = [a_primary_gives_up_its_role_after_disk_timeout,
                      the_role_moves_after_the_primary_has_dropped_a_hung_secondary if it.count > 2
                      else a_hung_secondary_stalls_the_primary_of_a_pair_only_once]

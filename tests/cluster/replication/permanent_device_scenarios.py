@@ -11,13 +11,13 @@ import sys
 from harness.checks import ended, expect, same, until
 from harness.daemons import LOG
 from harness.nodes import Cluster
-from harness.resources import QUORUM, Mesh, status
+from harness.resources import QUORUM, Resource, status
 from harness.runner import main, run_scenarios
 
 from device_file import number, write
 
 
-class ManualMesh(Mesh):
+class ManualMesh(Resource):
     def text(self, options=QUORUM, net="", more=""):
         return super().text(options + " auto-promote no;", net, more)
 

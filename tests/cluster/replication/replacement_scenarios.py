@@ -12,11 +12,10 @@ from harness.checks import SLOWNESS, ended, expect, same, until
 from harness.disks import set_disks
 from harness.nodes import Cluster
 from harness.pages import blocks
-from harness.pair import Pair
-from harness.resources import Mesh, peer_devices, status
+from harness.resources import Resource, disk_checksum, peer_devices, status
 from harness.runner import main, run_scenarios
 
-from topologies import configure_pair, content, fresh_mesh, fresh_pair, pair_is_in_sync
+from topologies import configure_pair, fresh_mesh, fresh_pair, pair_is_in_sync
 
 ORIGINAL_DRBDMETA = shutil.which("drbdmeta", path="/sbin:/usr/sbin")
 VERIFY = "verify-alg crc32c;"
@@ -34,13 +33,13 @@ def an_empty_disk_with_the_common_first_uuid_becomes_the_target(mesh):
         pair_is_in_sync(mesh)
         for stop, start in ("down", "up"), ("detach", "attach"):
             alpha.run("drbdadm", "primary", "r0")
-            Pair.write(alpha)
-            written = Pair.checksum(alpha)
+            Resource.write(alpha)
+            written = Resource.checksum(alpha)
             alpha.run("drbdadm", "secondary", "r0")
             beta.shell(f"drbdadm {stop} r0 && {provision} && drbdadm {start} r0")
             pair_is_in_sync(mesh)
             beta.run("drbdadm", "primary", "r0")
-            same(Pair.checksum(beta), written)
+            same(Resource.checksum(beta), written)
             beta.run("drbdadm", "secondary", "r0")
 
 
@@ -58,22 +57,22 @@ def dump_and_restore(node, version):
 def the_newer_disk_of_a_pair_stays_the_source_after_dump_and_restore(mesh):
     alpha, beta = fresh_pair(mesh)
     beta.run("drbdadm", "down", "r0")
-    Pair.write(alpha)
-    written = Pair.checksum(alpha)
+    Resource.write(alpha)
+    written = Resource.checksum(alpha)
     alpha.run("drbdadm", "down", "r0")
     dump_and_restore(alpha, "v08")
     for node in alpha, beta:
         node.run("drbdadm", "up", "r0")
     pair_is_in_sync(mesh)
     beta.run("drbdadm", "primary", "r0")
-    same(Pair.checksum(beta), written)
+    same(Resource.checksum(beta), written)
 
 
 def a_lagging_disk_of_a_mesh_stays_the_target_after_dump_and_restore(mesh):
     fresh_mesh(mesh, net="protocol A;")
     mesh.gamma.link(False)
     mesh.alpha.shell("dd if=/dev/urandom of=/dev/drbd0 bs=4k count=1 oflag=direct conv=fsync")
-    written = Pair.checksum(mesh.alpha)
+    written = Resource.checksum(mesh.alpha)
     for node in mesh.nodes:
         node.power_off()
     for node in mesh.nodes:
@@ -86,7 +85,7 @@ def a_lagging_disk_of_a_mesh_stays_the_target_after_dump_and_restore(mesh):
     mesh.each("drbdadm", "up", "r0")
     mesh.all_equal()
     mesh.gamma.run("drbdadm", "primary", "r0")
-    same(Pair.checksum(mesh.gamma), written)
+    same(Resource.checksum(mesh.gamma), written)
 
 
 def corrupt(node, block=11000):
@@ -110,7 +109,7 @@ def a_pair_reports_what_verify_found_until_it_is_repaired(mesh):
     pair_is_in_sync(mesh)
     beta.run("drbdadm", "invalidate", "--reset-bitmap=no", "r0")
     monitor_says(alpha, 0)
-    same(content(beta), content(alpha))
+    same(disk_checksum(beta), disk_checksum(alpha))
 
 
 def a_mesh_reports_what_verify_found_across_restarts_until_it_is_repaired(mesh):
@@ -158,10 +157,10 @@ def restore_without_invalidate(alpha, restored):
     alpha.run("drbdadm", "suspend-io", "r0")
     restored.shell("dd if=/dev/sdb1 of=/tmp/snapshot bs=1M iflag=direct")
     alpha.run("drbdadm", "resume-io", "r0")
-    Pair.write(alpha, 20)
-    written = content(alpha)
+    Resource.write(alpha, 20)
+    written = disk_checksum(alpha)
     restored.shell("drbdadm down r0 && dd if=/tmp/snapshot of=/dev/sdb1 bs=1M oflag=direct && drbdadm up r0")
-    until(lambda: content(restored) == written, "the restored disk has the later writes")
+    until(lambda: disk_checksum(restored) == written, "the restored disk has the later writes")
 
 
 def a_restored_snapshot_gets_a_full_resync(mesh):
@@ -248,7 +247,7 @@ def both_nodes_of_a_pair_notice_a_split_brain(mesh):
         node.run("drbdadm", "disconnect", "r0")
     for node in nodes:
         node.run("drbdadm", "primary", "r0")
-        Pair.write(node)
+        Resource.write(node)
         node.run("drbdadm", "secondary", "r0")
     for _ in range(10):
         for node in nodes:
@@ -274,19 +273,19 @@ def follow_the_manual(mesh, nodes, in_sync):
         return node.shell("dd if=/dev/sdb1 bs=1M count=1 iflag=direct status=none | sha256sum").split()[0]
 
     restore = "dd if=/tmp/snapshot of=/dev/sdb1 bs=1M oflag=direct"
-    Pair.write(mesh.alpha)
-    old = Pair.checksum(mesh.alpha)
+    Resource.write(mesh.alpha)
+    old = Resource.checksum(mesh.alpha)
     types("Replace a disk", lambda: mesh.beta.run("blkdiscard", "--force", "--zeroout", "/dev/sdb1"))
     same(first_mib(mesh.beta), old)
     types("Take a snapshot", lambda: [each.shell("dd if=/dev/sdb1 of=/tmp/snapshot bs=1M iflag=direct") for each in nodes])
-    Pair.write(mesh.alpha)
-    new = Pair.checksum(mesh.alpha)
+    Resource.write(mesh.alpha)
+    new = Resource.checksum(mesh.alpha)
     types("Restore a snapshot on one node", lambda: mesh.beta.shell(restore))
     same({first_mib(each) for each in nodes}, {new})
     types("Roll the whole resource back", lambda: mesh.alpha.shell(restore))
     same({first_mib(each) for each in nodes}, {old})
     types("Verify and repair", lambda: corrupt(mesh.beta) or mesh.alpha.try_run("lockstep", "scrub", "r0"))
-    until(lambda: len({content(each) for each in nodes}) == 1, "the repair")
+    until(lambda: len({disk_checksum(each) for each in nodes}) == 1, "the repair")
     before = int(mesh.alpha.run("blockdev", "--getsize64", "/dev/drbd0"))
     disk_size = int(mesh.alpha.run("blockdev", "--getsize64", "/dev/sdb1"))
     set_disks(nodes, disk_size + (16 << 20))
@@ -320,7 +319,7 @@ def run_all():
             both_nodes_of_a_pair_notice_a_split_brain,
             the_disk_procedures_of_the_manual_work_on_a_pair,
             the_disk_procedures_of_the_manual_work_on_a_mesh,
-        ], Mesh.started(cluster))
+        ], Resource.started(cluster))
 
 
 if __name__ == "__main__":

@@ -11,25 +11,20 @@ from harness.checks import SLOWNESS, ended, expect, until
 from harness.commands import run
 from harness.disks import set_disks
 from harness.nodes import Cluster
-from harness.resources import Mesh, resource_text
-from harness.runner import after, main, run_scenarios
+from harness.pair import Pair, run_pair
+from harness.resources import Resource, resource_text
+from harness.runner import after, main
 
 MIB = 1 << 20
 OLD, NEW = 32 * MIB, 64 * MIB
 KNOWN = "/var/lib/drbd/drbd-minor-0.lkbd"
 
 
-class GrowingPair:
-    def __init__(self, cluster):
-        self.nodes = [cluster.node("alpha"), cluster.node("beta")]
-        self.faults = self.nodes[1].add_faulty_disk("sdc1", MIB)
+class GrowingPair(Pair):
+    def add_disks(self):
+        self.faults = self.beta.add_faulty_disk("sdc1", MIB)
         for node in self.nodes:
             node.add_disk("sdb1", OLD)
-            node.start()
-
-    @property
-    def alpha(self):
-        return self.nodes[0]
 
     def set_disks(self, size):
         set_disks(self.nodes, size)
@@ -47,10 +42,6 @@ class GrowingPair:
         self.alpha.run("drbdadm", "--", "--clear-bitmap", "new-current-uuid", "r0")
         self.in_sync()
         self.alpha.run("drbdadm", "primary", "r0")
-
-    def in_sync(self):
-        for node in self.nodes:
-            node.wait_for("Connected", "UpToDate/UpToDate")
 
     def size(self):
         return int(self.alpha.run("blockdev", "--getsize64", "/dev/drbd0"))
@@ -118,7 +109,7 @@ def each_node_finds_its_metadata_after_a_second_growth(pair):
 
 def each_node_of_a_mesh_finds_its_metadata_after_a_second_growth(_):
     with Cluster("resize3", sys.argv[1]) as cluster:
-        mesh = Mesh.started(cluster)
+        mesh = Resource.started(cluster)
         mesh.fresh()
         grows_online_and_then_offline(mesh.nodes, mesh.in_sync)
 
@@ -208,12 +199,5 @@ SCENARIOS = [a_device_grows_under_a_mounted_filesystem,
              a_peer_that_does_not_answer_is_named_and_the_device_grows_later]
 
 
-def scenarios():
-    with Cluster("resize", sys.argv[1]) as cluster:
-        wanted = [each for each in SCENARIOS
-                  if len(sys.argv) < 3 or sys.argv[2] in each.__name__]
-        return 1 if run_scenarios(wanted, GrowingPair(cluster)) else 0
-
-
 if __name__ == "__main__":
-    main(scenarios)
+    main(lambda: run_pair("resize", SCENARIOS, GrowingPair))

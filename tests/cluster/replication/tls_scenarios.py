@@ -11,7 +11,7 @@ import time
 from harness.checks import ended, expect, same, until
 from harness.file_copies import copy_files
 from harness.nodes import Cluster
-from harness.resources import PairOrMesh, status
+from harness.resources import Resource, status
 from harness.runner import main, run_scenarios
 
 TLS = "tls yes; "
@@ -40,20 +40,18 @@ for copy in [ctypes.CDLL(None).syscall(PIDFD_GETFD, os.pidfd_open(int(pid)), int
 """
 
 
-class Hosts(PairOrMesh):
+class Hosts(Resource):
     def certify(self, node, name=None, options="", clock=""):
         self.alpha.shell(f"{clock} lockstep certificates {options} {name or node.name}")
         copy_files(self.alpha, f"/etc/lockstep-ca/{name or node.name}", node, "/etc/tlshd.d")
 
     def begin(self, net=TLS, clients=()):
         self.alpha.try_run("drbdsetup", "secondary", "0", "--force")  # ends the writer of a failed scenario
-        self.take_down(hosts=self.count, clients=clients, net=net)
+        self.take_down(clients=clients, net=net)
         for node in self.hosts:
             self.certify(node)
             node.shell("rm -f /etc/tlshd.conf /run/lockstep/r0.log; drbdadm --force create-md r0 && drbdadm up r0")
-        self.each("drbdadm", "wait-connect", "r0")
-        self.alpha.run("drbdadm", "primary", "--force", "r0")
-        self.in_sync()
+        self.first_sync()
 
     def leaks(self):
         return {"True": True, "False": False}[self.alpha.run("python3", "-c", CAPTURE)]
@@ -233,7 +231,7 @@ def a_changed_secret_is_compared_at_adjust(hosts):
     for node in hosts.hosts:
         until(lambda its=node: its.try_run(CHECK).returncode == 0, "the warning has ended")
         expect("-word" not in node.run("cat", "/run/lockstep/r0.log"), "the log holds the secret")
-    hosts.take_down(hosts=hosts.count, net='shared-secret "unused"; ')
+    hosts.take_down(net='shared-secret "unused"; ')
     ended(hosts.alpha.try_run("drbdadm", "up", "r0"), 0, "no effect without cram-hmac-alg")
 
 
@@ -273,8 +271,7 @@ SCENARIOS = [the_link_carries_all_data_and_no_plaintext, tls_is_switched_on_and_
 
 def program():
     with Cluster(f"tls{sys.argv[2]}", sys.argv[1]) as cluster:
-        hosts = Hosts.started(cluster)
-        hosts.count = int(sys.argv[2])
+        hosts = Hosts.started(cluster, hosts=int(sys.argv[2]))
         more = [a_tiebreaker_gives_quorum_through_tls] if hosts.count > 2 else []
         return 1 if run_scenarios([*SCENARIOS, one_corrupt_record_costs_no_connect_interval, a_replaced_engine_keeps_tls,
                                    *more], hosts) else 0

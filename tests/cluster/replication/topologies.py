@@ -12,10 +12,6 @@ def configure_pair(mesh, net=""):
     return mesh.nodes[:2]
 
 
-def content(node):
-    return node.shell("set -o pipefail; dd if=/dev/sdb1 bs=1M count=63 iflag=direct status=none | cksum")
-
-
 def pair_is_in_sync(mesh):
     for node in mesh.nodes[:2]:
         node.wait_for("Connected", "UpToDate/UpToDate")

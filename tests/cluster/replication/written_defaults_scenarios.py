@@ -7,24 +7,21 @@ import sys
 
 from harness.checks import expect, same
 from harness.nodes import Cluster
-from harness.resources import DISK, NAMES, PairOrMesh
+from harness.resources import DISK, NAMES, Resource
 from harness.runner import main, run_scenarios
 
 DEFAULTS = {"al-extents": "1237", "c-min-rate": "250", "c-max-rate": "100M", "disk-timeout": "0",
             "rs-discard-granularity": "0"}
 
 
-class Hosts(PairOrMesh):
+class Hosts(Resource):
     def text(self, written=(), **options):
         lines = "".join(f"{name} {DEFAULTS[name]}; " for name in written)
         return super().text(**options).replace("c-min-rate 0;", "").replace("disk {", f"disk {{ {lines}")
 
     def begin(self, written=()):
-        self.take_down(hosts=self.count, written=written)
-        self.each("sh", "-c", "drbdadm --force create-md r0 && drbdadm up r0")
-        self.each("drbdadm", "wait-connect", "r0")
-        self.alpha.run("drbdadm", "primary", "--force", "r0")
-        self.in_sync()
+        self.take_down(written=written)
+        self.create()
 
 
 def shows_only(node, written):
@@ -58,8 +55,7 @@ def program():
         for node in map(cluster.node, NAMES):
             node.add_disk("sdb1", DISK // 4)
             node.start()
-        hosts = Hosts(cluster)
-        hosts.count = int(sys.argv[2])
+        hosts = Hosts(cluster, int(sys.argv[2]))
         return 1 if run_scenarios([up_and_a_new_engine_keep_them, adjust_follows_each_in_both_directions], hosts) else 0
 
 
