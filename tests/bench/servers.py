@@ -8,6 +8,10 @@ import subprocess
 import sys
 import time
 
+from harness.checks import until_with
+
+wait_until = until_with(seconds=60, interval=0.02)
+
 
 def run(*command, **options):
     done = subprocess.run([str(each) for each in command], stdout=subprocess.PIPE,
@@ -15,14 +19,6 @@ def run(*command, **options):
     if done.returncode != 0:
         sys.exit(f"{' '.join(map(str, command))}: exit {done.returncode}\n{done.stdout}")
     return done.stdout
-
-
-def wait_until(condition, what, seconds=60):
-    deadline = time.monotonic() + seconds
-    while not condition():
-        if time.monotonic() > deadline:
-            sys.exit(f"not within {seconds} s: {what}")
-        time.sleep(0.02)
 
 
 def fill(path, size):

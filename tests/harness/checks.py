@@ -12,9 +12,12 @@ class Failed(Exception):
     """A command of a test went wrong."""
 
 
-def until(condition, what, seconds=20.0):
-    """Waits for something that nobody announces. Most of the time goes to those who make it happen: what
-    takes long to look at is looked at less often, and so is what takes long to come."""
+def until(condition, what, seconds=20.0, interval=None):
+    """Polls the condition and returns its first true value. The limit `seconds` is multiplied by SLOWNESS.
+
+    `what` describes the condition in the failure; it is a text, or a function that returns one. Without a fixed
+    `interval`, the pauses grow with the cost of the condition and with the time waited. That leaves the processors
+    to the programs under test."""
     first = time.monotonic()
     deadline = first + seconds * SLOWNESS
     while True:
@@ -24,8 +27,13 @@ def until(condition, what, seconds=20.0):
             return seen
         now = time.monotonic()
         if now > deadline:
-            raise Failed(f"not within {seconds} s: {what}")
-        time.sleep(min(max(0.02, 4 * (now - began), min((now - first) / 10, 0.25)), 1.0))
+            raise Failed(f"not within {seconds} s: {what() if callable(what) else what}")
+        time.sleep(interval or min(max(0.02, 4 * (now - began), min((now - first) / 10, 0.25)), 1.0))
+
+
+def until_with(seconds, interval):
+    """Returns `until` with another default limit and a fixed interval, for tests that measure or watch short states."""
+    return lambda condition, what, seconds=seconds: until(condition, what, seconds, interval)
 
 
 def expect(condition, text):

@@ -23,25 +23,14 @@ import struct
 import subprocess
 import sys
 import tempfile
-import time
 import unittest
+
+from harness.checks import until_with
 
 ENGINE, DRBDSETUP, DRBDMETA, DRBDADM = sys.argv[1:5]
 MIB = 1 << 20
 DISK = 16 * MIB
-# How many times longer everything takes here: see tests/run_tests.py.
-SLOWNESS = float(os.environ.get("LOCKSTEP_SLOWNESS") or 1)
-
-
-def until(condition, what, seconds=30.0):
-    end = time.monotonic() + seconds * SLOWNESS
-    while True:
-        seen = condition()
-        if seen:
-            return seen
-        if time.monotonic() > end:
-            raise AssertionError(f"not within {seconds} s: {what}")
-        time.sleep(0.02)
+until = until_with(seconds=30, interval=0.02)
 
 
 class Nbd:

@@ -5,7 +5,7 @@ scenario says what it expects, and what it forbids.
 import re
 import time
 
-from harness.checks import SLOWNESS, expect, until
+from harness.checks import expect, until
 from harness.device_history import History, clock
 
 
@@ -59,10 +59,7 @@ class Timeline:
         def missing():
             self.look()
             return [each for each in wanted if self._find(each, since) is None]
-        end = time.monotonic() + seconds * SLOWNESS
-        while left := missing():
-            expect(time.monotonic() < end, f"did not come within {seconds} s: {left}")
-            time.sleep(0.02)
+        until(lambda: not missing(), lambda: f"the events {missing()}", seconds, interval=0.02)
 
     def lasts(self, seconds):
         """Nothing forbidden comes for so long."""

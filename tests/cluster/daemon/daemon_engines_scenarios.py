@@ -15,7 +15,8 @@ from pathlib import Path
 
 PROBE = os.path.abspath(sys.argv.pop(5))
 
-from harness.engines import DRBDADM, DRBDSETUP, SLOWNESS, EngineTest, main
+from harness.checks import SLOWNESS
+from harness.engines import DRBDADM, DRBDSETUP, EngineTest, main
 
 CONFIG = """
 global {{ usage-count no; disable-ip-verification; }}

@@ -10,8 +10,9 @@ import subprocess
 import sys
 import time
 
-from scenario import (DRBD_MAJOR, LOOP_MAJOR, SLOWNESS, Server, check, device_numbers, equal,
-                      loop_attribute, our_loops, run, tool, until)
+from harness.checks import SLOWNESS, expect
+
+from scenario import DRBD_MAJOR, LOOP_MAJOR, Server, device_numbers, equal, loop_attribute, our_loops, run, tool, until
 
 
 def mount_point(name="mnt"):
@@ -32,18 +33,18 @@ def at_rest(server, minor=0):
 def a_secondary_has_a_node_that_nobody_can_open(make):
     server = make("--minor", "7")
     server.do("configure")
-    check(at_rest(server, 7), "the node is not 147, 7")
+    expect(at_rest(server, 7), "the node is not 147, 7")
     found = os.stat(server.node(7))
     equal(stat.S_IMODE(found.st_mode), 0o660, "mode")
     equal(found.st_gid, grp.getgrnam("disk").gr_gid, "group")
     for flags in (os.O_RDONLY, os.O_RDWR):
         try:
             os.close(os.open(server.node(7), flags))
-            check(False, "it could be opened")
+            expect(False, "it could be opened")
         except OSError:
             pass
     server.do("remove")
-    check(device_numbers(server.node(7)) is None, "the node is still there")
+    expect(device_numbers(server.node(7)) is None, "the node is still there")
 
 
 def links_by_res_and_by_disk_follow_the_device(make):
@@ -55,12 +56,12 @@ def links_by_res_and_by_disk_follow_the_device(make):
     server.do("disk /dev/vg/lv")
     until(lambda: os.path.lexists(f"{links}/by-disk/vg/lv"), "the link of the new disk")
     equal(os.path.realpath(f"{links}/by-disk/vg/lv"), server.node(), "its target")
-    check(not os.path.lexists(f"{links}/by-disk/sdb1"), "the link of the old disk is there")
+    expect(not os.path.lexists(f"{links}/by-disk/sdb1"), "the link of the old disk is there")
     server.do("publish")
-    check(os.path.exists(f"{links}/by-res/r0"), "no link while Primary")
+    expect(os.path.exists(f"{links}/by-res/r0"), "no link while Primary")
     server.do("withdraw")
     server.do("remove")
-    check(not os.path.exists(links), "links or their directories are left")
+    expect(not os.path.exists(links), "links or their directories are left")
 
 
 def the_link_by_res_names_the_volume_if_asked(make):
@@ -68,7 +69,7 @@ def the_link_by_res_names_the_volume_if_asked(make):
     server.do("configure")
     equal(os.path.realpath(f"{server.directory}/drbd/by-res/r0/0"), server.node(), "link")
     server.do("remove")
-    check(not os.path.exists(f"{server.directory}/drbd"), "directories are left")
+    expect(not os.path.exists(f"{server.directory}/drbd"), "directories are left")
 
 
 def a_file_in_the_place_of_the_node_is_refused_and_kept(make):
@@ -76,7 +77,7 @@ def a_file_in_the_place_of_the_node_is_refused_and_kept(make):
     with open(server.node(), "w") as file:
         file.write("precious")
     answer = server.ask("configure")
-    check("something else has that name" in answer, answer)
+    expect("something else has that name" in answer, answer)
     with open(server.node()) as file:
         equal(file.read(), "precious", "the file")
     os.unlink(server.node())
@@ -84,7 +85,7 @@ def a_file_in_the_place_of_the_node_is_refused_and_kept(make):
 
 def a_primary_has_a_loop_device_with_direct_io(make):
     server = make("--size", str(100 << 20)).up()
-    check(shows_a_loop_device(server), "the node is no loop device")
+    expect(shows_a_loop_device(server), "the node is no loop device")
     loops = our_loops()
     equal(len(loops), 1, "loop devices")
     equal(loop_attribute(loops[0], "dio"), "1", "loop/dio")
@@ -115,7 +116,7 @@ def a_file_system_on_it_keeps_its_files_over_role_changes(make):
     tool("e2fsck", "-fn", server.node())
     tool("mount", "-o", "ro", server.node(), point)
     with open(f"{point}/file", "rb") as file:
-        check(file.read() == data, "the file has changed")
+        expect(file.read() == data, "the file has changed")
     tool("umount", point)
 
 
@@ -127,23 +128,23 @@ def what_the_device_writes_an_nbd_client_reads(make):
         os.fsync(device.fileno())
     tool("nbdcopy", server.uri(), f"{Server.work}/copy")
     with open(f"{Server.work}/copy", "rb") as file:
-        check(file.read(len(data)) == data, "different data")
+        expect(file.read(len(data)) == data, "different data")
     os.unlink(f"{Server.work}/copy")
 
 
 def nothing_stale_is_read_after_a_role_change(make):
     server = make().up()
     with open(server.node(), "rb") as device:
-        check(device.read(4096) == bytes(4096), "a new volume is not empty")
+        expect(device.read(4096) == bytes(4096), "a new volume is not empty")
     before = loop_attribute(our_loops()[0], "backing_file")
     server.do("withdraw")
     server.do("publish")
-    check(loop_attribute(our_loops()[0], "backing_file") != before, "the same FUSE file")
+    expect(loop_attribute(our_loops()[0], "backing_file") != before, "the same FUSE file")
     tool("qemu-io", "-f", "raw", "-c", "write -P 9 0 4k", server.uri())
     server.do("withdraw")
     server.do("publish")
     with open(server.node(), "rb") as device:
-        check(device.read(4096) == b"\x09" * 4096, "stale data")
+        expect(device.read(4096) == b"\x09" * 4096, "stale data")
 
 
 def fio_verifies_direct_io_on_the_device(make):
@@ -161,7 +162,7 @@ def a_flush_reaches_the_engine(make):
         device.write(bytes(4096))
         os.fsync(device.fileno())
     after = int(server.ask("count").split()[1])
-    check(after > before, "no flush")
+    expect(after > before, "no flush")
 
 
 def discards_leave_zeros(make):
@@ -172,20 +173,20 @@ def discards_leave_zeros(make):
     seen = tool("qemu-io", "-f", "raw", "-c", "read -P 5 0 1M", "-c", "read -P 0 1M 8M", "-c",
                 "read -P 5 9M 7M", "-c", "read -P 0 16M 1M", "-c", "read -P 5 17M 1M",
                 server.uri())
-    check("failed" not in seen, seen)
+    expect("failed" not in seen, seen)
 
 
 def without_discards_zeros_are_written_by_the_kernel(make):
     server = make("--no-discard").up()
     tool("qemu-io", "-f", "raw", "-c", "write -P 5 0 4M", server.uri())
     offered = tool("lsblk", "-nDbo", "DISC-MAX", server.node()).strip()
-    check(offered == "0", f"discards of {offered} bytes are offered")
+    expect(offered == "0", f"discards of {offered} bytes are offered")
     refused = tool("blkdiscard", server.node(), fails=True)
-    check("not supported" in refused, refused)
+    expect("not supported" in refused, refused)
     tool("blkdiscard", "-z", "-o", "0", "-l", str(1 << 20), server.node())
     seen = tool("qemu-io", "-f", "raw", "-c", "read -P 0 0 1M", "-c", "read -P 5 1M 3M",
                 server.uri())
-    check("failed" not in seen, seen)
+    expect("failed" not in seen, seen)
 
 
 def an_error_of_the_engine_is_an_io_error_of_the_device(make):
@@ -193,7 +194,7 @@ def an_error_of_the_engine_is_an_io_error_of_the_device(make):
     server.do("fail 5")
     seen = tool("dd", f"if={server.node()}", "of=/dev/null", "bs=4k", "count=1", "iflag=direct",
                 fails=True)
-    check("Input/output error" in seen, seen)
+    expect("Input/output error" in seen, seen)
     server.do("fail 0")
     tool("dd", f"if={server.node()}", "of=/dev/null", "bs=4k", "count=1", "iflag=direct")
 
@@ -205,14 +206,14 @@ def a_mounted_device_refuses_demotion(make):
     tool("mount", server.node(), point)
     answer = server.ask("withdraw")
     equal(answer, f"in use: mounted on {point}", "withdraw")
-    check(shows_a_loop_device(server), "the node has changed")
+    expect(shows_a_loop_device(server), "the node has changed")
     equal(loop_attribute(our_loops()[0], "autoclear"), "0",
           "the mark to clear the device at the last close")
     with open(f"{point}/still", "w") as file:
         file.write("works")
     tool("umount", point)
     server.do("withdraw")
-    check(at_rest(server), "the node is not at rest")
+    expect(at_rest(server), "the node is not at rest")
     equal(our_loops(), [], "loop devices")
     until(lambda: server.ask("idle") == "yes", "nothing is left")
 
@@ -256,17 +257,17 @@ def an_opener_refuses_demotion_until_the_last_one_is_gone(make):
     first = subprocess.Popen(["sleep", "60"], stdin=open(server.node(), "rb"))
     second = subprocess.Popen(["sleep", "60"], stdin=open(server.node(), "rb"))
     answer = server.ask("withdraw")
-    check(answer.startswith("in use: ") and f"sleep (pid {first.pid})" in answer and
-          f"sleep (pid {second.pid})" in answer, answer)
+    expect(answer.startswith("in use: ") and f"sleep (pid {first.pid})" in answer and
+           f"sleep (pid {second.pid})" in answer, answer)
     first.kill()
     first.wait()
     answer = server.ask("withdraw")
-    check("sleep" in answer, answer)
+    expect("sleep" in answer, answer)
     equal(int(tool("blockdev", "--getsize64", server.node())), 64 << 20, "the device goes on")
     second.kill()
     second.wait()
     server.do("withdraw")
-    check(at_rest(server), "the node is not at rest")
+    expect(at_rest(server), "the node is not at rest")
     equal(our_loops(), [], "loop devices")
 
 
@@ -274,7 +275,7 @@ def another_loop_device_on_it_refuses_demotion(make):
     server = make().up()
     upper = tool("losetup", "--find", "--show", server.node()).strip()
     try:
-        check(server.ask("withdraw").startswith("in use"), "it was withdrawn")
+        expect(server.ask("withdraw").startswith("in use"), "it was withdrawn")
     finally:
         tool("losetup", "-d", upper)
     until(lambda: server.ask("withdraw") == "ok", "withdrawn afterwards")
@@ -290,7 +291,7 @@ def an_opener_for_a_moment_does_not_refuse_demotion(make):
 def a_refused_demotion_loses_no_nbd_service(make):
     server = make().up()
     with open(server.node(), "rb"):
-        check(server.ask("withdraw").startswith("in use"), "it was withdrawn")
+        expect(server.ask("withdraw").startswith("in use"), "it was withdrawn")
         tool("nbdinfo", server.uri())
 
 
@@ -301,18 +302,18 @@ def a_forced_withdrawal_ends_under_a_mounted_file_system(make):
     tool("mount", server.node(), point)
     began = time.monotonic()
     server.do("force")
-    check(time.monotonic() - began < 8 * SLOWNESS, "it took too long")
-    check(at_rest(server), "the node is not at rest")
+    expect(time.monotonic() - began < 8 * SLOWNESS, "it took too long")
+    expect(at_rest(server), "the node is not at rest")
     try:
         with open(f"{point}/new", "w") as file:
             file.write("x")
             file.flush()
             os.fsync(file.fileno())
-        check(False, "a write went through")
+        expect(False, "a write went through")
     except OSError:
         pass
     server.do("publish")
-    check(shows_a_loop_device(server), "no new device")
+    expect(shows_a_loop_device(server), "no new device")
     tool("umount", "-l", point)
     until(lambda: len(our_loops()) == 1, "the old loop device is gone")
     server.do("withdraw")
@@ -326,10 +327,10 @@ def a_forced_withdrawal_ends_while_io_is_frozen(make):
     time.sleep(0.3)
     began = time.monotonic()
     server.do("force")
-    check(time.monotonic() - began < 8 * SLOWNESS, "it took too long")
-    check(at_rest(server), "the node is not at rest")
+    expect(time.monotonic() - began < 8 * SLOWNESS, "it took too long")
+    expect(at_rest(server), "the node is not at rest")
     seen = writer.communicate(timeout=10 * SLOWNESS)[1]
-    check("Input/output error" in seen, seen)
+    expect("Input/output error" in seen, seen)
     equal(server.ask("idle"), "no", "idle, with a request in the engine")
     server.do("resume")
     until(lambda: server.ask("idle") == "yes", "the engine's request has ended")
@@ -343,7 +344,7 @@ def a_demotion_with_io_frozen_is_refused_in_bounded_time(make):
                                "oflag=direct"], stderr=subprocess.DEVNULL)
     time.sleep(0.3)
     answer = server.ask("withdraw", 15)
-    check(answer.startswith("in use"), answer)
+    expect(answer.startswith("in use"), answer)
     server.do("resume")
     equal(writer.wait(10 * SLOWNESS), 0, "the writer")
     until(lambda: server.ask("withdraw") == "ok", "withdrawn afterwards")
@@ -361,7 +362,7 @@ def growth_reaches_the_device_under_a_mounted_file_system(make):
     tool("resize2fs", server.node())
     tool("mount", server.node(), point)
     found = os.statvfs(point)
-    check(found.f_blocks * found.f_frsize > 200 << 20, "the file system has not grown")
+    expect(found.f_blocks * found.f_frsize > 200 << 20, "the file system has not grown")
     tool("umount", point)
 
 
@@ -382,7 +383,7 @@ def a_killed_engine_under_load_ends_its_clients_with_errors(make):
                             stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
     until(lambda: int(server.ask("count").split()[0]) > 1000, "the load runs")
     server.kill()
-    check(load.wait(20 * SLOWNESS) != 0, "fio noticed nothing")
+    expect(load.wait(20 * SLOWNESS) != 0, "fio noticed nothing")
     until(lambda: device_numbers(server.node()) is None and our_loops() == [], "all is gone")
 
 
@@ -405,7 +406,7 @@ def a_killed_engine_with_frozen_io_lets_its_writers_go(make):
     time.sleep(0.3)
     server.kill()
     seen = writer.communicate(timeout=10 * SLOWNESS)[1]
-    check("Input/output error" in seen, seen)
+    expect("Input/output error" in seen, seen)
     until(lambda: device_numbers(server.node()) is None and our_loops() == [], "all is gone")
 
 
@@ -432,7 +433,7 @@ def the_next_engine_cleans_up_when_the_keeper_was_killed_too(make):
     tool("dd", f"if={first.node()}", "of=/dev/null", "bs=4k", "count=1", "iflag=direct", fails=True)
     second = make()
     second.do("configure")
-    check(at_rest(second), "the node is not at rest")
+    expect(at_rest(second), "the node is not at rest")
     until(lambda: our_loops() == [], "the dead loop device is gone")
     second.do("publish")
     tool("dd", f"if={second.node()}", "of=/dev/null", "bs=4k", "count=1", "iflag=direct")
@@ -442,24 +443,24 @@ def the_next_engine_cleans_up_after_a_container_that_was_killed(make):
     first = make(container=True).up()
     loop = f"loop{device_numbers(first.node())[1]}"
     label = loop_attribute(loop, "backing_file")
-    check(label.startswith("/lockstep:drbd0:"), f"the file behind {loop} is {label}")
+    expect(label.startswith("/lockstep:drbd0:"), f"the file behind {loop} is {label}")
     first.kill()
     equal(loop_attribute(loop, "backing_file"), label, "the loop device that is left")
     second = make()
     until(lambda: second.ask("configure") == "ok" and
           loop_attribute(loop, "backing_file") != label, "the dead loop device is gone")
-    check(at_rest(second), "the node is not at rest")
+    expect(at_rest(second), "the node is not at rest")
 
 
 def a_loop_device_detached_by_hand_takes_the_node_to_rest(make):
     server = make().up()
     tool("losetup", "-d", f"/dev/loop{device_numbers(server.node())[1]}")
-    check(server.line().startswith("lost"), "nothing was said")
-    check(at_rest(server), "the node is not at rest")
+    expect(server.line().startswith("lost"), "nothing was said")
+    expect(at_rest(server), "the node is not at rest")
     tool("nbdinfo", server.uri())
     server.do("withdraw")
     server.do("publish")
-    check(shows_a_loop_device(server), "no new device")
+    expect(shows_a_loop_device(server), "no new device")
 
 
 def a_killed_keeper_leaves_the_engine_able_to_take_the_node_away(make):
@@ -468,9 +469,9 @@ def a_killed_keeper_leaves_the_engine_able_to_take_the_node_away(make):
         os.kill(pid, signal.SIGKILL)
     tool("dd", f"if={server.node()}", "of=/dev/null", "bs=4k", "count=1", "iflag=direct")
     server.ask("force")
-    check(at_rest(server), "the node still stands for the loop device")
+    expect(at_rest(server), "the node still stands for the loop device")
     server.ask("remove")
-    check(device_numbers(server.node()) is None, "the node is still there")
+    expect(device_numbers(server.node()) is None, "the node is still there")
     server.end()
     # The loop device, useless without its engine, goes when the next one begins.
     make().do("configure")
@@ -486,7 +487,7 @@ def two_resources_do_not_disturb_each_other(make):
     first.kill()
     until(lambda: device_numbers(first.node(0)) is None, "the node of the first is gone")
     with open(second.node(1), "rb") as device:
-        check(device.read(4096) == b"\x02" * 4096, "the second is disturbed")
+        expect(device.read(4096) == b"\x02" * 4096, "the second is disturbed")
     equal(os.path.realpath(f"{second.directory}/drbd/by-res/r1"), second.node(1), "link")
 
 

@@ -7,7 +7,9 @@ import socket
 import subprocess
 import sys
 
-from scenario import SLOWNESS, Server, check, equal, run, tool, until
+from harness.checks import SLOWNESS, expect
+
+from scenario import Server, equal, run, tool, until
 
 
 def nbdinfo_sees_size_flags_and_block_sizes(make):
@@ -18,8 +20,8 @@ def nbdinfo_sees_size_flags_and_block_sizes(make):
     equal(seen["block_size_preferred"], 4096, "preferred")
     equal(seen["block_size_maximum"], 1 << 20, "maximum")
     for flag in ("can_flush", "can_fua", "can_multi_conn", "can_trim", "can_zero"):
-        check(seen[flag], flag)
-    check(not seen["is_read_only"], "is_read_only")
+        expect(seen[flag], flag)
+    expect(not seen["is_read_only"], "is_read_only")
 
 
 def nbdinfo_lists_the_export_and_finds_it_by_each_name(make):
@@ -29,7 +31,7 @@ def nbdinfo_lists_the_export_and_finds_it_by_each_name(make):
     for name in ("", "r0", "r0/0", "0", "minor-5"):
         tool("nbdinfo", server.uri(name))
     refused = tool("nbdinfo", server.uri("r0/1"), fails=True)
-    check("r0/1" in refused and "No such file" in refused, refused)
+    expect("r0/1" in refused and "No such file" in refused, refused)
 
 
 def a_volume_with_4096_byte_blocks_says_so(make):
@@ -61,9 +63,9 @@ def qemu_io_writes_flushes_discards_and_zeroes(make):
                 "read -P 3 64k 448k", "read -P 0 512k 256k", "read -P 4 1M 64k"]
     arguments = [word for one in commands for word in ("-c", one)]
     seen = tool("qemu-io", "-f", "raw", *arguments, server.uri())
-    check("Pattern verification failed" not in seen, seen)
+    expect("Pattern verification failed" not in seen, seen)
     flushes = int(server.ask("count").split()[1])
-    check(flushes >= 1, "no flush reached the engine")
+    expect(flushes >= 1, "no flush reached the engine")
 
 
 def qemu_img_converts_to_it_and_compares_equal(make):
@@ -73,7 +75,7 @@ def qemu_img_converts_to_it_and_compares_equal(make):
     tool("qemu-io", "-c", "write -P 9 8M 3M", "-c", "write -P 8 60M 4M", image)
     tool("qemu-img", "convert", "-n", "-O", "raw", image, server.uri())
     seen = tool("qemu-img", "compare", "-F", "raw", image, server.uri())
-    check("identical" in seen, seen)
+    expect("identical" in seen, seen)
     os.unlink(image)
 
 
@@ -91,7 +93,7 @@ def tcp_serves_the_same_exports(make):
         port = probe.getsockname()[1]
     server = make("--no-nodes", "--listen", f"127.0.0.1:{port}").up()
     seen = tool("nbdinfo", f"nbd://127.0.0.1:{port}/r0/0")
-    check("export-size: 67108864" in seen, seen)
+    expect("export-size: 67108864" in seen, seen)
     server.do("withdraw")
     tool("nbdinfo", f"nbd://127.0.0.1:{port}/r0/0", fails=True)
 
@@ -99,19 +101,19 @@ def tcp_serves_the_same_exports(make):
 def the_socket_exists_only_while_published(make):
     server = make("--no-nodes")
     server.do("configure")
-    check(not os.path.exists(server.socket), "a socket before publication")
+    expect(not os.path.exists(server.socket), "a socket before publication")
     for _ in range(3):
         server.do("publish")
         tool("nbdinfo", server.uri())
         equal(os.stat(server.socket).st_mode & 0o777, 0o600, "mode of the socket")
         server.do("withdraw")
-        check(not os.path.exists(server.socket), "a socket after withdrawal")
+        expect(not os.path.exists(server.socket), "a socket after withdrawal")
 
 
 def a_socket_left_by_a_killed_server_is_replaced(make):
     first = make("--no-nodes").up()
     first.kill()
-    check(os.path.exists(first.socket), "no socket is left: nothing to test")
+    expect(os.path.exists(first.socket), "no socket is left: nothing to test")
     second = make("--no-nodes").up()
     tool("nbdinfo", second.uri())
 
@@ -121,12 +123,12 @@ def a_socket_in_use_or_a_file_in_its_place_is_an_error(make):
     second = make("--no-nodes")
     second.do("configure")
     answer = second.ask("publish")
-    check("another process listens" in answer, answer)
+    expect("another process listens" in answer, answer)
     first.do("withdraw")
     with open(first.socket, "w"):
         pass
     answer = second.ask("publish")
-    check("something else has that name" in answer, answer)
+    expect("something else has that name" in answer, answer)
     os.unlink(first.socket)
     second.do("publish")
 
@@ -138,7 +140,7 @@ def held_client(server):
     client.stdin.write("read 0 4k\n")
     client.stdin.flush()
     seen = client.stdout.readline()
-    check("read 4096/4096" in seen, seen)
+    expect("read 4096/4096" in seen, seen)
     return client
 
 
@@ -160,7 +162,7 @@ def a_forced_withdrawal_disconnects_clients_even_with_io_frozen(make):
     client.stdin.write("write 0 4k\n")
     client.stdin.flush()
     server.do("force")
-    check(not os.path.exists(server.socket), "the socket is still there")
+    expect(not os.path.exists(server.socket), "the socket is still there")
     client.stdin.write("quit\n")
     client.stdin.close()
     client.wait(20 * SLOWNESS)
@@ -173,17 +175,17 @@ def a_forced_withdrawal_disconnects_clients_even_with_io_frozen(make):
 def a_server_without_discards_offers_none(make):
     server = make("--no-nodes", "--no-discard").up()
     seen = json.loads(tool("nbdinfo", "--json", server.uri()))["exports"][0]
-    check(not seen["can_trim"] and not seen["can_zero"], "trim or zero is offered")
+    expect(not seen["can_trim"] and not seen["can_zero"], "trim or zero is offered")
     seen = tool("qemu-io", "-f", "raw", "-c", "write -P 1 0 64k", "-c", "write -z 0 64k", "-c",
                 "read -P 0 0 64k", server.uri())
-    check("failed" not in seen, seen)
+    expect("failed" not in seen, seen)
 
 
 def errors_of_the_engine_reach_the_client(make):
     server = make("--no-nodes").up()
     server.do("fail 5")
     seen = tool("qemu-io", "-f", "raw", "-c", "write 0 4k", server.uri(), fails=True)
-    check("Input/output error" in seen, seen)
+    expect("Input/output error" in seen, seen)
     server.do("fail 0")
     tool("qemu-io", "-f", "raw", "-c", "write 0 4k", server.uri())
 

@@ -12,39 +12,23 @@ import subprocess
 import sys
 import time
 
+from harness.checks import SLOWNESS, Failed, expect, until_with
+
 LOOP_MAJOR = 7
 DRBD_MAJOR = 147
-# How many times longer everything takes here: see tests/run_tests.py.
-SLOWNESS = float(os.environ.get("LOCKSTEP_SLOWNESS") or 1)
-
-
-class Failed(Exception):
-    pass
-
-
-def check(condition, text):
-    if not condition:
-        raise Failed(text)
+until = until_with(seconds=10, interval=0.01)
 
 
 def equal(seen, expected, what):
-    check(seen == expected, f"{what}: {seen!r}, expected {expected!r}")
-
-
-def until(condition, what, seconds=10):
-    """Waits for something that nobody announces."""
-    deadline = time.monotonic() + seconds * SLOWNESS
-    while not condition():
-        check(time.monotonic() < deadline, f"not within {seconds} s: {what}")
-        time.sleep(0.01)
+    expect(seen == expected, f"{what}: {seen!r}, expected {expected!r}")
 
 
 def tool(*command, fails=False, seconds=60, stdin=None):
     """Output of a program that must succeed (or fail)."""
     done = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                           timeout=seconds * SLOWNESS, input=stdin, text=True, errors="replace")
-    check((done.returncode != 0) == fails,
-          f"{' '.join(command)}: exit {done.returncode}\n{done.stdout}")
+    expect((done.returncode != 0) == fails,
+           f"{' '.join(command)}: exit {done.returncode}\n{done.stdout}")
     return done.stdout
 
 
@@ -74,10 +58,10 @@ class Server:
         deadline = time.monotonic() + seconds * SLOWNESS
         while b"\n" not in self.text:
             left = deadline - time.monotonic()
-            check(left > 0, "the server does not answer")
+            expect(left > 0, "the server does not answer")
             if select.select([self.process.stdout], [], [], left)[0]:
                 more = os.read(self.process.stdout.fileno(), 4096)
-                check(more, "the server has ended")
+                expect(more, "the server has ended")
                 self.text += more
         line, self.text = self.text.split(b"\n", 1)
         return line.decode()

@@ -8,6 +8,8 @@ import subprocess
 import sys
 import time
 
+from harness.checks import SLOWNESS
+
 PLACE = "/srv"
 SHARED = "/srv/shared"
 CONFIG = "/etc/drbdlinks.conf"
@@ -113,7 +115,7 @@ def run(program, *words, **environment):
     env = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL": "C.UTF-8", **environment}
     return subprocess.run([*first, *words], env=env, cwd=PLACE, stdin=subprocess.DEVNULL,
                           capture_output=True, text=True, errors="replace", check=False,
-                          timeout=60 * float(os.environ.get("LOCKSTEP_SLOWNESS") or 1))
+                          timeout=60 * SLOWNESS)
 
 
 class Tap:

@@ -11,8 +11,7 @@ import time
 import uuid
 from pathlib import Path
 
-# How many times longer everything takes here: see tests/run_tests.py.
-SLOWNESS = float(os.environ.get("LOCKSTEP_SLOWNESS") or 1)
+from harness.checks import SLOWNESS
 
 
 class Silent(Exception):

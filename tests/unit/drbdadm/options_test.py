@@ -12,6 +12,8 @@ import subprocess
 import sys
 import time
 
+from harness.checks import until
+
 from bench import equal, run_tests, within
 
 # Accepted for the sake of old files: section, a value other than the default, the default.
@@ -245,10 +247,7 @@ def dialog_refresh_is_how_often_the_prompt_is_drawn_again(bench):
 
     often = prompts(1)
     # The file is written anew: only when the first has read its own, and asks the engines.
-    end = time.monotonic() + 40
-    while not os.path.exists(os.path.join(bench.path, "calls")):
-        assert time.monotonic() < end, "no engine is asked"
-        time.sleep(0.02)
+    until(lambda: os.path.exists(os.path.join(bench.path, "calls")), "an engine is asked", 40, interval=0.02)
     never = prompts(0)
     assert typed_and_seen(*often) >= 3
     equal(typed_and_seen(*never), 1)

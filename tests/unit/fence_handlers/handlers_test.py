@@ -12,6 +12,8 @@ import subprocess
 import sys
 import time
 
+from harness.checks import until
+
 from handlers_bench import GOOD, LOST, Bench, node_state, place
 
 GONE = node_state("beta", online=False, expected="down")
@@ -356,10 +358,7 @@ def a_primary_that_can_not_fence_gives_its_node_up(b):
                  "--timeout=1", "--lock-file=NONE", "--suicide-on-failure-if-primary"]
 
     def said(words):
-        end = time.monotonic() + 60
-        while not (os.path.exists(f"{b.path}/said") and words in b.read("said")):
-            assert time.monotonic() < end, f"nobody was told: {words}"
-            time.sleep(0.05)
+        until(lambda: os.path.exists(f"{b.path}/said") and words in b.read("said"), f"somebody is told: {words}", 60)
     b.cluster(quorum=False)
     with subprocess.Popen(in_a_node, env=b.environment) as patient:
         said("Pacemaker is to turn it off, and in 300 s")

@@ -11,16 +11,11 @@ import tempfile
 import time
 import unittest
 
+from harness.checks import until_with
+
 ENGINE, DRBDSETUP, DRBDMETA = sys.argv[1:4]
 sys.argv[1:4] = []
-
-
-def until(condition, what, seconds=20):
-    end = time.monotonic() + seconds
-    while not condition():
-        if time.monotonic() > end:
-            raise AssertionError(f"not within {seconds} s: {what}")
-        time.sleep(0.02)
+until = until_with(seconds=20, interval=0.02)
 
 
 def loops_of(pid):

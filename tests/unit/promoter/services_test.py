@@ -19,6 +19,8 @@ import tempfile
 import threading
 import time
 
+from harness.checks import until
+
 PROBE = "/mnt/sbin/probe"  # it finds UNMOUNT as an installed daemon does
 UNMOUNT = "/mnt/lib/lockstep/lockstep-unmount"
 INSIDE = "LOCKSTEP_TEST_INSIDE"
@@ -318,7 +320,7 @@ def a_stop_does_not_wait_for_a_hanging_start(bench):
     chain = bench.chain("""command slow { start "echo begun; sleep 1000"; stop true;
                                           monitor "exit 1"; }""")
     chain.process.stdin.write("start 0\n")
-    until(lambda: chain.facts()[0].startswith("command slow: starting"))
+    until(lambda: chain.facts()[0].startswith("command slow: starting"), "the command starts", 10, interval=0.02)
     equal(chain.ask("stop", seconds=5), "stopped")
 
 
@@ -526,7 +528,7 @@ def a_lack_of_descriptors_is_no_failure_of_the_services(bench):
     equal([fact.rpartition(":")[2] for fact in chain.facts()], [" running restarts=0"] * 2)
     since = len(chain.lines)
     chain.process.stdin.write("stop\n")
-    until(lambda: chain.facts()[1].startswith("unit a.service: stopping"))
+    until(lambda: chain.facts()[1].startswith("unit a.service: stopping"), "the unit stops", 10, interval=0.02)
     resource.prlimit(chain.process.pid, resource.RLIMIT_NOFILE, limits)
     equal(chain.wait("stopped|failed .*", since), "stopped")
     equal((os.path.ismount(data), bench.asked()), (False, ["start a.service", "stop a.service"]))
@@ -539,14 +541,6 @@ def control_characters_of_a_service_are_replaced(bench):
         chain = bench.chain(f"""restarts 0; command bad {{ stop true; monitor false;
             start "cat {bench.path}/output >&{stream}; exit 1"; }}""")
         equal(chain.ask("start 0"), f"failed command bad: exit code 1: ?[2J ?? ? ? \xe4{ending}")
-
-
-def until(condition, seconds=10):
-    deadline = time.monotonic() + seconds
-    while not condition():
-        if time.monotonic() > deadline:
-            raise AssertionError("it does not come to that")
-        time.sleep(0.02)
 
 
 TESTS = [a_whole_chain_goes_up_and_down, a_restarted_daemon_starts_and_stops_nothing_twice,
