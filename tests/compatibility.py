@@ -13,6 +13,8 @@ import os
 import re
 import sys
 
+from harness.tap import parse_result
+
 TABLE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "compatibility.tsv")
 BEGIN = "<!-- totals of tests/compatibility.tsv -->"
 END = "<!-- end of totals -->"
@@ -48,11 +50,8 @@ def passed_and_failed(logs):
                 begin = re.match(r"\d+/\d+ Testing: (\S+)", line)
                 if begin:
                     program = begin.group(1)
-                result = re.match(r"(not )?ok \d+ (?:- )?(.*?)\s*$", line)
-                if result:
-                    name = f"{program}: {result.group(2)}"
-                    skipped = "# SKIP" in result.group(2).upper()
-                    (failed if result.group(1) or skipped else passed).add(name)
+                if result := parse_result(line):
+                    (passed if result.good and not result.is_skipped else failed).add(f"{program}: {result.name}")
     return passed - failed, failed
 
 

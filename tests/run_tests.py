@@ -22,6 +22,8 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
+from harness.tap import EMPTY, FIRST_FAILURE, SKIPPED
+
 from changes import ROOT, changed_since, test_directories
 
 # What ctest says of a test, and CMake calls by the same name.
@@ -30,9 +32,6 @@ PROPERTIES = ("COST", "ENVIRONMENT", "LABELS", "PROCESSORS", "REQUIRED_FILES", "
 LIMIT_S = 1500 # as ctest has it for a test that names none
 JOBS_EACH = 2 # tests beside each other on each processor, with which the limits were chosen
 PROBE_S = 0.2 # what measure_slowness() times, on the two processors for which the limits were chosen
-SKIPPED = re.compile(r"^1\.\.0 # SKIP(.*)", re.M)
-EMPTY = re.compile(r"^1\.\.0$", re.M)
-FIRST_FAILURE = re.compile(r"^(?:not ok |failed: ).*(?:\n.*){0,2}", re.M)
 
 
 def measure_slowness() -> float:

@@ -13,6 +13,8 @@ import subprocess
 import sys
 from pathlib import Path
 
+from harness.tap import parse_result
+
 from run_tests import slowness
 
 GROUPS = "^(cluster|device|interop|machine|more_machines|package|released|upgrade)$"
@@ -50,7 +52,7 @@ def main(words: list[str]) -> int:
     own = {word for command in found.values() for word in command if word.startswith(f"{build}/tests/")}
     if own:
         subprocess.run(["ninja", "-C", build, "--quiet", *(os.path.relpath(each, build) for each in own)], check=True)
-    results = {"ok": 0, "not ok": 0}
+    passed = failed = 0
     for test, command in found.items():
         print(f"== {test}", flush=True)
         with subprocess.Popen(command, stdout=subprocess.PIPE, text=True, errors="replace",
@@ -58,12 +60,12 @@ def main(words: list[str]) -> int:
                               ) as program:
             for line in program.stdout or ():
                 print(line, end="", flush=True)
-                result = re.match(r"(ok|not ok) \d", line)
-                if result:
-                    results[result[1]] += 1
-        results["not ok"] += program.returncode != 0 and not results["not ok"]
-    print(f"{results['ok']} passed, {results['not ok']} failed")
-    return 0 if results["ok"] and not results["not ok"] else 1
+                if result := parse_result(line):
+                    passed += result.good
+                    failed += not result.good
+        failed += program.returncode != 0 and not failed
+    print(f"{passed} passed, {failed} failed")
+    return 0 if passed and not failed else 1
 
 
 if __name__ == "__main__":

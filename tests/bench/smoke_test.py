@@ -9,6 +9,8 @@ import subprocess
 import sys
 import tempfile
 
+from harness.tap import Tap
+
 import manual_page
 
 RUN = os.path.join(os.path.dirname(os.path.abspath(__file__)), "run")
@@ -97,15 +99,10 @@ def main():
                 lambda: a_page_without_a_place_is_refused(directory),
             "nothing is left behind": lambda: nothing_is_left(directory),
         }
-        print(f"1..{len(tests)}", flush=True)
-        failed = 0
-        for index, (name, test) in enumerate(tests.items(), 1):
-            problem = test()
-            failed += bool(problem)
-            print(f"{'not ok' if problem else 'ok'} {index} - {name}", flush=True)
-            for line in problem.splitlines():
-                print(f"  # {line}")
-    return 1 if failed else 0
+        tap = Tap(len(tests))
+        for name, test in tests.items():
+            tap.judge(name, test())
+    return tap.end()
 
 
 if __name__ == "__main__":

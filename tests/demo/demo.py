@@ -8,6 +8,7 @@ import subprocess
 
 from harness.checks import Failed, until
 from harness.runner import main
+from harness.tap import Tap
 
 from demo_cluster import ClusterStory
 from demo_failover import FailoverStory
@@ -63,8 +64,12 @@ def end_kept(directory):
 
 def report(steps, tap):
     print("\nProven:")
-    for number, each in enumerate(steps.proven, 1):
-        print(f"ok {number} - {each}" if tap else f"  - {each}")
+    results = Tap()
+    for each in steps.proven:
+        if tap:
+            results.result(each, True)
+        else:
+            print(f"  - {each}")
     print("ok", flush=True)
 
 

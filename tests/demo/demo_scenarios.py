@@ -14,6 +14,7 @@ from harness.checks import SLOWNESS, Failed, expect, until
 from harness.commands import run
 from harness.nodes import Cluster
 from harness.runner import main, run_scenarios
+from harness.tap import parse_result
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 
@@ -80,7 +81,7 @@ def what_keep_leaves_can_be_typed_into_and_taken_away(demo):
     done = run(*demo.command, "--keep", stdin=subprocess.DEVNULL, timeout=300 * SLOWNESS)
     # What the demo proves counts as proven here.
     lines = done.stdout.splitlines()
-    print(*(each for each in lines if each.startswith("ok ")), sep="\n", flush=True)
+    print(*(each for each in lines if parse_result(each)), sep="\n", flush=True)
     try:
         type_into_nodes([each.strip() for each in lines if "nsenter" in each])
     finally:

@@ -26,6 +26,7 @@ import tempfile
 import unittest
 
 from harness.checks import until_with
+from harness.tap import Tap
 
 ENGINE, DRBDSETUP, DRBDMETA, DRBDADM = sys.argv[1:5]
 MIB = 1 << 20
@@ -345,14 +346,12 @@ class EngineTest(unittest.TestCase):
 
 
 class TapResult(unittest.TestResult):
-    count = 0
+    def __init__(self, planned):
+        super().__init__()
+        self.tap = Tap(planned)
 
     def tell(self, test, good, reason=""):
-        self.count += 1
-        name = test._testMethodName.removeprefix("test_").replace("_", " ")
-        print(f"{'' if good else 'not '}ok {self.count} - {name}", flush=True)
-        for line in reason.splitlines():
-            print(f"# {line}", flush=True)
+        self.tap.result(test._testMethodName.removeprefix("test_").replace("_", " "), good, reason)
 
     def addSuccess(self, test):
         self.tell(test, True)
@@ -368,7 +367,6 @@ def main(module="__main__"):
     suite = unittest.defaultTestLoader.loadTestsFromName(module)
     tests = [each for group in suite for each in group
              if len(sys.argv) < 6 or any(part in each.id() for part in sys.argv[5:])]
-    print(f"1..{len(tests)}", flush=True)
-    result = TapResult()
+    result = TapResult(len(tests))
     unittest.TestSuite(tests).run(result)
     sys.exit(0 if not result.errors and not result.failures else 1)

@@ -13,7 +13,6 @@ import re
 import shutil
 import subprocess
 import sys
-import traceback
 
 AGENTS = "/usr/lib/ocf/resource.d"
 ROOM = "/mnt"  # a file system of our own is mounted there
@@ -95,22 +94,6 @@ class OfflineCluster:
                 if state in ("Promoted", "Masters"):
                     places[f"{clone}:promoted"] = set(nodes.split())
         return places
-
-
-def run_tests(tests, *arguments):
-    """Prints TAP."""
-    print(f"1..{len(tests)}")
-    failed = 0
-    for number, test in enumerate(tests, 1):
-        name = test.__name__
-        try:
-            test(*arguments)
-            print(f"ok {number} - {name}", flush=True)
-        except Exception:  # the next one does not depend on it
-            failed += 1
-            print(f"not ok {number} - {name}")
-            print("# " + traceback.format_exc().replace("\n", "\n# "), flush=True)
-    return 1 if failed else 0
 
 
 def functions_of(names):

@@ -6,6 +6,7 @@ import subprocess
 import sys
 
 from harness.checks import Failed
+from harness.tap import Tap
 
 
 def after(*others):
@@ -44,18 +45,15 @@ def run_scenarios(scenarios, *arguments, is_story=False):
     """Runs functions in order, each a test named by its name; TAP. How many failed. In a story each begins
     where the one before it has ended."""
     scenarios = chosen(scenarios, is_story)
-    bad = 0
-    print(f"1..{len(scenarios)}", flush=True)
-    for number, each in enumerate(scenarios, 1):
+    tap = Tap(len(scenarios))
+    for each in scenarios:
         name = each.__name__.replace("_", " ")
         try:
             each(*arguments)
-            print(f"ok {number} - {name}", flush=True)
+            tap.result(name, True)
         except (Failed, subprocess.TimeoutExpired) as failure:
-            bad += 1
-            print(f"not ok {number} - {name}", flush=True)
-            print("# " + str(failure).replace("\n", "\n# "), flush=True)
-    return bad
+            tap.result(name, False, str(failure))
+    return tap.failed
 
 
 def main(function):

@@ -1,6 +1,7 @@
 """Files that people have: they are not part of the tree, and lie beside it where somebody has put some."""
 import os
-import sys
+
+from harness.tap import skip
 
 
 def samples(places):
@@ -12,6 +13,5 @@ def samples(places):
         elif os.path.exists(place):
             found.append(place)
     if not found:
-        print(f"1..0 # SKIP no files to try in {' '.join(places)}")
-        sys.exit(0)
+        skip(f"no files to try in {' '.join(places)}")
     return found

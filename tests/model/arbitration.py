@@ -19,6 +19,8 @@ import subprocess
 import sys
 import tempfile
 
+from harness.tap import Tap
+
 HERE = os.path.dirname(os.path.abspath(__file__))
 MODEL = os.path.join(HERE, "arbitration.pml")
 
@@ -154,28 +156,19 @@ def renew(rule):
     return "" if ends_in(story, violation) else f"{name}: ends otherwise than named:\n{story}"
 
 
-def report(number_, good, what, remarks):
-    print(f"{'ok' if good else 'not ok'} {number_} - {what}")
-    for line in remarks.splitlines():
-        print(f"  # {line}")
-    sys.stdout.flush()
-    return not good
-
-
 def check():
-    print(f"1..{len(RULES) + len(RUNS)}", flush=True)
-    failed = 0
+    tap = Tap(len(RULES) + len(RUNS))
     with concurrent.futures.ThreadPoolExecutor(2) as pool:
         tried = [pool.submit(try_all, settings) for _, settings, _ in RUNS]
-        for at, rule in enumerate(RULES, 1):
+        for rule in RULES:
             good, story = shown(rule)
-            failed += report(at, good, f"without {rule[0]}: {rule[1]}", "" if good else story)
-        for at, ((what, _, least), its) in enumerate(zip(RUNS, tried), len(RULES) + 1):
+            tap.result(f"without {rule[0]}: {rule[1]}", good, "" if good else story)
+        for (what, _, least), its in zip(RUNS, tried):
             states, problem = its.result()
             if not problem and states < least:
                 problem = f"that should be {least} at least: something can't happen any more"
-            failed += report(at, not problem, what, f"{states} states\n{problem}")
-    return failed
+            tap.result(what, not problem, f"{states} states\n{problem}")
+    return tap.end()
 
 
 def clean_up_when_ended(where):
@@ -196,7 +189,7 @@ def serve():
     what, words = (sys.argv[1], sys.argv[2:]) if len(sys.argv) > 1 else ("check", [])
     rules = [rule for rule in RULES if not words or rule[0] in words]
     if what == "check":
-        return 1 if check() else 0
+        return check()
     os.nice(19)
     if what == "try":
         states, problem = try_all(dict(word.split("=", 1) for word in words))

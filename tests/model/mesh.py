@@ -10,7 +10,9 @@ import shutil
 import sys
 import tempfile
 
-from arbitration import HERE, STALE, defines, ends_in, number, report, run
+from harness.tap import Tap
+
+from arbitration import HERE, STALE, defines, ends_in, number, run
 
 THREE = {"NODES": 3, "DISKS": 7, "FOUNDERS": 7}
 TIE = {"NODES": 3, "DISKS": 3, "FOUNDERS": 7}
@@ -49,16 +51,15 @@ def counterexample(rule: str) -> str:
 
 
 def check() -> int:
-    print(f"1..{len(RULES) + len(SEARCHES)}")
-    failed = 0
-    for at, rule in enumerate(RULES, 1):
+    tap = Tap(len(RULES) + len(SEARCHES))
+    for rule in RULES:
         story = counterexample(rule)
         found = ends_in(story, STALE)
-        failed += report(at, found, f"without {rule}: {STALE}", "" if found else story)
-    for at, (name, shape, faults) in enumerate(SEARCHES, len(RULES) + 1):
+        tap.result(f"without {rule}: {STALE}", found, "" if found else story)
+    for name, shape, faults in SEARCHES:
         states, problem = search({**shape, "FAULTS": faults, "WITHOUT": 0}, "-O1")
-        failed += report(at, not problem, f"{name}, any {faults} faults", f"{states} states\n{problem}")
-    return 1 if failed else 0
+        tap.result(f"{name}, any {faults} faults", not problem, f"{states} states\n{problem}")
+    return tap.end()
 
 
 if __name__ == "__main__":

@@ -13,6 +13,7 @@ import sys
 import time
 
 from harness.checks import SLOWNESS, Failed, expect, until_with
+from harness.tap import Tap
 
 LOOP_MAJOR = 7
 DRBD_MAJOR = 147
@@ -158,10 +159,9 @@ def run(tests, program):
     Server.program = program
     Server.work = in_own_namespace()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
-    print(f"1..{len(tests)}", flush=True)
-    passed = True
+    tap = Tap(len(tests))
     try:
-        for number, test in enumerate(tests, 1):
+        for test in tests:
             servers = []
 
             def make(*options, **named):
@@ -174,12 +174,9 @@ def run(tests, program):
                     server.end()
                 until(lambda: not os.listdir(f"{Server.work}/dev") and not our_loops(),
                       "nodes, links and loop devices are gone", 20)
-                print(f"ok {number} - {test.__name__}", flush=True)
+                tap.result(test.__name__, True)
             except (Failed, subprocess.TimeoutExpired, OSError) as why:
-                passed = False
-                print(f"not ok {number} - {test.__name__}", flush=True)
-                for line in str(why).splitlines():
-                    print(f"# {line}", flush=True)
+                tap.result(test.__name__, False, str(why))
                 subprocess.run(["sh", "-c", f"umount -l {Server.work}/mnt* 2>/dev/null"])
                 for server in servers:
                     server.kill()
@@ -193,4 +190,4 @@ def run(tests, program):
         if os.path.exists(f"{Server.work}/log"): # a keeper has written its last line only now
             os.unlink(f"{Server.work}/log")
         os.rmdir(Server.work)
-    return passed
+    return not tap.failed

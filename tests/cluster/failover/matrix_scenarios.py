@@ -22,6 +22,7 @@ from harness.matrix.monitors import compare_monitors, in_one_line
 from harness.matrix.pacemaker import PacemakerMatrixCluster
 from harness.matrix.rows import CELLS, ROLES, WITHOUT_RECOVERY
 from harness.runner import main
+from harness.tap import Tap
 
 NAMED_WITHIN = 15
 # For the stop and start of the services beside other tests. tests/bench measures the outages themselves.
@@ -177,15 +178,13 @@ def run():
                 turn.close()
                 output += cell.stdout.read()
         return subprocess.CompletedProcess(name, cell.returncode, output)
-    print(f"1..{len(names)}", flush=True)
-    failed = 0
+    tap = Tap(len(names))
     with ThreadPoolExecutor(options.jobs) as pool:
-        for number, (name, done) in enumerate(zip(names, pool.map(in_own_process, names)), 1):
-            failed += done.returncode != 0
+        for name, done in zip(names, pool.map(in_own_process, names)):
             *log, last = sorted(done.stdout.splitlines() or [""], key=lambda line: not line.startswith("#"))
-            print(f"{'not ' * bool(done.returncode)}ok {number} - {name}", "# " + last.removeprefix("# "),
-                  *(log if done.returncode else ()), sep="\n", flush=True)
-    return 1 if failed else 0
+            notes = [last, *log] if done.returncode else [last]
+            tap.result(name, done.returncode == 0, "\n".join(line.removeprefix("# ") for line in notes))
+    return tap.end()
 
 
 if __name__ == "__main__":

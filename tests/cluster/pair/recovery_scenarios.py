@@ -13,6 +13,7 @@ import time
 from harness.checks import ended, expect, until
 from harness.pair import Pair, run_pair
 from harness.runner import main
+from harness.tap import skip
 from harness.verified_load import KILL_ENGINE, VerifiedLoad, kernel_resends
 
 IN_A_ROW = 10  # as many as a keeper replaces
@@ -149,8 +150,7 @@ SCENARIOS = [kills_at_random_instants_are_pauses, frozen_writes_stay_frozen_and_
 
 def scenarios() -> int:
     if not kernel_resends():
-        print("1..0 # SKIP loop devices outlive their engines from Linux 6.9 on")
-        return 0
+        skip("loop devices outlive their engines from Linux 6.9 on")
     return run_pair("recovery", SCENARIOS)
 
 

@@ -9,6 +9,7 @@ import sys
 import time
 
 from harness.checks import SLOWNESS
+from harness.tap import skip
 
 PLACE = "/srv"
 SHARED = "/srv/shared"
@@ -24,8 +25,7 @@ at_first = set()
 def enter():
     """Starts the calling script again in a namespace. Says so and ends if that is not possible."""
     if os.geteuid() != 0:
-        print("1..0 # SKIP needs root for mounts")
-        sys.exit(0)
+        skip("needs root for mounts")
     if MARK not in os.environ:
         os.environ[MARK] = "1"
         os.execvp("unshare", ["unshare", "--mount", "--propagation", "private", sys.executable,
@@ -116,23 +116,6 @@ def run(program, *words, **environment):
     return subprocess.run([*first, *words], env=env, cwd=PLACE, stdin=subprocess.DEVNULL,
                           capture_output=True, text=True, errors="replace", check=False,
                           timeout=60 * SLOWNESS)
-
-
-class Tap:
-    def __init__(self):
-        self.number = self.failed = 0
-
-    def check(self, name, good, detail=""):
-        self.number += 1
-        print(f"{'ok' if good else 'not ok'} {self.number} - {name}", flush=True)
-        if not good:
-            self.failed += 1
-            for line in str(detail).splitlines()[:40]:
-                print(f"# {line}")
-
-    def end(self):
-        print(f"1..{self.number}")
-        return 1 if self.failed else 0
 
 
 class Clock:

@@ -18,6 +18,8 @@ import sys
 import tempfile
 import time
 
+from harness.tap import Tap, skip
+
 import grammar
 
 FOR_ALL = ("up", "down", "attach", "detach", "connect", "disconnect", "primary", "secondary",
@@ -182,7 +184,7 @@ def compare_many(group, comparison, options, seconds):
     return done, failures
 
 
-def report(group, done, comparison, failures, options):
+def report(tap, group, done, comparison, failures, options):
     counts = ", ".join(f"{value} {key}" for key, value in comparison.counts.items())
     print(f"# {done} configurations, {counts}")
     for seed, words, what, text in failures:
@@ -193,9 +195,7 @@ def report(group, done, comparison, failures, options):
             path = os.path.join(options.keep, seed.replace("/", "-") + ".conf")
             with open(path, "w", encoding="utf-8") as file:
                 file.write(text)
-    good = not failures and done > 0
-    print(f"{'' if good else 'not '}ok {group['number']} - {group['name']}")
-    return good
+    tap.result(group["name"], not failures and done > 0)
 
 
 def groups_of(options, link):
@@ -253,19 +253,17 @@ def main():
     here = os.path.dirname(os.path.abspath(__file__))
     reviewed = Reviewed(os.path.join(here, "differences.tsv"))
     if not os.access(options.original_84, os.X_OK):
-        print("1..0 # SKIP no drbdadm of DRBD 8.4 is installed")
-        return 0
+        skip("no drbdadm of DRBD 8.4 is installed")
     with tempfile.TemporaryDirectory() as link:
         groups = groups_of(options, link)
-        print(f"1..{len(groups)}")
+        tap = Tap(len(groups))
         print(f"# seed {options.seed}")
-        good = True
         for group in groups:
             comparison = Comparison(*group["pair"], reviewed)
             done, failures = compare_many(group, comparison, options,
                                           group["share"] * options.seconds)
-            good = report(group, done, comparison, failures, options) and good
-    return 0 if good else 1
+            report(tap, group, done, comparison, failures, options)
+    return tap.end()
 
 
 if __name__ == "__main__":

@@ -12,6 +12,7 @@ import re
 import sys
 
 from harness.samples import samples
+from harness.tap import Tap, skip
 
 from differential import VALUES, Comparison, Reviewed, Side
 
@@ -48,18 +49,12 @@ def differences(drbdadm, path, reviewed):
 def main():
     drbdadm, files = os.path.abspath(sys.argv[1]), samples(sys.argv[2:])
     if not os.access(ORIGINAL_84, os.X_OK):
-        print("1..0 # SKIP no drbdadm of DRBD 8.4 is installed")
-        return 0
+        skip("no drbdadm of DRBD 8.4 is installed")
     reviewed = Reviewed(os.path.join(HERE, "differences.tsv"))
-    print(f"1..{len(files)}")
-    bad = 0
-    for number, path in enumerate(files, 1):
-        found = list(differences(drbdadm, path, reviewed))
-        bad += bool(found)
-        print(f"{'not ' if found else ''}ok {number} - {os.path.basename(path)}")
-        for line in "\n".join(found).splitlines():
-            print(f"#   {line}")
-    return 1 if bad else 0
+    tap = Tap(len(files))
+    for path in files:
+        tap.judge(os.path.basename(path), "\n".join(differences(drbdadm, path, reviewed)))
+    return tap.end()
 
 
 if __name__ == "__main__":

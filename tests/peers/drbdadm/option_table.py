@@ -8,6 +8,8 @@ import subprocess
 import sys
 import xml.etree.ElementTree as ElementTree
 
+from harness.tap import Tap, skip
+
 # Words of the original's commands that are arguments of one call, not options that are kept.
 ONE_CALL = {"tentative", "discard-my-data", "set-defaults",
             "alternate-address", "alternate-peer-address"}
@@ -33,11 +35,9 @@ def main():
     ours_program = sys.argv[1]
     original = sys.argv[2] if len(sys.argv) > 2 else "/lib/drbd/drbdsetup-84"
     if not os.access(original, os.X_OK):
-        print("1..0 # SKIP no drbdsetup of DRBD 8.4 is installed")
-        return 0
-    print(f"1..{len(COMMANDS)}")
-    failed = 0
-    for number, command in enumerate(COMMANDS, 1):
+        skip("no drbdsetup of DRBD 8.4 is installed")
+    tap = Tap(len(COMMANDS))
+    for command in COMMANDS:
         theirs = {name: facts for name, facts in options(run(original, "xml-help", command)).items()
                   if name not in ONE_CALL}
         ours = options(run(ours_program, command))
@@ -45,11 +45,8 @@ def main():
                        if theirs.get(name) != ours.get(name))
         for name in wrong:
             print(f"# {command} {name}: theirs {theirs.get(name)}, ours {ours.get(name)}")
-        if not theirs or wrong:
-            failed += 1
-        print(f"{'not ' if wrong or not theirs else ''}ok {number} - "
-              f"{command}: the same options, defaults and ranges as the original")
-    return 1 if failed else 0
+        tap.result(f"{command}: the same options, defaults and ranges as the original", theirs and not wrong)
+    return tap.end()
 
 
 if __name__ == "__main__":

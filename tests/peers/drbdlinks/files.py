@@ -13,8 +13,9 @@ import re
 import subprocess
 import sys
 
-from harness.drbdlinks.surroundings import Tap, read
+from harness.drbdlinks.surroundings import read
 from harness.samples import samples
+from harness.tap import Tap
 
 ROOM = "/mnt"
 MACHINE = f"{ROOM}/machine"

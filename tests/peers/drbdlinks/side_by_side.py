@@ -15,8 +15,9 @@ import random
 import sys
 
 from harness.drbdlinks import surroundings
-from harness.drbdlinks.surroundings import CONFIG, PLACE, SHARED, Clock, Tap, clear, tree, umount, write
+from harness.drbdlinks.surroundings import CONFIG, PLACE, SHARED, Clock, clear, tree, umount, write
 from harness.drbdlinks.trees import RandomTree
+from harness.tap import Tap
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 OBSERVED = os.path.join(HERE, "observed.json")

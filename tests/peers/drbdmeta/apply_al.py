@@ -8,7 +8,9 @@ import random
 import struct
 import sys
 
-from pair import GIB, KIB, MIB, TIB, Pair, Tap, enter, same, show
+from harness.tap import Tap
+
+from pair import GIB, KIB, MIB, TIB, Pair, enter, same, show
 
 FREE = 0xffffffff
 UNCLEAN, CLEAN = 0x8374026c, 0x8374026b
@@ -242,7 +244,7 @@ def main():
     compare_84(tap, rng)
     compare_damaged(tap, rng)
     compare_83(tap, rng)
-    return tap.finish()
+    return tap.end()
 
 
 if __name__ == "__main__":

@@ -5,7 +5,9 @@ usage: create_and_dump.py OUR_DRBDMETA ORIGINAL_DRBDMETA
 """
 import sys
 
-from pair import GIB, KIB, MIB, TIB, Pair, Tap, enter, same, show
+from harness.tap import Tap
+
+from pair import GIB, KIB, MIB, TIB, Pair, enter, same, show
 
 LOOKS = ("dump-md", "get-gi", "show-gi", "dstate", "read-dev-uuid")
 
@@ -88,7 +90,7 @@ def main():
         compare_shape(tap, size, index)
     compare_options(tap)
     compare_refusals(tap)
-    return tap.finish()
+    return tap.end()
 
 
 if __name__ == "__main__":

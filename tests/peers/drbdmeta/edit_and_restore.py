@@ -7,7 +7,9 @@ import os
 import random
 import sys
 
-from pair import GIB, MIB, TIB, Pair, Tap, enter, same, show
+from harness.tap import Tap
+
+from pair import GIB, MIB, TIB, Pair, enter, same, show
 
 FORCE = ("--force",)
 
@@ -204,7 +206,7 @@ def main():
     restore_large(tap, rng)
     compare_striping_change(tap, rng)
     compare_broken_dumps(tap, rng)
-    return tap.finish()
+    return tap.end()
 
 
 if __name__ == "__main__":

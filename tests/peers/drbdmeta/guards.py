@@ -12,7 +12,9 @@ import struct
 import subprocess
 import sys
 
-from pair import KIB, MIB, MINORS, Answer, Pair, Tap, enter, same, show
+from harness.tap import Tap
+
+from pair import KIB, MIB, MINORS, Answer, Pair, enter, same, show
 
 FORCE = ("--force",)
 SIZE = 8 * MIB
@@ -239,7 +241,7 @@ def main():
     compare_dialogues(tap)
     compare_attached(tap)
     compare_plain_files(tap)
-    return tap.finish()
+    return tap.end()
 
 
 if __name__ == "__main__":

@@ -13,6 +13,8 @@ import subprocess
 import sys
 import tempfile
 
+from harness.tap import skip
+
 KIB, MIB, GIB, TIB = 1 << 10, 1 << 20, 1 << 30, 1 << 40
 # Two bitmaps of 16 TiB and some.
 TMPFS_SIZE = 1300 * MIB
@@ -20,31 +22,6 @@ TMPFS_SIZE = 1300 * MIB
 # in its state directory.
 MINORS = (1040000 + os.getpid() % 4000 * 2, 1040001 + os.getpid() % 4000 * 2)
 WORK = "/mnt"
-
-
-class Tap:
-    """Counts and prints results; `finish` is the exit status."""
-
-    def __init__(self):
-        self.number = 0
-        self.failed = 0
-
-    def check(self, name, good, detail=""):
-        self.number += 1
-        print(f"{'ok' if good else 'not ok'} {self.number} - {name}", flush=True)
-        if not good:
-            self.failed += 1
-            for line in str(detail).splitlines()[:40]:
-                print(f"# {line}")
-
-    def finish(self):
-        print(f"1..{self.number}")
-        return 1 if self.failed else 0
-
-
-def skip(reason):
-    print(f"1..0 # SKIP {reason}")
-    sys.exit(0)
 
 
 def enough_memory():

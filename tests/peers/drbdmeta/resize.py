@@ -7,8 +7,10 @@ import os
 import random
 import sys
 
+from harness.tap import Tap
+
 from edit_and_restore import FORCE, dump_file, random_words
-from pair import GIB, KIB, MIB, MINORS, TIB, Pair, Tap, enter, same, show
+from pair import GIB, KIB, MIB, MINORS, TIB, Pair, enter, same, show
 
 
 def known_file(minor):
@@ -132,7 +134,7 @@ def main():
                         (200 * GIB, 201 * GIB), (64 * MIB + 512, 64 * MIB + 8192 + 1024)):
         compare_growth(tap, rng, size, grown)
     compare_other_ways(tap)
-    return tap.finish()
+    return tap.end()
 
 
 if __name__ == "__main__":

@@ -9,9 +9,11 @@ import random
 import re
 import sys
 
+from harness.tap import Tap
+
 from apply_al import Log84
 from edit_and_restore import FORCE, random_words
-from pair import GIB, KIB, MIB, TIB, Pair, Tap, enter, same, show
+from pair import GIB, KIB, MIB, TIB, Pair, enter, same, show
 
 LOOKS = (("dump-md",), ("get-gi", "--node-id", "0"), ("show-gi", "--node-id", "31"), ("dstate",),
          ("read-dev-uuid",))
@@ -225,7 +227,7 @@ def main():
     compare_use(tap, rng)
     compare_conversions(tap, rng)
     compare_refusals(tap)
-    return tap.finish()
+    return tap.end()
 
 
 if __name__ == "__main__":

@@ -10,9 +10,9 @@ import re
 import sys
 import xml.etree.ElementTree as xml
 
-from harness.drbdlinks.surroundings import Tap
 from harness.offline_cluster import ROOM, OfflineCluster, enter, run
 from harness.samples import samples
+from harness.tap import Tap
 
 CRM, COROSYNC, HOSTS = (f"{ROOM}/{name}" for name in ("cluster.crm", "corosync.conf", "hosts"))
 

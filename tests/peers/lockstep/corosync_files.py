@@ -11,8 +11,8 @@ import re
 import subprocess
 import sys
 
-from harness.drbdlinks.surroundings import Tap
 from harness.samples import samples
+from harness.tap import Tap
 
 KEY_BYTES = 1024
 

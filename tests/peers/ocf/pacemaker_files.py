@@ -12,9 +12,10 @@ import os
 import re
 import sys
 
-from harness.drbdlinks.surroundings import Tap, read
+from harness.drbdlinks.surroundings import read
 from harness.offline_cluster import AGENTS, ROOM, OfflineCluster, enter, run
 from harness.samples import samples
+from harness.tap import Tap, skip
 
 AGENT = f"{AGENTS}/linbit/drbd"
 
@@ -53,8 +54,7 @@ def main():
     agent, setup = map(os.path.abspath, sys.argv[1:3])
     files = [os.path.abspath(each) for each in samples(sys.argv[3:])]
     if not os.path.exists(AGENT):
-        print("1..0 # SKIP the agent of drbd-utils is not installed")
-        return 0
+        skip("the agent of drbd-utils is not installed")
     enter({"drbd": agent})
     tap = Tap()
     for path in files:

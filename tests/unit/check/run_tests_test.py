@@ -11,15 +11,19 @@ import sys
 import tempfile
 from pathlib import Path
 
+from harness.tap import Tap, problem_of
+
 
 class Clone:
     """A repository with the scripts of ./check and a build of a few tests."""
 
     def __init__(self, tree, where):
         self.path = where
-        (where / "tests/support").mkdir(parents=True)
+        for directory in ("tests/harness", "tests/support"):
+            (where / directory).mkdir(parents=True)
         for name in ("check", ".gitignore", ".clang-tidy", "tests/run_tests.py", "tests/changes.py",
-                     "tests/clang_tidy.py", "tests/support/prepare.sh", "tests/support/steps.sh"):
+                     "tests/clang_tidy.py", "tests/harness/__init__.py", "tests/harness/tap.py",
+                     "tests/support/prepare.sh", "tests/support/steps.sh"):
             shutil.copy(tree / name, where / name)
         self.tests = ""
 
@@ -131,19 +135,11 @@ TESTS = [
 
 
 def main():
-    print(f"1..{len(TESTS)}")
-    failed = 0
-    for number, test in enumerate(TESTS, 1):
+    tap = Tap(len(TESTS))
+    for test in TESTS:
         with tempfile.TemporaryDirectory() as place:
-            why = ""
-            try:
-                test(Clone(Path(sys.argv[1]).resolve(), Path(place)))
-            except AssertionError as wrong:
-                why = str(wrong) or "the output lacks the expected line"
-        failed += bool(why)
-        print(f"{'not ok' if why else 'ok'} {number} - {test.__name__.replace('_', ' ')}")
-        print("".join(f"# {line}\n" for line in why.splitlines()), end="", flush=True)
-    return 1 if failed else 0
+            tap.judge(test.__name__.replace("_", " "), problem_of(test, Clone(Path(sys.argv[1]).resolve(), Path(place))))
+    return tap.end()
 
 
 if __name__ == "__main__":

@@ -10,7 +10,8 @@ import re
 import subprocess
 import sys
 
-from harness.offline_cluster import ROOM, OfflineCluster, enter, functions_of, run, run_tests
+from harness.offline_cluster import ROOM, OfflineCluster, enter, functions_of, run
+from harness.tap import run_tests
 
 CLUSTER = """<?xml version="1.0"?>
 <cluster name="web" config_version="12">
@@ -353,7 +354,7 @@ def only_the_owner_can_read_the_passwords(setup):
 def main():
     setup, drbd, drbdlinks = map(os.path.abspath, sys.argv[1:4])
     enter({"drbd": drbd, "drbdlinks": drbdlinks})
-    return run_tests(functions_of(globals()), setup)
+    return run_tests(functions_of(globals()), lambda test: test(setup))
 
 
 if __name__ == "__main__":

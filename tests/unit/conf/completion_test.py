@@ -7,6 +7,8 @@ import subprocess
 import sys
 import tempfile
 
+from harness.tap import Tap
+
 ASK = """lockstep() { "$LOCKSTEP" "$@"; }
 drbdadm() { "$DRBDADM" -c "$CONFIG" "$@"; }
 . "$SCRIPT"
@@ -41,10 +43,9 @@ def main():
                                   stdout=subprocess.PIPE, check=True)
             if done.stdout.split() != expected:
                 wrong.append(f"{words}: {done.stdout.split()}, not {expected}")
-    print("1..1")
-    print(f"{'not ' if wrong else ''}ok 1 - commands_options_and_resources_are_offered")
-    print("".join(f"# {each}\n" for each in wrong), end="")
-    return 1 if wrong else 0
+    tap = Tap(1)
+    tap.judge("commands_options_and_resources_are_offered", "\n".join(wrong))
+    return tap.end()
 
 
 if __name__ == "__main__":

@@ -11,6 +11,8 @@ import subprocess
 import sys
 import tempfile
 
+from harness.tap import run_tests
+
 UNITS = "usr/lib/systemd/system"
 AGENT = """#!/bin/sh
 echo "$1 $OCF_RESKEY_x" >>"$LOG"
@@ -87,17 +89,11 @@ exec "$0" /lockstep:drbd1:4026531836:7:8:1"""
 def main():
     conf = os.path.abspath(sys.argv[1])
     tests = [systemd_finds_nothing_wrong, an_agent_runs_as_a_service, systemd_learns_all_names_of_a_device]
-    print(f"1..{len(tests)}")
-    failed = 0
-    for number, test in enumerate(tests, 1):
+
+    def run(test):
         with tempfile.TemporaryDirectory(prefix="lockstep-units-") as root:
-            try:
-                test(conf, root)
-                print(f"ok {number} - {test.__name__}")
-            except (AssertionError, OSError, subprocess.SubprocessError) as why:
-                failed += 1
-                print(f"not ok {number} - {test.__name__}\n# " + str(why).replace("\n", "\n# "))
-    return 1 if failed else 0
+            test(conf, root)
+    return run_tests(tests, run)
 
 
 if __name__ == "__main__":

@@ -10,7 +10,8 @@ import shutil
 import subprocess
 import sys
 
-from harness.offline_cluster import ROOM, OfflineCluster, enter, functions_of, run, run_tests
+from harness.offline_cluster import ROOM, OfflineCluster, enter, functions_of, run
+from harness.tap import run_tests
 
 NODES = {"two-nodes": ("alpha", "beta"), "three-nodes": ("alpha", "beta", "gamma")}
 DRBD = f"{ROOM}/r0.res"
@@ -304,8 +305,9 @@ def main():
         cluster = OfflineCluster(nodes)
         cluster.load(f"{conf}/pacemaker/{name}.crm")
         bases[name] = cluster.text
+    case = Case(bases, conf, setup)
     return run_tests(functions_of({name: each for name, each in globals().items()
-                                   if name != "Case"}), Case(bases, conf, setup))
+                                   if name != "Case"}), lambda test: test(case))
 
 
 if __name__ == "__main__":

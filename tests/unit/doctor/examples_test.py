@@ -7,7 +7,8 @@
 import os
 import sys
 
-from harness.offline_cluster import ROOM, OfflineCluster, enter, functions_of, run, run_tests
+from harness.offline_cluster import ROOM, OfflineCluster, enter, functions_of, run
+from harness.tap import run_tests
 
 PAIR, THREE = ("alpha", "beta"), ("alpha", "beta", "gamma")
 SERVICE = ("data", "links", "address")
@@ -71,7 +72,7 @@ def pcs_loads_the_example_with_a_voter_and_it_works(conf, setup):
 def main():
     conf, setup, drbd, drbdlinks = map(os.path.abspath, sys.argv[1:5])
     enter({"drbd": drbd, "drbdlinks": drbdlinks})
-    return run_tests(functions_of(globals()), conf, setup)
+    return run_tests(functions_of(globals()), lambda test: test(conf, setup))
 
 
 if __name__ == "__main__":

@@ -3,13 +3,15 @@
 A test is a function of one argument, a Bench of its own; `run_tests(globals())` runs those of a
 program whose first argument is DRBDADM, and prints TAP. More arguments choose tests by name.
 """
+import contextlib
 import os
 import shutil
 import stat
 import subprocess
 import sys
 import tempfile
-import traceback
+
+from harness import tap
 
 RECORDER = """#!/bin/sh
 # Appends its call to calls; answers by the files answer-COMMAND and code-COMMAND beside it.
@@ -109,19 +111,8 @@ def run_tests(names):
     tests = [value for name, value in names.items()
              if callable(value) and getattr(value, "__code__", None)
              and value.__code__.co_varnames[:1] == ("bench",) and (not wanted or name in wanted)]
-    print(f"1..{len(tests)}")
-    failed = 0
-    for number, test in enumerate(tests, 1):
-        bench = Bench(drbdadm)
-        try:
+
+    def run(test):
+        with contextlib.closing(Bench(drbdadm)) as bench:
             test(bench)
-            print(f"ok {number} - {test.__name__}")
-        except Exception:  # the next test has a bench of its own
-            failed += 1
-            print(f"not ok {number} - {test.__name__}")
-            for line in traceback.format_exc().splitlines():
-                print(f"# {line}")
-        finally:
-            bench.close()
-        sys.stdout.flush()
-    return 1 if failed else 0
+    return tap.run_tests(tests, run)

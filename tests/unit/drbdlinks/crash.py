@@ -10,8 +10,9 @@ import random
 import sys
 
 from harness.drbdlinks import surroundings
-from harness.drbdlinks.surroundings import CONFIG, Clock, Tap, clear, differences, run, tree, write
+from harness.drbdlinks.surroundings import CONFIG, Clock, clear, differences, run, tree, write
 from harness.drbdlinks.trees import RandomTree
+from harness.tap import Tap
 
 STOPPED = 99
 TREES_MIN = 3

@@ -10,8 +10,9 @@ import sys
 import xml.etree.ElementTree
 
 from harness.drbdlinks import surroundings
-from harness.drbdlinks.surroundings import (CONFIG, COPIES, EXTRA, PLACE, SHARED, Tap, clear, differences, read, tree,
+from harness.drbdlinks.surroundings import (CONFIG, COPIES, EXTRA, PLACE, SHARED, clear, differences, read, tree,
                                             umount, write)
+from harness.tap import Tap
 
 HTTPD = f"{PLACE}/etc/httpd"
 PGSQL = f"{PLACE}/var/lib/pgsql"

@@ -12,7 +12,8 @@ import subprocess
 import sys
 
 from harness.drbdlinks import surroundings
-from harness.drbdlinks.surroundings import PLACE, SHARED, Tap, differences, read, run, tree, umount, write
+from harness.drbdlinks.surroundings import PLACE, SHARED, differences, read, run, tree, umount, write
+from harness.tap import Tap
 
 DISK = f"{PLACE}/disk"
 LINKS = ("etc/httpd", "etc/it's", "var/lib/pgsql", "var/nothing")

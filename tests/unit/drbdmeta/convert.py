@@ -13,7 +13,9 @@ import subprocess
 import sys
 import tempfile
 
-from crash import KNOWN, MIB, MINOR, STOPPED, Bench, Tap
+from harness.tap import Tap, skip
+
+from crash import KNOWN, MIB, MINOR, STOPPED, Bench
 
 SEEN, FULL_SYNC, OUTDATED = 0x10, 0x8, 0x2
 CONSISTENT, UP_TO_DATE, CRASHED, AL_CLEAN, LOST_QUORUM = 0x1, 0x10, 0x40, 0x80, 0x200
@@ -294,8 +296,7 @@ def make_room_in_external_metadata(tap, disk, rng):
 
 def main():
     if os.geteuid() != 0:
-        print("1..0 # SKIP needs root for the state directory of minors")
-        return 0
+        skip("needs root for the state directory of minors")
     tap, rng = Tap(), random.Random(1)
     with tempfile.TemporaryDirectory(prefix="drbdmeta-convert-") as directory:
         disk = Disk(sys.argv[1], sys.argv[2], directory)
@@ -310,8 +311,7 @@ def main():
     for path in (KNOWN, f"/var/lock/drbd-147-{MINOR}"):
         if os.path.exists(path):
             os.unlink(path)
-    print(f"1..{tap.number}")
-    return 1 if tap.failed else 0
+    return tap.end()
 
 
 if __name__ == "__main__":

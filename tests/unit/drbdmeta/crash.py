@@ -12,24 +12,14 @@ import subprocess
 import sys
 import tempfile
 
+from harness.tap import Tap, skip
+
 KIB, MIB = 1 << 10, 1 << 20
 # No configuration uses it, and no other run of this test.
 MINOR = str(1048100 + os.getpid() % 400)
 KNOWN = f"/var/lib/drbd/drbd-minor-{MINOR}.lkbd"
 STOPPED = 99
 FIXTURES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../fixtures/metadata")
-
-
-class Tap:
-    number = failed = 0
-
-    def check(self, name, good, detail=""):
-        self.number += 1
-        print(f"{'ok' if good else 'not ok'} {self.number} - {name}", flush=True)
-        if not good:
-            self.failed += 1
-            for line in str(detail).splitlines()[:30]:
-                print(f"# {line}")
 
 
 class Bench:
@@ -135,8 +125,7 @@ def crash_in_apply_al(tap, bench, name):
 
 def main():
     if os.geteuid() != 0:
-        print("1..0 # SKIP needs root for the state directory of minors")
-        return 0
+        skip("needs root for the state directory of minors")
     tap = Tap()
     with tempfile.TemporaryDirectory(prefix="drbdmeta-crash-") as directory:
         bench = Bench(sys.argv[1], sys.argv[2], directory)
@@ -148,8 +137,7 @@ def main():
     for path in (KNOWN, f"/var/lock/drbd-147-{MINOR}"):
         if os.path.exists(path):
             os.unlink(path)
-    print(f"1..{tap.number}")
-    return 1 if tap.failed else 0
+    return tap.end()
 
 
 if __name__ == "__main__":

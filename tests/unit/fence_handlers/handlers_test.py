@@ -13,6 +13,7 @@ import sys
 import time
 
 from harness.checks import until
+from harness.tap import Tap, problem_of
 
 from handlers_bench import GOOD, LOST, Bench, node_state, place
 
@@ -377,26 +378,20 @@ TESTS = [each for name, each in list(globals().items())
          if callable(each) and getattr(each, "__module__", "") == "__main__" and name != "equal"]
 
 
-def problem_of(test):
+def run(test):
     with Bench(sys.argv[1]) as bench:
-        try:
-            test(bench)
-        except (AssertionError, OSError, subprocess.SubprocessError) as wrong:
-            return f"\n#   line {wrong.__traceback__.tb_next.tb_lineno}: {wrong}"
-    return ""
+        test(bench)
 
 
 def main():
     wanted = [each for each in TESTS
               if not sys.argv[2:] or any(part in each.__name__ for part in sys.argv[2:])]
-    print(f"1..{len(wanted)}")
-    failed = 0
+    tap = Tap(len(wanted))
     # They wait most of the time.
     with concurrent.futures.ThreadPoolExecutor(8) as pool:
-        for number, (test, wrong) in enumerate(zip(wanted, pool.map(problem_of, wanted)), 1):
-            failed += bool(wrong)
-            print(f"{'not ok' if wrong else 'ok'} {number} - {test.__name__}{wrong}", flush=True)
-    return 1 if failed else 0
+        for test, problem in zip(wanted, pool.map(lambda each: problem_of(run, each), wanted)):
+            tap.judge(test.__name__, problem)
+    return tap.end()
 
 
 if __name__ == "__main__":

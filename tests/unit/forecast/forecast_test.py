@@ -8,7 +8,8 @@ import os
 import subprocess
 import sys
 
-from harness.offline_cluster import ROOM, OfflineCluster, enter, functions_of, run_tests
+from harness.offline_cluster import ROOM, OfflineCluster, enter, functions_of
+from harness.tap import run_tests
 
 RESOURCES = """<resources>
 <clone id="ms"><meta_attributes id="m"><nvpair id="m1" name="promotable" value="true"/></meta_attributes>
@@ -99,4 +100,5 @@ def a_stopped_service_is_down(case):
 
 if __name__ == "__main__":
     enter({})
-    sys.exit(run_tests([each for each in functions_of(globals()) if each is not Case], Case(sys.argv[1])))
+    case = Case(sys.argv[1])
+    sys.exit(run_tests([each for each in functions_of(globals()) if each is not Case], lambda test: test(case)))

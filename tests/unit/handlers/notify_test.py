@@ -10,6 +10,8 @@ import subprocess
 import sys
 import tempfile
 
+from harness.tap import run_tests
+
 EVENT = {"DRBD_RESOURCE": "r0", "DRBD_VOLUME": "0", "DRBD_MINOR": "4", "DRBD_PEER": "beta",
          "DRBD_LL_DISK": "/dev/vg/data"}
 # Each link of drbd-utils, and what its reader has to learn.
@@ -89,17 +91,11 @@ def a_mail_that_is_not_taken_is_told(room):
 def main():
     tests = [each_name_tells_what_has_happened_and_what_to_do,
              several_people_are_told_and_root_where_nobody_is_named, a_mail_that_is_not_taken_is_told]
-    print(f"1..{len(tests)}")
-    failed = 0
-    for number, test in enumerate(tests, 1):
+
+    def run(test):
         with tempfile.TemporaryDirectory() as directory:
-            try:
-                test(Room(directory, os.path.abspath(sys.argv[1])))
-                print(f"ok {number} - {test.__name__}")
-            except AssertionError as why:
-                failed += 1
-                print(f"not ok {number} - {test.__name__}\n# " + str(why).replace("\n", "\n# "))
-    return 1 if failed else 0
+            test(Room(directory, os.path.abspath(sys.argv[1])))
+    return run_tests(tests, run)
 
 
 if __name__ == "__main__":

@@ -9,8 +9,8 @@ import re
 import socket
 import subprocess
 import sys
-import traceback
-import unittest
+
+from harness.tap import run_tests
 
 import engine_test
 from engine_test import Engines, until
@@ -170,27 +170,18 @@ class Tests(Engines):
 
 def main():
     wanted = sys.argv[1:]  # engine_test has taken the programs
-    tests = [name for name, value in vars(Tests).items()
+    tests = [value for name, value in vars(Tests).items()
              if callable(value) and re.match(r"[a-z]\w+_\w+_\w+", name)
              and name != "wait_for_each_other" and (not wanted or name in wanted)]
-    print(f"1..{len(tests)}")
-    failed = 0
-    for number, name in enumerate(tests, 1):
-        test = Tests()
+
+    def run(test):
+        case = Tests()
+        case.setUp()
         try:
-            test.setUp()
-            try:
-                getattr(test, name)()
-            finally:
-                test.tearDown()
-            print(f"ok {number} - {name}")
-        except (Exception, unittest.SkipTest):  # the next test has engines of its own
-            failed += 1
-            print(f"not ok {number} - {name}")
-            for line in traceback.format_exc().splitlines():
-                print(f"# {line}")
-        sys.stdout.flush()
-    return 1 if failed else 0
+            test(case)
+        finally:
+            case.tearDown()
+    return run_tests(tests, run)
 
 
 if __name__ == "__main__":

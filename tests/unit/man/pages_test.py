@@ -8,6 +8,8 @@ import shutil
 import subprocess
 import sys
 
+from harness.tap import Tap
+
 PAGES = {"drbdadm": "8", "drbdsetup": "8", "drbdmeta": "8", "drbdlinks": "8", "drbd.conf": "5",
          "lockstep-engine": "8", "lockstepd": "8", "lockstep": "8", "lockstep.conf": "5",
          "ocf_lockstep_drbd": "7", "lockstep-fence-handler": "8", "drbd.service": "8", "drbddisk": "8",
@@ -52,18 +54,10 @@ def has_entry(text, name):
     return re.search(rf"^ {{3,14}}{re.escape(name)}(?![\w-])", text, re.M) is not None
 
 
-class Checks:
-    def __init__(self):
-        self.count = 0
-        self.failed = 0
-
+class Checks(Tap):
     def same(self, name, missing):
-        self.count += 1
         missing = sorted(missing)
-        print(f"{'not ' if missing else ''}ok {self.count} - {name}")
-        if missing:
-            self.failed += 1
-            print("# " + "\n# ".join(line for one in missing for line in str(one).split("\n")))
+        self.result(name, not missing, "\n".join(map(str, missing)))
 
 
 class Programs:
@@ -293,8 +287,7 @@ def main():
     check_handlers(checks, pages, programs)
     check_messages(checks, pages)
     check_greps(checks, given)
-    print(f"1..{checks.count}")
-    return 1 if checks.failed else 0
+    return checks.end()
 
 
 if __name__ == "__main__":

@@ -11,6 +11,7 @@ import subprocess
 import sys
 
 from harness import pages
+from harness.tap import Tap
 
 import commands
 from configurations import reader_of
@@ -144,18 +145,14 @@ def main() -> int:
         return 1
     enter(stage)
     programs = Programs(tree, stage, build)
-    print(f"1..{len(TESTS)}")
-    failed = 0
-    for number, test in enumerate(TESTS, 1):
+    tap = Tap(len(TESTS))
+    for test in TESTS:
         try:
             found = test(programs, stage)
         except (OSError, subprocess.SubprocessError) as why:
             found = [str(why)]
-        failed += bool(found)
-        print(f"{'not ok' if found else 'ok'} {number} - {test.__name__}", flush=True)
-        for line in "\n".join(found).splitlines():
-            print(f"# {line}")
-    return 1 if failed else 0
+        tap.result(test.__name__, not found, "\n".join(found))
+    return tap.end()
 
 
 if __name__ == "__main__":

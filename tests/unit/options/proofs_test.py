@@ -10,6 +10,8 @@ import re
 import subprocess
 import sys
 
+from harness.tap import run_tests
+
 
 def rows_of_the_table(program):
     out = subprocess.run([program], check=True, text=True, stdout=subprocess.PIPE).stdout
@@ -85,16 +87,7 @@ def main():
              each_option_without_effect_is_looked_for_in_the_warnings,
              nothing_is_refused_but_what_says_so,
              each_word_of_drbd_9_is_looked_for_in_the_warnings]
-    print(f"1..{len(tests)}")
-    failed = 0
-    for number, test in enumerate(tests, 1):
-        try:
-            test(*sys.argv[1:4])
-            print(f"ok {number} - {test.__name__}")
-        except (AssertionError, OSError, KeyError, ValueError) as problem:
-            failed += 1
-            print(f"not ok {number} - {test.__name__}\n# {problem}")
-    return 1 if failed else 0
+    return run_tests(tests, lambda test: test(*sys.argv[1:4]))
 
 
 if __name__ == "__main__":

@@ -20,6 +20,7 @@ import threading
 import time
 
 from harness.checks import until
+from harness.tap import run_tests
 
 PROBE = "/mnt/sbin/probe"  # it finds UNMOUNT as an installed daemon does
 UNMOUNT = "/mnt/lib/lockstep/lockstep-unmount"
@@ -578,18 +579,11 @@ def main():
         os.chmod(target, 0o755)
     tests = [each for each in TESTS
              if len(sys.argv) < 4 or any(part in each.__name__ for part in sys.argv[3:])]
-    print(f"1..{len(tests)}", flush=True)
-    bad = 0
-    for number, test in enumerate(tests, 1):
-        try:
-            with contextlib.ExitStack() as cleanup:
-                test(Bench(cleanup))
-            print(f"ok {number} - {test.__name__}", flush=True)
-        except Exception as error:  # pylint: disable=broad-except
-            bad += 1
-            print(f"not ok {number} - {test.__name__}", flush=True)
-            print("# " + str(error).replace("\n", "\n# "), flush=True)
-    sys.exit(1 if bad else 0)
+
+    def run_one(test):
+        with contextlib.ExitStack() as cleanup:
+            test(Bench(cleanup))
+    sys.exit(run_tests(tests, run_one))
 
 
 if __name__ == "__main__":
