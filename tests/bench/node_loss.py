@@ -72,7 +72,7 @@ def now_ms():
     return time.time() * 1000
 
 
-class Pair(Daemons):
+class DaemonPair(Daemons):
     """One resource that is in sync on two nodes, and primary on one of them."""
 
     def make(self):
@@ -225,7 +225,7 @@ def failover(bench):
         for node in cluster.nodes[:2]:
             node.add_disk("sdb1", DISK)
         cluster.start()
-        pair = Pair(cluster)
+        pair = DaemonPair(cluster)
         pair.make()
         eviction(bench, pair)
         show_losses(bench, pair, "node death", loses_its_power, 0)
@@ -246,7 +246,7 @@ def many_text(pair):
     return head + "".join(sections)
 
 
-class Many(Pair):
+class Many(DaemonPair):
     """As many resources on each of two nodes, all of them primary on the first."""
 
     def make(self):

@@ -12,7 +12,7 @@ from functools import partial
 from pathlib import Path
 
 from harness.checks import until
-from harness.machine.machine_pair import DISKS, Pair, room_with_ublk
+from harness.machine.machine_pair import DISKS, MachinePair, room_with_ublk
 from harness.machine.machines import Machine
 from harness.package import make_package
 
@@ -45,7 +45,7 @@ def make_disks(machine: Machine) -> None:
     machine.run("lvcreate -q -L 200G -n bare vg")
 
 
-def create(pair: Pair, kind: str, volume: str) -> None:
+def create(pair: MachinePair, kind: str, volume: str) -> None:
     minor, setup = MINORS[kind], drbdsetup(kind)
     disk = f"/dev/vg/{volume}{minor}"
     for each in pair.both:
@@ -61,7 +61,7 @@ def create(pair: Pair, kind: str, volume: str) -> None:
     pair.alpha.run(f"{setup} wait-connect {minor}")
 
 
-def first_sync(pair: Pair, kind: str, has_writer: bool = False) -> float:
+def first_sync(pair: MachinePair, kind: str, has_writer: bool = False) -> float:
     """MiB a second, of the first 20 s at most."""
     minor, setup = MINORS[kind], drbdsetup(kind)
     create(pair, kind, "r")
@@ -91,7 +91,7 @@ def first_sync(pair: Pair, kind: str, has_writer: bool = False) -> float:
     return (128 - int(left) / 1024) / (float(ended) - float(began))
 
 
-def start_bare_pair(pair: Pair, program: Path) -> None:
+def start_bare_pair(pair: MachinePair, program: Path) -> None:
     """It leaves the name of its device in /run/bare."""
     for each, words in ((pair.beta, f"peer {pair.beta.address} 7799 0"), (pair.alpha, f"ublk {pair.beta.address} 7799")):
         each.put(program, "/root/bare_mirror")
@@ -105,7 +105,7 @@ def device_of(kind: str) -> str:
     return "$(cat /run/bare)" if kind == BARE else f"/dev/drbd{MINORS[kind]}"
 
 
-def in_turns(pair: Pair, kinds: list[str], job: str, turns: int) -> dict[str, float]:
+def in_turns(pair: MachinePair, kinds: list[str], job: str, turns: int) -> dict[str, float]:
     """The median of the writes a second. The speed of the emulation changes within seconds, so
     the turns are short, and all of one fio."""
     each_once = " ".join(f"--name=job --stonewall --ioengine=libaio --direct=1 --filename={device_of(kind)}" for kind in kinds)
@@ -121,7 +121,7 @@ def turns_of(bench) -> int:
     return max(1, round(bench.runs * bench.seconds * 1000 / TURN_MS))
 
 
-def connect_ms(pair: Pair, kind: str) -> float:
+def connect_ms(pair: MachinePair, kind: str) -> float:
     """By the log of the node that came second."""
     minor, setup = MINORS[kind], drbdsetup(kind)
     for here, there in (pair.both, pair.both[::-1]):
@@ -134,7 +134,7 @@ def connect_ms(pair: Pair, kind: str) -> float:
     return (ended - began) * 1000
 
 
-def dead_peer_ms(pair: Pair) -> dict[str, float]:
+def dead_peer_ms(pair: MachinePair) -> dict[str, float]:
     """The longest that a write takes when the peer falls silent, for all three at once."""
     jobs = " ".join(f"--name=r{minor} --filename=/dev/drbd{minor}" for minor in MINORS.values())
     pair.alpha.run("drbdsetup wait-sync 0")
@@ -154,7 +154,7 @@ def dead_peer_ms(pair: Pair) -> dict[str, float]:
             for kind, job in zip(MINORS, json.loads(said[said.index("{"):])["jobs"])}
 
 
-def pause_ms(pair: Pair) -> float:
+def pause_ms(pair: MachinePair) -> float:
     """The longest that a write takes while the engine is replaced."""
     said = pair.alpha.run("""drbdsetup wait-sync 0
         fio --name=job --filename=/dev/drbd0 --rw=randwrite --size=4M --direct=1 --time_based --runtime=5 \\
@@ -167,10 +167,10 @@ def pause_ms(pair: Pair) -> float:
 
 
 @contextlib.contextmanager
-def guests(bench) -> Iterator[Pair]:
+def guests(bench) -> Iterator[MachinePair]:
     package = Path(make_package(Path(bench.stage).parent))
     with room_with_ublk(Path.home() / ".cache/lockstep/machine-images", package) as room:
-        pair = Pair(room, package, [DISKS[0], "802G"])
+        pair = MachinePair(room, package, [DISKS[0], "802G"])
         for each in pair.both:
             each.put(ORIGINAL, drbdsetup(KERNEL))
             each.run(f"chmod +x {drbdsetup(KERNEL)} && modprobe drbd usermode_helper=/bin/true && modprobe ublk_drv")

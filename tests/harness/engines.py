@@ -276,7 +276,7 @@ class Host:
             disk.close()
 
 
-class Pair:
+class EnginePair:
     def __init__(self, alpha, beta):
         self.alpha, self.beta = alpha, beta
 
@@ -333,7 +333,7 @@ class EngineTest(unittest.TestCase):
             host.attach(host.new_disk(), *disk)
         for host, peer in ((alpha, beta), (beta, alpha)):
             host.connect(peer, "--protocol=C", *net)
-        made = Pair(alpha, beta)
+        made = EnginePair(alpha, beta)
         for host in (alpha, beta):
             host.wait_for("Connected", "Inconsistent/Inconsistent")
         return made

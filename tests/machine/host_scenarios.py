@@ -8,7 +8,7 @@ from pathlib import Path
 
 from harness import TREE
 from harness.checks import expect, same
-from harness.machine.machine_pair import MIB, Pair, room_for
+from harness.machine.machine_pair import MIB, MachinePair, room_for
 from harness.machine.machines import Machine
 from harness.package import make_package
 from harness.runner import main, run_scenarios
@@ -21,7 +21,7 @@ def signatures(machine: Machine, disk: str) -> list[str]:
                        f"udevadm info -q property --property ID_FS_TYPE --value {disk}").split()
 
 
-def udev_and_lvm_leave_a_used_backing_disk_alone(pair: Pair) -> None:
+def udev_and_lvm_leave_a_used_backing_disk_alone(pair: MachinePair) -> None:
     alpha, disk = pair.alpha, pair.disks[0]
     for version, bitmaps in ("v08", ""), ("v09", "1"):
         for machine in pair.both:
@@ -40,7 +40,7 @@ def udev_and_lvm_leave_a_used_backing_disk_alone(pair: Pair) -> None:
             machine.run("drbdadm up r0 && drbdadm down r0")
 
 
-def a_released_disk_is_recognized_after_its_first_attach(pair: Pair) -> None:
+def a_released_disk_is_recognized_after_its_first_attach(pair: MachinePair) -> None:
     alpha = pair.alpha
     for kind in "pair-v08", "pair-v09":
         alpha.put(Path(TREE, f"tests/fixtures/released/51837eae/{kind}.tar.xz"), "/root/released.tar.xz")
@@ -53,7 +53,7 @@ def a_released_disk_is_recognized_after_its_first_attach(pair: Pair) -> None:
         alpha.run(f"drbdadm down old && losetup -d {disk}")
 
 
-def zeroes_stay_zeroes_in_a_pool_that_does_not_zero(pair: Pair) -> None:
+def zeroes_stay_zeroes_in_a_pool_that_does_not_zero(pair: MachinePair) -> None:
     """The pool's free chunks hold old data. The first write to a chunk makes the rest of it visible."""
     alpha, beta = pair.both
     for machine in pair.both:
@@ -84,7 +84,7 @@ def zeroes_stay_zeroes_in_a_pool_that_does_not_zero(pair: Pair) -> None:
         expect(sectors * 512 <= MIB, f"{sectors} sectors stay allocated on {machine.name}")
 
 
-def doctor_and_setup_know_lvm(pair: Pair) -> None:
+def doctor_and_setup_know_lvm(pair: MachinePair) -> None:
     alpha = pair.alpha
     for machine in pair.both:
         machine.run("lvcreate -qy -L 16M -n below vg")
@@ -103,7 +103,7 @@ def doctor_and_setup_know_lvm(pair: Pair) -> None:
     expect("vg-free" in offered and "vg-offers" not in offered, offered)
 
 
-def an_update_of_a_library_leaves_the_primary_alone(pair: Pair) -> None:
+def an_update_of_a_library_leaves_the_primary_alone(pair: MachinePair) -> None:
     alpha = pair.alpha
     for machine in pair.both:
         machine.run("lvcreate -qy -L 16M -n plain vg")
@@ -119,7 +119,7 @@ def run_all() -> int:
     build, images, *part = sys.argv[1:]
     package = Path(make_package(Path(build).resolve()))
     with room_for(Path(images).resolve(), package, "trixie", "needrestart") as room:
-        pair = Pair(room, package, ["64M", "256M"])
+        pair = MachinePair(room, package, ["64M", "256M"])
         scenarios = [udev_and_lvm_leave_a_used_backing_disk_alone, a_released_disk_is_recognized_after_its_first_attach,
                      zeroes_stay_zeroes_in_a_pool_that_does_not_zero, doctor_and_setup_know_lvm,
                      an_update_of_a_library_leaves_the_primary_alone]

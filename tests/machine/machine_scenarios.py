@@ -7,7 +7,7 @@ types, and what pulls the plug.
 from concurrent.futures import ThreadPoolExecutor
 
 from harness.checks import expect, until
-from harness.machine.machine_pair import UNIT_FILES, Pair, run_groups
+from harness.machine.machine_pair import UNIT_FILES, MachinePair, run_groups
 from harness.runner import main
 
 import systemd_group
@@ -21,7 +21,7 @@ until grep -q drbd0 /proc/$!/mounts; do sleep 0.1; done
 """
 
 
-def a_service_moves_and_survives_a_pulled_plug(pair: Pair) -> None:
+def a_service_moves_and_survives_a_pulled_plug(pair: MachinePair) -> None:
     alpha, beta = pair.both
     pair.create("r0", 0, pair.disks[0])
     alpha.run("mkfs.ext4 -q /dev/drbd0 && mount /dev/drbd0 /mnt && "
@@ -42,7 +42,7 @@ def a_service_moves_and_survives_a_pulled_plug(pair: Pair) -> None:
     alpha.run("umount /mnt && drbdadm secondary r0")
 
 
-def who_holds_the_device_is_named(pair: Pair) -> None:
+def who_holds_the_device_is_named(pair: MachinePair) -> None:
     """Also where it is the kernel itself, and not a process."""
     alpha = pair.alpha
     alpha.run("drbdadm primary r0")
@@ -59,7 +59,7 @@ def who_holds_the_device_is_named(pair: Pair) -> None:
     until(lambda: alpha.try_run("drbdadm secondary r0")[0] == 0, "it can be demoted when all have ended", 10)
 
 
-def usual_tools_know_the_device(pair: Pair) -> None:
+def usual_tools_know_the_device(pair: MachinePair) -> None:
     alpha = pair.alpha
     alpha.run("drbdadm primary r0 && udevadm settle && mount /dev/drbd0 /mnt")
     for asked, answer in (
@@ -73,7 +73,7 @@ def usual_tools_know_the_device(pair: Pair) -> None:
     alpha.run("umount /mnt && drbdadm secondary r0")
 
 
-def setup_offers_the_unused_disks_and_makes_a_pair(pair: Pair) -> None:
+def setup_offers_the_unused_disks_and_makes_a_pair(pair: MachinePair) -> None:
     alpha, beta = pair.both
     disk = "/dev/mapper/vg-spare"
     for machine in pair.both:

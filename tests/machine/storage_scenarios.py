@@ -4,12 +4,12 @@
 """
 
 from harness.checks import expect
-from harness.machine.machine_pair import MIB, Pair, run_groups
+from harness.machine.machine_pair import MIB, MachinePair, run_groups
 from harness.machine.machines import Machine
 from harness.runner import main
 
 
-def volume_groups_on_the_device_are_left_alone(pair: Pair) -> None:
+def volume_groups_on_the_device_are_left_alone(pair: MachinePair) -> None:
     """A guest's, or one that somebody activates: each promotion and demotion works."""
     alpha, beta = pair.both
     for machine in pair.both:
@@ -23,7 +23,7 @@ def volume_groups_on_the_device_are_left_alone(pair: Pair) -> None:
         there.run("vgchange -q -ay above && mount /dev/above/data /mnt && umount /mnt")
 
 
-def a_growth_arrives_while_the_device_is_written_to(pair: Pair) -> None:
+def a_growth_arrives_while_the_device_is_written_to(pair: MachinePair) -> None:
     alpha = pair.alpha
     alpha.run("vgchange -q -an above")
     alpha.run("for i in 1 2 3 4 5 6 7 8; do (while [ ! -e /run/grown ]; do dd if=/dev/zero of=/dev/drbd2 bs=4k "
@@ -44,7 +44,7 @@ def allocated_mib(machine: Machine) -> float:
     return int(machine.run("dmsetup status vg-thin").split()[3]) * 512 / MIB
 
 
-def discards_free_the_space_of_thin_volumes(pair: Pair) -> None:
+def discards_free_the_space_of_thin_volumes(pair: MachinePair) -> None:
     alpha, beta = pair.both
     for machine in pair.both:
         machine.run("lvcreate -q --type thin-pool --size 400M --name pool vg && "
@@ -69,7 +69,7 @@ def discards_free_the_space_of_thin_volumes(pair: Pair) -> None:
     allocated(8, "after blkdiscard")
 
 
-def partitions_are_for_whoever_asks_for_them(pair: Pair) -> None:
+def partitions_are_for_whoever_asks_for_them(pair: MachinePair) -> None:
     """As with DRBD: a guest's table on its disk makes no devices here, and keeps nobody from a demotion."""
     alpha = pair.alpha
     alpha.run("echo ,,L | sfdisk -q /dev/drbd1 && drbdadm secondary r1 && drbdadm primary r1 && udevadm settle")
@@ -81,7 +81,7 @@ def partitions_are_for_whoever_asks_for_them(pair: Pair) -> None:
         machine.run("drbdadm down r1")
 
 
-def discards_free_the_space_of_ssds(pair: Pair) -> None:
+def discards_free_the_space_of_ssds(pair: MachinePair) -> None:
     """NVMe guarantees zeroes. A disk that discards without that guarantee, or not at all, offers no discards."""
     pair.create("r4", 4, pair.disks[3:6], "rs-discard-granularity 65536;")
     alpha = pair.alpha
@@ -104,7 +104,7 @@ def discards_free_the_space_of_ssds(pair: Pair) -> None:
         machine.run("drbdadm down r4")
 
 
-def the_kernels_nbd_client_mounts_what_lies_on_blocks_of_4096_bytes(pair: Pair) -> None:
+def the_kernels_nbd_client_mounts_what_lies_on_blocks_of_4096_bytes(pair: MachinePair) -> None:
     """It takes blocks of 512 bytes for granted."""
     alpha = pair.alpha
     pair.create("r3", 3, pair.disks[2])
@@ -127,7 +127,7 @@ resource r8 {
 """
 
 
-def disks_whose_names_were_exchanged_are_known_by_their_numbers(pair: Pair) -> None:
+def disks_whose_names_were_exchanged_are_known_by_their_numbers(pair: MachinePair) -> None:
     """Their metadata are elsewhere: nothing on them says whose they are."""
     alpha = pair.alpha
     disks = pair.disks[4:6]

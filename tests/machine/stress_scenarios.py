@@ -10,7 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from harness.checks import expect, same, until
-from harness.machine.machine_pair import MIB, Pair, room_with_ublk
+from harness.machine.machine_pair import MIB, MachinePair, room_with_ublk
 from harness.machine.machines import Machine
 from harness.package import make_package
 from harness.runner import main, run_scenarios
@@ -58,7 +58,7 @@ def on_disk(machine: Machine, volume: str, file: str) -> str:
         umount /backup; lvremove -qy vg/backup >/dev/null""", 300)
 
 
-def both_kinds_of_device_are_mounted(pair: Pair) -> None:
+def both_kinds_of_device_are_mounted(pair: MachinePair) -> None:
     for minor, (name, kind) in enumerate(zip(MOUNTS, ("ublk", "loop"))):
         pair.configure(name, minor, f"/dev/vg/{name}", "c-min-rate 0;")
         for machine in pair.both:
@@ -71,7 +71,7 @@ def both_kinds_of_device_are_mounted(pair: Pair) -> None:
     pair.alpha.run("mount /dev/drbd1 /srv")
 
 
-def buffered_writes_beyond_the_memory_reach_the_peer(pair: Pair) -> None:
+def buffered_writes_beyond_the_memory_reach_the_peer(pair: MachinePair) -> None:
     alpha = pair.alpha
     before = alpha.run(PROTECTED)
     for name, directory in MOUNTS.items():
@@ -86,7 +86,7 @@ def buffered_writes_beyond_the_memory_reach_the_peer(pair: Pair) -> None:
     until_served(alpha)
 
 
-def lockstepd_answers_while_its_node_thrashes(pair: Pair) -> None:
+def lockstepd_answers_while_its_node_thrashes(pair: MachinePair) -> None:
     """For twice the time-out of the watchdog."""
     alpha, beta = pair.both
     before = alpha.run(PROTECTED)
@@ -102,7 +102,7 @@ def lockstepd_answers_while_its_node_thrashes(pair: Pair) -> None:
     until_served(alpha)
 
 
-def snapshots_and_a_growth_leave_the_writers_alone(pair: Pair) -> None:
+def snapshots_and_a_growth_leave_the_writers_alone(pair: MachinePair) -> None:
     alpha = pair.alpha
     for minor, (name, directory) in enumerate(MOUNTS.items()):
         written = alpha.run(f"head -c 1M /dev/urandom >{directory}/kept; sync {directory}/kept; md5sum <{directory}/kept")
@@ -117,7 +117,7 @@ def snapshots_and_a_growth_leave_the_writers_alone(pair: Pair) -> None:
         pair.in_sync(name)
 
 
-def a_shutdown_ends_although_the_devices_are_in_use(pair: Pair) -> None:
+def a_shutdown_ends_although_the_devices_are_in_use(pair: MachinePair) -> None:
     alpha, beta = pair.both
     for directory in MOUNTS.values():
         alpha.run(f"rm {directory}/log; {STRAY_WRITER.format(directory)}; until test -s {directory}/log; do sleep 1; done")
@@ -140,7 +140,7 @@ def run_all() -> int:
     build, images = sys.argv[1:]
     package = Path(make_package(Path(build).resolve()))
     with room_with_ublk(Path(images).resolve(), package, "corosync", "multipath-tools") as room:
-        return 1 if run_scenarios(STORY, Pair(room, package, DISKS), is_story=True) else 0
+        return 1 if run_scenarios(STORY, MachinePair(room, package, DISKS), is_story=True) else 0
 
 
 if __name__ == "__main__":

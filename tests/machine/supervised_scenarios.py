@@ -7,7 +7,7 @@ import sys
 from pathlib import Path
 
 from harness.checks import SLOWNESS, expect, same, until
-from harness.machine.machine_pair import Pair
+from harness.machine.machine_pair import MachinePair
 from harness.machine.machines import Room
 from harness.package import debian, make_package, needs_of
 from harness.runner import main, run_scenarios
@@ -65,7 +65,7 @@ def run_all():
             buffered_writes_go_on_while_the_oom_killer_works,
             the_watchdog_resets_a_node_that_cannot_stop_its_service,
             an_orderly_stop_disarms_the_watchdog,
-        ], Pair(room, package), is_story=True) else 0
+        ], MachinePair(room, package), is_story=True) else 0
 
 
 if __name__ == "__main__":

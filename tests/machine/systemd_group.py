@@ -1,7 +1,7 @@
 """r0 as systemd sees it: in fstab, for other units, at boot, and when something comes late."""
 
 from harness.checks import expect, until
-from harness.machine.machine_pair import UNIT_FILES, Pair
+from harness.machine.machine_pair import UNIT_FILES, MachinePair
 
 BOUND = """
 unit=$(systemd-escape --path --suffix=device '{name}')
@@ -39,7 +39,7 @@ systemctl daemon-reload
 """
 
 
-def a_line_in_fstab_waits_for_the_promotion(pair: Pair) -> None:
+def a_line_in_fstab_waits_for_the_promotion(pair: MachinePair) -> None:
     """As lockstep-engine(8) has it; systemd brings the resource up, and knows the device by its name."""
     alpha = pair.alpha
     alpha.run("drbdadm down r0 && mkdir -p /srv/data && "
@@ -52,7 +52,7 @@ def a_line_in_fstab_waits_for_the_promotion(pair: Pair) -> None:
               "systemctl daemon-reload")
 
 
-def units_that_are_bound_to_a_name_of_the_device_come_and_go_with_it(pair: Pair) -> None:
+def units_that_are_bound_to_a_name_of_the_device_come_and_go_with_it(pair: MachinePair) -> None:
     alpha = pair.alpha
     names = ["/dev/drbd0", "/dev/drbd/by-res/r0", pair.disks[0].replace("/dev/", "/dev/drbd/by-disk/")]
     for number, name in enumerate(names):
@@ -69,7 +69,7 @@ def units_that_are_bound_to_a_name_of_the_device_come_and_go_with_it(pair: Pair)
               f"all are {state}", 60)
 
 
-def services_follow_a_promotion_by_drbd_reactors_units(pair: Pair) -> None:
+def services_follow_a_promotion_by_drbd_reactors_units(pair: MachinePair) -> None:
     alpha = pair.alpha
     alpha.run(PROMOTER)
     asked = "drbdadm role r0; systemctl is-active drbd-services@r0.target follower"
@@ -79,7 +79,7 @@ def services_follow_a_promotion_by_drbd_reactors_units(pair: Pair) -> None:
               f"after {verb} all is {state}", 60)
 
 
-def a_disk_that_comes_after_the_boot_is_attached(pair: Pair) -> None:
+def a_disk_that_comes_after_the_boot_is_attached(pair: MachinePair) -> None:
     alpha = pair.alpha
     disk = alpha.disks[0]
     alpha.run(f"{UNIT_FILES} enable -q drbd")
@@ -93,7 +93,7 @@ def a_disk_that_comes_after_the_boot_is_attached(pair: Pair) -> None:
     alpha.run(f"{UNIT_FILES} disable -q drbd && systemctl reset-failed")
 
 
-def a_unit_that_needs_the_device_waits_for_its_disk(pair: Pair) -> None:
+def a_unit_that_needs_the_device_waits_for_its_disk(pair: MachinePair) -> None:
     alpha = pair.alpha
     disk = alpha.disks[0]
     alpha.run("drbdadm down r0")
@@ -106,7 +106,7 @@ def a_unit_that_needs_the_device_waits_for_its_disk(pair: Pair) -> None:
     pair.in_sync("r0")
 
 
-def an_address_that_comes_late_is_waited_for(pair: Pair) -> None:
+def an_address_that_comes_late_is_waited_for(pair: MachinePair) -> None:
     """By the engine, which drbd.service has started; and by the unit of one resource."""
     alpha = pair.alpha
     address = f"{alpha.address}/24 dev eth0"

@@ -8,7 +8,7 @@ import sys
 from pathlib import Path
 
 from harness.checks import expect, until
-from harness.machine.machine_pair import MIB, Pair, room_with_ublk
+from harness.machine.machine_pair import MIB, MachinePair, room_with_ublk
 from harness.package import make_package
 from harness.runner import after, first_of, main, run_scenarios
 from harness.verified_load import KILL_ENGINE, VerifiedLoad
@@ -20,22 +20,22 @@ until drbdsetup status -vs r0 | grep 'upper-pending:[1-9]'; do sleep 0.1; done
 """
 
 
-def ready(pair: Pair) -> None:
+def ready(pair: MachinePair) -> None:
     until(lambda: pair.alpha.try_run("drbdsetup role 0")[1].startswith("Primary"), "the next engine answers", 90)
 
 
-def nothing_is_left(pair: Pair) -> None:
+def nothing_is_left(pair: MachinePair) -> None:
     until(lambda: "ublk" not in pair.alpha.run("ls /dev/mapper /sys/block /sys/class/ublk-char/ | grep -v :"),
           "the kernel has no device of it any more", 30)
 
 
-def both_disks_are_equal(pair: Pair) -> None:
+def both_disks_are_equal(pair: MachinePair) -> None:
     pair.in_sync("r0")
     sums = {each.run("dd if=/dev/vg/r0 bs=1M count=39 iflag=direct status=none | md5sum") for each in pair.both}
     expect(len(sums) == 1, "the disks differ")
 
 
-def the_device_is_ublk_and_says_what_it_can(pair: Pair) -> None:
+def the_device_is_ublk_and_says_what_it_can(pair: MachinePair) -> None:
     alpha = pair.alpha
     for machine in pair.both:
         machine.run("lvcreate -q -L 40M -n r0 vg")
@@ -56,7 +56,7 @@ def the_device_is_ublk_and_says_what_it_can(pair: Pair) -> None:
     alpha.run("drbdadm primary r0")
 
 
-def kills_under_a_file_system_are_pauses(pair: Pair) -> None:
+def kills_under_a_file_system_are_pauses(pair: MachinePair) -> None:
     alpha = pair.alpha
     for _ in range(0, int(os.environ.get("LOCKSTEP_KILLS", IN_A_ROW)), IN_A_ROW):
         with VerifiedLoad(alpha.run, loops=3) as load:
@@ -68,7 +68,7 @@ def kills_under_a_file_system_are_pauses(pair: Pair) -> None:
         alpha.run("drbdadm down r0 && drbdadm up r0 && drbdadm primary r0")
 
 
-def the_package_is_replaced_and_the_device_grows_under_a_file_system(pair: Pair) -> None:
+def the_package_is_replaced_and_the_device_grows_under_a_file_system(pair: MachinePair) -> None:
     """The next engine finds its metadata on a disk that has grown already."""
     alpha = pair.alpha
     with VerifiedLoad(alpha.run) as load:
@@ -85,7 +85,7 @@ def the_package_is_replaced_and_the_device_grows_under_a_file_system(pair: Pair)
     both_disks_are_equal(pair)
 
 
-def nobody_waits_for_an_engine_that_will_not_come(pair: Pair) -> None:
+def nobody_waits_for_an_engine_that_will_not_come(pair: MachinePair) -> None:
     """After a forced demotion; without its disk; and when the keeper has died, too."""
     alpha = pair.alpha
     for end in ("drbdsetup secondary --force 0 && drbdadm down r0",
@@ -100,13 +100,13 @@ def nobody_waits_for_an_engine_that_will_not_come(pair: Pair) -> None:
         alpha.run("drbdadm primary r0")
 
 
-def a_device_that_somebody_removes_is_given_back(pair: Pair) -> None:
+def a_device_that_somebody_removes_is_given_back(pair: MachinePair) -> None:
     alpha = pair.alpha
     alpha.run("udevadm settle && dmsetup remove /dev/mapper/drbd0-ublk*")
     until(lambda: alpha.try_run("head -c 1 /dev/drbd0 >/dev/null")[0] == 0, "it can be read again", 30)
 
 
-def the_device_has_the_topology_of_its_disk(pair: Pair) -> None:
+def the_device_has_the_topology_of_its_disk(pair: MachinePair) -> None:
     for machine in pair.both:
         machine.run("lvcreate -q -L 8M -n left vg && lvcreate -q -L 8M -n right vg && "
                     "dmsetup create stripes --table '0 32768 striped 2 128 /dev/vg/left 0 /dev/vg/right 0'")
@@ -118,13 +118,13 @@ def the_device_has_the_topology_of_its_disk(pair: Pair) -> None:
         machine.run("udevadm settle && drbdadm down r1")
 
 
-def the_scrub_works_in_its_sandbox(pair: Pair) -> None:
+def the_scrub_works_in_its_sandbox(pair: MachinePair) -> None:
     code, said = pair.alpha.try_run("systemctl start lockstep-scrub; code=$?; journalctl --sync; "
                                     "journalctl -t lockstep; exit $code")
     expect(code == 0 and "r0" in said, said)
 
 
-def a_loop_device_can_be_chosen(pair: Pair) -> None:
+def a_loop_device_can_be_chosen(pair: MachinePair) -> None:
     alpha = pair.alpha
     status = alpha.run("udevadm settle && drbdadm down r0 && LOCKSTEP_ENGINE_OPTIONS=--device=loop drbdadm up r0 && "
                        "drbdadm primary r0 && drbdsetup status --verbose r0")
@@ -132,7 +132,7 @@ def a_loop_device_can_be_chosen(pair: Pair) -> None:
     nothing_is_left(pair)
 
 
-def drbd_9_mode_keeps_one_device_that_scanners_leave_alone(pair: Pair) -> None:
+def drbd_9_mode_keeps_one_device_that_scanners_leave_alone(pair: MachinePair) -> None:
     alpha = pair.alpha
     alpha.run("""drbdadm down all && lvcreate -q -y -L 16M -n nine vg
         echo 'resource nine { options { auto-promote no; }
@@ -158,7 +158,7 @@ def drbd_9_mode_keeps_one_device_that_scanners_leave_alone(pair: Pair) -> None:
 
 
 @after(drbd_9_mode_keeps_one_device_that_scanners_leave_alone)
-def a_mount_unit_promotes_and_scanners_do_not(pair: Pair) -> None:
+def a_mount_unit_promotes_and_scanners_do_not(pair: MachinePair) -> None:
     alpha = pair.alpha
     alpha.run("sed -i 's/auto-promote no;//' /etc/drbd.d/nine.res && mkdir -p /nine")
     for kind in ("ublk", "loop"):
@@ -176,7 +176,7 @@ def a_mount_unit_promotes_and_scanners_do_not(pair: Pair) -> None:
 
 
 @after(a_mount_unit_promotes_and_scanners_do_not)
-def multipath_neither_reads_nor_holds_the_device(pair: Pair) -> None:
+def multipath_neither_reads_nor_holds_the_device(pair: MachinePair) -> None:
     alpha = pair.alpha
     alpha.run("systemctl start multipathd")
     for kind in ("ublk", "loop"):
@@ -190,7 +190,7 @@ def multipath_neither_reads_nor_holds_the_device(pair: Pair) -> None:
 
 
 @after(a_mount_unit_promotes_and_scanners_do_not)
-def the_device_has_the_configured_discard_granularity(pair: Pair) -> None:
+def the_device_has_the_configured_discard_granularity(pair: MachinePair) -> None:
     alpha = pair.alpha
     for bytes_ in ("65536", "0"):
         alpha.run(f"sed -i 's/^resource nine {{.*/resource nine {{ disk {{ discard-granularity {bytes_}; }}/' "
@@ -214,7 +214,7 @@ def scenarios() -> int:
     package = Path(make_package(Path(build).resolve()))
     wanted = [SCENARIOS[0], *(each for each in SCENARIOS[1:] if "".join(part) in each.__name__)]
     with room_with_ublk(Path(images).resolve(), package, "corosync", "multipath-tools") as room:
-        return 1 if run_scenarios(wanted, Pair(room, package)) else 0
+        return 1 if run_scenarios(wanted, MachinePair(room, package)) else 0
 
 
 if __name__ == "__main__":

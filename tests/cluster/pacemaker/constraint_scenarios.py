@@ -27,7 +27,7 @@ CLONE = """<clone id="ms_r0"><meta_attributes id="ms_r0-meta">
 </instance_attributes></primitive></clone>"""
 
 
-class Bench:
+class FencedPair:
     def __init__(self, cluster):
         self.cluster = cluster
         self.alpha, self.beta, self.gamma = cluster.nodes
@@ -193,7 +193,7 @@ def scenarios():
     with PacemakerCluster("constraints", stage, ("alpha", "beta", "gamma"), networks=2,
                           properties={"stonith-action": "off", "startup-fencing": "false"},
                           environment=ENVIRONMENT) as cluster:
-        it = Bench(cluster)
+        it = FencedPair(cluster)
         for node in (it.alpha, it.beta):
             node.add_disk("sdb1", 32 << 20)
         # Made before the engines are up for good.

@@ -13,7 +13,7 @@ from harness.traffic import CLUSTER, REPLICATION
 from watched_service import WatchedService, run_watched, writes
 
 
-class Pair(WatchedService):
+class ServiceWithoutDaemon(WatchedService):
     def start_daemon(self, node):
         """None here."""
 
@@ -63,4 +63,4 @@ def they_lose_each_other(it):
 SCENARIOS = [the_active_node_dies, the_replication_link_is_cut, they_lose_each_other]
 
 if __name__ == "__main__":
-    main(lambda: run_watched(SCENARIOS, "fault-pair", ("alpha", "beta"), Pair))
+    main(lambda: run_watched(SCENARIOS, "fault-pair", ("alpha", "beta"), ServiceWithoutDaemon))

@@ -57,7 +57,7 @@ def install(machine: Machine, package: Path, for_volumes: str) -> None:
     machine.run(f"vgcreate -q vg {for_volumes}")
 
 
-class Pair:
+class MachinePair:
     """Disk 0 is for r0, volumes lie on disk 1."""
 
     def __init__(self, room: Room, package: Path, disks: list[str] | None = None) -> None:
@@ -96,7 +96,7 @@ class Pair:
                   {"UpToDate/UpToDate"}, f"{name} is in sync on {machine.name}", 400)
 
 
-def run_groups(groups: list[list[Callable[[Pair], None]]]) -> int:
+def run_groups(groups: list[list[Callable[[MachinePair], None]]]) -> int:
     """Those that the command line names, on one pair. The first of each group makes what the others use."""
     build, images, *part = sys.argv[1:]
     wanted = []
@@ -105,4 +105,4 @@ def run_groups(groups: list[list[Callable[[Pair], None]]]) -> int:
         wanted += named if named[:1] in ([], group[:1]) else [group[0], *named]
     package = Path(make_package(Path(build).resolve()))
     with Room(Path(images).resolve(), debian(), sorted(needs_of(package))) as room:
-        return 1 if run_scenarios(wanted, Pair(room, package)) else 0
+        return 1 if run_scenarios(wanted, MachinePair(room, package)) else 0

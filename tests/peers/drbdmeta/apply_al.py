@@ -10,7 +10,7 @@ import sys
 
 from harness.tap import Tap
 
-from pair import GIB, KIB, MIB, TIB, Pair, enter, same, show
+from pair import GIB, KIB, MIB, TIB, DiskPair, enter, same, show
 
 FREE = 0xffffffff
 UNCLEAN, CLEAN = 0x8374026c, 0x8374026b
@@ -107,7 +107,7 @@ class Case:
     """Both disks with the same used metadata and the same log."""
 
     def __init__(self, rng, size, index, stripes=1, blocks=8):
-        self.pair = Pair(size, index)
+        self.pair = DiskPair(size, index)
         self.stripes, self.blocks = stripes, blocks
         words = ("--al-stripes", str(stripes), "--al-stripe-size-kB", str(4 * blocks))
         for disk in (0, 1):

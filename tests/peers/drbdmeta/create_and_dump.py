@@ -7,7 +7,7 @@ import sys
 
 from harness.tap import Tap
 
-from pair import GIB, KIB, MIB, TIB, Pair, enter, same, show
+from pair import GIB, KIB, MIB, TIB, DiskPair, enter, same, show
 
 LOOKS = ("dump-md", "get-gi", "show-gi", "dstate", "read-dev-uuid")
 
@@ -23,7 +23,7 @@ SHAPES = (
 
 def compare_shape(tap, size, index):
     name = f"{index} on {size} bytes"
-    with Pair(size, index) as pair:
+    with DiskPair(size, index) as pair:
         answers = pair.both("create-md")
         tap.check(f"create-md, {name}: same answer", same(answers), show(answers))
         tap.check(f"create-md, {name}: same bytes", pair.same_bytes(), pair.difference())
@@ -43,7 +43,7 @@ def compare_options(tap):
                   ("--al-stripes", "256", "--al-stripe-size-kB", "128"),
                   ("-s", "3", "-z", "32"), ("-p", "512")):
         for index in ("internal", "flex-external"):
-            with Pair(80 * MIB, index) as pair:
+            with DiskPair(80 * MIB, index) as pair:
                 answers = pair.both("create-md", *words)
                 name = f"create-md {' '.join(words)}, {index}"
                 tap.check(f"{name}: same answer", same(answers), show(answers))
@@ -61,7 +61,7 @@ def compare_refusals(tap):
         ("dump-md", "--node-id", "0"), ("get-gi", "--node-id", "99"), ("nonsense",), (),
         ("dump-md", "--no-such-option"),
     )
-    with Pair(4 * MIB, "internal") as pair:
+    with DiskPair(4 * MIB, "internal") as pair:
         for command in ("get-gi", "show-gi", "dump-md", "dstate", "apply-al", "outdate",
                         "invalidate", "wipe-md", "set-gi", "write-dev-uuid", "check-resize"):
             answers = pair.both(command)
@@ -73,11 +73,11 @@ def compare_refusals(tap):
             tap.check(f"'{' '.join(words)}' is refused with the same exit code",
                       answers[0].code == answers[1].code != 0 and
                       (usage or answers[0].out == answers[1].out), show(answers))
-    with Pair(4 * MIB, "no-such-index") as pair:
+    with DiskPair(4 * MIB, "no-such-index") as pair:
         answers = pair.both("dump-md")
         tap.check("a senseless index: same answer", same(answers, err=True), show(answers))
     for size, index in ((64 * KIB, "internal"), (64 * MIB, 1)):
-        with Pair(size, index) as pair:
+        with DiskPair(size, index) as pair:
             answers = pair.both("create-md")
             tap.check(f"{index} on {size} bytes: same refusal", same(answers, err=True),
                       show(answers))

@@ -9,7 +9,7 @@ import sys
 
 from harness.tap import Tap
 
-from pair import GIB, MIB, TIB, Pair, enter, same, show
+from pair import GIB, MIB, TIB, DiskPair, enter, same, show
 
 FORCE = ("--force",)
 
@@ -22,7 +22,7 @@ def compare_edits(tap, rng):
     words += [(":".join([f"{rng.getrandbits(64):X}" for _ in range(4)] +
                         [str(rng.getrandbits(1)) for _ in range(7)]), f"random {number}")
               for number in range(10)]
-    with Pair(8 * MIB, "internal") as pair:
+    with DiskPair(8 * MIB, "internal") as pair:
         pair.both("create-md")
         for word, name in words:
             answers = pair.both("set-gi", word, options=FORCE)
@@ -82,7 +82,7 @@ def compare_restores(tap, rng):
                                  (64 * MIB, "internal", 1), (2 * GIB, "internal", 4100001),
                                  (5 * MIB, "flex-external", 80 * MIB // 512 * 8),
                                  (272 * MIB, 1, TIB // 512), (64 * MIB, "internal", 1 << 40)):
-        with Pair(size, index) as pair:
+        with DiskPair(size, index) as pair:
             name = f"{sectors} sectors, {index} on {size} bytes"
             pair.both("create-md")
             fits = min(sectors, 130992) if size == 64 * MIB else sectors
@@ -109,7 +109,7 @@ def compare_restores(tap, rng):
 def restore_large(tap, rng):
     """Bitmaps above 32 MiB: there verify-dump of 9.22 crashes and its restore-md writes wrong
     words, so only what it reads can be compared."""
-    with Pair(272 * MIB, 1) as pair:
+    with DiskPair(272 * MIB, 1) as pair:
         pair.both("create-md")
         sectors = 3 * TIB // 512 - 7
         text, data = random_words(rng, 3 * TIB // 4096 // 64)
@@ -147,7 +147,7 @@ def round_trip(tap, pair, name):
 
 
 def compare_striping_change(tap, rng):
-    with Pair(64 * MIB, "internal") as pair:
+    with DiskPair(64 * MIB, "internal") as pair:
         pair.both("create-md")
         for options in ((), FORCE):
             answers = pair.both("create-md", "-s", "4", "-z", "64", options=options)
@@ -163,7 +163,7 @@ def compare_striping_change(tap, rng):
 
 
 def compare_broken_dumps(tap, rng):
-    with Pair(64 * MIB, "internal") as pair:
+    with DiskPair(64 * MIB, "internal") as pair:
         pair.both("create-md")
         before = pair.disks[0].blocks()
         path = dump_file(pair, "good", 100000, random_words(rng, 512)[0])

@@ -14,7 +14,7 @@ import sys
 
 from harness.tap import Tap
 
-from pair import KIB, MIB, MINORS, Answer, Pair, enter, same, show
+from pair import KIB, MIB, MINORS, Answer, DiskPair, enter, same, show
 
 FORCE = ("--force",)
 SIZE = 8 * MIB
@@ -67,7 +67,7 @@ def compare_contents(tap):
     for what, fill in CONTENTS:
         for index in ("internal", "flex-external"):
             for options in ((), FORCE, ("--force", "--ignore-sanity-checks")):
-                with Pair(SIZE, index) as pair:
+                with DiskPair(SIZE, index) as pair:
                     for disk in pair.disks:
                         fill(disk)
                     # mkfs makes random identifiers: start from equal bytes.
@@ -92,7 +92,7 @@ def compare_contents(tap):
 def refuse_more(tap):
     for what, fill in (("ext4", ext("ext4")), ("btrfs", BTRFS), ("LUKS", LUKS)):
         for index in ("internal", "flex-external"):
-            with Pair(SIZE, index) as pair:
+            with DiskPair(SIZE, index) as pair:
                 fill(pair.disks[0])
                 before = pair.disks[0].blocks()
                 answer = pair.run(0, 0, "create-md", options=FORCE)
@@ -103,7 +103,7 @@ def refuse_more(tap):
 
 def refuse_other_versions(tap):
     for version, index in (("v09", "internal"), ("v09", "flex-external"), ("v07", "internal")):
-        with Pair(256 * MIB, index) as pair:
+        with DiskPair(256 * MIB, index) as pair:
             words = [pair.programs[1], "--force", str(MINORS[0]), version, pair.disks[0].device,
                      index, "create-md"] + (["1"] if version == "v09" else [])
             subprocess.run(words, check=True, capture_output=True)
@@ -118,7 +118,7 @@ def refuse_other_versions(tap):
                       pair.disks[0].blocks() == before, answer)
             answer = pair.run(0, 0, "dump-md")
             tap.check(f"{version} metadata is not taken for v08", answer.code == 1, answer)
-    with Pair(MIB, "internal") as pair:
+    with DiskPair(MIB, "internal") as pair:
         for version in ("v06", "v07"):
             process = subprocess.run([pair.programs[0], "0", version, "/dev/null", "internal",
                                       "dump-md"], capture_output=True, text=True, check=False)
@@ -128,7 +128,7 @@ def refuse_other_versions(tap):
 
 
 def compare_use_by_others(tap):
-    with Pair(SIZE, "internal") as pair:
+    with DiskPair(SIZE, "internal") as pair:
         pair.both("create-md")
         # What a mounted filesystem, LVM or an engine does to a block device.
         holders = [os.open(disk.device, os.O_RDWR | os.O_EXCL | os.O_CLOEXEC)
@@ -142,7 +142,7 @@ def compare_use_by_others(tap):
         for holder in holders:
             os.close(holder)
 
-    with Pair(SIZE, 0) as pair:
+    with DiskPair(SIZE, 0) as pair:
         pair.both("create-md")
         locks = []
         for minor in MINORS:
@@ -174,7 +174,7 @@ def typed(pair, program, disk, text, *words):
 def compare_dialogues(tap):
     for words in (("create-md",), ("wipe-md",), ("set-gi", "5:6"), ("restore-md", "dump")):
         for text in ("yes\n", "no\n", "\n", "YES\n", "yes please\n", "ye\n", " yes\n", "\x04"):
-            with Pair(SIZE, "internal") as pair:
+            with DiskPair(SIZE, "internal") as pair:
                 pair.both("create-md")
                 before = pair.disks[0].blocks()
                 if words[-1] == "dump":
@@ -193,7 +193,7 @@ def compare_dialogues(tap):
 
 
 def compare_attached(tap):
-    with Pair(SIZE, "internal") as pair:
+    with DiskPair(SIZE, "internal") as pair:
         pair.both("create-md")
         fake = os.path.join(pair.directory, "drbdsetup")
         path = os.environ["PATH"]
@@ -211,7 +211,7 @@ def compare_attached(tap):
 
 
 def compare_plain_files(tap):
-    with Pair(SIZE, "internal") as pair:
+    with DiskPair(SIZE, "internal") as pair:
         for disk in pair.disks:
             disk.device = disk.path
         answers = pair.both("create-md")

@@ -140,7 +140,7 @@ class Answer:
         return f"exit {self.code}\n{self.out}{self.err}"
 
 
-class Pair:
+class DiskPair:
     """Equal disks; `ours` and `theirs` are the indices of what belongs to whom."""
 
     def __init__(self, size, index, version="v08", names=("ours", "theirs")):

@@ -10,7 +10,7 @@ import sys
 from harness.tap import Tap
 
 from edit_and_restore import FORCE, dump_file, random_words
-from pair import GIB, KIB, MIB, MINORS, TIB, Pair, enter, same, show
+from pair import GIB, KIB, MIB, MINORS, TIB, DiskPair, enter, same, show
 
 
 def known_file(minor):
@@ -30,7 +30,7 @@ def compare_growth(tap, rng, size, grown):
     bytes in what is zero here."""
     same_bitmap = (size - 1) // (128 * MIB) == (grown - 1) // (128 * MIB)
     name = f"{size} grown by {grown - size} bytes"
-    with Pair(size, "internal") as pair:
+    with DiskPair(size, "internal") as pair:
         pair.both("create-md")
         room = int(next(line.split()[-1] for line in pair.run(0, 0, "dump-md").out.splitlines()
                         if "bm_offset" in line)) // 512
@@ -72,7 +72,7 @@ def compare_growth(tap, rng, size, grown):
 
 
 def compare_other_ways(tap):
-    with Pair(64 * MIB, "internal") as pair:
+    with DiskPair(64 * MIB, "internal") as pair:
         pair.both("create-md")
         for disk in pair.disks:
             disk.grow(256 * MIB)
@@ -87,7 +87,7 @@ def compare_other_ways(tap):
         answers = pair.both("apply-al")
         tap.check("apply-al moves first", same(answers) and answers[0].code == 0, show(answers))
         tap.check("apply-al moved the same bytes", pair.same_bytes(), pair.difference())
-    with Pair(64 * MIB, "internal") as pair:
+    with DiskPair(64 * MIB, "internal") as pair:
         pair.both("create-md")
         pair.both("write-dev-uuid", "1111")
         for disk, minor in zip(pair.disks, MINORS):
@@ -104,7 +104,7 @@ def compare_other_ways(tap):
         answers = pair.both("check-resize")
         tap.check("a senseless last known file: same refusal",
                   same(answers) and answers[0].code == 1, show(answers))
-    with Pair(64 * MIB, "internal") as pair:
+    with DiskPair(64 * MIB, "internal") as pair:
         pair.both("create-md")
         for disk in pair.disks:
             disk.grow(32 * MIB)
@@ -112,7 +112,7 @@ def compare_other_ways(tap):
         tap.check("a device that has shrunk: same refusal", same(answers, err=True) and
                   answers[0].code == 1, show(answers))
     for index, size in (("flex-external", 64 * MIB), (0, 128 * MIB)):
-        with Pair(size, index) as pair:
+        with DiskPair(size, index) as pair:
             answers = pair.both("check-resize")
             tap.check(f"check-resize of {index} without metadata", same(answers, err=True),
                       show(answers))

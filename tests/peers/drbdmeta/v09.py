@@ -13,7 +13,7 @@ from harness.tap import Tap
 
 from apply_al import Log84
 from edit_and_restore import FORCE, random_words
-from pair import GIB, KIB, MIB, TIB, Pair, enter, same, show
+from pair import GIB, KIB, MIB, TIB, DiskPair, enter, same, show
 
 LOOKS = (("dump-md",), ("get-gi", "--node-id", "0"), ("show-gi", "--node-id", "31"), ("dstate",),
          ("read-dev-uuid",))
@@ -45,7 +45,7 @@ def shapes(rng):
 def compare_creation(tap, rng):
     for size, index, peers in shapes(rng):
         name = f"{peers} peers, {index} on {size} bytes"
-        with Pair(size, index, "v09") as pair:
+        with DiskPair(size, index, "v09") as pair:
             answers = pair.both("create-md", str(peers))
             tap.check(f"create-md, {name}: same answer", same(answers) and answers[0].code == 0,
                       show(answers))
@@ -88,7 +88,7 @@ class Used:
     """Both disks with the same random metadata."""
 
     def __init__(self, tap, rng, size, peers, index="internal"):
-        self.pair = Pair(size, index, "v09")
+        self.pair = DiskPair(size, index, "v09")
         self.pair.both("create-md", str(peers))
         room = usable(self.pair) if index == "internal" else 64 * MIB // 512
         self.sectors = room - rng.choice((0, 1, 9, 1029))
@@ -174,7 +174,7 @@ def compare_conversions(tap, rng):
     """What the original does right: a pair that was in sync, and one bitmap that belongs to node 0."""
     for size, index in ((64 * MIB, "internal"), (5 * MIB, "flex-external"), (128 * MIB, 0)):
         for flags in ("1:1:0:1:0:1:0", "1:0:0:0:0:0:0", "0:0:0:0:0:0:0"):
-            with Pair(size, index) as pair:
+            with DiskPair(size, index) as pair:
                 pair.both("create-md")
                 pair.both("set-gi", f"ABCDEF:0:1234:5678:{flags}", options=FORCE)
                 pair.version = "v09"
@@ -205,7 +205,7 @@ def compare_conversions(tap, rng):
 
 
 def compare_refusals(tap):
-    with Pair(4 * MIB, "internal", "v09") as pair:
+    with DiskPair(4 * MIB, "internal", "v09") as pair:
         for command in ("get-gi", "dump-md", "dstate", "apply-al", "outdate", "invalidate",
                         "wipe-md"):
             answers = pair.both(command, *(("--node-id", "1") if command == "get-gi" else ()))

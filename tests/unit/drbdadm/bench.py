@@ -1,6 +1,6 @@
 """Runs drbdadm over a drbdsetup and a drbdmeta that record how they are called.
 
-A test is a function of one argument, a Bench of its own; `run_tests(globals())` runs those of a
+A test is a function of one argument, a RecordedDrbdadm of its own; `run_tests(globals())` runs those of a
 program whose first argument is DRBDADM, and prints TAP. More arguments choose tests by name.
 """
 import contextlib
@@ -52,7 +52,7 @@ SHOW = """resource r0 {
 """
 
 
-class Bench:
+class RecordedDrbdadm:
     """A directory with the two recorders, a configuration and a place for links."""
 
     def __init__(self, drbdadm):
@@ -113,6 +113,6 @@ def run_tests(names):
              and value.__code__.co_varnames[:1] == ("bench",) and (not wanted or name in wanted)]
 
     def run(test):
-        with contextlib.closing(Bench(drbdadm)) as bench:
+        with contextlib.closing(RecordedDrbdadm(drbdadm)) as bench:
             test(bench)
     return tap.run_tests(tests, run)

@@ -20,7 +20,7 @@ OK = "info: DRBD Links OK (present)\n"
 STOPPED = "info: DRBD Links stopped (not set up)\n"
 
 
-class Bench:
+class LinkedTree:
     """Two links, a directory and a file, unless a test wants others."""
 
     def __init__(self, program):
@@ -490,7 +490,7 @@ def check_error_after_start(b):
 def main():
     program = os.path.abspath(sys.argv[1])
     surroundings.enter()
-    bench = Bench(program)
+    bench = LinkedTree(program)
     for check in (check_command_line, check_ocf, check_by_ocf_tester, check_configuration,
                   check_start_and_stop, check_holders, check_absence, check_bind_mounts, check_what_it_did_not_make, check_selinux,
                   check_shared_mount, check_restarts, check_clean, check_mountpoint, check_status,

@@ -15,7 +15,7 @@ import tempfile
 
 from harness.tap import Tap, skip
 
-from crash import KNOWN, MIB, MINOR, STOPPED, Bench
+from crash import KNOWN, MIB, MINOR, STOPPED, MetadataImage
 
 SEEN, FULL_SYNC, OUTDATED = 0x10, 0x8, 0x2
 CONSISTENT, UP_TO_DATE, CRASHED, AL_CLEAN, LOST_QUORUM = 0x1, 0x10, 0x40, 0x80, 0x200
@@ -28,7 +28,7 @@ def words_of(text):
     return found
 
 
-class Disk(Bench):
+class Disk(MetadataImage):
     """One image, on which both versions are spoken."""
 
     def v09(self, *words, **more):

@@ -22,7 +22,7 @@ STOPPED = 99
 FIXTURES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../fixtures/metadata")
 
 
-class Bench:
+class MetadataImage:
     """One disk image and the program, which may be stopped."""
 
     def __init__(self, program, library, directory):
@@ -128,7 +128,7 @@ def main():
         skip("needs root for the state directory of minors")
     tap = Tap()
     with tempfile.TemporaryDirectory(prefix="drbdmeta-crash-") as directory:
-        bench = Bench(sys.argv[1], sys.argv[2], directory)
+        bench = MetadataImage(sys.argv[1], sys.argv[2], directory)
         for size, grown in ((64 * MIB, 64 * MIB + 4096), (64 * MIB, 64 * MIB + 40 * KIB),
                             (128 * MIB, 128 * MIB + 4096), (64 * MIB, 300 * MIB)):
             crash_in_resize(tap, bench, size, grown)

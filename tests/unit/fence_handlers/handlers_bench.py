@@ -68,7 +68,7 @@ def node_state(name, online=True, expected="member"):
             f'join="{expected}" expected="{expected}"/>')
 
 
-class Bench:
+class FakeCluster:
     def __init__(self, program):
         self.path = tempfile.mkdtemp(prefix="lockstep-fence-")
         self.environment = {

@@ -15,7 +15,7 @@ import time
 from harness.checks import until
 from harness.tap import Tap, problem_of
 
-from handlers_bench import GOOD, LOST, Bench, node_state, place
+from handlers_bench import GOOD, LOST, FakeCluster, node_state, place
 
 GONE = node_state("beta", online=False, expected="down")
 DYING = node_state("beta", online=False)
@@ -379,7 +379,7 @@ TESTS = [each for name, each in list(globals().items())
 
 
 def run(test):
-    with Bench(sys.argv[1]) as bench:
+    with FakeCluster(sys.argv[1]) as bench:
         test(bench)
 
 

@@ -112,7 +112,7 @@ class Chain:
         return [line[5:].strip() for line in self.lines[since:] if line.startswith("fact ")]
 
 
-class Bench:
+class ServiceSandbox:
     def __init__(self, cleanup):
         self.cleanup = cleanup
         self.path = tempfile.mkdtemp(dir="/mnt")
@@ -582,7 +582,7 @@ def main():
 
     def run_one(test):
         with contextlib.ExitStack() as cleanup:
-            test(Bench(cleanup))
+            test(ServiceSandbox(cleanup))
     sys.exit(run_tests(tests, run_one))
 
 
