@@ -12,39 +12,24 @@ import subprocess
 import sys
 import time
 
+from harness.checks import SLOWNESS, Failed, expect, until_with
+from harness.tap import Tap
+
 LOOP_MAJOR = 7
 DRBD_MAJOR = 147
-# How many times longer everything takes here: see tests/run_tests.py.
-SLOWNESS = float(os.environ.get("LOCKSTEP_SLOWNESS") or 1)
-
-
-class Failed(Exception):
-    pass
-
-
-def check(condition, text):
-    if not condition:
-        raise Failed(text)
+until = until_with(seconds=10, interval=0.01)
 
 
 def equal(seen, expected, what):
-    check(seen == expected, f"{what}: {seen!r}, expected {expected!r}")
-
-
-def until(condition, what, seconds=10):
-    """Waits for something that nobody announces."""
-    deadline = time.monotonic() + seconds * SLOWNESS
-    while not condition():
-        check(time.monotonic() < deadline, f"not within {seconds} s: {what}")
-        time.sleep(0.01)
+    expect(seen == expected, f"{what}: {seen!r}, expected {expected!r}")
 
 
 def tool(*command, fails=False, seconds=60, stdin=None):
     """Output of a program that must succeed (or fail)."""
     done = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                           timeout=seconds * SLOWNESS, input=stdin, text=True, errors="replace")
-    check((done.returncode != 0) == fails,
-          f"{' '.join(command)}: exit {done.returncode}\n{done.stdout}")
+    expect((done.returncode != 0) == fails,
+           f"{' '.join(command)}: exit {done.returncode}\n{done.stdout}")
     return done.stdout
 
 
@@ -74,10 +59,10 @@ class Server:
         deadline = time.monotonic() + seconds * SLOWNESS
         while b"\n" not in self.text:
             left = deadline - time.monotonic()
-            check(left > 0, "the server does not answer")
+            expect(left > 0, "the server does not answer")
             if select.select([self.process.stdout], [], [], left)[0]:
                 more = os.read(self.process.stdout.fileno(), 4096)
-                check(more, "the server has ended")
+                expect(more, "the server has ended")
                 self.text += more
         line, self.text = self.text.split(b"\n", 1)
         return line.decode()
@@ -174,10 +159,9 @@ def run(tests, program):
     Server.program = program
     Server.work = in_own_namespace()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
-    print(f"1..{len(tests)}", flush=True)
-    passed = True
+    tap = Tap(len(tests))
     try:
-        for number, test in enumerate(tests, 1):
+        for test in tests:
             servers = []
 
             def make(*options, **named):
@@ -190,12 +174,9 @@ def run(tests, program):
                     server.end()
                 until(lambda: not os.listdir(f"{Server.work}/dev") and not our_loops(),
                       "nodes, links and loop devices are gone", 20)
-                print(f"ok {number} - {test.__name__}", flush=True)
+                tap.result(test.__name__, True)
             except (Failed, subprocess.TimeoutExpired, OSError) as why:
-                passed = False
-                print(f"not ok {number} - {test.__name__}", flush=True)
-                for line in str(why).splitlines():
-                    print(f"# {line}", flush=True)
+                tap.result(test.__name__, False, str(why))
                 subprocess.run(["sh", "-c", f"umount -l {Server.work}/mnt* 2>/dev/null"])
                 for server in servers:
                     server.kill()
@@ -209,4 +190,4 @@ def run(tests, program):
         if os.path.exists(f"{Server.work}/log"): # a keeper has written its last line only now
             os.unlink(f"{Server.work}/log")
         os.rmdir(Server.work)
-    return passed
+    return not tap.failed

@@ -13,11 +13,9 @@ import re
 import subprocess
 import sys
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path[:0] = [f"{HERE}/..", f"{HERE}/../../unit/drbdlinks"]
-
-from samples import samples  # noqa: E402
-from surroundings import Tap, read  # noqa: E402
+from harness.drbdlinks.surroundings import read
+from harness.samples import samples
+from harness.tap import Tap
 
 ROOM = "/mnt"
 MACHINE = f"{ROOM}/machine"

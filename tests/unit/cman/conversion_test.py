@@ -10,9 +10,8 @@ import re
 import subprocess
 import sys
 
-sys.path.insert(0, f"{os.path.dirname(os.path.abspath(__file__))}/../doctor")
-
-from offline_cluster import ROOM, OfflineCluster, enter, functions_of, run, run_tests  # noqa: E402
+from harness.offline_cluster import ROOM, OfflineCluster, enter, functions_of, run
+from harness.tap import run_tests
 
 CLUSTER = """<?xml version="1.0"?>
 <cluster name="web" config_version="12">
@@ -355,7 +354,7 @@ def only_the_owner_can_read_the_passwords(setup):
 def main():
     setup, drbd, drbdlinks = map(os.path.abspath, sys.argv[1:4])
     enter({"drbd": drbd, "drbdlinks": drbdlinks})
-    return run_tests(functions_of(globals()), setup)
+    return run_tests(functions_of(globals()), lambda test: test(setup))
 
 
 if __name__ == "__main__":

@@ -12,7 +12,10 @@ import subprocess
 import sys
 import time
 
-from handlers_bench import GOOD, LOST, Bench, node_state, place
+from harness.checks import until
+from harness.tap import Tap, problem_of
+
+from handlers_bench import GOOD, LOST, FakeCluster, node_state, place
 
 GONE = node_state("beta", online=False, expected="down")
 DYING = node_state("beta", online=False)
@@ -356,10 +359,7 @@ def a_primary_that_can_not_fence_gives_its_node_up(b):
                  "--timeout=1", "--lock-file=NONE", "--suicide-on-failure-if-primary"]
 
     def said(words):
-        end = time.monotonic() + 60
-        while not (os.path.exists(f"{b.path}/said") and words in b.read("said")):
-            assert time.monotonic() < end, f"nobody was told: {words}"
-            time.sleep(0.05)
+        until(lambda: os.path.exists(f"{b.path}/said") and words in b.read("said"), f"somebody is told: {words}", 60)
     b.cluster(quorum=False)
     with subprocess.Popen(in_a_node, env=b.environment) as patient:
         said("Pacemaker is to turn it off, and in 300 s")
@@ -378,26 +378,20 @@ TESTS = [each for name, each in list(globals().items())
          if callable(each) and getattr(each, "__module__", "") == "__main__" and name != "equal"]
 
 
-def problem_of(test):
-    with Bench(sys.argv[1]) as bench:
-        try:
-            test(bench)
-        except (AssertionError, OSError, subprocess.SubprocessError) as wrong:
-            return f"\n#   line {wrong.__traceback__.tb_next.tb_lineno}: {wrong}"
-    return ""
+def run(test):
+    with FakeCluster(sys.argv[1]) as bench:
+        test(bench)
 
 
 def main():
     wanted = [each for each in TESTS
               if not sys.argv[2:] or any(part in each.__name__ for part in sys.argv[2:])]
-    print(f"1..{len(wanted)}")
-    failed = 0
+    tap = Tap(len(wanted))
     # They wait most of the time.
     with concurrent.futures.ThreadPoolExecutor(8) as pool:
-        for number, (test, wrong) in enumerate(zip(wanted, pool.map(problem_of, wanted)), 1):
-            failed += bool(wrong)
-            print(f"{'not ok' if wrong else 'ok'} {number} - {test.__name__}{wrong}", flush=True)
-    return 1 if failed else 0
+        for test, problem in zip(wanted, pool.map(lambda each: problem_of(run, each), wanted)):
+            tap.judge(test.__name__, problem)
+    return tap.end()
 
 
 if __name__ == "__main__":

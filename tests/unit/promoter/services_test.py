@@ -19,6 +19,9 @@ import tempfile
 import threading
 import time
 
+from harness.checks import until
+from harness.tap import run_tests
+
 PROBE = "/mnt/sbin/probe"  # it finds UNMOUNT as an installed daemon does
 UNMOUNT = "/mnt/lib/lockstep/lockstep-unmount"
 INSIDE = "LOCKSTEP_TEST_INSIDE"
@@ -109,7 +112,7 @@ class Chain:
         return [line[5:].strip() for line in self.lines[since:] if line.startswith("fact ")]
 
 
-class Bench:
+class ServiceSandbox:
     def __init__(self, cleanup):
         self.cleanup = cleanup
         self.path = tempfile.mkdtemp(dir="/mnt")
@@ -318,7 +321,7 @@ def a_stop_does_not_wait_for_a_hanging_start(bench):
     chain = bench.chain("""command slow { start "echo begun; sleep 1000"; stop true;
                                           monitor "exit 1"; }""")
     chain.process.stdin.write("start 0\n")
-    until(lambda: chain.facts()[0].startswith("command slow: starting"))
+    until(lambda: chain.facts()[0].startswith("command slow: starting"), "the command starts", 10, interval=0.02)
     equal(chain.ask("stop", seconds=5), "stopped")
 
 
@@ -526,7 +529,7 @@ def a_lack_of_descriptors_is_no_failure_of_the_services(bench):
     equal([fact.rpartition(":")[2] for fact in chain.facts()], [" running restarts=0"] * 2)
     since = len(chain.lines)
     chain.process.stdin.write("stop\n")
-    until(lambda: chain.facts()[1].startswith("unit a.service: stopping"))
+    until(lambda: chain.facts()[1].startswith("unit a.service: stopping"), "the unit stops", 10, interval=0.02)
     resource.prlimit(chain.process.pid, resource.RLIMIT_NOFILE, limits)
     equal(chain.wait("stopped|failed .*", since), "stopped")
     equal((os.path.ismount(data), bench.asked()), (False, ["start a.service", "stop a.service"]))
@@ -539,14 +542,6 @@ def control_characters_of_a_service_are_replaced(bench):
         chain = bench.chain(f"""restarts 0; command bad {{ stop true; monitor false;
             start "cat {bench.path}/output >&{stream}; exit 1"; }}""")
         equal(chain.ask("start 0"), f"failed command bad: exit code 1: ?[2J ?? ? ? \xe4{ending}")
-
-
-def until(condition, seconds=10):
-    deadline = time.monotonic() + seconds
-    while not condition():
-        if time.monotonic() > deadline:
-            raise AssertionError("it does not come to that")
-        time.sleep(0.02)
 
 
 TESTS = [a_whole_chain_goes_up_and_down, a_restarted_daemon_starts_and_stops_nothing_twice,
@@ -584,18 +579,11 @@ def main():
         os.chmod(target, 0o755)
     tests = [each for each in TESTS
              if len(sys.argv) < 4 or any(part in each.__name__ for part in sys.argv[3:])]
-    print(f"1..{len(tests)}", flush=True)
-    bad = 0
-    for number, test in enumerate(tests, 1):
-        try:
-            with contextlib.ExitStack() as cleanup:
-                test(Bench(cleanup))
-            print(f"ok {number} - {test.__name__}", flush=True)
-        except Exception as error:  # pylint: disable=broad-except
-            bad += 1
-            print(f"not ok {number} - {test.__name__}", flush=True)
-            print("# " + str(error).replace("\n", "\n# "), flush=True)
-    sys.exit(1 if bad else 0)
+
+    def run_one(test):
+        with contextlib.ExitStack() as cleanup:
+            test(ServiceSandbox(cleanup))
+    sys.exit(run_tests(tests, run_one))
 
 
 if __name__ == "__main__":
