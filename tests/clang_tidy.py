@@ -77,7 +77,10 @@ def uncovered_tests() -> set[str]:
     if not has_commit(commit):
         print(f"SKIPPED clang-tidy on tests: this clone lacks the commit {commit}; run git fetch --unshallow")
         commit = "HEAD"
-    return set(git("ls-tree", "-r", "--name-only", commit, "tests"))
+    old = set(git("ls-tree", "-r", "--name-only", commit, "tests"))
+    # A test that has only moved to another folder is still an old one.
+    moved = git("diff", "--name-only", "--find-renames", "-l0", "--diff-filter=R", commit, "--", "tests")
+    return old | set(moved)
 
 
 def sources_for(paths: set[str], sources: list[str]) -> set[str]:

@@ -6,7 +6,7 @@
 #include "released/sample_packets.hpp"
 
 // Last: it makes a macro of the name fail.
-#include "simulation/mesh_story.hpp"
+#include "simulation/stories/mesh_story.hpp"
 
 namespace {
 

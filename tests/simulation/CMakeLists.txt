@@ -1,58 +1,67 @@
-# Two nodes of the shipped kernel/replica in virtual time. `simulation`: stories with a known
-# course; `simulate`: random ones, by seed.
-add_library(simulation_world STATIC disk.cpp error_judge.cpp history.cpp history_commands.cpp history_faults.cpp
-            history_fencing.cpp history_peace.cpp history_settings.cpp history_takeover.cpp
-            metadata_tools.cpp model.cpp network.cpp node.cpp node_recovery.cpp observer.cpp world.cpp
-            mesh_constraint.cpp mesh_history.cpp mesh_history_settings.cpp mesh_world.cpp wiretap.cpp)
-target_include_directories(simulation_world PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
+# The shipped kernel/replica in virtual time. `world` has the nodes, their faults and the checks, and
+# `random` draws runs from a seed. The other folders hold stories with a known course, by subject.
+add_library(simulation_world STATIC world/disk.cpp world/error_judge.cpp world/mesh_constraint.cpp
+            world/mesh_world.cpp world/metadata_tools.cpp world/model.cpp world/network.cpp world/node.cpp
+            world/node_recovery.cpp world/observer.cpp world/wiretap.cpp world/world.cpp
+            random/history.cpp random/history_commands.cpp random/history_faults.cpp random/history_fencing.cpp
+            random/history_peace.cpp random/history_settings.cpp random/history_takeover.cpp
+            random/mesh_history.cpp random/mesh_history_settings.cpp)
+target_include_directories(simulation_world PUBLIC ${CMAKE_SOURCE_DIR}/tests)
 target_link_libraries(simulation_world PUBLIC kernel_replica)
 lockstep_room_options(simulation_world)
 # It compares and copies sectors by the million.
 target_compile_options(simulation_world PRIVATE $<$<CONFIG:RelWithDebInfo>:-O3>)
 # The C library copies a few sectors in a third of the time that the compiler's own instruction takes.
-set_source_files_properties(disk.cpp PROPERTIES COMPILE_OPTIONS "-fno-builtin-memcpy;-fno-builtin-memset")
+set_source_files_properties(world/disk.cpp PROPERTIES COMPILE_OPTIONS "-fno-builtin-memcpy;-fno-builtin-memset")
 
-foreach(subject IN ITEMS
-        administration mesh_pass_on mesh_policies mesh_restart write_order scrub restored_disk mesh_membership mesh_lease
-        attach block_size both_disks completion concurrent_writes congestion disk_options disk_return drbd_9_peer
-        failed_write fencing fencing_disk fencing_promotion fencing_resync full_log full_sync_start generation
-        generation_probe handlers handshake_commands in_kernel_peer integrity large_bitmap lasting_marks
-        leaning_primary locked_areas mesh_commands mesh_fencing mesh_handlers mesh_hosts mesh_indirect_resync
-        mesh_mixed mesh_protocols
-        mesh_quorum mesh_reconfiguration mesh_resize mesh_resync mesh_split_brain mesh_stream metadata_v09
-        mixed_busy_source mixed_meeting mixed_packets mixed_recovery mixed_resync net_options operation oracle
-        pace peer_settings read_lease received_writes recovery resent_writes resize resize_faults resize_races
-        resource_options resync_order split_brain split_options sync_end two_primaries volume_added volume_removed
-        large_volume commit mesh_primaries auto_promote mesh_status hung_disk)
-  lockstep_test(simulation_${subject} SOURCES ${subject}_test.cpp DEPENDS kernel/replica
-                LIBRARIES simulation_world LABELS simulation)
-endforeach()
-lockstep_test(simulation SOURCES scenario_test.cpp DEPENDS kernel/replica
+function(lockstep_stories folder)
+  foreach(subject IN LISTS ARGN)
+    lockstep_test(simulation_${subject} SOURCES ${folder}/${subject}_test.cpp DEPENDS kernel/replica
+                  LIBRARIES simulation_world LABELS simulation)
+  endforeach()
+endfunction()
+
+lockstep_stories(administration administration auto_promote congestion disk_options handshake_commands net_options
+                 operation peer_settings resource_options split_options)
+lockstep_stories(data_path commit completion concurrent_writes full_log integrity received_writes two_primaries
+                 write_order)
+lockstep_stories(disks attach block_size both_disks disk_return failed_write hung_disk restored_disk scrub)
+lockstep_stories(drbd9 drbd_9_peer generation_probe in_kernel_peer mesh_mixed metadata_v09 mixed_busy_source
+                 mixed_meeting mixed_packets mixed_recovery mixed_resync)
+lockstep_stories(fencing fencing_disk fencing_promotion fencing_resync fencing handlers leaning_primary read_lease
+                 recovery resent_writes)
+lockstep_stories(mesh mesh_commands mesh_fencing mesh_handlers mesh_hosts mesh_indirect_resync mesh_lease
+                 mesh_membership mesh_pass_on mesh_policies mesh_primaries mesh_protocols mesh_quorum
+                 mesh_reconfiguration mesh_resize mesh_restart mesh_resync mesh_split_brain mesh_status mesh_stream)
+lockstep_stories(resize resize_faults resize_races resize volume_added volume_removed)
+lockstep_stories(resync full_sync_start generation large_bitmap large_volume lasting_marks locked_areas pace
+                 resync_order split_brain sync_end)
+lockstep_stories(world oracle)
+lockstep_test(simulation SOURCES data_path/scenario_test.cpp DEPENDS kernel/replica
               LIBRARIES simulation_world LABELS simulation)
 
 include(${CMAKE_SOURCE_DIR}/tests/support/fixtures.cmake)
 lockstep_unpack_fixtures(wire9 captures.tar.xz)
-add_library(simulation_recorded_peer STATIC recorded_peer.cpp ../support/drbd_capture.cpp
+add_library(simulation_recorded_peer STATIC drbd9/recorded_peer.cpp ../support/drbd_capture.cpp
             ../support/tcp_capture.cpp)
-target_include_directories(simulation_recorded_peer PRIVATE ${CMAKE_SOURCE_DIR}/tests)
 target_link_libraries(simulation_recorded_peer PUBLIC simulation_world fmt::fmt)
 foreach(subject IN ITEMS drbd_9_recordings mixed_recordings numbered_recordings versions)
-  lockstep_test(simulation_${subject} SOURCES ${subject}_test.cpp DEPENDS kernel/replica
+  lockstep_test(simulation_${subject} SOURCES drbd9/${subject}_test.cpp DEPENDS kernel/replica
                 LIBRARIES simulation_recorded_peer LABELS simulation)
   lockstep_use_fixtures(simulation_${subject})
 endforeach()
 lockstep_define_path(simulation_versions LOCKSTEP_COMPATIBILITY_PAGE doc/compatibility.md)
 lockstep_test(simulation_allocation
-              SOURCES allocation_test.cpp ../support/allocation_count.cpp DEPENDS kernel/replica
+              SOURCES data_path/allocation_test.cpp ../support/allocation_count.cpp DEPENDS kernel/replica
               LIBRARIES simulation_world LABELS simulation)
 
-lockstep_test(simulation_io_errors SOURCES io_error_test.cpp DEPENDS kernel/replica
+lockstep_test(simulation_io_errors SOURCES disks/io_error_test.cpp DEPENDS kernel/replica
               LIBRARIES simulation_world LABELS simulation)
 
 add_subdirectory(cluster)
 
 find_package(CLI11 REQUIRED)
-add_executable(simulate simulate.cpp maintenance_history.cpp metadata_dump.cpp)
+add_executable(simulate random/simulate.cpp random/maintenance_history.cpp random/metadata_dump.cpp)
 target_link_libraries(simulate PRIVATE simulation_cluster agent_drbdmeta CLI11::CLI11 fmt::fmt)
 # Each has found a fault of its own. Histories that nobody has drawn yet: long_run.py.
 add_test(NAME simulation_once_failed

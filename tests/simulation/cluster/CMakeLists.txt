@@ -3,7 +3,6 @@ add_library(simulation_cluster STATIC cluster.cpp cluster_absence.cpp cluster_fa
             cluster_history.cpp daemon_process.cpp engine_events.cpp node_programs.cpp node_services.cpp
             mesh_cluster.cpp mesh_cluster_history.cpp mesh_daemon.cpp partial_failures.cpp simulated_probes.cpp
             testbed.cpp witness.cpp)
-target_include_directories(simulation_cluster PUBLIC ${CMAKE_SOURCE_DIR}/tests)
 target_link_libraries(simulation_cluster PUBLIC simulation_world arbiter_group agent_drbdsetup daemon_arbiter
                       agent_daemon_client daemon_engines agent_status daemon_resources daemon_supervision kernel_control
                       kernel_control_binding)

@@ -11,7 +11,7 @@
 #include <string>
 
 #include "simulation/cluster/daemon_process.hpp"
-#include "simulation/world.hpp"
+#include "simulation/world/world.hpp"
 #include "unit/arbiter/group.hpp"
 
 namespace lockstep::simulation {

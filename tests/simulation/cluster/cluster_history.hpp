@@ -10,9 +10,9 @@
 
 #include "simulation/cluster/cluster.hpp"
 #include "simulation/cluster/witness.hpp"
-#include "simulation/history_settings.hpp"
-#include "simulation/random_run.hpp"
-#include "simulation/swarm.hpp"
+#include "simulation/random/history_settings.hpp"
+#include "simulation/random/random_run.hpp"
+#include "simulation/random/swarm.hpp"
 
 namespace lockstep::simulation {
 

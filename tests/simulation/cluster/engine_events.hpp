@@ -10,7 +10,7 @@
 #include "agent/drbdsetup/event_text.hpp"
 #include "daemon/engines/resource_view.hpp"
 #include "kernel/control/event_stream.hpp"
-#include "simulation/world.hpp"
+#include "simulation/world/world.hpp"
 
 namespace lockstep::simulation {
 

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "mesh_daemon.hpp"
-#include "random_run.hpp"
+#include "simulation/random/random_run.hpp"
 
 namespace lockstep::simulation {
 

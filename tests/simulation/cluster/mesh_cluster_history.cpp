@@ -5,7 +5,7 @@
 #include <fmt/format.h>
 
 #include "mesh_cluster.hpp"
-#include "random_run.hpp"
+#include "simulation/random/random_run.hpp"
 
 namespace lockstep::simulation {
 

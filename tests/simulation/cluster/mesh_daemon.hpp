@@ -8,8 +8,8 @@
 
 #include "daemon/engines/resource_view.hpp"
 #include "daemon/resources/local_resources.hpp"
-#include "mesh_world.hpp"
 #include "node_services.hpp"
+#include "simulation/world/mesh_world.hpp"
 #include "unit/arbiter/group.hpp"
 
 namespace lockstep::simulation {

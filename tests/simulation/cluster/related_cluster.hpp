@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "daemon/resources/local_resources.hpp"
-#include "simulation/random.hpp"
+#include "simulation/world/random.hpp"
 #include "unit/arbiter/group.hpp"
 
 namespace lockstep::simulation {

@@ -10,8 +10,8 @@
 #include "daemon/resources/local_resources.hpp"
 #include "node_programs.hpp"
 #include "node_services.hpp"
-#include "random_run.hpp"
-#include "world.hpp"
+#include "simulation/random/random_run.hpp"
+#include "simulation/world/world.hpp"
 
 namespace lockstep::simulation {
 

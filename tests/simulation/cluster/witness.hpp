@@ -8,8 +8,8 @@
 #include <optional>
 
 #include "simulation/cluster/cluster.hpp"
-#include "simulation/history_settings.hpp"
-#include "simulation/observer.hpp"
+#include "simulation/random/history_settings.hpp"
+#include "simulation/world/observer.hpp"
 
 namespace lockstep::simulation {
 

@@ -173,7 +173,7 @@ def scenario(programs: Programs, name: str) -> str:
 
 
 def simulate(programs: Programs, *words: str) -> str:
-    text = pages.content(f"{programs.tree}/tests/simulation/simulate.cpp")
+    text = pages.content(f"{programs.tree}/tests/simulation/random/simulate.cpp")
     return "".join(f"no option {word}\n" for word in words if word.startswith("--") and f'"{word}"' not in text)
 
 
